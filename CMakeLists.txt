@@ -1,16 +1,14 @@
-# Troupe. framework/docs/architecture.md describes the tree.
-# Options: TROUPE_TESTS, TROUPE_EXAMPLES, TROUPE_TOOLS, TROUPE_INSTALL (on when this is the top-level project),
-# TROUPE_BENCHMARKS (off), TROUPE_FUZZ (off; clang), TROUPE_WERROR (off).
+# Troupe's top-level build. framework/docs/internals/architecture.md describes the source tree.
 cmake_minimum_required(VERSION 3.25)
 project(troupe VERSION 0.1.0 LANGUAGES CXX
   DESCRIPTION "Actor-based distributed RPC with built-in balancing")
 
 option(TROUPE_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
 option(TROUPE_EXAMPLES "Build the examples and the demo" ${PROJECT_IS_TOP_LEVEL})
-option(TROUPE_BENCHMARKS "Add the target `benchmarks`: see tools/bench" OFF)
-option(TROUPE_FUZZ "Add the target `fuzzers`, for clang: see tools/checks/fuzz" OFF)
-option(TROUPE_TOOLS "Build the command troupe and the simulator" ${PROJECT_IS_TOP_LEVEL})
-option(TROUPE_INSTALL "Have rules for installing and for the Debian packages" ${PROJECT_IS_TOP_LEVEL})
+option(TROUPE_BENCHMARKS "Add the target `benchmarks`; see tools/bench" OFF)
+option(TROUPE_FUZZ "Add the target `fuzzers` (requires clang); see tools/checks/fuzz" OFF)
+option(TROUPE_TOOLS "Build the troupe command and the simulator" ${PROJECT_IS_TOP_LEVEL})
+option(TROUPE_INSTALL "Generate install rules and Debian packaging rules" ${PROJECT_IS_TOP_LEVEL})
 option(TROUPE_WERROR "Treat warnings as errors" OFF)
 
 list(PREPEND CMAKE_MODULE_PATH
@@ -29,16 +27,16 @@ find_package(CLI11 2.1 REQUIRED)
 find_package(nlohmann_json 3.11 REQUIRED)
 find_package(tsl-robin-map REQUIRED)
 
-# For the optional components.
+# Dependencies of the optional components.
 find_package(prometheus-cpp QUIET)
 find_package(SQLite3 3.35 QUIET)
 find_package(PostgreSQL QUIET)
 
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin")
-# What is installed belongs to libtroupe-dev unless it names another COMPONENT: tools/packaging/debian.cmake has them.
+# Installed files go into libtroupe-dev unless their rule names another COMPONENT. See tools/packaging/debian.cmake.
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME development)
 
-# troupe_add_idl: the function that outside projects get too.
+# Defines troupe_add_idl, which is also installed for downstream projects.
 include("${PROJECT_SOURCE_DIR}/tools/capnpc-troupe/TroupeAddIdl.cmake")
 
 add_subdirectory(idl)
@@ -51,13 +49,13 @@ if(TROUPE_TESTS AND TARGET troupe::gateway AND TARGET troupe::sqlite AND TARGET 
   enable_testing()
   add_subdirectory(tests)
 elseif(TROUPE_TESTS)
-  message(WARNING "The tests are left out, because they need all optional components.")
+  message(WARNING "Skipping the tests, because they require all optional components.")
 endif()
 if(TROUPE_FUZZ)
   if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-    message(FATAL_ERROR "TROUPE_FUZZ takes clang, whose libFuzzer it uses: cmake --preset fuzz")
+    message(FATAL_ERROR "TROUPE_FUZZ requires clang for libFuzzer. Use `cmake --preset fuzz`.")
   endif()
-  # Not part of `all`, and nothing of the tests' is needed for it.
+  # The fuzzers are not part of `all`, and do not depend on TROUPE_TESTS.
   add_subdirectory(tests/fuzz EXCLUDE_FROM_ALL)
 endif()
 

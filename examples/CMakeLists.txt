@@ -1,5 +1,5 @@
-# Each example is a folder with a README, a cluster file and a test that runs it. starter is a project of its own,
-# which `troupe new` writes and tests/end_to_end/package builds.
+# Each example is a directory with a README and a cluster file, and is run by a test. The starter example is not
+# listed, because it is a standalone project: `troupe new` copies it, and tests/end_to_end/package builds it.
 set(examples feed hello policy search shop)
 if(TARGET troupe::sqlite)
   list(APPEND examples bank)
@@ -11,19 +11,19 @@ foreach(example IN LISTS examples)
   troupe_optimize_lightly(${targets})
 endforeach()
 
-# Installed, an example is its folder with its programs in it, where `troupe up` looks first.
+# Install each example's executables next to its cluster file, which is the first place that `troupe up` looks.
 if(TROUPE_INSTALL)
-  set(home "${CMAKE_INSTALL_LIBDIR}/troupe/examples")
+  set(install_dir "${CMAKE_INSTALL_LIBDIR}/troupe/examples")
   foreach(example IN LISTS examples)
-    install(DIRECTORY ${example} DESTINATION "${home}" COMPONENT examples PATTERN .troupe EXCLUDE)
+    install(DIRECTORY ${example} DESTINATION "${install_dir}" COMPONENT examples PATTERN .troupe EXCLUDE)
     get_directory_property(targets DIRECTORY ${example} BUILDSYSTEM_TARGETS)
     foreach(target IN LISTS targets)
       get_target_property(kind ${target} TYPE)
       if(kind STREQUAL "EXECUTABLE")
         set_target_properties(${target} PROPERTIES INSTALL_RPATH "$ORIGIN/../../..")
-        install(TARGETS ${target} DESTINATION "${home}/${example}" COMPONENT examples)
+        install(TARGETS ${target} DESTINATION "${install_dir}/${example}" COMPONENT examples)
       endif()
     endforeach()
   endforeach()
-  install(DIRECTORY kubernetes monitoring DESTINATION "${home}" COMPONENT examples)
+  install(DIRECTORY kubernetes monitoring DESTINATION "${install_dir}" COMPONENT examples)
 endif()

@@ -6,14 +6,14 @@ if(NOT DEFINED CMAKE_UNITY_BUILD)
 endif()
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
 
-# The same objects go into static and shared libraries. These options keep their calls direct in both.
+# The same object files go into static and shared libraries. These options avoid the cost of calls through the PLT.
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 add_compile_options(-fno-semantic-interposition -fno-plt -fvisibility-inlines-hidden)
 
 include(TroupeModules)
 troupe_add_modules("${CMAKE_CURRENT_SOURCE_DIR}/layers.txt")
 
-# These modules do little or nothing for each call.
+# These modules are not on the hot path of a call.
 troupe_optimize_lightly(troupe_admin troupe_config troupe_gateway_interface troupe_membership troupe_membership_codec
   troupe_membership_swim troupe_node troupe_os troupe_security troupe_telemetry_logging troupe_virtual_actors_storage)
 
@@ -35,7 +35,7 @@ if(CMAKE_UNITY_BUILD)
   endforeach()
 endif()
 
-# The admin service's stubs come from Troupe's own compiler plugin. They are placed next to what idl/ generates.
+# Troupe's own compiler plugin generates the admin service's stubs, next to the code generated from idl/.
 set(idl_root "${PROJECT_SOURCE_DIR}/idl")
 set(generated_root "${PROJECT_BINARY_DIR}/idl/generated")
 set(admin_stubs "${generated_root}/troupe/admin.troupe.hpp" "${generated_root}/troupe/admin.troupe.cpp")
@@ -50,16 +50,16 @@ target_sources(troupe_admin PRIVATE ${admin_stubs})
 troupe_install(FILES "${generated_root}/troupe/admin.troupe.hpp" DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/troupe")
 
 if(TARGET troupe_gateway)
-  # The dashboard's files are embedded, so that the library needs nothing beside it.
+  # The dashboard's static files are embedded, so that the library needs no data files at run time.
   set(dashboard "${CMAKE_CURRENT_SOURCE_DIR}/src/gateway/dashboard")
   file(GLOB dashboard_files CONFIGURE_DEPENDS "${dashboard}/static/*")
   add_custom_command(OUTPUT dashboard_files.cpp
-    COMMAND "${CMAKE_COMMAND}" -D to=dashboard_files.cpp -D "folder=${dashboard}/static" -P "${dashboard}/embed_page.cmake"
-    DEPENDS "${dashboard}/embed_page.cmake" ${dashboard_files}
+    COMMAND "${CMAKE_COMMAND}" -D to=dashboard_files.cpp -D "folder=${dashboard}/static" -P "${dashboard}/embed_dashboard.cmake"
+    DEPENDS "${dashboard}/embed_dashboard.cmake" ${dashboard_files}
     COMMENT "Embedding the dashboard"
     VERBATIM)
   target_sources(troupe_gateway PRIVATE "${CMAKE_CURRENT_BINARY_DIR}/dashboard_files.cpp")
-  # GCC reports KJ's inspection of vtables, which it uses to trace promises.
+  # KJ inspects vtables to trace promises, which triggers this GCC warning.
   target_compile_options(troupe_gateway PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-array-bounds>)
   troupe_optimize_lightly(troupe_telemetry_exporters)
 endif()
@@ -69,7 +69,7 @@ troupe_add_component(gateway MODULES gateway telemetry_exporters
 troupe_add_component(sqlite MODULES virtual_actors_storage_sqlite LINKS SQLite::SQLite3)
 troupe_add_component(postgres MODULES virtual_actors_storage_postgres LINKS PostgreSQL::PostgreSQL)
 troupe_add_component(testing MODULES testing LINKS CAF::core CAF::io)
-# All other modules.
+# The core component consists of all remaining modules.
 troupe_add_core_component(LINKS CAF::core CAF::io OpenSSL::SSL tomlplusplus::tomlplusplus xxHash::xxhash Threads::Threads)
 
 troupe_install(DIRECTORY include/troupe DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}")

@@ -1,5 +1,5 @@
-# troupe_idl: what Cap'n Proto's own C++ plugin makes of idl/troupe, included as <troupe/call.capnp.h>.
-# Adding a schema: put its name in the list.
+# troupe_idl: the Cap'n Proto C++ code generated from idl/troupe. Include it as, for example, <troupe/call.capnp.h>.
+# To add a schema, add its name to this list.
 set(schemas annotations call gossip recording admin gateway stored)
 
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
@@ -13,8 +13,8 @@ foreach(schema IN LISTS schemas)
   list(APPEND generated_sources "${generated_root}/troupe/${schema}.capnp.c++")
 endforeach()
 
-# They import each other: one run for all. By the variables, as Debian's target CapnProto::capnp_tool names
-# a file that is not there.
+# The schemas import each other, so one command compiles all of them. It uses the CAPNP_* variables because Debian's
+# CapnProto::capnp_tool target points to a file that does not exist.
 file(MAKE_DIRECTORY "${generated_root}")
 add_custom_command(
   OUTPUT ${generated_sources} ${generated_headers}
@@ -29,10 +29,10 @@ add_library(troupe_idl STATIC ${generated_sources})
 target_sources(troupe_idl PUBLIC
   FILE_SET HEADERS BASE_DIRS "${generated_root}" FILES ${generated_headers})
 target_compile_features(troupe_idl PUBLIC cxx_std_20)
-# The generated code of an interface needs capnp-rpc, even where its RPC is never used.
+# Code generated for an interface needs capnp-rpc, even if Cap'n Proto RPC is never used.
 target_link_libraries(troupe_idl PUBLIC CapnProto::capnp CapnProto::capnp-rpc)
-# Generated code is included as a system's: its warnings are not ours.
+# Treat the generated headers as system headers to suppress their warnings.
 set_target_properties(troupe_idl PROPERTIES SYSTEM ON CXX_CLANG_TIDY "")
 
-# The schemas lie beside the headers, where `import "/troupe/annotations.capnp"` looks.
+# Install the schemas next to the headers, so that `import "/troupe/annotations.capnp"` finds them.
 troupe_install(FILES ${generated_headers} ${schema_files} DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/troupe")

@@ -1,4 +1,4 @@
-// Something that ends a process, or wants one of its own.
+// Runs test code in a child process, for code that aborts, exits or changes process-wide state.
 #pragma once
 
 #include <csignal>
@@ -10,34 +10,35 @@
 
 namespace troupe::test {
 
-struct ending {
-  int status = -1;  // as waitpid gives it; 0: it went well
+struct child_result {
+  int status = -1;  // the status from `waitpid`; 0 on success
   bool aborted = false;
-  std::string said;  // to stderr
+  std::string stderr_text;
 };
 
-/// Of a child process that runs `body`.
+/// Runs `body` in a forked child, waits for the child to exit, and returns its status and its stderr.
 template <class Body>
-ending end_of(Body body) {
+child_result run_forked(Body body) {
   int pipe_ends[2];
   REQUIRE(::pipe(pipe_ends) == 0);
   const auto child = ::fork();
   REQUIRE(child >= 0);
   if (child == 0) {
-    for (const int fatal : {SIGABRT, SIGTERM, SIGINT}) std::signal(fatal, SIG_DFL);  // not doctest's reports
+    // Remove doctest's signal handlers.
+    for (const int signal_number : {SIGABRT, SIGTERM, SIGINT}) std::signal(signal_number, SIG_DFL);
     ::dup2(pipe_ends[1], STDERR_FILENO);
     body();
     ::_exit(0);
   }
   ::close(pipe_ends[1]);
-  ending seen;
+  child_result outcome;
   char buffer[512];
-  for (ssize_t got = 0; (got = ::read(pipe_ends[0], buffer, sizeof buffer)) > 0;)
-    seen.said.append(buffer, static_cast<std::size_t>(got));
+  for (ssize_t bytes_read = 0; (bytes_read = ::read(pipe_ends[0], buffer, sizeof buffer)) > 0;)
+    outcome.stderr_text.append(buffer, static_cast<std::size_t>(bytes_read));
   ::close(pipe_ends[0]);
-  REQUIRE(::waitpid(child, &seen.status, 0) == child);
-  seen.aborted = WIFSIGNALED(seen.status) && WTERMSIG(seen.status) == SIGABRT;
-  return seen;
+  REQUIRE(::waitpid(child, &outcome.status, 0) == child);
+  outcome.aborted = WIFSIGNALED(outcome.status) && WTERMSIG(outcome.status) == SIGABRT;
+  return outcome;
 }
 
 }  // namespace troupe::test

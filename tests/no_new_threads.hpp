@@ -1,4 +1,5 @@
-// Simulates a process that has reached its thread limit. RLIMIT_NPROC cannot, because root is exempt from it.
+// Simulates a process that has reached its thread limit. Setting RLIMIT_NPROC would not work, because tests
+// may run as root, which is exempt from that limit.
 #pragma once
 
 #include <cstddef>
@@ -8,7 +9,8 @@
 
 namespace troupe::test {
 
-/// While it lives, creating a thread fails, because the default stack is larger than the address space.
+/// Makes thread creation fail while this object exists, by setting a default stack size larger than the
+/// address space.
 class no_new_threads {
  public:
   no_new_threads() {

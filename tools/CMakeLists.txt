@@ -1,7 +1,7 @@
-# The schema compiler's plugin, the command, the simulator, the demo.
+# The schema compiler plugin, the troupe command, the simulator, the benchmarks and the demo.
 
-# As in framework/, a target is one translation unit unless it says otherwise. Most of the compile time of a tool goes
-# into the headers of CLI11, nlohmann/json and toml++.
+# As in framework/, targets are unity builds by default. Most of a tool's compile time is spent on the headers of CLI11,
+# nlohmann/json and toml++.
 if(NOT DEFINED CMAKE_UNITY_BUILD)
   set(CMAKE_UNITY_BUILD ON)
 endif()
@@ -18,15 +18,15 @@ if(TROUPE_TOOLS OR TROUPE_EXAMPLES OR TROUPE_TESTS OR TROUPE_BENCHMARKS)
     add_subdirectory(cli)
     add_subdirectory(packaging)
   else()
-    message(WARNING "The command troupe and the demo are left out, because they need troupe::gateway.")
+    message(WARNING "Skipping the troupe command and the demo, because they require troupe::gateway.")
   endif()
 endif()
 if(TROUPE_BENCHMARKS)
-  # Not part of `all`: the tests and the demo do without.
+  # The benchmarks are not part of `all`, because the tests and the demo do not need them.
   add_subdirectory(benchmarks EXCLUDE_FROM_ALL)
 endif()
 if(TROUPE_EXAMPLES AND TARGET troupe_gateway)
-  # What tools/demo runs, and nothing else: each program of it says add_dependencies(demo <program>).
+  # Builds only the programs that tools/demo runs. Each one registers itself with add_dependencies(demo <program>).
   add_custom_target(demo)
   add_subdirectory(demo_program)
 endif()

@@ -1,4 +1,5 @@
-// An account: one object for each name, somewhere in the cluster. It calls nobody, so it waits for nobody.
+// A bank account as a virtual actor: the cluster runs one instance per account name and persists its state.
+// An account never calls another actor, so it cannot take part in a deadlock.
 #pragma once
 
 #include <troupe/troupe.hpp>
@@ -22,16 +23,17 @@ class account final : public bank::AccountService {
 
   troupe::task<> book(troupe::context&, BookParams::Reader params, BookResults::Builder results) override {
     co_await state_.save([&](State::Builder next) {
-      auto own = bookings_of(params.getTeller(), next);
-      // A refusal is kept, too: the same call may come again when the money is there.
-      if (params.getNumber() > own.getLastNumber()) {
-        own.setLastNumber(params.getNumber());
-        own.setLastBooked(next.getBalance() + params.getCents() >= 0);
-        const auto cents = own.getLastBooked() ? params.getCents() : 0;
-        own.setSum(own.getSum() + cents);
+      auto bookings = find_or_add_bookings(params.getTeller(), next);
+      // Record the outcome even if the booking is declined. Otherwise a retry of the same call could succeed
+      // later, once the balance is high enough.
+      if (params.getNumber() > bookings.getLastNumber()) {
+        bookings.setLastNumber(params.getNumber());
+        bookings.setLastBooked(next.getBalance() + params.getCents() >= 0);
+        const auto cents = bookings.getLastBooked() ? params.getCents() : 0;
+        bookings.setSum(bookings.getSum() + cents);
         next.setBalance(next.getBalance() + cents);
       }
-      results.setBooked(params.getNumber() == own.getLastNumber() && own.getLastBooked());
+      results.setBooked(params.getNumber() == bookings.getLastNumber() && bookings.getLastBooked());
     });
   }
 
@@ -42,15 +44,15 @@ class account final : public bank::AccountService {
   }
 
  private:
-  /// Added where it has none.
-  State::Bookings::Builder bookings_of(capnp::Text::Reader teller, State::Builder next) const {
-    const auto before = state_->getTellers();
-    for (unsigned i = 0; i < before.size(); ++i)
-      if (before[i].getTeller() == teller) return next.getTellers()[i];
-    auto all = next.initTellers(before.size() + 1);
-    for (unsigned i = 0; i < before.size(); ++i) all.setWithCaveats(i, before[i]);
-    all[before.size()].setTeller(teller);
-    return all[before.size()];
+  /// Returns the bookings of `teller` in `next`, adding an empty entry if needed.
+  State::Bookings::Builder find_or_add_bookings(capnp::Text::Reader teller, State::Builder next) const {
+    const auto old_tellers = state_->getTellers();
+    for (unsigned i = 0; i < old_tellers.size(); ++i)
+      if (old_tellers[i].getTeller() == teller) return next.getTellers()[i];
+    auto new_tellers = next.initTellers(old_tellers.size() + 1);
+    for (unsigned i = 0; i < old_tellers.size(); ++i) new_tellers.setWithCaveats(i, old_tellers[i]);
+    new_tellers[old_tellers.size()].setTeller(teller);
+    return new_tellers[old_tellers.size()];
   }
 
   troupe::state<State> state_;

@@ -1,5 +1,7 @@
-// Counts the bank's money while transfers go on. Balances that are read one after the other do not add up, so
-// each teller counts what it has booked, in a turn of its own.
+// Checks that no money was lost or created, while transfers keep running.
+//
+// Balances that are read one at a time are not a consistent snapshot. The audit therefore subtracts all
+// bookings from the balances, and then asks each teller to total its own bookings between two transfers.
 #pragma once
 
 #include <cstdint>
@@ -11,32 +13,32 @@
 
 #include "bank.troupe.hpp"
 
-struct money {
-  std::int64_t paid_in = 0, there = 0;  // cents
+struct audit_totals {
+  std::int64_t deposited = 0, accounted_for = 0;  // in cents; equal if the bank is consistent
 };
 
-/// `accounts` are all that there are. Throws troupe::call_failed.
-inline money audit(const troupe::node& node, const std::vector<std::string>& accounts) {
-  money counted;
+/// `accounts` must list every account in the bank. Throws `troupe::call_failed` if a call fails.
+inline audit_totals audit(const troupe::node& node, const std::vector<std::string>& accounts) {
+  audit_totals totals;
   std::set<std::string> tellers;
   for (const auto& name : accounts) {
-    const auto told = node.client<bank::Account>().statement(name).wait();
-    const auto state = told.value().getState();
-    counted.paid_in += state.getOpenedWith();
-    counted.there += state.getBalance();
-    for (const auto each : state.getTellers()) {
-      counted.there -= each.getSum();
-      tellers.insert(each.getTeller());
+    const auto reply = node.client<bank::Account>().statement(name).wait();
+    const auto state = reply.value().getState();
+    totals.deposited += state.getOpenedWith();
+    totals.accounted_for += state.getBalance();
+    for (const auto bookings : state.getTellers()) {
+      totals.accounted_for -= bookings.getSum();
+      tellers.insert(bookings.getTeller());
     }
   }
   for (const auto& name : tellers) {
-    const auto ask = [&](bank::Teller::AuditParams::Builder params) {
+    const auto fill_params = [&](bank::Teller::AuditParams::Builder params) {
       params.setTeller(name);
-      auto all = params.initAccounts(static_cast<unsigned>(accounts.size()));
-      for (unsigned i = 0; i < all.size(); ++i) all.set(i, accounts[i]);
+      auto account_list = params.initAccounts(static_cast<unsigned>(accounts.size()));
+      for (unsigned i = 0; i < account_list.size(); ++i) account_list.set(i, accounts[i]);
     };
-    const auto told = node.client<bank::Teller>().audit(ask).wait();
-    counted.there += told.value().getSum();
+    const auto reply = node.client<bank::Teller>().audit(fill_params).wait();
+    totals.accounted_for += reply.value().getSum();
   }
-  return counted;
+  return totals;
 }

@@ -6,11 +6,13 @@ $Cxx.namespace("bank");
 
 interface Account $Troupe.service("bank.Account") $Troupe.virtualActor $Troupe.timeout("10s") {
   open @0 (account :Text $Troupe.affinityKey, cents :UInt32) -> (balance :Int64) $Troupe.idempotency(idempotent);
-  # The only way for money into the bank. An account that was opened with money stays as it is.
+  # Makes the initial deposit, which is the only way that money enters the bank. Does nothing if the account already
+  # has an initial deposit.
 
   book @1 (account :Text $Troupe.affinityKey, teller :Text, number :UInt64, cents :Int64) -> (booked :Bool)
       $Troupe.idempotency(idempotent) $Troupe.allow("node:*");
-  # Half of a transfer, once for each of a teller's numbers. Not booked where the balance would fall below 0.
+  # Applies the debit or the credit of a transfer, at most once for each teller and order number. `booked` is false
+  # if the balance would fall below 0.
 
   statement @2 (account :Text $Troupe.affinityKey) -> (state :AccountState) $Troupe.idempotency(readOnly);
 }
@@ -29,19 +31,20 @@ struct AccountState {
 }
 
 interface Teller $Troupe.service("bank.Teller") $Troupe.virtualActor $Troupe.timeout("10s") {
-  # Makes one transfer after the other. Each client has its own, by any name.
+  # Runs transfers one at a time. Each client uses its own teller, under a name of its choice.
 
   transfer @0 (teller :Text $Troupe.affinityKey, order :Order) -> (paid :Bool) $Troupe.idempotency(idempotent);
-  # Not paid where the money is not there. Once it has begun it is brought to its end, whatever dies; the same order
-  # again tells how it has ended.
+  # `paid` is false if the funds are insufficient. A transfer that has started always finishes, even if nodes crash.
+  # Sending the same order again returns its outcome.
 
   audit @1 (teller :Text $Troupe.affinityKey, accounts :List(Text)) -> (sum :Int64) $Troupe.idempotency(idempotent);
-  # All that it has booked there, counted between two transfers: 0, if those are all accounts.
+  # Returns the sum of this teller's bookings in `accounts`, taken between two transfers. The sum is 0 if `accounts`
+  # lists every account.
 }
 
 struct Order {
   number @0 :UInt64;
-  # Higher than that of the teller's last one, as cheques are numbered.
+  # Must be higher than the number of the teller's previous order.
   from @1 :Text;
   to @2 :Text;
   cents @3 :UInt32;

@@ -1,4 +1,4 @@
-// A node of the bank: it has its share of the accounts, and of the tellers.
+// The bank's server. Each node hosts a share of the account and teller actors.
 #include <string>
 
 #include <troupe/troupe.hpp>
@@ -7,14 +7,15 @@
 #include "teller.hpp"
 
 int main(int argc, char** argv) {
-  std::string place = "bank.db";
-  troupe::program_options own("A branch of the bank.");
-  own.add("store", place, "Where the money is: a file, or postgresql://HOST/DATABASE.");
-  return troupe::run(argc, argv, own, [&](troupe::node& node) {
-    const auto store = troupe::open_store(place);
-    // An auditor must not be shown an old statement.
-    const troupe::service_config how{.actors = {.consistency = troupe::consistency::lease}};
-    node.host_virtual<account>(how, store);
-    node.host_virtual<teller>(how, store, node.client<bank::Account>());
+  std::string store_location = "bank.db";
+  troupe::program_options options("Host a share of the bank's accounts and tellers.");
+  options.add("store", store_location,
+              "Where actor state is stored: a SQLite file, or postgresql://HOST/DATABASE.");
+  return troupe::run(argc, argv, options, [&](troupe::node& node) {
+    const auto store = troupe::open_store(store_location);
+    // Leases prevent stale reads from a previous owner, which would break an audit.
+    const troupe::service_config config{.actors = {.consistency = troupe::consistency::lease}};
+    node.host_virtual<account>(config, store);
+    node.host_virtual<teller>(config, store, node.client<bank::Account>());
   });
 }

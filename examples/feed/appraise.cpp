@@ -1,4 +1,5 @@
-// Sends a stream: lots to appraise, a number a line, and prints what they are worth.
+// A client-streaming example: reads lot sizes from stdin, streams them to the ticker and prints their total
+// value.
 #include <cstdio>
 #include <iostream>
 
@@ -14,10 +15,10 @@ int main(int argc, char** argv) {
     if (!lots) return std::fprintf(stderr, "%s\n", lots.error().explain().c_str()), 1;
     for (std::uint32_t size = 0; std::cin >> size;)
       if (!lots.send([size](feed::Lot::Builder lot) { lot.setSize(size); }).wait()) break;
-    const auto worth = lots.finish().wait();
-    if (!worth) return std::fprintf(stderr, "%s\n", worth.error().explain().c_str()), 1;
-    std::printf("%u lots: %.2f\n", worth->getLots(), worth->getValue());
-  } catch (const std::exception& problem) {  // no cluster there
-    return std::fprintf(stderr, "feed_appraise: %s\n", problem.what()), 1;
+    const auto reply = lots.finish().wait();
+    if (!reply) return std::fprintf(stderr, "%s\n", reply.error().explain().c_str()), 1;
+    std::printf("%u lots: %.2f\n", reply->getLots(), reply->getValue());
+  } catch (const std::exception& error) {  // the cluster is unreachable
+    return std::fprintf(stderr, "feed_appraise: %s\n", error.what()), 1;
   }
 }

@@ -6,16 +6,16 @@ $Cxx.namespace("feed");
 
 interface Ticker $Troupe.service("feed.Ticker") $Troupe.idempotency(readOnly) {
   watch @0 (symbol :Text, after :UInt64 $Troupe.resumeAfter) -> (ticks :Troupe.Stream(Tick));
-  # The ticks behind that number as they come, ten a second; 0: from now on.
+  # Streams the ticks that follow tick number `after`, ten per second. If `after` is 0, starts at the current tick.
   appraise @1 (symbol :Text, lots :Troupe.Stream(Lot)) -> (lots :UInt32, value :Float64);
-  # What all of them would bring, each at the price of the moment when it is read.
+  # Returns the number of lots and their total value. Each lot is priced at the time when the server reads it.
 }
 
 struct Tick {
   number @0 :UInt64 $Troupe.position;
   price @1 :Float64;
   from @2 :Text;
-  # Which replica says so.
+  # The name of the replica that sent this tick.
 }
 
 struct Lot {

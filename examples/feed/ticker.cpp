@@ -1,5 +1,5 @@
-// A service that streams. Every replica can go on where another one has stopped: a tick's number is the time,
-// in tenths of a second, and its price follows from both.
+// A streaming service. A tick's number is the current time in tenths of a second, and its price depends only
+// on the symbol and that number. Any replica can therefore resume a stream that another replica started.
 #include <chrono>
 #include <cmath>
 
@@ -11,13 +11,13 @@ namespace {
 
 using namespace std::chrono_literals;
 
-std::uint64_t latest() {
+std::uint64_t current_tick() {
   return static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch() / 100ms);
 }
 
-double price(capnp::Text::Reader symbol, std::uint64_t at) {
+double price(capnp::Text::Reader symbol, std::uint64_t tick_number) {
   const auto phase = static_cast<double>(troupe::affinity_of(symbol) % 1000);
-  return 100 + 10 * std::sin(phase + static_cast<double>(at) / 50);
+  return 100 + 10 * std::sin(phase + static_cast<double>(tick_number) / 50);
 }
 
 class ticker final : public feed::TickerService {
@@ -26,10 +26,11 @@ class ticker final : public feed::TickerService {
 
   troupe::task<> watch(troupe::context& ctx, WatchParams::Reader params, WatchResults::Builder,
                        troupe::sink<feed::Tick> ticks) override {
-    for (auto last = params.getAfter() > 0 ? params.getAfter() : latest() - 1;;) {
-      while (last < latest()) {
+    for (auto last = params.getAfter() > 0 ? params.getAfter() : current_tick() - 1;;) {
+      while (last < current_tick()) {
         ++last;
-        co_await ticks.send([&](feed::Tick::Builder tick) {  // ends this handler where nobody reads any more
+        // If the client has stopped reading, `send` ends this handler.
+        co_await ticks.send([&](feed::Tick::Builder tick) {
           tick.setNumber(last);
           tick.setPrice(price(params.getSymbol(), last));
           tick.setFrom(node_);
@@ -41,9 +42,10 @@ class ticker final : public feed::TickerService {
 
   troupe::task<> appraise(troupe::context&, AppraiseParams::Reader params, AppraiseResults::Builder results,
                           troupe::source<feed::Lot> lots) override {
-    while (const auto lot = co_await lots.next()) {  // ends this handler where the sender has gone
+    // If the client has gone away, `next` ends this handler.
+    while (const auto lot = co_await lots.next()) {
       results.setLots(results.getLots() + 1);
-      results.setValue(results.getValue() + lot->getSize() * price(params.getSymbol(), latest()));
+      results.setValue(results.getValue() + lot->getSize() * price(params.getSymbol(), current_tick()));
     }
   }
 

@@ -1,4 +1,4 @@
-// Reads a stream, and prints what comes of it.
+// A server-streaming example: prints each tick as it arrives.
 #include <cstdio>
 
 #include <troupe/troupe.hpp>
@@ -16,7 +16,7 @@ int main(int argc, char** argv) {
                   tick->getPrice(), tick->getFrom().cStr());
       std::fflush(stdout);
     }
-  } catch (const std::exception& problem) {  // no cluster there, or the stream broke
-    return std::fprintf(stderr, "feed_watch: %s\n", problem.what()), 1;
+  } catch (const std::exception& error) {  // the cluster is unreachable, or the stream failed
+    return std::fprintf(stderr, "feed_watch: %s\n", error.what()), 1;
   }
 }

@@ -1,4 +1,4 @@
-// A client: finds the cluster through any node, asks once, prints the answer.
+// A client: connects to the cluster through any node, makes one call and prints the response.
 #include <cstdio>
 
 #include <troupe/troupe.hpp>
@@ -12,7 +12,7 @@ int main(int argc, char** argv) {
     const auto reply = node.client<hello::Greeter>().greet(argv[2]).wait();
     if (!reply) return std::fprintf(stderr, "%s\n", reply.error().explain().c_str()), 1;
     std::printf("%s (from %s)\n", reply->getGreeting().cStr(), reply->getFrom().cStr());
-  } catch (const troupe::start_error& problem) {
-    return std::fprintf(stderr, "hello_greet: %s\n", problem.what()), 1;
+  } catch (const troupe::start_error& error) {
+    return std::fprintf(stderr, "hello_greet: %s\n", error.what()), 1;
   }
 }

@@ -1,4 +1,4 @@
-// The smallest service: one method, no state.
+// A minimal server: one stateless service with one method.
 #include <troupe/troupe.hpp>
 
 #include "hello.troupe.hpp"

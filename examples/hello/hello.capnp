@@ -6,5 +6,5 @@ $Cxx.namespace("hello");
 
 interface Greeter $Troupe.service("hello.Greeter") $Troupe.timeout("500ms") {
   greet @0 (name :Text) -> (greeting :Text, from :Text) $Troupe.idempotency(readOnly);
-  # Says hello, and who says it.
+  # Returns a greeting and the name of the node that handled the call.
 }

@@ -1,4 +1,4 @@
-# An image of a project that `troupe new` has written, with Troupe's packages in its folder packages/.
+# Builds an image for a project created by `troupe new`. Put Troupe's Debian packages in packages/ first.
 FROM debian:12-slim AS runtime
 COPY packages/libtroupe0*.deb packages/troupe_*.deb /packages/
 RUN apt-get update && apt-get install -y --no-install-recommends /packages/*.deb && rm -r /var/lib/apt/lists/*
@@ -13,5 +13,5 @@ FROM runtime
 COPY --from=build /build/greeter /usr/local/bin/
 USER 65534:65534
 EXPOSE 7000/tcp 7000/udp 9100/tcp
-# No shell before it: the node itself has to get SIGTERM.
+# Use the exec form, so that SIGTERM reaches the node instead of a shell.
 ENTRYPOINT ["greeter"]

@@ -1,14 +1,15 @@
-# The name that nodes join by: the addresses of all pods of the cluster, whatever they serve. No call goes through it.
+# A headless Service for seed discovery. Its DNS name resolves to all pods of the cluster, whichever services they
+# host. Nodes use it only to join; calls go directly from pod to pod.
 apiVersion: v1
 kind: Service
 metadata:
   name: demo-seeds
 spec:
   clusterIP: None
-  publishNotReadyAddresses: true  # a node is ready when it has joined, so it has to be found before
+  publishNotReadyAddresses: true  # a node becomes ready only after joining, so seeds must resolve earlier
   selector: {app.kubernetes.io/part-of: demo}
   ports:
-    - {name: links, port: 7000, protocol: TCP}
+    - {name: rpc, port: 7000, protocol: TCP}
     - {name: gossip, port: 7000, protocol: UDP}
 ---
 apiVersion: policy/v1
@@ -27,20 +28,20 @@ metadata:
 spec:
   serviceName: demo-seeds
   replicas: 3
-  minReadySeconds: 5  # above balancing.slow_start_window: a replica takes its share before the next one goes
+  minReadySeconds: 5  # exceeds balancing.slow_start_window, so a pod is at full load before the next one stops
   selector:
     matchLabels: {app.kubernetes.io/name: greeter}
   template:
     metadata:
       labels: {app.kubernetes.io/name: greeter, app.kubernetes.io/part-of: demo}
     spec:
-      terminationGracePeriodSeconds: 30  # above drain_timeout, after which the program exits by itself
+      terminationGracePeriodSeconds: 30  # exceeds drain_timeout, after which the process exits on its own
       automountServiceAccountToken: false
       securityContext:
         fsGroup: 65534  # root owns the files of a Secret; the node reads them through this group
       volumes:
         - name: keyring
-          secret: {secretName: demo, defaultMode: 0440}  # the default, 0644, is refused
+          secret: {secretName: demo, defaultMode: 0440}  # the node rejects the default mode, 0644
       containers:
         - name: greeter
           image: demo:1
@@ -56,7 +57,7 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
-            - name: TROUPE_KEYRING  # a variable, so that the troupe command finds it too
+            - name: TROUPE_KEYRING  # set in the environment, so that the troupe CLI also uses it
               value: /etc/troupe/keyring/key
           volumeMounts:
             - {name: keyring, mountPath: /etc/troupe/keyring, readOnly: true}
@@ -70,14 +71,15 @@ spec:
             httpGet: {path: /ready, port: 9100}
             periodSeconds: 2
           livenessProbe:
-            httpGet: {path: /metrics, port: 9100}  # unlike /live, it takes a turn of the event loop
+            httpGet: {path: /metrics, port: 9100}  # unlike /live, this fails if the event loop is stuck
             timeoutSeconds: 5
           lifecycle:
             preStop:
               exec:
-                command: [sh, -c, 'troupe drain "$POD_NAME" --address "[$POD_IP]:7000" --reason "its pod ends"']
+                command: [sh, -c, 'troupe drain "$POD_NAME" --address "[$POD_IP]:7000" --reason "pod terminating"']
           resources:
-            requests: {cpu: "1", memory: 512Mi}  # the weight; a limit of cpu would stop the node in each 100 ms
+            # No CPU limit: CFS throttling could pause the node in every 100 ms period.
+            requests: {cpu: "1", memory: 512Mi}
             limits: {memory: 1Gi}
           securityContext:
             runAsNonRoot: true

@@ -1,4 +1,5 @@
-# The gateway that `troupe up` starts. In production: each node's option metrics_listen, by your service discovery.
+# Scrapes the gateway that `troupe up` starts. In production, use service discovery to scrape each node's
+# `metrics_listen` address instead.
 global:
   scrape_interval: 5s
 rule_files:

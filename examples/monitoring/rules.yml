@@ -1,8 +1,8 @@
-# What to keep as series of their own, and what to wake somebody for.
+# Prometheus recording rules and alerts for a Troupe cluster.
 groups:
   - name: troupe
     rules:
-      # Of the calls of a service, the share that failed for no reason of the application's.
+      # The fraction of each service's calls that failed, excluding application-level errors such as NOT_FOUND.
       - record: troupe:client_failures:ratio1m
         expr: |
           sum by (service) (rate(troupe_client_calls_total{code=~"UNAVAILABLE|DEADLINE_EXCEEDED|RESOURCE_EXHAUSTED|INTERNAL|UNKNOWN|DATA_LOSS"}[1m]))
@@ -14,25 +14,25 @@ groups:
         expr: troupe:client_failures:ratio1m > 0.01
         for: 1m
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the calls of {{ $labels.service }} fail"
-          description: "troupe calls and troupe explain {{ $labels.service }} tell why."
+          summary: "{{ $value | humanizePercentage }} of calls to {{ $labels.service }} are failing"
+          description: "Run troupe calls and troupe explain {{ $labels.service }} to find the cause."
       - alert: TroupeServiceOverloaded
         expr: |
           sum by (service) (rate(troupe_server_requests_total{code="RESOURCE_EXHAUSTED"}[1m]))
             / sum by (service) (rate(troupe_server_requests_total[1m])) > 0.05
         for: 2m
         annotations:
-          summary: "{{ $labels.service }} is asked for more than it can do"
+          summary: "{{ $labels.service }} is overloaded and is shedding requests"
       - alert: TroupeNodeDied
         expr: max(troupe_members{state="dead"}) > 0
         annotations:
-          summary: "{{ $value }} nodes of the cluster have died lately"
+          summary: "{{ $value }} node(s) were recently declared dead"
       - alert: TroupeEventLoopBusy
         expr: min_over_time(troupe_event_loop_delay_seconds[1m]) > 0.02
         annotations:
-          summary: "The event loop of {{ $labels.instance }} is busy for {{ $value | humanizeDuration }} at a time"
-          description: "A service on it takes long: hosting.runs_on pool or thread would keep its node responsive."
+          summary: "The event loop of {{ $labels.instance }} is delayed by {{ $value | humanizeDuration }}"
+          description: "A service is blocking the event loop. Set its hosting.runs_on to pool or thread."
       - alert: TroupeCertificateExpiring
         expr: troupe_certificate_seconds_left < 7 * 86400
         annotations:
-          summary: "The certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
+          summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"

@@ -26,14 +26,14 @@ tests:
         exp_alerts:
           - exp_labels: {service: shop.Cart}
             exp_annotations:
-              summary: "25% of the calls of shop.Cart fail"
-              description: "troupe calls and troupe explain shop.Cart tell why."
+              summary: "25% of calls to shop.Cart are failing"
+              description: "Run troupe calls and troupe explain shop.Cart to find the cause."
       - eval_time: 1m
         alertname: TroupeNodeDied
       - eval_time: 4m
         alertname: TroupeNodeDied
         exp_alerts:
           - exp_annotations:
-              summary: "1 nodes of the cluster have died lately"
+              summary: "1 node(s) were recently declared dead"
       - eval_time: 4m
         alertname: TroupeEventLoopBusy

@@ -1,4 +1,4 @@
-// A client with a policy of its own: asks a hundred times, and counts in which rack it was answered.
+// A client with a custom load-balancing policy. It makes 100 calls and prints how many each rack handled.
 #include <cstdio>
 #include <map>
 #include <memory>
@@ -6,22 +6,23 @@
 
 #include <troupe/troupe.hpp>
 
-#include "own_rack.hpp"
 #include "policy.troupe.hpp"
+#include "same_rack_policy.hpp"
 
 namespace {
 
-constexpr int questions = 100;
+constexpr int call_count = 100;
 
-int ask(const troupe::client<policy::Desk>& desk) {
-  std::map<std::string, int> answers;
-  for (int i = 0; i < questions; ++i) {
+int count_calls_by_rack(const troupe::client<policy::Desk>& desk) {
+  std::map<std::string, int> calls_by_rack;
+  for (int i = 0; i < call_count; ++i) {
     const auto reply = desk.ask().wait();
     if (!reply) return std::fprintf(stderr, "%s\n", reply.error().explain().c_str()), 1;
     const std::string node = reply->getFrom();
-    ++answers[node.substr(0, node.find('-'))];
+    ++calls_by_rack[node.substr(0, node.find('-'))];
   }
-  for (const auto& [rack, count] : answers) std::printf("rack %s answered %d\n", rack.c_str(), count);
+  for (const auto& [rack, count] : calls_by_rack)
+    std::printf("rack %s handled %d calls\n", rack.c_str(), count);
   return 0;
 }
 
@@ -31,15 +32,15 @@ int main(int argc, char** argv) {
   if (argc != 3) return std::fputs("usage: policy_ask ADDRESS:PORT RACK\n", stderr), 2;
   try {
     auto node = troupe::connect(argv[1], {.log = {.level = "warn"}});
-    if (const auto used = node.set_policy<policy::Desk>(std::make_unique<own_rack>(argv[2])); !used)
-      throw troupe::start_error(used.error());
+    if (const auto installed = node.set_policy<policy::Desk>(std::make_unique<own_rack>(argv[2])); !installed)
+      throw troupe::start_error(installed.error());
     const auto desk = node.client<policy::Desk>();
-    // A router chooses among the replicas that it has a link to: here, all of them from the first question
-    // on.
-    for (const auto& each : node.members())
-      if (each.name != node.name()) (void)desk.ask().to_node(each.id.node).wait();
-    return ask(desk);
-  } catch (const troupe::start_error& problem) {
-    return std::fprintf(stderr, "policy_ask: %s\n", problem.what()), 1;
+    // The router only picks replicas that it is connected to. Call each node once, so that all replicas are
+    // candidates from the first counted call.
+    for (const auto& member : node.members())
+      if (member.name != node.name()) (void)desk.ask().to_node(member.id.node).wait();
+    return count_calls_by_rack(desk);
+  } catch (const troupe::start_error& error) {
+    return std::fprintf(stderr, "policy_ask: %s\n", error.what()), 1;
   }
 }

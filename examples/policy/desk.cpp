@@ -1,4 +1,4 @@
-// A service of which it only matters who answers.
+// A service that returns its node's name, so that the client can see which replica was picked.
 #include <troupe/troupe.hpp>
 
 #include "policy.troupe.hpp"

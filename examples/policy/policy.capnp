@@ -6,5 +6,5 @@ $Cxx.namespace("policy");
 
 interface Desk $Troupe.service("policy.Desk") $Troupe.timeout("500ms") {
   ask @0 () -> (from :Text) $Troupe.idempotency(readOnly);
-  # Who answers.
+  # Returns the name of the node that handled the call.
 }

@@ -1,4 +1,4 @@
-// A user: asks through any node, prints what was found.
+// A client: sends a search query through any node and prints the hits.
 #include <cstdio>
 #include <string>
 
@@ -19,8 +19,8 @@ int main(int argc, char** argv) {
       std::printf("%2d  %6.2f  %s\n            %s\n", ++rank, hit.getScore(), hit.getPath().cStr(),
                   hit.getSnippet().cStr());
     std::printf("%u documents match%s\n", reply->getMatched(),
-                reply->getPartial() ? "; PARTIAL: not every shard answered" : "");
-  } catch (const troupe::start_error& problem) {
-    return std::fprintf(stderr, "search_ask: %s\n", problem.what()), 1;
+                reply->getPartial() ? " (partial result: some shards did not respond)" : "");
+  } catch (const troupe::start_error& error) {
+    return std::fprintf(stderr, "search_ask: %s\n", error.what()), 1;
   }
 }

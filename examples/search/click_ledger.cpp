@@ -12,13 +12,13 @@ namespace search {
 
 namespace {
 
-click_report report_of(const std::unordered_map<std::string, std::uint32_t>& counted) {
-  click_report told;
-  for (const auto& [click, times] : counted) {
-    ++told.clicks;
-    if (times > 1) ++told.executed_twice;
+click_report make_report(const std::unordered_map<std::string, std::uint32_t>& counts_by_id) {
+  click_report report;
+  for (const auto& [click_id, count] : counts_by_id) {
+    ++report.clicks;
+    if (count > 1) ++report.executed_twice;
   }
-  return told;
+  return report;
 }
 
 }  // namespace
@@ -26,32 +26,32 @@ click_report report_of(const std::unordered_map<std::string, std::uint32_t>& cou
 click_ledger::click_ledger(std::string journal) : journal_(std::move(journal)) {
   if (journal_.empty()) return;
   file_ = ::open(journal_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
-  if (file_ < 0)
-    throw std::runtime_error("the journal " + journal_ + " cannot be written: " + std::strerror(errno));
+  if (file_ < 0) throw std::runtime_error("cannot open journal " + journal_ + ": " + std::strerror(errno));
 }
 
 click_ledger::~click_ledger() {
   if (file_ >= 0) ::close(file_);
 }
 
-std::uint32_t click_ledger::record(std::string_view click, const std::string& path) {
+std::uint32_t click_ledger::record(std::string_view click_id, const std::string& path) {
   if (file_ < 0) {
-    ++counted_[std::string(click)];
-    return ++paths_[path];
+    ++counts_by_id_[std::string(click_id)];
+    return ++clicks_by_path_[path];
   }
-  // One write of one line: lines of several processes do not mix, and what is written survives the process.
-  const auto line = std::string(click) + "\n";
+  // A single `write` per line keeps lines from different processes from interleaving. It is unbuffered, so
+  // the line survives a crash of this process.
+  const auto line = std::string(click_id) + "\n";
   if (::write(file_, line.data(), line.size()) != static_cast<ssize_t>(line.size()))
-    throw std::runtime_error("the journal " + journal_ + " cannot be written: " + std::strerror(errno));
-  return ++paths_[path];
+    throw std::runtime_error("cannot write to journal " + journal_ + ": " + std::strerror(errno));
+  return ++clicks_by_path_[path];
 }
 
 click_report click_ledger::report() const {
-  if (file_ < 0) return report_of(counted_);
-  std::unordered_map<std::string, std::uint32_t> counted;
+  if (file_ < 0) return make_report(counts_by_id_);
+  std::unordered_map<std::string, std::uint32_t> counts_by_id;
   std::ifstream lines(journal_);
-  for (std::string click; std::getline(lines, click);) ++counted[click];
-  return report_of(counted);
+  for (std::string click_id; std::getline(lines, click_id);) ++counts_by_id[click_id];
+  return make_report(counts_by_id);
 }
 
 }  // namespace search

@@ -16,41 +16,45 @@ namespace fs = std::filesystem;
 
 namespace {
 
-struct found_file {
-  std::uint64_t rank;
+struct file_entry {
+  std::uint64_t path_hash;
   std::string path;
   std::uintmax_t bytes;
 };
 
-/// By its name only: what is surely no prose. The rest is told by its bytes.
-bool may_be_prose(const fs::path& path) {
-  static constexpr std::array others{".gz",  ".xz",  ".bz2", ".zst",  ".html", ".htm", ".css",
-                                     ".js",  ".xml", ".svg", ".json", ".png",  ".pdf", ".ps",
-                                     ".map", ".so",  ".a",   ".o",    ".pyc",  ".zip"};
+/// Rules out files by extension only. `is_text` checks the contents of the remaining files.
+bool has_text_extension(const fs::path& path) {
+  static constexpr std::array skipped_extensions{".gz",  ".xz",  ".bz2", ".zst",  ".html", ".htm", ".css",
+                                                 ".js",  ".xml", ".svg", ".json", ".png",  ".pdf", ".ps",
+                                                 ".map", ".so",  ".a",   ".o",    ".pyc",  ".zip"};
   const auto extension = path.extension().string();
-  return std::find(others.begin(), others.end(), extension) == others.end();
+  return std::find(skipped_extensions.begin(), skipped_extensions.end(), extension) ==
+         skipped_extensions.end();
 }
 
-void add_files(const fs::path& folder, std::uintmax_t file_bytes_max, std::vector<found_file>& to) {
-  std::error_code problem;
-  fs::recursive_directory_iterator entries(folder, fs::directory_options::skip_permission_denied, problem);
-  if (problem) throw std::runtime_error("the corpus " + folder.string() + ": " + problem.message());
-  for (; entries != fs::recursive_directory_iterator(); entries.increment(problem)) {
-    if (problem) throw std::runtime_error("the corpus " + folder.string() + ": " + problem.message());
-    // A file that goes away meanwhile is no reason to stop: whatever cannot be read is left out.
-    std::error_code gone;
-    if (entries->is_symlink(gone) || !entries->is_regular_file(gone) || !may_be_prose(entries->path()))
+void add_files(const fs::path& directory, std::uintmax_t max_file_bytes, std::vector<file_entry>& files) {
+  std::error_code error;
+  fs::recursive_directory_iterator entries(directory, fs::directory_options::skip_permission_denied, error);
+  if (error)
+    throw std::runtime_error("cannot read corpus directory " + directory.string() + ": " + error.message());
+  for (; entries != fs::recursive_directory_iterator(); entries.increment(error)) {
+    if (error)
+      throw std::runtime_error("cannot read corpus directory " + directory.string() + ": " + error.message());
+    // Skip files that cannot be read, for example because they were deleted during the scan.
+    std::error_code file_error;
+    if (entries->is_symlink(file_error) || !entries->is_regular_file(file_error) ||
+        !has_text_extension(entries->path()))
       continue;
-    const auto bytes = entries->file_size(gone);
-    if (gone || bytes == 0 || bytes > file_bytes_max) continue;
+    const auto bytes = entries->file_size(file_error);
+    if (file_error || bytes == 0 || bytes > max_file_bytes) continue;
     auto path = entries->path().string();
-    const auto rank = troupe::hash_of(path);
-    to.push_back({rank, std::move(path), bytes});
+    const auto path_hash = troupe::hash_of(path);
+    files.push_back({path_hash, std::move(path), bytes});
   }
 }
 
-/// The length of the UTF-8 character that begins `text`; 0 where none does. NUL counts as none.
-std::size_t character_bytes(std::string_view text) {
+/// Returns the length in bytes of the UTF-8 character at the start of `text`, or 0 if it is invalid or NUL.
+std::size_t utf8_char_length(std::string_view text) {
   const auto first = static_cast<unsigned char>(text[0]);
   if (first < 0x80) return first == 0 ? 0 : 1;
   const std::size_t bytes = first >= 0xc2 && first < 0xe0   ? 2
@@ -65,7 +69,7 @@ std::size_t character_bytes(std::string_view text) {
 
 bool is_text(std::string_view bytes) {
   while (!bytes.empty()) {
-    const auto length = character_bytes(bytes);
+    const auto length = utf8_char_length(bytes);
     if (length == 0) return false;
     bytes.remove_prefix(length);
   }
@@ -82,48 +86,49 @@ std::optional<std::string> read_text(const std::string& path, std::uintmax_t byt
 
 }  // namespace
 
-unsigned shard_of(std::string_view path, unsigned shards) {
-  return static_cast<unsigned>(troupe::mix(troupe::hash_of(path)) % shards);
+unsigned shard_of(std::string_view path, unsigned shard_count) {
+  return static_cast<unsigned>(troupe::mix(troupe::hash_of(path)) % shard_count);
 }
 
-std::vector<fs::path> default_folders() {
-  std::vector<fs::path> folders;
-  for (const auto* each : {"/usr/share/common-licenses", "/usr/share/doc", "/usr/share/perl5"})
-    if (fs::is_directory(each)) folders.emplace_back(each);
-  if (folders.empty())
+std::vector<fs::path> default_directories() {
+  std::vector<fs::path> directories;
+  for (const auto* path : {"/usr/share/common-licenses", "/usr/share/doc", "/usr/share/perl5"})
+    if (fs::is_directory(path)) directories.emplace_back(path);
+  if (directories.empty())
     throw std::runtime_error(
-        "this system has neither /usr/share/common-licenses nor /usr/share/doc: name a "
-        "folder of texts with --corpus");
-  return folders;
+        "neither /usr/share/common-licenses nor /usr/share/doc exists; pass a directory of text files with "
+        "--corpus");
+  return directories;
 }
 
-std::vector<document> read_corpus(const std::vector<fs::path>& folders, shard_choice part,
+std::vector<document> read_corpus(const std::vector<fs::path>& directories, shard_spec spec,
                                   const corpus_limits& limits) {
   std::vector<document> documents;
-  std::unordered_set<std::uint64_t> known;
-  std::size_t files_left = limits.documents_max;
-  std::uintmax_t bytes_left = limits.bytes_max;
-  bool any = false;
-  for (const auto& folder : folders) {
-    std::vector<found_file> files;
-    add_files(folder, limits.file_bytes_max, files);
-    // By hash, not by name: where the limits cut, what is left is from everywhere.
+  std::unordered_set<std::uint64_t> content_hashes;
+  std::size_t files_left = limits.max_documents;
+  std::uintmax_t bytes_left = limits.max_total_bytes;
+  bool found_any = false;
+  for (const auto& directory : directories) {
+    std::vector<file_entry> files;
+    add_files(directory, limits.max_file_bytes, files);
+    // Sort by hash instead of by name, so that the limits leave a uniform sample of the directory.
     std::sort(files.begin(), files.end(), [](const auto& a, const auto& b) {
-      return a.rank != b.rank ? a.rank < b.rank : a.path < b.path;
+      return a.path_hash != b.path_hash ? a.path_hash < b.path_hash : a.path < b.path;
     });
     for (auto& file : files) {
       if (files_left == 0) break;
       if (file.bytes > bytes_left) continue;
       --files_left;
       bytes_left -= file.bytes;
-      any = true;
-      if (shard_of(file.path, part.of) != part.number) continue;
+      found_any = true;
+      if (shard_of(file.path, spec.count) != spec.number) continue;
       auto text = read_text(file.path, file.bytes);
-      if (!text || !known.insert(troupe::hash_of(*text)).second) continue;
+      if (!text || !content_hashes.insert(troupe::hash_of(*text)).second) continue;
       documents.push_back({std::move(file.path), std::move(*text)});
     }
   }
-  if (!any) throw std::runtime_error("there is no text in the corpus " + folders.front().string());
+  if (!found_any)
+    throw std::runtime_error("no text files found in corpus directory " + directories.front().string());
   return documents;
 }
 

@@ -1,5 +1,5 @@
-// The documents to index: every file below some folders that holds plain text. Each shard reads the same list
-// and keeps its own part of it, so that nobody has to hand documents out.
+// Loads the documents to index: all plain-text files under a set of directories. Every shard lists the same
+// files and keeps only its own, so no coordinator has to distribute them.
 #pragma once
 
 #include <cstddef>
@@ -16,29 +16,31 @@ struct document {
   std::string text;  // valid UTF-8, no NUL
 };
 
-/// Keeps start-up at about a second, whatever folder is given.
+/// Limits that keep startup to about a second, however large the directories are.
 struct corpus_limits {
-  std::size_t documents_max = 4000;
-  std::uintmax_t bytes_max = 20u << 20;       // of all documents together
-  std::uintmax_t file_bytes_max = 256 << 10;  // larger files are left out
+  std::size_t max_documents = 4000;
+  std::uintmax_t max_total_bytes = 20u << 20;  // for all documents together
+  std::uintmax_t max_file_bytes = 256 << 10;   // larger files are skipped
 };
 
-/// A part of the corpus: documents whose path hashes to `number`, of `of` parts. number < of.
-struct shard_choice {
+/// Identifies shard `number` out of `count` shards. REQUIRES: `number < count`.
+struct shard_spec {
   unsigned number = 0;
-  unsigned of = 1;
+  unsigned count = 1;
 };
 
-/// The shard that holds the document of this path, 0 to shards - 1. Every node computes the same.
-unsigned shard_of(std::string_view path, unsigned shards);
+/// Returns the shard, from 0 to `shard_count - 1`, that holds the document at `path`. The result is the same
+/// on every node.
+unsigned shard_of(std::string_view path, unsigned shard_count);
 
-/// License texts and documentation, as every Debian system has them.
-std::vector<std::filesystem::path> default_folders();
+/// Returns the license and documentation directories found on Debian systems. Throws `std::runtime_error` if
+/// none of them exists.
+std::vector<std::filesystem::path> default_directories();
 
-/// The part's documents, each text once. Where the limits cut the corpus, a uniform choice is left, the same
-/// in every process. Throws std::runtime_error where a folder cannot be read, or nothing in any of them is
-/// text.
-std::vector<document> read_corpus(const std::vector<std::filesystem::path>& folders, shard_choice part,
+/// Returns the documents of one shard, without duplicates. If a directory exceeds `limits`, a uniform sample
+/// of it is used, which is the same in every process. Throws `std::runtime_error` if a directory cannot be
+/// read or no directory contains a usable file.
+std::vector<document> read_corpus(const std::vector<std::filesystem::path>& directories, shard_spec spec,
                                   const corpus_limits& limits = {});
 
 }  // namespace search

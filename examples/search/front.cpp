@@ -1,9 +1,11 @@
-// The service that users ask: sends each query to all shards at once and merges what they find.
+// The search frontend, a scatter-gather service: it sends each query to all shards in parallel and merges
+// their hits.
 //
 //   search_front --join 127.0.0.1:7000 --shard-count 3
 //
-// Ranking needs to know how rare a word is in the whole corpus, and a shard knows its own part. So words that
-// were not asked before cost one round more: the shards' statistics are summed, and kept.
+// Ranking depends on how rare a word is in the whole corpus, but each shard knows only its own documents. A
+// query with new words therefore takes an extra round trip, which sums the shards' statistics. The sums are
+// cached.
 #include <algorithm>
 #include <string>
 #include <unordered_set>
@@ -20,10 +22,10 @@ namespace {
 using shard_client = troupe::client<search::Shard>;
 using search::Shard;
 
-// Half of Front's own timeout, less what merging takes: so a shard that does not answer leaves the time to
-// ask the others for both rounds, and to say that the answer is partial.
-constexpr auto shard_limit = std::chrono::milliseconds(450);
-constexpr std::size_t words_kept_max = 50'000;
+// Slightly less than half of the timeout of `Front`. If a shard is unresponsive, there is still time for both
+// round trips and for returning a partial result.
+constexpr auto shard_timeout = std::chrono::milliseconds(450);
+constexpr std::size_t max_cached_words = 50'000;
 
 class front final : public search::FrontService {
  public:
@@ -31,29 +33,29 @@ class front final : public search::FrontService {
 
   troupe::task<> query(troupe::context& ctx, QueryParams::Reader params,
                        QueryResults::Builder results) override {
-    const auto words = search::words_of(params.getText().cStr());
-    if (words.empty()) co_return ctx.fail(troupe::code::invalid_argument, "there is no word in the query");
-    const auto corpus = co_await statistics_of(ctx, params.getText(), words);
-    std::vector<troupe::call<Shard::QueryResults>> asked;
+    const auto words = search::split_query(params.getText().cStr());
+    if (words.empty()) co_return ctx.fail(troupe::code::invalid_argument, "the query contains no words");
+    const auto corpus = co_await fetch_statistics(ctx, params.getText(), words);
+    std::vector<troupe::call<Shard::QueryResults>> calls;
     for (const auto& shard : shards_)
-      asked.push_back(shard
+      calls.push_back(shard
                           .query(ctx,
-                                 [&](Shard::QueryParams::Builder to) {
-                                   to.setText(params.getText());
-                                   to.setLimit(params.getLimit());
-                                   // Without any, a shard ranks by its own.
+                                 [&](Shard::QueryParams::Builder request) {
+                                   request.setText(params.getText());
+                                   request.setLimit(params.getLimit());
+                                   // If this is unset, the shard uses its own statistics.
                                    if (corpus.documents > 0)
-                                     search::write_statistics(corpus, to.initCorpus());
+                                     search::write_statistics(corpus, request.initCorpus());
                                  })
-                          .timeout(shard_limit));
-    const auto answers = co_await troupe::when_all(std::move(asked));
-    const auto answered =
-        std::count_if(answers.begin(), answers.end(), [](const auto& each) { return bool(each); });
-    if (answered == 0) co_return ctx.fail(answers.front().error());
+                          .timeout(shard_timeout));
+    const auto replies = co_await troupe::when_all(std::move(calls));
+    const auto success_count =
+        std::count_if(replies.begin(), replies.end(), [](const auto& reply) { return bool(reply); });
+    if (success_count == 0) co_return ctx.fail(replies.front().error());
     results.setShards(static_cast<std::uint16_t>(shards_.size()));
-    results.setAnswered(static_cast<std::uint16_t>(answered));
-    results.setPartial(static_cast<std::size_t>(answered) < shards_.size());
-    write_best(answers, params.getLimit(), results);
+    results.setAnswered(static_cast<std::uint16_t>(success_count));
+    results.setPartial(static_cast<std::size_t>(success_count) < shards_.size());
+    merge_hits(replies, params.getLimit(), results);
   }
 
   troupe::task<> recordClick(troupe::context& ctx, RecordClickParams::Reader params,
@@ -61,76 +63,80 @@ class front final : public search::FrontService {
     const auto path = params.getPath();
     const auto& shard =
         shards_[search::shard_of({path.begin(), path.size()}, static_cast<unsigned>(shards_.size()))];
-    // The user's own call names the click: also a second execution of this handler would show.
-    const auto counted = co_await shard.recordClick(ctx, path.cStr(), ctx.call_id());
-    if (!counted) co_return ctx.fail(counted.error());
-    results.setClicks(counted->getClicks());
+    // Use the id of the user's call as the click id, so that running this handler twice is also detected.
+    const auto reply = co_await shard.recordClick(ctx, path.cStr(), ctx.call_id());
+    if (!reply) co_return ctx.fail(reply.error());
+    results.setClicks(reply->getClicks());
   }
 
   troupe::task<> clickReport(troupe::context& ctx, ClickReportParams::Reader,
                              ClickReportResults::Builder results) override {
-    std::vector<troupe::call<Shard::ClickReportResults>> asked;
-    for (const auto& shard : shards_) asked.push_back(shard.clickReport(ctx));
+    std::vector<troupe::call<Shard::ClickReportResults>> calls;
+    for (const auto& shard : shards_) calls.push_back(shard.clickReport(ctx));
     std::uint64_t clicks = 0;
-    std::uint64_t twice = 0;
-    for (const auto& told : co_await troupe::when_all(std::move(asked))) {
-      if (!told) co_return ctx.fail(told.error());
-      clicks += told->getClicks();
-      twice += told->getExecutedTwice();
+    std::uint64_t executed_twice = 0;
+    for (const auto& reply : co_await troupe::when_all(std::move(calls))) {
+      if (!reply) co_return ctx.fail(reply.error());
+      clicks += reply->getClicks();
+      executed_twice += reply->getExecutedTwice();
     }
     results.setClicks(clicks);
-    results.setExecutedTwice(twice);
+    results.setExecutedTwice(executed_twice);
   }
 
  private:
-  /// Of the whole corpus, for these words; of the shards that answer, where not all do.
-  troupe::task<search::statistics> statistics_of(troupe::context& ctx, capnp::Text::Reader text,
-                                                 const std::vector<std::string>& words) {
-    const auto kept = std::all_of(words.begin(), words.end(),
-                                  [this](const auto& word) { return known_.holders.contains(word); });
-    if (kept) co_return selection(known_, words);
-    std::vector<troupe::call<Shard::StatisticsResults>> asked;
+  /// Returns the corpus-wide statistics for `words`. If some shards fail, returns the sum over the others and
+  /// does not cache it.
+  troupe::task<search::statistics> fetch_statistics(troupe::context& ctx, capnp::Text::Reader text,
+                                                    const std::vector<std::string>& words) {
+    const auto is_cached = std::all_of(words.begin(), words.end(), [this](const auto& word) {
+      return cache_.document_frequency.contains(word);
+    });
+    if (is_cached) co_return select_words(cache_, words);
+    std::vector<troupe::call<Shard::StatisticsResults>> calls;
     for (const auto& shard : shards_)
-      asked.push_back(shard.statistics(ctx, text.cStr()).timeout(shard_limit));
+      calls.push_back(shard.statistics(ctx, text.cStr()).timeout(shard_timeout));
     search::statistics sum;
-    bool complete = true;
-    for (const auto& told : co_await troupe::when_all(std::move(asked))) {
-      if (told)
-        sum.add(search::read_statistics(told->getStatistics()));
+    bool is_complete = true;
+    for (const auto& reply : co_await troupe::when_all(std::move(calls))) {
+      if (reply)
+        sum.add(search::read_statistics(reply->getStatistics()));
       else
-        complete = false;
+        is_complete = false;
     }
-    if (complete) keep(sum);
+    if (is_complete) cache_statistics(sum);
     co_return sum;
   }
 
-  static search::statistics selection(const search::statistics& from, const std::vector<std::string>& words) {
-    search::statistics chosen{from.documents, from.words, {}};
-    for (const auto& word : words) chosen.holders[word] = from.holders.at(word);
-    return chosen;
+  static search::statistics select_words(const search::statistics& source,
+                                         const std::vector<std::string>& words) {
+    search::statistics selected{source.documents, source.words, {}};
+    for (const auto& word : words) selected.document_frequency[word] = source.document_frequency.at(word);
+    return selected;
   }
 
-  void keep(const search::statistics& sum) {
-    if (known_.holders.size() >= words_kept_max) known_.holders.clear();
-    known_.documents = sum.documents;
-    known_.words = sum.words;
-    for (const auto& [word, documents] : sum.holders) known_.holders[word] = documents;
+  void cache_statistics(const search::statistics& sum) {
+    if (cache_.document_frequency.size() >= max_cached_words) cache_.document_frequency.clear();
+    cache_.documents = sum.documents;
+    cache_.words = sum.words;
+    for (const auto& [word, documents] : sum.document_frequency) cache_.document_frequency[word] = documents;
   }
 
-  /// Copies of one text, in several packages say, are one hit.
-  static void write_best(const std::vector<troupe::response<Shard::QueryResults>>& answers, std::size_t limit,
+  /// Writes the `limit` best hits of all shards to `results`. Documents with identical contents count as one
+  /// hit.
+  static void merge_hits(const std::vector<troupe::response<Shard::QueryResults>>& replies, std::size_t limit,
                          QueryResults::Builder results) {
     std::uint32_t matched = 0;
     std::vector<search::Hit::Reader> best;
-    for (const auto& answer : answers) {
-      if (!answer) continue;
-      matched += answer->getMatched();
-      for (const auto hit : answer->getHits()) best.push_back(hit);
+    for (const auto& reply : replies) {
+      if (!reply) continue;
+      matched += reply->getMatched();
+      for (const auto hit : reply->getHits()) best.push_back(hit);
     }
     std::stable_sort(best.begin(), best.end(),
-                     [](const auto& one, const auto& other) { return one.getScore() > other.getScore(); });
-    std::unordered_set<std::uint64_t> shown;
-    std::erase_if(best, [&](const auto& hit) { return !shown.insert(hit.getFingerprint()).second; });
+                     [](const auto& lhs, const auto& rhs) { return lhs.getScore() > rhs.getScore(); });
+    std::unordered_set<std::uint64_t> fingerprints;
+    std::erase_if(best, [&](const auto& hit) { return !fingerprints.insert(hit.getFingerprint()).second; });
     if (best.size() > limit) best.resize(limit);
     results.setMatched(matched);
     auto hits = results.initHits(static_cast<capnp::uint>(best.size()));
@@ -138,18 +144,19 @@ class front final : public search::FrontService {
   }
 
   std::vector<shard_client> shards_;
-  search::statistics known_;  // for the words that were asked so far
+  search::statistics cache_;  // statistics for previously queried words
 };
 
 }  // namespace
 
 int main(int argc, char** argv) {
-  unsigned shards_of = 0;
-  troupe::program_options own("The service that users ask: sends each query to all shards at once.");
-  own.add_required("shard_count", shards_of, troupe::between(1, 1000), "How many shards there are.");
-  return troupe::run(argc, argv, own, [&](troupe::node& node) {
+  unsigned shard_count = 0;
+  troupe::program_options options(
+      "Run the search frontend, which sends each query to all shards and merges the hits.");
+  options.add_required("shard_count", shard_count, troupe::between(1, 1000), "Total number of shards.");
+  return troupe::run(argc, argv, options, [&](troupe::node& node) {
     std::vector<shard_client> shards;
-    for (unsigned i = 0; i < shards_of; ++i)
+    for (unsigned i = 0; i < shard_count; ++i)
       shards.push_back(node.client<search::Shard>("search.Shard." + std::to_string(i)));
     node.host<front>({.runs_on = troupe::placement::event_loop}, shards);
   });

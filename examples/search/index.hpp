@@ -1,13 +1,14 @@
-// An inverted index with BM25 ranking: for each word, the documents that hold it and how often.
+// An inverted index with BM25 ranking. It maps each word to the documents that contain it.
 //
-// BM25 scores a document by the sum over the query's words of
+// BM25 scores a document by summing the following term over the words w of the query:
 //
-//   idf(w) * tf * (k1 + 1) / (tf + k1 * (1 - b + b * length / mean length)),  idf(w) = ln(1 + (N - n + .5) /
-//   (n + .5))
+//   idf(w) * tf * (k1 + 1) / (tf + k1 * (1 - b + b * length / mean length))
+//   idf(w) = ln(1 + (N - n + 0.5) / (n + 0.5))
 //
-// with tf the word's count in the document, n of N documents holding it. A word that few documents hold
-// weighs more; its tenth occurrence adds less than its first; a long document needs more of them. Source:
-// Robertson and Zaragoza, The Probabilistic Relevance Framework: BM25 and Beyond, 2009.
+// Here tf is the number of occurrences of w in the document, and n of the N documents contain w. Rare words
+// weigh more, repeated occurrences have diminishing returns, and long documents are penalized.
+//
+// Source: Robertson and Zaragoza, The Probabilistic Relevance Framework: BM25 and Beyond, 2009.
 #pragma once
 
 #include <cstddef>
@@ -22,29 +23,30 @@
 
 namespace search {
 
-/// The distinct words of a query, lower case, the first 16 of them.
-std::vector<std::string> words_of(std::string_view query);
+/// Returns the first 16 distinct words of `query`, in lower case.
+std::vector<std::string> split_query(std::string_view query);
 
-/// What idf and the mean length are computed from. Sums over shards.
+/// The inputs for idf and the mean document length. Adding up all shards' statistics gives those of the
+/// corpus.
 struct statistics {
   std::uint64_t documents = 0;
   std::uint64_t words = 0;
-  std::map<std::string, std::uint64_t, std::less<>> holders;  // documents that hold the word
+  std::map<std::string, std::uint64_t, std::less<>> document_frequency;  // documents per word
 
   void add(const statistics& other);
 };
 
 struct hit {
-  std::uint32_t document = 0;  // an index into documents()
+  std::uint32_t document = 0;  // position in `index::documents()`
   double score = 0;
 };
 
 struct ranking {
-  std::vector<hit> best;      // best first
-  std::uint32_t matched = 0;  // documents that hold at least one of the words
+  std::vector<hit> best;      // highest score first
+  std::uint32_t matched = 0;  // number of documents that contain at least one of the words
 };
 
-/// Immutable once built.
+/// The index of one shard. It is immutable after construction and therefore thread-safe.
 class index {
  public:
   explicit index(std::vector<document> documents);
@@ -53,10 +55,10 @@ class index {
   std::uint64_t fingerprint(std::uint32_t document) const { return fingerprints_[document]; }
 
   statistics statistics_for(const std::vector<std::string>& words) const;
-  /// By the statistics of the corpus that this index is a part of.
+  /// Returns the `limit` best documents for `words`. `corpus` holds the statistics of all shards together.
   ranking query(const std::vector<std::string>& words, std::size_t limit, const statistics& corpus) const;
-  /// About 160 bytes on one line, around the word that is rarest in the corpus of those that the document
-  /// holds.
+  /// Returns a one-line excerpt of about 160 bytes, taken around the rarest of the `words` that the document
+  /// contains.
   std::string snippet(std::uint32_t document, const std::vector<std::string>& words,
                       const statistics& corpus) const;
 
@@ -64,15 +66,15 @@ class index {
   struct posting {
     std::uint32_t document;
     std::uint32_t count;
-    std::uint32_t first;  // offset of its first occurrence, in bytes: where a snippet is taken
+    std::uint32_t first_offset;  // byte offset of the first occurrence, used for snippets
   };
-  const posting* find(const std::string& word, std::uint32_t document) const;
+  const posting* find_posting(const std::string& word, std::uint32_t document) const;
 
   std::vector<document> documents_;
   std::vector<std::uint32_t> lengths_;  // in words
   std::vector<std::uint64_t> fingerprints_;
-  std::unordered_map<std::string, std::vector<posting>> postings_;  // by document, ascending
-  std::uint64_t words_ = 0;
+  std::unordered_map<std::string, std::vector<posting>> postings_;  // each sorted by document
+  std::uint64_t word_count_ = 0;
 };
 
 }  // namespace search

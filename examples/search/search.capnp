@@ -1,9 +1,9 @@
 @0xc1b7de0f3a5d6241;
-# A full-text index over real text, in parts.
+# A sharded full-text search service.
 #
-# The corpus is split into shards; every shard has replicas that hold the same documents. The replicas of
-# shard 2 serve the interface Shard as "search.Shard.2": each shard is a service of its own to the router,
-# which balances over its replicas and fails over between them. Front asks all shards and merges.
+# The corpus is split into shards, and all replicas of a shard hold the same documents. Each shard serves the
+# interface `Shard` under its own service name, such as "search.Shard.2", so load balancing and failover happen
+# within a shard. `Front` queries all shards and merges their hits.
 
 using Troupe = import "/troupe/annotations.capnp";
 using Cxx = import "/capnp/c++.capnp";
@@ -12,55 +12,55 @@ $Cxx.namespace("search");
 struct Hit {
   path @0 :Text;
   score @1 :Float64;
-  # BM25, comparable between shards when they were asked with the same statistics.
+  # The BM25 score. Scores from different shards are comparable if the shards were given the same statistics.
   snippet @2 :Text;
-  # One line around the rarest word of the query.
+  # A one-line excerpt around the rarest word of the query.
   fingerprint @3 :UInt64;
-  # A hash of the document's text: copies of one text have one fingerprint.
+  # A hash of the document's contents, used to remove duplicates.
 }
 
 struct Statistics {
-  # What ranking needs to know of a corpus. Statistics of two shards add up, field by field.
+  # The corpus statistics that ranking needs. The statistics of several shards are combined by adding each field.
 
   documents @0 :UInt64;
   words @1 :UInt64;
-  # In all documents together.
+  # The total number of words in all documents.
   terms @2 :List(Term);
 
   struct Term {
     word @0 :Text;
     documents @1 :UInt64;
-    # That hold the word.
+    # The number of documents that contain the word.
   }
 }
 
 interface Shard $Troupe.service("search.Shard") $Troupe.timeout("500ms") {
   query @0 (text :Text, limit :UInt16 = 10, corpus :Statistics) -> (hits :List(Hit), matched :UInt32)
       $Troupe.idempotency(readOnly);
-  # The best documents of this shard for the words in `text`, best first; `matched` counts all that hold one of
-  # them. `limit` is 1 to 100. Without `corpus`, ranks by this shard's own statistics.
+  # Returns this shard's best documents for the words in `text`, highest score first. `matched` counts all documents
+  # that contain any of the words. `limit` must be 1 to 100. If `corpus` is unset, the shard uses its own statistics.
 
   statistics @1 (text :Text) -> (statistics :Statistics) $Troupe.idempotency(readOnly);
-  # For the words in `text`.
+  # Returns this shard's statistics for the words in `text`.
 
   recordClick @2 (path :Text, click :Text) -> (clicks :UInt32);
-  # A user followed a hit. Non-idempotent: counting it twice would be wrong. `click` names the click where the caller
-  # has a name for it; else the call's own id does. Answers how often this path was clicked.
+  # Records that a user clicked a hit, and returns this replica's click count for `path`. Non-idempotent: a retry
+  # could count the click twice. `click` is a unique id for the click and defaults to the call id.
 
   clickReport @3 () -> (clicks :UInt64, executedTwice :UInt64) $Troupe.idempotency(readOnly);
-  # How many clicks were counted, and how many of them more than once (which should be 0): by this replica, or,
-  # where it keeps a journal, by all that share the journal, dead ones too.
+  # Returns the number of recorded clicks, and how many of them were recorded more than once, which should be 0. The
+  # report covers this replica or, with a journal, all replicas that share the journal, including dead ones.
 }
 
 interface Front $Troupe.service("search.Front") $Troupe.timeout("1s") {
   query @0 (text :Text, limit :UInt16 = 10) -> (hits :List(Hit), matched :UInt32, shards :UInt16,
       answered :UInt16, partial :Bool) $Troupe.idempotency(readOnly);
-  # The best documents of the whole corpus. `partial` when a shard did not answer (no replica of it was left):
-  # then these are the best of the others. Fails only when no shard answers.
+  # Returns the best documents in the whole corpus. If a shard does not respond, `partial` is true and the hits come
+  # from the other shards. The call fails only if no shard responds.
 
   recordClick @1 (path :Text) -> (clicks :UInt32);
-  # Passed on to the shard that holds the document. Non-idempotent.
+  # Forwards the click to the shard that holds the document. Non-idempotent.
 
   clickReport @2 () -> (clicks :UInt64, executedTwice :UInt64) $Troupe.idempotency(readOnly);
-  # The sum over the shards' reports, one replica of each asked.
+  # Returns the sum of the reports from one replica of each shard.
 }

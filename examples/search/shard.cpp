@@ -1,4 +1,4 @@
-// One replica of one shard: indexes its part of the corpus at start, then answers queries on it.
+// One replica of a search shard. It indexes its part of the corpus at startup and then serves queries.
 //
 //   search_shard --join 127.0.0.1:7000 --shard 0 --shard-count 3 [--corpus DIR]... [--journal DIR]
 #include <cstdio>
@@ -18,24 +18,24 @@
 namespace {
 
 struct shard_arguments {
-  search::shard_choice part;
+  search::shard_spec spec;
   std::vector<std::string> corpus;
-  std::string journal;  // the folder
+  std::string journal;  // a directory; empty to disable the journal
 
-  /// Errors are exceptions, naming the option.
-  void check() const {
-    if (part.number >= part.of)
-      throw std::runtime_error("--shard: with --shard-count " + std::to_string(part.of) + " it is 0 to " +
-                               std::to_string(part.of - 1));
+  /// Throws `std::runtime_error` if an option is invalid.
+  void validate() const {
+    if (spec.number >= spec.count)
+      throw std::runtime_error("--shard is out of range: with --shard-count " + std::to_string(spec.count) +
+                               " it must be between 0 and " + std::to_string(spec.count - 1));
     if (!journal.empty() && !std::filesystem::is_directory(journal))
-      throw std::runtime_error("--journal: there is no folder " + journal);
+      throw std::runtime_error("--journal: no such directory: " + journal);
   }
-  std::vector<std::filesystem::path> folders() const {
-    return corpus.empty() ? search::default_folders()
+  std::vector<std::filesystem::path> directories() const {
+    return corpus.empty() ? search::default_directories()
                           : std::vector<std::filesystem::path>(corpus.begin(), corpus.end());
   }
   std::string journal_file() const {
-    return journal.empty() ? journal : journal + "/clicks-" + std::to_string(part.number);
+    return journal.empty() ? journal : journal + "/clicks-" + std::to_string(spec.number);
   }
 };
 
@@ -48,15 +48,16 @@ class shard final : public search::ShardService {
                        QueryResults::Builder results) override {
     const auto limit = params.getLimit();
     if (limit < 1 || limit > 100)
-      co_return ctx.fail(troupe::code::invalid_argument, "limit is 1 to 100, not " + std::to_string(limit));
-    const auto words = search::words_of(params.getText().cStr());
+      co_return ctx.fail(troupe::code::invalid_argument,
+                         "limit must be between 1 and 100, got " + std::to_string(limit));
+    const auto words = search::split_query(params.getText().cStr());
     const auto corpus =
         params.hasCorpus() ? search::read_statistics(params.getCorpus()) : index_->statistics_for(words);
-    const auto found = index_->query(words, limit, corpus);
-    results.setMatched(found.matched);
-    auto hits = results.initHits(static_cast<capnp::uint>(found.best.size()));
+    const auto ranking = index_->query(words, limit, corpus);
+    results.setMatched(ranking.matched);
+    auto hits = results.initHits(static_cast<capnp::uint>(ranking.best.size()));
     for (capnp::uint i = 0; i < hits.size(); ++i) {
-      const auto [document, score] = found.best[i];
+      const auto [document, score] = ranking.best[i];
       hits[i].setPath(index_->documents()[document].path);
       hits[i].setScore(score);
       hits[i].setSnippet(index_->snippet(document, words, corpus));
@@ -66,23 +67,23 @@ class shard final : public search::ShardService {
 
   troupe::task<> statistics(troupe::context&, StatisticsParams::Reader params,
                             StatisticsResults::Builder results) override {
-    search::write_statistics(index_->statistics_for(search::words_of(params.getText().cStr())),
+    search::write_statistics(index_->statistics_for(search::split_query(params.getText().cStr())),
                              results.initStatistics());
     co_return;
   }
 
   troupe::task<> recordClick(troupe::context& ctx, RecordClickParams::Reader params,
                              RecordClickResults::Builder results) override {
-    const std::string click = params.getClick().size() > 0 ? params.getClick().cStr() : ctx.call_id();
-    results.setClicks(clicks_.record(click, params.getPath().cStr()));
+    const std::string click_id = params.getClick().size() > 0 ? params.getClick().cStr() : ctx.call_id();
+    results.setClicks(clicks_.record(click_id, params.getPath().cStr()));
     co_return;
   }
 
   troupe::task<> clickReport(troupe::context&, ClickReportParams::Reader,
                              ClickReportResults::Builder results) override {
-    const auto told = clicks_.report();
-    results.setClicks(told.clicks);
-    results.setExecutedTwice(told.executed_twice);
+    const auto report = clicks_.report();
+    results.setClicks(report.clicks);
+    results.setExecutedTwice(report.executed_twice);
     co_return;
   }
 
@@ -94,20 +95,24 @@ class shard final : public search::ShardService {
 }  // namespace
 
 int main(int argc, char** argv) {
-  shard_arguments said;
-  troupe::program_options own(
-      "One replica of one shard: indexes its part of the corpus, answers queries on it.");
-  own.add_required("shard", said.part.number, troupe::between(0, 999), "Which shard this is.")
-      .add_required("shard_count", said.part.of, troupe::between(1, 1000), "How many shards there are.")
-      .add("corpus", said.corpus, "Folders of texts; without any, the system's documentation.")
-      .add("journal", said.journal, "A folder for files of clicks, which survive this process.");
-  return troupe::run(argc, argv, own, [&](troupe::node& node) {
-    said.check();
-    // Built here and not by the actor: an actor that is started again needs no second look at the disk.
-    const auto index = std::make_shared<const search::index>(search::read_corpus(said.folders(), said.part));
-    std::printf("shard %u of %u: %zu documents\n", said.part.number, said.part.of, index->documents().size());
+  shard_arguments args;
+  troupe::program_options options(
+      "Run one replica of a search shard, which indexes its part of the corpus and serves queries.");
+  options
+      .add_required("shard", args.spec.number, troupe::between(0, 999),
+                    "Number of this shard, starting at 0.")
+      .add_required("shard_count", args.spec.count, troupe::between(1, 1000), "Total number of shards.")
+      .add("corpus", args.corpus, "Directories of text files to index. Defaults to the system documentation.")
+      .add("journal", args.journal, "Directory for click journals, which survive a crash of this process.");
+  return troupe::run(argc, argv, options, [&](troupe::node& node) {
+    args.validate();
+    // Build the index outside the service, so that a restart of the service does not read the corpus again.
+    const auto index =
+        std::make_shared<const search::index>(search::read_corpus(args.directories(), args.spec));
+    std::printf("shard %u of %u: %zu documents\n", args.spec.number, args.spec.count,
+                index->documents().size());
     std::fflush(stdout);
-    node.host<shard>({.name = "search.Shard." + std::to_string(said.part.number)}, index,
-                     said.journal_file());
+    node.host<shard>({.name = "search.Shard." + std::to_string(args.spec.number)}, index,
+                     args.journal_file());
   });
 }

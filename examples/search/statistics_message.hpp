@@ -1,4 +1,4 @@
-// Corpus statistics between their struct and their message.
+// Converts corpus statistics to and from their Cap'n Proto message.
 #pragma once
 
 #include "index.hpp"
@@ -6,18 +6,19 @@
 
 namespace search {
 
-inline statistics read_statistics(Statistics::Reader from) {
-  statistics read{from.getDocuments(), from.getWords(), {}};
-  for (const auto term : from.getTerms()) read.holders[term.getWord().cStr()] = term.getDocuments();
-  return read;
+inline statistics read_statistics(Statistics::Reader message) {
+  statistics stats{message.getDocuments(), message.getWords(), {}};
+  for (const auto term : message.getTerms())
+    stats.document_frequency[term.getWord().cStr()] = term.getDocuments();
+  return stats;
 }
 
-inline void write_statistics(const statistics& from, Statistics::Builder to) {
-  to.setDocuments(from.documents);
-  to.setWords(from.words);
-  auto terms = to.initTerms(static_cast<capnp::uint>(from.holders.size()));
+inline void write_statistics(const statistics& stats, Statistics::Builder message) {
+  message.setDocuments(stats.documents);
+  message.setWords(stats.words);
+  auto terms = message.initTerms(static_cast<capnp::uint>(stats.document_frequency.size()));
   capnp::uint next = 0;
-  for (const auto& [word, documents] : from.holders) {
+  for (const auto& [word, documents] : stats.document_frequency) {
     terms[next].setWord(word);
     terms[next++].setDocuments(documents);
   }

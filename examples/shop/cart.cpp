@@ -1,4 +1,4 @@
-// The program of carts.
+// The server that hosts the cart service.
 #include "cart.hpp"
 
 int main(int argc, char** argv) {

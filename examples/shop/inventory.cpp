@@ -1,4 +1,4 @@
-// The program of a warehouse.
+// The server that hosts the inventory service.
 #include "inventory.hpp"
 
 int main(int argc, char** argv) {

@@ -1,4 +1,4 @@
-// A warehouse: goods, and what orders have reserved of them.
+// The inventory service. Each replica is a warehouse that tracks its own stock and reservations.
 #pragma once
 
 #include <cstdint>
@@ -23,48 +23,49 @@ class inventory_service : public InventoryService {
 
   troupe::task<> reserve(troupe::context& ctx, ReserveParams::Reader params,
                          ReserveResults::Builder results) override {
-    // First, so that no other turn comes between looking at the shelves and taking from them.
-    const auto quoted = co_await catalog_.quote(ctx, [&](auto to) { to.setItems(params.getItems()); });
-    if (!quoted) co_return ctx.fail(quoted.error());
-    const std::string order = params.getOrderId().cStr();
-    // Repeated: the first answer was lost on its way.
-    if (const auto known = reserved_.find(order); known != reserved_.end()) {
-      results.setTotalCents(known->second.cents);
+    // Suspend before checking the stock, so that no other handler can run between the check and the update.
+    const auto quote =
+        co_await catalog_.quote(ctx, [&](auto request) { request.setItems(params.getItems()); });
+    if (!quote) co_return ctx.fail(quote.error());
+    const std::string order_id = params.getOrderId().cStr();
+    // This is a retry of a call whose response was lost. Return the same result again.
+    if (const auto existing = reservations_.find(order_id); existing != reservations_.end()) {
+      results.setTotalCents(existing->second.cents);
       co_return;
     }
-    reservation wanted;
-    wanted.cents = quoted->getTotalCents();
-    for (const auto item : params.getItems()) wanted.items[item.getName().cStr()] += item.getCount();
-    for (const auto& [name, count] : wanted.items)
-      if (shelves_[name] < count)
-        co_return ctx.fail(
-            troupe::code::failed_precondition,
-            "there are " + std::to_string(shelves_[name]) + " of " + name + ", not " + std::to_string(count));
-    for (const auto& [name, count] : wanted.items) shelves_[name] -= count;
-    results.setTotalCents(wanted.cents);
-    reserved_.emplace(order, std::move(wanted));
+    reservation requested;
+    requested.cents = quote->getTotalCents();
+    for (const auto item : params.getItems()) requested.items[item.getName().cStr()] += item.getCount();
+    for (const auto& [name, count] : requested.items)
+      if (stock_[name] < count)
+        co_return ctx.fail(troupe::code::failed_precondition,
+                           "not enough " + name + " in stock: " + std::to_string(count) + " requested, " +
+                               std::to_string(stock_[name]) + " available");
+    for (const auto& [name, count] : requested.items) stock_[name] -= count;
+    results.setTotalCents(requested.cents);
+    reservations_.emplace(order_id, std::move(requested));
   }
 
   troupe::task<> release(troupe::context&, ReleaseParams::Reader params, ReleaseResults::Builder) override {
-    const auto known = reserved_.find(params.getOrderId().cStr());
-    if (known == reserved_.end()) co_return;
-    for (const auto& [name, count] : known->second.items) shelves_[name] += count;
-    reserved_.erase(known);
+    const auto existing = reservations_.find(params.getOrderId().cStr());
+    if (existing == reservations_.end()) co_return;
+    for (const auto& [name, count] : existing->second.items) stock_[name] += count;
+    reservations_.erase(existing);
   }
 
   troupe::task<> stock(troupe::context& ctx, StockParams::Reader params,
                        StockResults::Builder results) override {
     const std::string name = params.getItem().cStr();
-    const auto held = shelves_.find(name);
-    if (held == shelves_.end()) co_return ctx.fail(troupe::code::not_found, "this shop sells no " + name);
-    results.setCount(held->second);
+    const auto found = stock_.find(name);
+    if (found == stock_.end()) co_return ctx.fail(troupe::code::not_found, "unknown item: " + name);
+    results.setCount(found->second);
   }
 
  private:
   troupe::client<Catalog> catalog_;
-  std::map<std::string, std::uint32_t> shelves_{
+  std::map<std::string, std::uint32_t> stock_{
       {"tea", 10'000}, {"cup", 10'000}, {"kettle", 1'000}, {"samovar", 1}};
-  std::map<std::string, reservation> reserved_;  // by order
+  std::map<std::string, reservation> reservations_;  // by order id
 };
 
 }  // namespace shop

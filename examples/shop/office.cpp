@@ -1,4 +1,4 @@
-// The program of the catalog, and of risks.
+// A server that hosts two services in one process: catalog and risk.
 #include "office.hpp"
 
 int main(int argc, char** argv) {

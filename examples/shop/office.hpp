@@ -1,5 +1,5 @@
-// Two services in one program: what goods cost, and what may be charged. They remember nothing, so any
-// replica is as good as another.
+// The catalog service, which prices items, and the risk service, which approves charges. Both are stateless,
+// so any replica can handle any call.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@
 
 namespace shop {
 
-inline constexpr std::uint64_t charge_cents_max = 500'000;
+inline constexpr std::uint64_t max_charge_cents = 500'000;
 
 class catalog_service : public CatalogService {
  public:
@@ -21,15 +21,16 @@ class catalog_service : public CatalogService {
     std::uint64_t total = 0;
     for (const auto item : params.getItems()) {
       const std::string name = item.getName().cStr();
-      const auto listed = cents_.find(name);
-      if (listed == cents_.end()) co_return ctx.fail(troupe::code::not_found, "this shop sells no " + name);
-      total += listed->second * item.getCount();
+      const auto price = prices_in_cents_.find(name);
+      if (price == prices_in_cents_.end())
+        co_return ctx.fail(troupe::code::not_found, "unknown item: " + name);
+      total += price->second * item.getCount();
     }
     results.setTotalCents(total);
   }
 
  private:
-  std::map<std::string, std::uint64_t> cents_{
+  std::map<std::string, std::uint64_t> prices_in_cents_{
       {"tea", 450}, {"cup", 1200}, {"kettle", 5900}, {"samovar", 99900}};
 };
 
@@ -37,7 +38,7 @@ class risk_service : public RiskService {
  public:
   troupe::task<> assess(troupe::context&, AssessParams::Reader params,
                         AssessResults::Builder results) override {
-    results.setAccepted(params.getCents() <= charge_cents_max);
+    results.setAccepted(params.getCents() <= max_charge_cents);
     co_return;
   }
 };

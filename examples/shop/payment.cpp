@@ -1,4 +1,4 @@
-// The program of payments.
+// The server that hosts the payment service.
 #include "payment.hpp"
 
 int main(int argc, char** argv) {

@@ -1,4 +1,5 @@
-// Charges users, and keeps a book of it by call id, in which a call that is executed twice would show.
+// The payment service. It records each charge in a ledger with its call id, which reveals any call that was
+// executed twice.
 #pragma once
 
 #include <cstdint>
@@ -13,11 +14,11 @@
 
 namespace shop {
 
-inline constexpr std::size_t book_max = 10'000;
+inline constexpr std::size_t max_ledger_entries = 10'000;
 
-struct charge_made {
-  std::string call;
-  std::string order;
+struct ledger_entry {
+  std::string call_id;
+  std::string order_id;
   std::string user;
   std::uint64_t cents;
 };
@@ -29,53 +30,53 @@ class payment_service : public PaymentService {
   troupe::task<> charge(troupe::context& ctx, ChargeParams::Reader params,
                         ChargeResults::Builder results) override {
     if (params.getCents() == 0)
-      co_return ctx.fail(troupe::code::invalid_argument, "there is nothing to charge");
-    const auto assessed = co_await risk_.assess(ctx, params.getCents());
-    if (!assessed && assessed.error().code == troupe::code::resource_exhausted)
-      co_return ctx.fail(assessed.error());
-    // Not as UNAVAILABLE, which would leave the cart in doubt whether something was charged.
-    if (!assessed) co_return ctx.fail(troupe::code::aborted, assessed.error().message);
-    if (!assessed->getAccepted())
-      co_return ctx.fail(troupe::code::failed_precondition, "that is too much for one order");
-    const auto call = ctx.call_id();
-    if (++executions_[call] == 2) ++executed_twice_;
-    book_.push_back({call, params.getOrderId().cStr(), params.getUser().cStr(), params.getCents()});
-    receipts_[book_.back().order] = "receipt-" + call;
-    results.setReceipt("receipt-" + call);
-    if (book_.size() > book_max) forget_oldest();
+      co_return ctx.fail(troupe::code::invalid_argument, "the amount must be greater than 0");
+    const auto assessment = co_await risk_.assess(ctx, params.getCents());
+    if (!assessment && assessment.error().code == troupe::code::resource_exhausted)
+      co_return ctx.fail(assessment.error());
+    // Return ABORTED, because UNAVAILABLE would mean to the caller that the charge may have been made.
+    if (!assessment) co_return ctx.fail(troupe::code::aborted, assessment.error().message);
+    if (!assessment->getAccepted())
+      co_return ctx.fail(troupe::code::failed_precondition, "the amount exceeds the limit for one order");
+    const auto call_id = ctx.call_id();
+    if (++executions_[call_id] == 2) ++executed_twice_;
+    ledger_.push_back({call_id, params.getOrderId().cStr(), params.getUser().cStr(), params.getCents()});
+    receipts_[ledger_.back().order_id] = "receipt-" + call_id;
+    results.setReceipt("receipt-" + call_id);
+    if (ledger_.size() > max_ledger_entries) evict_oldest();
   }
 
   troupe::task<> find(troupe::context& ctx, FindParams::Reader params,
                       FindResults::Builder results) override {
-    const auto known = receipts_.find(params.getOrderId().cStr());
-    if (known == receipts_.end())
-      co_return ctx.fail(troupe::code::not_found, "nothing was charged here for this order");
-    results.setReceipt(known->second);
+    const auto found = receipts_.find(params.getOrderId().cStr());
+    if (found == receipts_.end())
+      co_return ctx.fail(troupe::code::not_found, "this replica has no charge for the order");
+    results.setReceipt(found->second);
   }
 
   troupe::task<> report(troupe::context&, ReportParams::Reader, ReportResults::Builder results) override {
-    auto charges = results.initCharges(static_cast<capnp::uint>(book_.size()));
+    auto charges = results.initCharges(static_cast<capnp::uint>(ledger_.size()));
     for (capnp::uint i = 0; i < charges.size(); ++i) {
-      charges[i].setCallId(book_[i].call);
-      charges[i].setOrderId(book_[i].order);
-      charges[i].setUser(book_[i].user);
-      charges[i].setCents(book_[i].cents);
+      charges[i].setCallId(ledger_[i].call_id);
+      charges[i].setOrderId(ledger_[i].order_id);
+      charges[i].setUser(ledger_[i].user);
+      charges[i].setCents(ledger_[i].cents);
     }
     results.setExecutedTwice(executed_twice_);
     co_return;
   }
 
  private:
-  void forget_oldest() {
-    executions_.erase(book_.front().call);
-    receipts_.erase(book_.front().order);
-    book_.pop_front();
+  void evict_oldest() {
+    executions_.erase(ledger_.front().call_id);
+    receipts_.erase(ledger_.front().order_id);
+    ledger_.pop_front();
   }
 
   troupe::client<Risk> risk_;
-  std::deque<charge_made> book_;                     // oldest first
+  std::deque<ledger_entry> ledger_;                  // oldest first
   std::map<std::string, std::uint32_t> executions_;  // by call id
-  std::map<std::string, std::string> receipts_;      // by order
+  std::map<std::string, std::string> receipts_;      // by order id
   std::uint32_t executed_twice_ = 0;
 };
 

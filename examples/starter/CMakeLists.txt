@@ -3,7 +3,7 @@ project(starter LANGUAGES CXX)
 
 find_package(troupe REQUIRED)
 
-# The interface, compiled once for all who link it.
+# The code generated from the schema, compiled once and shared by all targets below.
 add_library(api INTERFACE)
 troupe_add_idl(api greeter.capnp)
 

@@ -6,5 +6,5 @@ $Cxx.namespace("api");
 
 interface Greeter $Troupe.service("starter.Greeter") $Troupe.timeout("2s") {
   greet @0 (name :Text) -> (greeting :Text) $Troupe.idempotency(readOnly);
-  # Says hello. It changes nothing, so a call whose replica is lost is repeated at another one.
+  # Returns a greeting. The method is read-only, so if a replica fails, the call is retried on another one.
 }

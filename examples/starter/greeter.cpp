@@ -1,4 +1,4 @@
-// The program of a node: it hosts the service until it is told to end. --help lists its options.
+// The server: hosts the service until the process is asked to stop. Run it with --help to list its options.
 #include "greeter_service.hpp"
 
 int main(int argc, char** argv) {

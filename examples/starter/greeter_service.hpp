@@ -1,4 +1,5 @@
-// The service. It is an actor: its handlers take turns, so its members need no locks.
+// The service implementation. A service is an actor: only one of its handlers runs at a time, so its members
+// need no locks.
 #pragma once
 
 #include <string>

@@ -1,5 +1,5 @@
-// The greeter answers whatever befalls two of its three replicas: a hundred simulations with faults at
-// random.
+// Checks that calls keep succeeding while random faults are injected into two of the three replicas. The test
+// runs 100 simulations, each with a different seed.
 #include <iostream>
 
 #include <troupe/testing/simulate.hpp>
@@ -9,15 +9,15 @@
 using namespace std::chrono_literals;
 
 int main() {
-  const auto verdict = troupe::testing::simulate(100, [](troupe::testing::simulation& in) {
-    const auto greeter = in.host<greeter_service>(3);
-    in.start_faults({.nodes = {0, 1}});
+  const auto result = troupe::testing::simulate(100, [](troupe::testing::simulation& sim) {
+    const auto greeter = sim.host<greeter_service>(3);
+    sim.start_faults({.nodes = {0, 1}});
     for (int i = 0; i < 20; ++i) {
-      in.wait(500ms);
+      sim.wait(500ms);
       const auto reply = greeter.greet("ann").timeout(5s).wait();
-      in.check(reply.value().getGreeting() == "Hello, ann!", "ann is greeted");
+      sim.check(reply.value().getGreeting() == "Hello, ann!", "the reply greets ann");
     }
   });
-  std::cout << verdict << '\n';
-  return verdict ? 0 : 1;
+  std::cout << result << '\n';
+  return result ? 0 : 1;
 }

@@ -2,7 +2,7 @@
 #
 #   find_package(CAF 0.17.6 REQUIRED COMPONENTS core io)   ->   CAF::core, CAF::io [, CAF::openssl]
 #
-# CAF_ROOT points it elsewhere. Installed with troupe, whose own configuration uses it.
+# Set CAF_ROOT to use an installation in another location.
 include(FindPackageHandleStandardArgs)
 find_package(Threads QUIET)
 
@@ -11,7 +11,7 @@ mark_as_advanced(CAF_INCLUDE_DIR)
 
 unset(CAF_VERSION)
 if(CAF_INCLUDE_DIR AND EXISTS "${CAF_INCLUDE_DIR}/caf/config.hpp")
-  # One number: major * 10000 + minor * 100 + patch.
+  # CAF_VERSION is encoded as major * 10000 + minor * 100 + patch.
   file(STRINGS "${CAF_INCLUDE_DIR}/caf/config.hpp" caf_version_line REGEX "^#define CAF_VERSION [0-9]+")
   if(caf_version_line MATCHES "([0-9]+)$")
     math(EXPR caf_major "${CMAKE_MATCH_1} / 10000")
@@ -21,7 +21,7 @@ if(CAF_INCLUDE_DIR AND EXISTS "${CAF_INCLUDE_DIR}/caf/config.hpp")
   endif()
 endif()
 
-# What each component stands on.
+# The link dependencies of each component.
 set(caf_links_core Threads::Threads)
 set(caf_links_io CAF::core)
 set(caf_links_openssl CAF::io)

@@ -3,12 +3,12 @@
 # A module is a row of framework/layers.txt. Its static library, troupe_<module> with "_" for "/", is internal: only
 # Troupe's own tools and tests link it.
 #
-# A component is what applications link: troupe::troupe (the core), troupe::gateway, troupe::sqlite, troupe::postgres and
-# troupe::testing. Each exists in two forms. troupe_static_<component> links the modules' libraries and exposes the
+# A component is what applications link: troupe::troupe (the core), troupe::gateway, troupe::sqlite, troupe::postgres
+# and troupe::testing. Each exists in two forms. troupe_static_<component> links the modules' libraries and exposes the
 # internal headers. troupe_shared_<component> is the installed shared library. troupe::<component> is the shared one if
 # TROUPE_INSTALL is on, and the static one otherwise. A program must not mix the two forms.
 
-# The targets behind the column "libraries". The public ones appear in the module's headers.
+# Maps the "libraries" column of layers.txt to CMake targets. Public libraries are used in a module's headers.
 set(public_caf CAF::core CAF::io)
 set(public_capnp CapnProto::capnp CapnProto::capnp-rpc)
 set(public_idl troupe_idl)
@@ -28,7 +28,7 @@ set(private_xxhash xxHash::xxhash)
 # task.hpp makes a missing co_return an error with a pragma, but GCC forgets pragmas in precompiled headers.
 set(missing_return_is_error $<$<COMPILE_LANGUAGE:CXX>:-Werror=return-type>)
 
-# Adds troupe_<module>, unless an optional library or a module that it needs is missing.
+# Adds the static library troupe_<module>. Skips it if one of the module's dependencies is not available.
 function(_troupe_add_module module dependencies libraries all_modules)
   list(TRANSFORM dependencies REPLACE "/" "_")
   list(TRANSFORM dependencies PREPEND troupe_ OUTPUT_VARIABLE public)
@@ -87,7 +87,7 @@ function(_troupe_add_shared_library component file_name modules links)
   target_link_libraries(${target} PRIVATE ${links})
   set(exports "${CMAKE_CURRENT_FUNCTION_LIST_DIR}/exports.map")
   target_link_options(${target} PRIVATE LINKER:-Bsymbolic-functions "LINKER:--version-script=${exports}")
-  # A symbol that exports.map hides by mistake is then a link error. Sanitizers leave their own symbols undefined.
+  # Make it a link error if exports.map hides a symbol by mistake. Sanitizer builds need undefined symbols.
   if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")
     target_link_options(${target} PRIVATE LINKER:-z,defs)
   endif()
@@ -101,8 +101,8 @@ endfunction()
 
 # troupe_add_component(<component> MODULES <module>... LINKS <third-party target>...)
 #
-# The core finds an optional component through weak symbols, which do not make the linker keep it. So the static form
-# links the component's objects directly, and the shared form is linked without --as-needed.
+# The core finds an optional component through weak symbols, and weak references do not make the linker keep a library.
+# The static form therefore links the component's objects directly, and the shared form is linked with --no-as-needed.
 function(troupe_add_component component)
   cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "MODULES;LINKS")
   list(TRANSFORM arg_MODULES PREPEND troupe_)
@@ -110,13 +110,13 @@ function(troupe_add_component component)
   list(REMOVE_ITEM core_modules ${arg_MODULES})
   set_directory_properties(PROPERTIES TROUPE_CORE_MODULES "${core_modules}")
 
-  # Without its dependencies, the static form is just the core, so that the tools still build.
+  # If a dependency is missing, the static form contains only the core, so that the tools still build.
   add_library(troupe_static_${component} INTERFACE)
   target_link_libraries(troupe_static_${component} INTERFACE troupe_static_troupe)
   foreach(needed IN LISTS arg_MODULES arg_LINKS)
     if(NOT TARGET ${needed})
       list(JOIN arg_LINKS ", " needs)
-      message(WARNING "troupe::${component} is left out, because one of its dependencies was not found: ${needs}")
+      message(WARNING "troupe::${component} is skipped, because one of its dependencies was not found: ${needs}")
       return()
     endif()
   endforeach()
@@ -136,7 +136,9 @@ function(troupe_add_component component)
   endif()
 endfunction()
 
-# troupe_add_core_component(LINKS <third-party target>...): troupe::troupe, from the modules that no other component took.
+# troupe_add_core_component(LINKS <third-party target>...)
+#
+# Adds troupe::troupe, which consists of the modules that belong to no other component.
 function(troupe_add_core_component)
   cmake_parse_arguments(PARSE_ARGV 0 arg "" "" LINKS)
   add_library(troupe_static_troupe INTERFACE)

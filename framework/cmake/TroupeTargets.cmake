@@ -1,5 +1,5 @@
-# How this project's own targets are made: language level, warnings, compiler cache, linker; and
-# troupe_add_tool, troupe_add_test. Not installed.
+# Build settings for Troupe's own targets (language standard, warnings, compiler cache, linker), and helper functions
+# such as troupe_add_tool and troupe_add_test. Not installed.
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -7,14 +7,14 @@ set(CMAKE_CXX_EXTENSIONS OFF)
 
 find_program(TROUPE_CCACHE ccache)
 if(TROUPE_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
-  # The depend mode saves a run of the preprocessor on each miss. Without the sloppiness, ccache does not cache
-  # translation units that use a precompiled header.
+  # Depend mode saves a preprocessor run on each cache miss. The sloppiness settings let ccache cache translation units
+  # that use a precompiled header.
   set(CMAKE_CXX_COMPILER_LAUNCHER "${CMAKE_COMMAND}" -E env CCACHE_DEPEND=1
     CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime "${TROUPE_CCACHE}")
   add_compile_options($<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>)
 endif()
 
-# GCC compiles large translation units faster if it collects its garbage only above 512 MiB.
+# GCC compiles large translation units faster if its garbage collector starts only at a heap size of 512 MiB.
 add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=524288>)
 
 find_program(TROUPE_MOLD mold)
@@ -25,10 +25,10 @@ elseif(TROUPE_LLD)
   add_link_options(-fuse-ld=lld)
 endif()
 
-# Compiler errors and warnings in colour when a person looks, as ninja runs the compiler through a pipe.
+# Ninja runs the compiler through a pipe, so colored diagnostics must be requested explicitly.
 set(CMAKE_COLOR_DIAGNOSTICS ON)
 
-# install(...), unless this is a part of another project, which installs what it likes.
+# Forwards to install() if TROUPE_INSTALL is on. By default it is off when Troupe is built as a subproject.
 function(troupe_install)
   if(TROUPE_INSTALL)
     install(${ARGN})
@@ -37,15 +37,15 @@ endfunction()
 
 function(troupe_set_warnings target)
   target_compile_options(${target} PRIVATE -Wall -Wextra -Wpedantic -Wshadow -Wconversion
-    # Designated initializers leave out on purpose what has a default.
+    # Designated initializers deliberately omit members that have a default.
     -Wno-missing-field-initializers
-    # KJ's macros use it.
+    # KJ's macros use statement expressions.
     $<$<CXX_COMPILER_ID:Clang>:-Wno-gnu-statement-expression>
-    # GCC 13 and later report any function that takes a temporary and returns a reference.
+    # GCC 13 and later warn about any function that takes a temporary and returns a reference.
     $<$<AND:$<CXX_COMPILER_ID:GNU>,$<VERSION_GREATER_EQUAL:$<CXX_COMPILER_VERSION>,13>>:-Wno-dangling-reference>
-    # g++ 12 reports members of std::variant's other alternatives.
+    # GCC 12 reports false positives for the inactive alternatives of a std::variant.
     $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>
-    # Of sources that are compiled together it believes that they are headers.
+    # In a unity build, GCC treats the included source files as headers.
     $<$<AND:$<CXX_COMPILER_ID:GNU>,$<BOOL:${CMAKE_UNITY_BUILD}>>:-Wno-subobject-linkage>)
   if(TROUPE_WERROR)
     target_compile_options(${target} PRIVATE -Werror)
@@ -54,8 +54,8 @@ endfunction()
 
 # troupe_add_precompiled(<target> HEADERS <header>... [LINKS <target>...])
 #
-# A precompiled header for others to reuse (PRECOMPILED below). The compiler takes it only where the compile
-# definitions and the warnings are the same, so link what the reusing targets link that has definitions.
+# Adds a precompiled header that other targets reuse through REUSE_FROM. The compiler accepts it only if the compile
+# definitions and warning flags match, so LINKS must list every library that adds definitions to those targets.
 function(troupe_add_precompiled target)
   cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "HEADERS;LINKS")
   file(CONFIGURE OUTPUT "${CMAKE_CURRENT_BINARY_DIR}/${target}.cpp" CONTENT "")
@@ -65,7 +65,9 @@ function(troupe_add_precompiled target)
   troupe_set_warnings(${target})
 endfunction()
 
-# troupe_optimize_lightly(<target>...): -O1 instead of -O2, for code whose speed does not matter. It compiles faster.
+# troupe_optimize_lightly(<target>...)
+#
+# Uses -O1 instead of -O2, to reduce the compile time of code that is not performance-critical.
 function(troupe_optimize_lightly)
   foreach(target IN LISTS ARGN)
     if(NOT CMAKE_CXX_FLAGS_RELWITHDEBINFO MATCHES "-O0")
@@ -74,7 +76,9 @@ function(troupe_optimize_lightly)
   endforeach()
 endfunction()
 
-# troupe_add_tool(<executable> SOURCES <file>... [LINKS <target>...]): a program, in <build>/bin.
+# troupe_add_tool(<executable> SOURCES <file>... [LINKS <target>...])
+#
+# Adds an executable in <build>/bin, compiled with the project's warnings.
 function(troupe_add_tool name)
   cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "SOURCES;LINKS")
   add_executable(${name} ${arg_SOURCES})
@@ -90,10 +94,10 @@ endif()
 # troupe_add_test(<name> [SOURCES <file>...] [LINKS <target>...] [LABEL <unit|cluster|...>] [SECONDS <limit>]
 #                 [SERIAL] [OPTIMIZED])
 #
-# Adds the doctest program troupe_test_<name>, and registers it as the ctest <name>. SECONDS is its timeout (default 60).
-# SERIAL runs it alone, for tests that start many processes. Test code is compiled without optimization, which is several
-# times faster; OPTIMIZED is for tests that compute a lot themselves. Shared fixtures are included by their path below
-# tests/. The environment has TROUPE_BIN_DIR (the programs' folder) and TROUPE_SOURCE_DIR.
+# Adds the doctest program troupe_test_<name>, and registers it with ctest as <name>. SECONDS is its timeout (default:
+# 60). SERIAL runs it alone, for tests that start many processes. Test code is built without optimization, which
+# compiles several times faster; use OPTIMIZED for CPU-heavy tests. Include shared fixtures by their path relative to
+# tests/. The test runs with TROUPE_BIN_DIR (the directory of the built programs) and TROUPE_SOURCE_DIR set.
 function(troupe_add_test name)
   cmake_parse_arguments(PARSE_ARGV 1 arg "SERIAL;OPTIMIZED" "LABEL;SECONDS" "SOURCES;LINKS")
   set(target troupe_test_${name})
@@ -101,7 +105,7 @@ function(troupe_add_test name)
   target_link_libraries(${target} PRIVATE ${arg_LINKS} doctest::doctest)
   target_include_directories(${target} PRIVATE "${PROJECT_SOURCE_DIR}/tests")
   troupe_set_warnings(${target})
-  # Clang's -Wconversion includes this warning, unlike GCC's. It objects to loops over lists of literals.
+  # Unlike GCC, clang enables this warning with -Wconversion. It fires on loops over lists of literals.
   target_compile_options(${target} PRIVATE -Wno-sign-conversion)
   if(NOT arg_OPTIMIZED)
     target_compile_options(${target} PRIVATE ${troupe_test_optimization})
@@ -111,7 +115,7 @@ function(troupe_add_test name)
   if(NOT arg_LABEL)
     set(arg_LABEL unit)
   endif()
-  # The target unit_tests builds what `ctest -L unit` runs, and so on for each label.
+  # Each label has a target that builds its tests. For example, unit_tests builds the tests of `ctest -L unit`.
   if(NOT TARGET ${arg_LABEL}_tests)
     add_custom_target(${arg_LABEL}_tests)
   endif()
@@ -121,7 +125,9 @@ function(troupe_add_test name)
     ENVIRONMENT "TROUPE_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};TROUPE_SOURCE_DIR=${PROJECT_SOURCE_DIR}")
 endfunction()
 
-# troupe_limit_test(<name> LABEL <label> SECONDS <limit>): the two that every ctest has; unit and 60.
+# troupe_limit_test(<name> [LABEL <label>] [SECONDS <limit>])
+#
+# Sets a test's label (default: unit) and timeout (default: 60 seconds).
 function(troupe_limit_test name)
   cmake_parse_arguments(PARSE_ARGV 1 arg "" "LABEL;SECONDS" "")
   if(NOT arg_LABEL)
@@ -131,7 +137,7 @@ function(troupe_limit_test name)
     set(arg_SECONDS 60)
   endif()
   set(seconds ${arg_SECONDS})
-  if(TROUPE_TEST_TIMEOUT_FACTOR)  # how many times as long, where it is built to be slow
+  if(TROUPE_TEST_TIMEOUT_FACTOR)  # Slow builds, such as those with sanitizers, scale all timeouts.
     math(EXPR seconds "${arg_SECONDS} * ${TROUPE_TEST_TIMEOUT_FACTOR}")
   endif()
   set_tests_properties(${name} PROPERTIES LABELS "${arg_LABEL}" TIMEOUT ${seconds})

@@ -1,4 +1,4 @@
-# What an outside project needs: find_package(troupe), and pkg-config's troupe.pc.
+# Installs the files that downstream projects need for find_package(troupe) and pkg-config.
 include(CMakePackageConfigHelpers)
 
 set(config_dir "${CMAKE_INSTALL_LIBDIR}/cmake/troupe")
@@ -17,7 +17,7 @@ install(FILES
   DESTINATION "${config_dir}")
 install(FILES "${CMAKE_CURRENT_LIST_DIR}/once/FindCapnProto.cmake" DESTINATION "${config_dir}/once")
 
-# The prefix is where the file lies, so that `cmake --install --prefix` and packages need no second file.
+# The .pc files derive the prefix from their own location, so they work with any `cmake --install --prefix`.
 file(RELATIVE_PATH pc_to_prefix "/${CMAKE_INSTALL_LIBDIR}/pkgconfig" "/")
 configure_file("${CMAKE_CURRENT_LIST_DIR}/troupe.pc.in" "${PROJECT_BINARY_DIR}/troupe.pc" @ONLY)
 install(FILES "${PROJECT_BINARY_DIR}/troupe.pc" DESTINATION "${CMAKE_INSTALL_LIBDIR}/pkgconfig")

@@ -1,8 +1,8 @@
 @0xad0237c629d256a5;
-# What every node answers about itself: the service behind the command `troupe`.
+# The admin service, which inspects and controls a node. The `troupe` command is its main client.
 #
-# It is an ordinary service, hosted by each node under the same name; callers pin the call to the node
-# they mean. Durations are microseconds unless a name says otherwise.
+# It is an ordinary service that every node hosts under the same name, so a caller must pin each call to the node that
+# it wants. Results describe that node's own view. Durations are in microseconds.
 
 using Cxx = import "/capnp/c++.capnp";
 using Recorded = import "/troupe/recording.capnp";
@@ -11,114 +11,125 @@ using Troupe = import "/troupe/annotations.capnp";
 $Cxx.namespace("troupe::admin");
 
 const operators :Text = "operator:*";
-# Who may call the methods that change a node or show user data, unless the option `allow` has a rule for them.
+# The principals that may call the methods that change a node or reveal user data. A rule in the option `allow`
+# overrides this default.
 
 const anyMethod :UInt16 = 65535;
-# Instead of an ordinal: the first method that was measured.
+# A value for the `method` parameter of `explain`. It selects the first method that has statistics.
 
 interface Admin $Troupe.service("troupe.Admin") $Troupe.timeout("2s") {
   node @0 () -> (node :NodeInfo) $Troupe.idempotency(readOnly);
-  # Who this is.
+  # Returns the identity of this node.
 
   members @1 () -> (members :List(Member), seeds :List(Seed)) $Troupe.idempotency(readOnly);
-  # Everyone this node knows, itself included; and those of its seeds that do not answer it.
+  # Returns all members that this node knows, including itself, and the seed nodes that it has failed to reach.
 
   services @2 () -> (services :List(ServiceInfo)) $Troupe.idempotency(readOnly);
-  # What this node serves, with its counters.
+  # Returns the services that this node hosts, with their statistics.
 
   describe @3 (service :Text) -> (interfaceId :UInt64, nodes :List(Schema.Node)) $Troupe.idempotency(readOnly);
-  # The schema of a service that this node serves: its interface and everything the interface names.
-  # NOT_FOUND when this node does not serve it.
+  # Returns the schema of a service: its interface and all types that the interface refers to. Fails with NOT_FOUND if
+  # this node does not host the service.
 
   explain @4 (service :Text, method :UInt16 = .anyMethod, keyed :Bool, key :UInt64, interfaceId :UInt64 = 0,
               declaredPolicy :Text = "")
       -> (explanation :Explanation) $Troupe.idempotency(readOnly);
-  # How this node's router sees the replicas of a service, for calls of one method (its ordinal); `keyed`: with that hash
-  # of their affinity key. With the id of the interface that declares the method, replicas that lack it are shown so.
-  # A node that has not called it yet tells what it would do, by the policy that the interface has `declaredPolicy`.
+  # Returns how this node's load balancer rates the replicas of a service for calls to the method with the ordinal
+  # `method`. If `keyed` is true, `key` is the hash of the call's affinity key. If `interfaceId` names the interface
+  # that declares the method, replicas that lack the method are marked. If the node has not called the service yet, it
+  # assumes that the interface declares the policy `declaredPolicy`.
 
   connections @5 () -> (connections :List(ConnectionInfo), counters :List(Counter)) $Troupe.idempotency(readOnly);
-  # This node's connections, and everything that it counts.
+  # Returns this node's connections, and the counters of its server, router and membership protocol.
 
   fault @6 (service :Text, delayMicros :UInt64, failPercent :UInt8, rejectPercent :UInt8) -> ()
       $Troupe.idempotency(idempotent) $Troupe.allow(.operators);
-  # Makes a service of this node slow or failing, to see what its callers do; zeros end it. Those that fail count as
-  # executed; those that are refused do not, and go elsewhere. Not for this service itself. Refused as
-  # FAILED_PRECONDITION unless the node was started with faults allowed.
+  # Injects latency or errors into a service on this node. Passing all zeros clears the fault. Failed requests are
+  # reported as executed. Rejected requests are not, so callers retry them on other replicas. The delay is capped at
+  # 1 min, and the two percentages must total at most 100. The admin service itself cannot be the target. Fails with
+  # FAILED_PRECONDITION unless the option `allow_faults` is set.
 
   drain @7 (reason :Text) -> () $Troupe.idempotency(idempotent) $Troupe.allow(.operators);
-  # This node takes no new calls, finishes what it has, leaves, and ends its process.
+  # Starts a graceful shutdown. The node stops accepting calls, finishes those in flight, leaves the cluster and exits.
 
-  policy @8 (service :Text, name :Text, weights :List(Weight)) -> () $Troupe.idempotency(idempotent) $Troupe.allow(.operators);
-  # How this node's router chooses replicas of the service from now on, until the node ends. Weights that are
-  # not named stay as they are. Without a name and weights: as its options and the interface say.
+  policy @8 (service :Text, name :Text, weights :List(Weight)) -> ()
+      $Troupe.idempotency(idempotent) $Troupe.allow(.operators);
+  # Overrides the load-balancing policy that this node uses to call a service, until the node stops. Weights that are
+  # not listed keep their values. If `name` and `weights` are both empty, the override is removed.
 
   explainCall @9 (call :Text) -> (call :RecentCall) $Troupe.idempotency(readOnly) $Troupe.allow(.operators);
-  # A recent call that this node made, by its name. NOT_FOUND where another node made it, or where it was not
-  # kept: see RecentCall.
+  # Returns a recent outgoing call by its id. Fails with NOT_FOUND if another node made the call, or if this node has
+  # no record of it (see `RecentCall`).
 
   calls @10 (service :Text, limit :UInt32 = 20, tap :Bool = false, method :Text = "", minDurationMicros :UInt32 = 0)
       -> (calls :List(RecentCall)) $Troupe.idempotency(readOnly) $Troupe.allow(.operators);
-  # What this node remembers of its calls, newest first; of all services when `service` is empty.
-  # `tap`: for the next two seconds it remembers all calls of that method (empty: any) that take so long.
+  # Returns this node's recent outgoing calls, newest first. An empty `service` matches all services, and `limit` is
+  # capped at 1,000. If `tap` is true, then for the next two seconds the node records every call to `method` that takes
+  # at least `minDurationMicros`. An empty `method` matches all methods.
 
   events @11 (after :UInt64) -> (events :List(MemberEvent), last :UInt64) $Troupe.idempotency(readOnly);
-  # What happened to the members after the event of that number, as this node has seen it, oldest first. A node
-  # keeps its last 256 events; `last` is the number of its very last one.
+  # Returns the membership events whose number is greater than `after`, oldest first. A node keeps its last 256 events.
+  # `last` is the number of the newest event.
 
   join @12 (seeds :List(Text)) -> () $Troupe.idempotency(idempotent) $Troupe.allow(.operators);
-  # This node asks these too, "HOST:PORT" of nodes of its cluster's name, and remembers them as its seeds. Where
-  # it is among others already, both parts become one.
+  # Adds seed nodes, each given as "HOST:PORT", and contacts them. They must have the same cluster name as this node. If
+  # this node and the seeds belong to separate groups of members, the groups merge.
 
   keyring @13 () -> (encrypted :Bool, keys :List(ClusterKey), file :Text, error :Text) $Troupe.idempotency(readOnly)
       $Troupe.allow(.operators);
-  # The gossip keys that this node knows, the primary one first. `encrypted`: gossip is. `file`: the file that they
-  # are in, empty where there is none; `error`: why the last change is not in it.
+  # Lists the cluster keys that this node knows, primary key first. `encrypted` is true if gossip is encrypted. `file`
+  # is the path of the keyring file, or empty if there is none. `error` is set if the last change could not be saved.
 
   updateKeyring @14 (command :Data) -> (message :Text) $Troupe.idempotency(idempotent) $Troupe.allow(.operators);
-  # A change of the gossip keys, sealed as an order for this life of this node (framework/src/security) by
-  # somebody who has one of the held keys: "install KEY", "use ID", "retire ID", "retire ID compromised". It
-  # spreads from here by gossip. UNAUTHENTICATED for an order that does not open.
+  # Applies a key rotation command, whose effect then spreads by gossip. The command is "install KEY", "use ID",
+  # "retire ID" or "retire ID compromised". It must be encrypted for this process instance of the node, with a key in
+  # the state `held`. Fails with UNAUTHENTICATED if the command cannot be decrypted.
 
-  mayCall @15 (principal :Text, service :Text, method :Text) -> (allowed :Bool, reason :Text) $Troupe.idempotency(readOnly);
-  # Whether this node would allow a principal, such as "node:cart-1" or "anonymous", to call a method of a service that
-  # it serves. `reason` names the rule.
+  mayCall @15 (principal :Text, service :Text, method :Text) -> (allowed :Bool, reason :Text)
+      $Troupe.idempotency(readOnly);
+  # Returns whether this node would allow a principal, such as "node:cart-1" or "anonymous", to call a method of a
+  # service that it hosts. `reason` names the deciding rule.
 
   trace @16 (id :Text) -> (calls :List(RecentCall), logLines :List(LogLine)) $Troupe.idempotency(readOnly)
       $Troupe.allow(.operators);
-  # What this node remembers of the calls of a trace, its 32 hex digits, in the order of their ends; and what its
-  # handlers wrote to the log for it.
+  # Returns this node's recorded calls of a trace, in order of completion, and the lines that its handlers logged for
+  # the trace. `id` is the trace id as 32 hex digits.
 
   watch @17 () -> (events :Troupe.Stream(MemberEvent)) $Troupe.idempotency(readOnly);
-  # What `events` has, and then each event as it happens.
-
-  # Of a service of virtual actors that this node has, else NOT_FOUND. Keys are written as in JSON, without quotes.
+  # Streams the stored membership events, and then each new event, until the node starts to drain.
 
   actors @18 (service :Text, limit :UInt8 = 5) -> (busiest :List(LiveActor), largest :List(LiveActor))
       $Troupe.idempotency(readOnly) $Troupe.timeout("10s") $Troupe.allow(.operators);
-  # Of those that live here. Keys may be people's names.
+  # Returns the busiest and the largest virtual actors that are active on this node, up to `limit` of each. Access is
+  # restricted because actor keys may be personal data.
+  #
+  # This method, `locate` and `inspect` fail with NOT_FOUND unless this node hosts `service` as virtual actors. In all
+  # three, keys are written as in JSON, but without quotes.
 
-  locate @19 (service :Text, key :Text) -> (actor :ActorLocation) $Troupe.idempotency(readOnly) $Troupe.allow(.operators);
-  # Whose a key is, and what the store has of it.
+  locate @19 (service :Text, key :Text) -> (actor :ActorLocation)
+      $Troupe.idempotency(readOnly) $Troupe.allow(.operators);
+  # Returns the owner of a virtual actor and a summary of its row in the store. It does not activate the actor.
 
   inspect @20 (service :Text, key :Text) -> (json :Text) $Troupe.idempotency(readOnly) $Troupe.allow(.operators);
-  # Its state, as it was saved last. NOT_FOUND where there is none.
+  # Returns the last saved state of a virtual actor. Fails with NOT_FOUND if the actor has no saved state.
 
   networkFault @21 (from :Text, delayMicros :UInt64, dropPercent :UInt8) -> (members :List(Text))
       $Troupe.idempotency(idempotent) $Troupe.allow(.operators);
-  # Delays or drops what comes to this node from the members whose names match `from` now, "web-*"; zeros end it.
-  # NOT_FOUND where there are none. Refused as `fault` is.
+  # Injects latency or packet loss into the traffic that this node receives from the current members whose names match
+  # the pattern `from`, such as "web-*". Returns their names. Passing zeros clears the fault. Fails with NOT_FOUND if
+  # no other member matches, and with FAILED_PRECONDITION unless the option `allow_faults` is set.
 
   record @22 (service :Text, method :Text, sampleOneIn :UInt32 = 1) -> (items :Troupe.Stream(Recorded.RecordedItem))
       $Troupe.allow(.operators);
-  # One in so many of the calls of a service, or of one method, that this node executes from now on, until it stops; not
-  # those with streams. FAILED_PRECONDITION unless the node was started with recording allowed.
+  # Streams one in every `sampleOneIn` of the calls that this node executes for a service, until the node stops. An
+  # empty `method` matches all methods. Streaming calls are not recorded. Fails with FAILED_PRECONDITION unless the
+  # option `allow_recording` is set.
 }
 
 struct Seed {
   address @0 :Text;
   error @1 :Text;
-  # Why nothing came of asking it last, as a sentence.
+  # The reason that the last attempt to contact the seed node failed.
 }
 
 struct NodeInfo {
@@ -134,152 +145,165 @@ struct NodeInfo {
 }
 
 struct Member {
+  # A member of the cluster. `id`, `epoch` and `incarnation` are defined in gossip.capnp.
+
   id @0 :UInt64;
   epoch @1 :UInt64;
   incarnation @2 :UInt64;
   name @3 :Text;
   address @4 :Text;
   state @5 :Text;
-  # alive, suspect, dead, left
+  # One of "alive", "suspect", "dead" or "left".
   mode @6 :Text;
-  # joining, ready, draining
+  # One of "joining", "ready" or "draining".
   sinceMicros @7 :UInt64;
-  # How long it has been in this state, as seen here.
+  # The time since this node saw the member enter its current state.
   reporter @8 :Text;
-  # The name of who suspects it; empty when nobody does.
+  # The name of the node that reported the suspicion, or empty if there is none.
   roundTripMicros @9 :UInt64;
   zone @10 :Text;
   services @11 :List(Text);
   workerLag @12 :UInt8;
-  # How long work waits for its workers, as it says itself: 0, not to mention, to 3, nothing gets done.
+  # The scheduling delay that the member reports for its workers, from 0 (negligible) to 3 (no progress).
   degraded @13 :Bool;
-  # Packets to or from it get lost, say enough independent observers.
+  # True if enough independent members report packet loss to or from this member.
   lossReporters @14 :List(Text);
-  # Their names, also while they are too few.
+  # The names of the members that report packet loss, even if they are too few to set `degraded`.
   stuckServices @15 :List(Text);
-  # Services that have work but make no progress, as the member itself reports.
+  # The services that have work but make no progress, as reported by the member itself.
 }
 
 struct ClusterKey {
   id @0 :Text;
   state @1 :Text;
-  # held, retired, forgotten
+  # One of "held", "retired" or "forgotten".
   primary @2 :Bool;
-  # It is the one that seals.
+  # True if this key is used to encrypt outgoing messages.
   retiredAt @3 :UInt64;
-  # Seconds since 1970; 0 while held.
+  # The time of retirement in seconds since the Unix epoch, or 0 if the key is held.
 }
 
 struct MemberEvent {
+  # A change of one member. The fields that describe the member have their values from after the change.
+
   number @0 :UInt64;
-  # From 1 on, without gaps, since the node's start.
+  # A sequence number without gaps. It starts at 1 when this node starts.
   agoMicros @1 :UInt64;
   kind @2 :Text;
-  # joined, changed, suspected, refuted, died, left, forgotten
+  # One of "joined", "changed", "suspected", "refuted", "died", "left" or "forgotten".
   name @3 :Text;
   id @4 :UInt64;
   epoch @5 :UInt64;
   incarnation @6 :UInt64;
   address @7 :Text;
   state @8 :Text;
-  # As it is after the event, and so is the mode.
   mode @9 :Text;
   reporter @10 :Text;
-  # The name of who says so, of suspected and died.
+  # For "suspected" and "died", the name of the node that reported the event.
   workerLag @11 :UInt8;
   degraded @12 :Bool;
   services @13 :UInt32;
-  # How many it serves.
+  # The number of services that the member hosts.
 }
 
 struct ServiceInfo {
+  # The server-side statistics of one service. Counters are cumulative. `inFlight`, `limit`, `queueMicros` and
+  # `serviceMicros` have the same meaning as in `Load` of call.capnp.
+
   name @0 :Text;
   interfaceId @1 :UInt64;
   placement @2 :Text;
   inFlight @3 :UInt32;
   limit @4 :UInt32;
   requests @5 :UInt64;
-  # Admitted since start.
+  # The number of admitted requests.
   rejected @6 :UInt64;
   expired @7 :UInt64;
   failed @8 :UInt64;
-  # Answered with an error by the service's own code.
+  # The number of requests for which the handler returned an error.
   restarts @9 :UInt32;
   queueMicros @10 :UInt32;
   serviceMicros @11 :UInt32;
   redirected @12 :UInt64;
-  # Sent back to callers that know a better replica: it was fuller than they thought.
+  # The number of requests that were returned unexecuted because the queue was longer than the caller expected.
   overdue @13 :UInt32;
-  # Executed beyond their deadline, when nobody waits for them: they hold no room, but their handlers have not ended.
+  # The number of handlers that are still running after their deadline. They do not count against `limit`.
   streams @14 :UInt32;
-  # Open answers by streams. They hold no room either.
+  # The number of open streams. They do not count against `limit`.
   methods @15 :List(MethodTotals);
   callers @16 :List(CallerTotals);
   actors @17 :ActorTotals;
-  # Absent where it has no virtual actors.
+  # Set only if the service consists of virtual actors.
   queued @18 :UInt32;
-  # Requests in flight that have not started.
+  # The number of requests in flight that have not started.
   congested @19 :Bool;
-  # Whether overload control is acting on the queue.
+  # True if overload control is acting on the queue.
   rejections @20 :List(Rejections);
-  # The details of `rejected`: one entry for each reason that has occurred.
+  # A breakdown of `rejected`, with one entry for each reason that has occurred.
 
   struct Rejections {
     reason @0 :Text;
-    # For example "priority_shedding".
+    # For example, "priority_shedding".
     count @1 :UInt64;
     lastMessage @2 :Text;
-    # The error text of the latest one, with the figures that led to it.
+    # The error message of the latest rejection, which includes the measurements that caused it.
   }
 
   struct CallerTotals {
-    # What became of the requests that another service's handlers made, since the start.
+    # Cumulative statistics of the requests from one calling service.
+
     service @0 :Text;
-    # Empty: whoever is no service's handler.
+    # The calling service, or empty for requests that were not made by a handler.
     completed @1 :UInt64;
     failed @2 :UInt64;
     totalDurationMicros @3 :UInt64;
-    # All those together that were executed, from their arrival on.
+    # The total time from arrival to completion of all executed requests.
     unused4 @4 :Float64;
     # Always 0.
   }
 }
 
 struct MethodTotals {
-  # What became of the requests of a method since the start.
+  # Cumulative server-side statistics of one method.
+
   name @0 :Text;
-  # Empty: methods that the service does not have.
+  # Empty in the entry that counts requests for unknown methods.
   countsByCode @1 :List(UInt64);
-  # How many were answered with each code, by its number.
+  # The number of responses, indexed by gRPC status code.
   durations @2 :List(Bucket);
-  # How long those took that were executed, from their arrival on.
+  # A histogram of the time from arrival to completion of executed requests.
 
   struct Bucket {
     upperBoundMicros @0 :UInt64;
-    # And more than the bucket before; all ones: no bound.
+    # The inclusive upper bound. It is 2^64 - 1 in the last bucket.
     count @1 :UInt64;
+    # The number of requests in this bucket alone, excluding lower buckets.
   }
 }
 
 struct Explanation {
+  # The load balancer's view of one service.
+
   service @0 :Text;
   policy @1 :Text;
   candidates @2 :List(Candidate);
   method @3 :UInt16;
-  # The ordinal of the method that the candidates are explained for.
+  # The ordinal of the method for which the candidates were scored.
   methods @4 :List(MethodTimes);
   isDefault @5 :Bool;
-  # Nobody has chosen the policy there: what the interface says counts from the node's first call on.
+  # True if `policy` is the built-in default. A policy that the interface declares takes effect at the node's first
+  # call to the service.
   setBy @6 :Text;
-  # Where the policy comes from: default, interface, options, or runtime (Admin.policy, or the program itself).
+  # The source of the policy: "default", "interface", "options", or "runtime" if `Admin.policy` or the program set it.
   interfaceId @7 :UInt64;
-  # The interface that declares `method`; 0 if unknown.
+  # The interface that declares `method`, or 0 if it is unknown.
 }
 
 struct MethodTimes {
-  # How long calls of a method took lately, in all attempts that were answered.
+  # The recent client-side latency of one method, over all attempts that received a response.
+
   method @0 :UInt16;
-  # Its ordinal. The 32nd method that the node called shares its entry with all later ones.
+  # The method's ordinal. There are at most 32 entries, and the last one also covers all further methods.
   medianMicros @1 :UInt64;
   p99Micros @2 :UInt64;
   interfaceId @3 :UInt64;
@@ -287,26 +311,30 @@ struct MethodTimes {
 }
 
 struct Candidate {
+  # One replica, as the load balancer sees it.
+
   node @0 :Text;
   address @1 :Text;
   score @2 :Float64;
-  # The weighted sum of the terms; the lowest is chosen.
+  # The weighted sum of `terms`. Lower is better.
   terms @3 :List(Term);
   inFlight @4 :UInt32;
   share @5 :Float64;
-  # Of the calls of the last 10 s, 0 to 1.
+  # The fraction of calls, 0 to 1, that the replica received in the last 10 s.
   state @6 :Text;
-  # "healthy", or why it is chosen less: "ejected for 3 s: 5 failures in a row".
+  # "healthy", or the reason that the replica is avoided, such as an ejection by outlier detection.
   pickProbability @7 :Float64;
-  # How likely it gets the next call, 0 to 1.
+  # The probability, 0 to 1, that the replica receives the next call.
   weight @8 :UInt32;
-  # As it is hosted.
+  # The weight that the replica has registered.
 }
 
 struct Term {
+  # One component of a replica's score.
+
   name @0 :Text;
   value @1 :Float64;
-  # In [0, 1].
+  # In the range 0 to 1.
   weight @2 :Float64;
 }
 
@@ -316,80 +344,86 @@ struct Weight {
 }
 
 struct RecentCall {
-  # A call that failed, took more than one attempt, was answered with an error, went on with a stream from another
-  # replica, or took longer than 99 of 100;
-  # or is of one trace in 64. Each node keeps the last 1024 of each of these.
+  # The record of a completed outgoing call. A node records a call if it failed, took multiple attempts, received an
+  # error response, resumed a stream, was slower than the 99th percentile, or matched a tap (see `Admin.calls`). It also
+  # records the calls of one trace in 64. The last 1,024 calls are kept for each of these reasons.
+
   name @0 :Text;
+  # The call id, as accepted by `Admin.explainCall`.
   service @1 :Text;
   method @2 :Text;
   policy @3 :Text;
   idempotency @4 :Text;
   recordReason @5 :Text;
+  # One of "failed", "multiple attempts", "error response", "resumed stream", "slow", "sampled" or "tapped".
   agoMicros @6 :UInt64;
-  # Since it ended.
+  # The time since the call completed.
   elapsedMicros @7 :UInt64;
   timeoutMicros @8 :UInt64;
   code @9 :Text;
-  # "OK", or gRPC's name of its failure.
+  # The name of the gRPC status code, such as "OK" or "UNAVAILABLE".
   message @10 :Text;
-  # What its caller was told of the failure.
+  # The error message that the caller received.
   attempts @11 :List(Attempt);
   resumption @12 :Text;
-  # With which stream, behind how many items, and why; empty where it goes on with none.
+  # If the call resumed a stream, describes which stream, after how many items, and why. Otherwise it is empty.
   trace @13 :Text;
-  # W3C's trace id: 32 hex digits.
+  # The W3C trace id, as 32 hex digits.
   parentSpan @14 :Text;
-  # The span of the attempt in whose execution it was made, or of whoever called from outside: 16 hex digits; empty
-  # where it began the trace.
+  # The span id, as 16 hex digits, of the attempt or external request that caused this call. It is empty if this call
+  # started the trace.
   chainAgeMicros @15 :UInt64;
-  # When it began, since the outermost call of its chain was made; without the time on the ways between nodes.
+  # The time from the start of the top-level call to the start of this call, excluding network latency.
 }
 
 struct Attempt {
+  # One attempt of a `RecentCall`.
+
   node @0 :Text;
   address @1 :Text;
   score @2 :Float64;
   runnerUpScore @3 :Float64;
-  # The next best score; 0 where there was none.
+  # The second-best score, or 0 if there was no other candidate.
   candidates @4 :UInt32;
-  # How many were compared; 0 where that is not known.
+  # The number of replicas that were compared, or 0 if it is unknown.
   terms @5 :List(Term);
-  # Of the score, when it was chosen; kept of every attempt but most calls' first.
+  # The components of `score` when the replica was picked. It is usually empty for a call's first attempt.
   pickReason @6 :Text;
   startedMicros @7 :UInt64;
-  # After the call began.
+  # The start time, relative to the start of the call.
   elapsedMicros @8 :UInt64;
   outcome @9 :Text;
   code @10 :Text;
   outcomeDetail @11 :Text;
   nextStep @12 :Text;
-  # Why it was repeated, or not.
+  # Explains why the call was or was not retried after this attempt.
   span @13 :Text;
-  # 16 hex digits.
+  # The attempt's span id, as 16 hex digits.
 }
 
 struct LogLine {
-  # What a handler wrote to the log. Each node keeps the last 1024.
+  # A line that a handler logged. Each node keeps the last 1,024.
+
   call @0 :Text;
-  # Whose request it was answering: the call's name.
+  # The id of the call that was being handled.
   span @1 :Text;
-  # That of the attempt: 16 hex digits.
+  # The attempt's span id, as 16 hex digits.
   level @2 :Text;
   message @3 :Text;
-  # Its first 500 bytes.
+  # Truncated to 500 bytes.
 }
 
 struct ConnectionInfo {
   node @0 :Text;
   address @1 :Text;
   direction @2 :Text;
-  # out or in
+  # Either "out" or "in".
   state @3 :Text;
   queuedBytes @4 :UInt64;
   sentBytes @5 :UInt64;
   receivedBytes @6 :UInt64;
   authentication @7 :Text;
-  # What the peer has shown of itself: "none", "key", "retired key", or who it is by its certificate.
+  # How the peer authenticated: "none", "key", "retired key", or the SPIFFE ID in its certificate.
 }
 
 struct Counter {
@@ -398,50 +432,56 @@ struct Counter {
 }
 
 struct ActorTotals {
+  # Statistics of one virtual-actor service on this node. `live`, `bytes` and `shards` are current values, and the
+  # other numbers are cumulative.
+
   live @0 :UInt64;
+  # The number of active actors.
   bytes @1 :UInt64;
-  # That those take, without what their objects allocate.
+  # The memory that the active actors use, excluding memory that their own code allocates.
   shards @2 :UInt64;
-  # That this node holds, of 1,024. All that follows is since the start.
+  # The number of shards, out of 1,024, that this node owns.
   activations @3 :UInt64;
   saves @4 :UInt64;
   saveConflicts @5 :UInt64;
-  # Refused, as another owner had saved.
+  # The number of saves that the store rejected because another owner had saved first.
   failedSaves @6 :UInt64;
   reminders @7 :UInt64;
   handoffs @8 :UInt64;
-  # Actors that have left for another replica.
+  # The number of actors that were handed off to another replica.
   redirected @9 :UInt64;
-  # Calls for keys that this node did not answer for.
+  # The number of calls that were redirected because this node was not serving their key.
   error @10 :Text;
-  # Why it may not answer for its own now; empty: all is well.
+  # The reason that this node currently cannot serve its shards, or empty if it can.
 }
 
 struct LiveActor {
   key @0 :Text;
   calls @1 :UInt64;
-  # Since it was activated.
+  # The number of calls since the actor was activated.
   bytes @2 :UInt64;
-  # Of its row in the store.
+  # The size of the actor's row in the store.
 }
 
 struct ActorLocation {
   shard @0 :UInt32;
   owner @1 :Text;
+  # The name of the node that owns the shard, or empty if there is none.
   previousOwner @2 :Text;
-  # Nodes; empty: none.
+  # The name of the node that owned the shard before, or empty if there is none.
   sinceMicros @3 :UInt64;
-  # For how long it has been the owner's.
+  # The time since the shard was assigned to `owner`.
   live @4 :Bool;
-  # It is in the memory of the node that answers.
+  # True if the actor is active on the responding node.
   version @5 :UInt64;
-  # How often it was saved.
+  # The number of times that the actor has been saved.
   bytes @6 :UInt64;
   savedAgoMicros @7 :UInt64;
   reminders @8 :UInt32;
   busyMicros @9 :UInt64;
+  # If `live` is true, how long the actor has been busy with its current call.
   queuedCalls @10 :UInt32;
-  # Where it is live: for how long a turn has been under way, and how many wait for theirs.
+  # If `live` is true, the number of calls that are waiting for the actor.
   error @11 :Text;
-  # As ActorTotals has it.
+  # The reason that this node currently cannot serve its shards, or empty if it can.
 }

@@ -1,67 +1,76 @@
 @0xb90ac5ad5f11e7be;
-# What an interface's author can say about it. Import it as
+# Annotations that configure a Troupe service in its schema. Import them with
 #
 #   using Troupe = import "/troupe/annotations.capnp";
 #
-# Everything here is optional but `service`: without that annotation an interface is not callable
-# through Troupe, and the generator leaves it alone.
+# Only `service` is required. The code generator ignores interfaces that do not have it.
+#
+# Many annotations can be placed on an interface or on a method. The interface's value is then the default for the
+# methods that it declares, and a method's own value overrides it.
 
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("troupe::annotations");
 
 annotation service @0xd9eb6aa6f10dbf6b (interface) :Text;
-# The name under which replicas register and callers ask: 1 to 128 characters of A-Z a-z 0-9 . _ -, not
-# beginning with . or -.
+# The service name, which replicas register and callers look up, for example "shop.Cart". It has 1 to 128 characters
+# from A-Z a-z 0-9 . _ - and must not start with "." or "-".
 
 annotation policy @0xb5d3e9a1c7f40862 (interface) :Text;
-# By which policy callers choose a replica of the service, where neither their options nor an order to the
-# running node say otherwise: "consistent_hash". `capnpc-troupe` refuses a name that is none, and lists them.
-# It is the service's own: heirs do not inherit it.
+# The load-balancing policy that callers use for this service, for example "consistent_hash". A caller can override it
+# in its options or at runtime. If the name is unknown, `capnpc-troupe` fails and lists the valid names. Interfaces
+# that extend this one do not inherit the policy. See framework/docs/guides/load-balancing.md.
 
 annotation virtualActor @0xe3f7a9c15b2d8064 (interface) :Void;
-# The service is one object for each affinity key, on the one replica that owns the key, with a state that outlives it
-# (framework/docs/virtual-actors.md). Every method has the key, of one type, and none has a stream or is hedged. In
-# place of a `policy`, and as that the service's own.
+# Makes the service a virtual actor: there is one object per affinity key, it runs on the replica that owns the key,
+# and its state is persistent. Every method must have an affinity key of the same type, and no method may use streams
+# or hedging. This annotation replaces `policy`, and is not inherited. See framework/docs/guides/virtual-actors.md.
 
 annotation timeout @0xf4b1ac4fb6a3b2c1 (interface, method) :Text;
-# How long a call may take in all, attempts included, where the caller gives no deadline: a number and
-# a unit, "300ms", "1.5s". A method's goes before its interface's. Default 1s.
+# The timeout for the whole call, including retries, if the caller does not set one. The value is a number with a
+# unit, such as "300ms" or "1.5s". The default is "1s". See framework/docs/guides/timeouts.md.
 
 enum Idempotency {
-  # May a call be repeated when it is not known whether it was executed?
+  # Determines whether a call may be retried if an earlier attempt might have been executed.
 
   none @0;
-  # No. A call whose answer was lost fails as UNAVAILABLE. This is the default.
+  # The call is not retried. If its response is lost, it fails with UNAVAILABLE. This is the default.
 
   idempotent @1;
-  # Yes: executing it twice has the effect of executing it once.
+  # The call may be retried, because executing it twice has the same effect as executing it once.
 
   readOnly @2;
-  # Yes: it changes nothing.
+  # The call may be retried, because it has no side effects.
 }
 
 annotation idempotency @0xa3b5c8f1d2e49607 (interface, method) :Idempotency;
-# A method's goes before its interface's.
+# Declares whether a method is safe to execute more than once. See framework/docs/guides/retries.md.
 
 annotation affinityKey @0xc7e1f5a90b3d2846 (param, field) :Void;
-# Calls with equal keys prefer the same replica. On a parameter of an integer, Bool, enum, Text or Data type;
-# one a method. Where no parameter is marked, a marked field of a struct that is a parameter counts, the nearest
-# and first one: `struct User { id @0 :Text $Troupe.affinityKey; }` makes it the key of `rename(user :User, ...)`.
+# Marks the parameter that is used for sticky routing: calls with equal keys prefer the same replica. The key must be
+# an integer, Bool, enum, Text or Data, and a method can have only one.
+#
+# If no parameter is marked, the key is a marked field of a struct parameter. If there are several, the first of the
+# least deeply nested ones is used. For example, `id` is the key of `rename(user :User, ...)` given
+#
+#   struct User { id @0 :Text $Troupe.affinityKey; }
 
 annotation hedge @0x8f2d6b1e4c7a9503 (interface, method) :Bool;
-# A second attempt starts, at another replica, when the first takes longer than 95 of 100 calls of the method
-# do; the first answer wins, the other attempt is withdrawn. Only on idempotent or readOnly methods. At most
-# one a call, for at most 2% of a caller's calls of the service, within its retry budget, and never while more
-# than a quarter of the replicas are overloaded.
+# Enables request hedging. If the first attempt takes longer than the method's 95th percentile latency, the caller
+# sends a second attempt to another replica. It uses the first response and cancels the other attempt. The method must
+# be `idempotent` or `readOnly`. The default is false.
+#
+# A call is hedged at most once. By default, a caller hedges at most 2% of its calls to a service. Hedges count against
+# the retry budget, and stop while more than a quarter of the replicas are overloaded.
 
 annotation hedgeOnStall @0x9c41e7d2b5a06f83 (interface, method) :Bool;
-# Whether an attempt of an idempotent or readOnly method that has stalled (several times as slow as 99 of 100)
-# gets a second one beside it, at another replica; true unless said. Say false where executing it costs more than
-# waiting for it: a report over all orders, a call that waits long on purpose. An attempt that is lost, or whose
-# replica has fallen silent, is repeated all the same.
+# Controls stall hedging for `idempotent` and `readOnly` methods. If an attempt takes several times the method's 99th
+# percentile latency, the caller sends a second attempt to another replica. The default is true.
+#
+# Set it to false if a duplicate execution costs more than waiting, as for an expensive report or a long poll. Attempts
+# that are lost, or whose replica becomes unresponsive, are still retried.
 
 enum Criticality {
-  # Who is turned away first when a replica is overloaded.
+  # The importance of a call for load shedding, from lowest to highest.
 
   sheddable @0;
   normal @1;
@@ -69,49 +78,62 @@ enum Criticality {
 }
 
 annotation criticality @0xe6a4d3c2b1f09785 (interface, method) :Criticality;
-# A method's goes before its interface's. Where neither says, a call made in a handler is as critical as the
-# call that the handler serves, and any other is normal. An overloaded replica runs more critical requests
-# first and sheds less critical ones first.
+# An overloaded replica runs more critical requests first and sheds less critical requests first. Without this
+# annotation, a call made by a handler inherits the criticality of the request being handled, and any other call is
+# `normal`. See framework/docs/guides/load-shedding.md.
 
 enum CallCycle {
-  # What becomes of a call that comes back to a service of which a handler waits for it, as a calls b and b calls a.
+  # How to treat a call to a service that is already waiting for that call, as when A calls B and B calls A.
 
   admit @0;
-  # It is let in however full the service is: whoever waits for it holds room there until it is answered.
+  # The call is admitted even if the service is at its concurrency limit. The waiting handler holds a slot until the
+  # call completes, so it might otherwise block its own call.
   queue @1;
-  # It is let in as any other, or refused.
+  # The call goes through normal admission control, and may be rejected.
   reject @2;
-  # It is not made: FAILED_PRECONDITION at once, with the way that it took.
+  # The call is not sent. It fails immediately with FAILED_PRECONDITION, and the error shows the call chain.
 }
 
 annotation onCallCycle @0xe90ad4131df3ef30 (interface, method) :CallCycle;
-# A method's goes before its interface's. The default is `admit`. Whatever is said, no more than 32 handlers wait for one
-# call. Of virtual actors it is about the service: a call that comes back to its own key always waits.
+# Selects how cyclic calls are treated. The default is `admit`. With any value, a call chain is limited to 32 handlers.
+# For virtual actors, the annotation applies to the service as a whole; a call that returns to the same key always
+# waits for that actor.
 
 annotation allow @0xd1c8a57e3b9f2640 (interface, method) :Text;
-# The principals that may call the method, separated by spaces: "node:cart-* client:web operator:* role:clerk anonymous".
-# A method's annotation replaces that of the interface that declares it. An interface's annotation also covers the methods
-# that it inherits, in addition to their own. Without an annotation, every caller is allowed. A matching rule in the node's
-# option `allow` replaces all annotations. Without certificates, it restricts only callers that come through a gateway.
+# The principals that may call the method, separated by spaces, for example
+# "node:cart-* client:web operator:* role:clerk anonymous". Without an annotation, every caller is allowed.
+#
+# A method's annotation replaces that of the interface that declares it. An interface's annotation also covers the
+# methods that it inherits, in addition to their own. A matching rule in the node's option `allow` replaces all
+# annotations. In a cluster without certificates, only callers that come through a gateway are restricted.
+# See framework/docs/guides/security.md.
 
 annotation secret @0xf2a6c48d19e7b053 (param, field, group, union, struct) :Void;
-# It is in no recording (framework/docs/traffic.md): the node leaves it out, with all that is in it, and a replayed call has
-# its default. On a parameter, a result or a field at any depth; on a struct, wherever that is used.
+# Omits a value, with everything that it contains, from traffic recordings. A replayed call has the default value
+# instead. It can mark a parameter, a result, or a field at any depth. If it marks a struct, every value of that type
+# is omitted. See framework/docs/guides/load-testing.md.
 
 annotation position @0xbe80c9d9db3ad7e7 (field) :Void;
-# Where in its stream an item stands: on a field of the items' struct, with `resumeAfter` on a parameter of the same
-# type. A stream whose replica is lost, or drains, goes on from another one then, which is asked with the position of the
-# last item that came: none is missing and none comes twice, as far as the service keeps its word.
+# Marks the field of a stream item that holds the item's position in the stream. Together with `resumeAfter` on a
+# parameter of the same type, it makes the stream resumable. If the replica fails or drains, the caller reopens the
+# stream on another replica and passes the position of the last item that it received. No item is lost or duplicated,
+# provided that the handler honors that parameter. See framework/docs/guides/streaming.md.
 
 annotation resumeAfter @0xd8b263f893015a2f (param) :Void;
-# The stream begins behind the item of this position: `watch (topic :Text, after :UInt64 $Troupe.resumeAfter)`.
+# Marks the parameter that holds the position to resume from. The handler must start with the item after that position.
+#
+#   watch @0 (topic :Text, after :UInt64 $Troupe.resumeAfter) -> (events :Troupe.Stream(Event));
 
 annotation streamIdleTimeout @0xa95e30c1f7d8b264 (interface, method) :Text;
-# The longest time between two items of a stream of results, "30s", in whole seconds: one that says nothing for longer is
-# lost, and goes on elsewhere where it can. Without it only the death of its replica ends a stream, however quiet it is.
+# The maximum time between two items of a response stream, in whole seconds, such as "30s". A stream that is idle for
+# longer fails, or is resumed on another replica if it is resumable. By default, a stream may be idle indefinitely.
 
 interface Stream @0xdb8741535e6fd749 (Item) {}
-# Many items in place of one value, each sent when it is there: `watch (topic :Text) -> (events :Troupe.Stream(Event))`.
-# A result of the method itself, one a method, with other results beside it as the stream's head. An item is a struct,
-# Text, Data or a list. The method's timeout bounds the time to the head, not that of the stream. Nobody implements
-# this interface.
+# A marker type that declares a stream of items. It is never implemented.
+#
+#   watch @0 (topic :Text) -> (events :Troupe.Stream(Event));
+#
+# A stream must be a direct result or parameter of a method, and a method can have one in each direction. An item is a
+# struct, Text, Data or a list. The other results of the method are sent before the first item, as the head of the
+# stream. The method's timeout limits the time until the head arrives, not the lifetime of the stream.
+# See framework/docs/guides/streaming.md.

@@ -1,62 +1,70 @@
 @0x940fe95dde5828b9;
-# What travels on a link: one TCP connection from a calling node to a serving one.
+# The RPC wire protocol. It runs over one connection from a calling node (the client) to a serving node (the server).
+# This file is the specification. For an overview, see framework/docs/internals/wire-format.md.
 #
-# A link is a sequence of frames in each direction. A frame is an 8-byte header and one Cap'n Proto
-# message in the standard stream framing (segment table, then segments), which is always a multiple of
-# 8 bytes, so every message starts aligned and is read in place:
+# Framing
 #
-#   bytes 0..3   length of the message in 8-byte words, little-endian, without the header
-#   bytes 4..7   0x54525031: "TRP1" read as a big-endian number, stored little-endian
+# Each direction carries a sequence of frames. A frame is an 8-byte header followed by one Cap'n Proto message in the
+# standard stream framing (segment table, then segments). A message is always a multiple of 8 bytes, so every message
+# is aligned and can be read in place. The header is:
 #
-# A long message may travel in chunks, so that short ones need not wait behind it (`Feature.chunks`). A chunk stands
-# where a frame may stand:
+#   bytes 0..3   length of the message in 8-byte words, little-endian, excluding the header
+#   bytes 4..7   0x54525031, which is "TRP1" read as a big-endian number, stored little-endian
 #
-#   bytes 0..3   length of what follows the header in 8-byte words, at most 8,703
-#   bytes 4..7   0x54524331: "TRC1"
-#   bytes 8..11  which message of this direction it belongs to
-#   bytes 12..15 length of that whole message in words, the same in each of its chunks
+# The root of every message is a `Frame`. A receiver checks the length against its limit (64 MiB by default) before it
+# allocates memory, and reads with traversal and nesting limits. It closes the connection on a protocol violation.
 #
-# and then the next words of the message. At most 8 messages are under way at once in a direction. A chunk without
-# words whose message has length 0 takes the message back: nothing more of it comes.
+# Chunks
 #
-# The root of every message is a `Frame`. A receiver checks the length against its limit (64 MiB unless
-# configured) before it allocates, reads with traversal and nesting limits, and closes the link on
-# anything that does not fit. The side that connected sends `hello` first; the other answers `welcome`
-# or `rejection`. After that the connecting side sends requests, cancels, credits, pings, load queries and a sync's
-# messages; the accepting side sends replies, items, pongs, load answers, a sync's answers and one `goAway` before it
-# stops. What not every release understands goes only over links whose two sides both named it (`Feature`).
+# To avoid head-of-line blocking, a large message may be split into chunks (`Feature.chunks`). A chunk can appear
+# wherever a frame can. It starts with:
+#
+#   bytes 0..3    length of the chunk after byte 7, in words; at most 8,703
+#   bytes 4..7    0x54524331 ("TRC1")
+#   bytes 8..11   number of the message that the chunk belongs to, unique in this direction
+#   bytes 12..15  total length of that message in words; the same in all of its chunks
+#
+# The next words of the message follow. At most 8 messages may be incomplete at a time in each direction. A chunk with
+# no payload and a total length of 0 aborts its message.
+#
+# Message flow
+#
+# The client sends `hello` first, and the server responds with `welcome` or `rejection`. After this handshake, the
+# client sends requests, cancellations, pings and load queries. The server sends replies, pongs, load responses, and
+# one `goAway` before it stops. Both send stream items and credit. An optional part of the protocol is used only if
+# both sides have announced its `Feature`.
 
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("troupe::wire::idl");
 
 const protocolVersion :UInt16 = 2;
-# Both sides must speak the same. A difference is refused with a text that names both. It is raised only where
-# no feature can help: where an older release would misunderstand what every link carries.
+# Both sides must use the same version. Otherwise the handshake fails with an error that names both versions. Increase
+# it only for a change that older releases would misinterpret and that cannot be negotiated as a `Feature`.
 
 enum Feature {
-  # What a side may understand beyond the base of the protocol's version. `hello` and `welcome` name all that
-  # their sender does; what both name is used on the link, and nothing else is. A number that the receiver does
-  # not know is ignored. A number is never given to something else. framework/docs/wire-format.md has how to
-  # add one.
+  # Optional protocol extensions. `hello` and `welcome` list the features that their sender supports, and the
+  # connection uses those that are in both lists. Unknown numbers are ignored, and a number is never reused. To add a
+  # feature, see framework/docs/internals/wire-format.md.
 
   loadQueries @0;
-  # `loadQuery` and `loadResponse`.
+  # Enables `loadQuery` and `loadResponse`.
 
   redirects @1;
-  # `Request.redirectThreshold` and `Failure.redirected`. On a link without it `redirectThreshold` is 0, and taken for 0.
+  # Enables `Request.redirectThreshold` and `Failure.redirected`. Without this feature, the client sends a threshold
+  # of 0 and the server ignores the field.
 
   syncPings @2;
-  # A sync's channel may begin with a ping (`SyncKind` of gossip.capnp) instead of a sync.
+  # A membership sync may start with `SyncKind.ping` instead of `SyncKind.open` (see gossip.capnp).
 
   chunks @3;
-  # Requests and replies may come in chunks.
+  # Large messages may be sent in chunks.
 
   streams @4;
-  # `Reply.opensStream`, `item` and `credit`. Only beside `chunks`.
+  # Enables `Reply.opensStream`, `item` and `credit`. Requires `chunks`.
 
   impersonation @5;
-  # `Request.onBehalfOf`. A gateway's calls are never sent without it, because the receiver would authorize the
-  # gateway instead of its caller.
+  # Enables `Request.onBehalfOf`. A gateway's calls are never sent without this feature, because the server would
+  # authorize the gateway instead of the gateway's caller.
 }
 
 struct Frame {
@@ -67,115 +75,129 @@ struct Frame {
     request @3 :Request;
     reply @4 :Reply;
     cancel @5 :UInt64;
-    # The attemptId of a request whose answer nobody waits for any more. Advice: the reply may have left.
+    # Cancels the request with this `attemptId`. Cancellation is best effort: the reply may already have been sent.
     ping @6 :UInt64;
-    # Answered by `pong` with the same number, before anything queued behind it.
+    # A keepalive ping. The server responds with a `pong` that has the same number, before it handles later frames.
     pong @7 :UInt64;
-    # Also sent without a ping, with the number 0, while the accepting side waits for memory and does not read.
+    # The server also sends unsolicited pongs, with the number 0, while it has paused reading to limit its memory use.
     goAway @8 :Text;
-    # The accepting side will stop: requests under way are finished, new ones go elsewhere. Says why.
+    # Announces a graceful shutdown and gives the reason. The server finishes the requests in flight, and the client
+    # sends new requests to other replicas.
     unused9 @9 :Data;
-    # Not said, and not read.
+    # Reserved. It is never sent, and receivers ignore it.
     loadQuery @10 :LoadQuery;
-    # How busy is it there? From the connecting side, which asks so of replicas that it has not called lately:
-    # about one question for every two calls that it makes.
+    # Requests a load report. Clients query replicas that they have not called recently, at a rate of about one query
+    # for every two calls.
     loadResponse @11 :LoadResponse;
-    # One for each `loadQuery`, at once, however long the service's own queue is.
+    # The response to a `loadQuery`. It is sent immediately, without passing through the service's request queue.
     item @12 :Item;
-    # Of a stream that a reply has opened.
+    # An item of a stream that a reply has opened.
     credit @13 :Credit;
-    # From who reads it.
+    # Flow-control credit, sent by the reader of a stream.
   }
 }
 
 struct Identity {
+  # Identifies one process instance of a node. Both fields are defined in gossip.capnp.
   node @0 :UInt64;
   epoch @1 :UInt64;
 }
 
 struct Hello {
+  # The client's first message.
+
   version @0 :UInt16;
-  # Of another version than one's own nothing else is read.
+  # The sender's `protocolVersion`. If it differs from the receiver's, the receiver reads no other field.
   cluster @1 :Text;
-  # A name. Nodes of different clusters refuse each other. Empty: whatever cluster is there, for who only looks on.
+  # The cluster name. Nodes of different clusters reject each other. A client that is not a member may leave it empty
+  # to connect to any cluster.
   from @2 :Identity;
-  # Not 0.
+  # The sender. The node id must not be 0.
   name @3 :Text;
-  # At most 64 bytes.
+  # The sender's node name, at most 64 bytes.
   features @4 :List(Feature);
-  # Absent, which is not the same as empty: loadQueries, redirects and syncPings. Releases of version 2 from before
-  # there was this list speak those.
+  # The features that the sender supports. An absent list, unlike an empty one, means `loadQueries`, `redirects` and
+  # `syncPings`. Releases that predate this field support those three.
 }
 
 struct Welcome {
-  # As in `Hello`.
+  # Accepts a `Hello`. The fields have the same meaning as in `Hello`, and describe the server.
 
   version @0 :UInt16;
   from @1 :Identity;
   name @2 :Text;
   features @3 :List(Feature);
   cluster @4 :Text;
-  # For who came without a name. Empty of releases that did not say it.
+  # Lets a client that sent no cluster name learn it. Older releases leave it empty.
 }
 
 struct Rejection {
+  # Rejects a `Hello`.
+
   code @0 :UInt16;
-  # gRPC's numbers, as everywhere.
+  # A gRPC status code.
   message @1 :Text;
 }
 
 struct Request {
+  # One attempt of a call.
+
   attemptId @0 :UInt64;
-  # Unique on this link; comes back in the reply.
+  # Unique on this connection. The reply carries the same id.
   callId @1 :UInt64;
-  # The same in every attempt of one call: with the caller's identity it names the call in the cluster.
+  # The same in all attempts of a call. Together with the caller's identity, it is unique in the cluster.
   interfaceId @2 :UInt64;
+  # The Cap'n Proto id of the interface that declares the method.
   method @3 :UInt16;
-  # Cap'n Proto's id of the interface that declares the method, and the method's ordinal.
+  # The method's ordinal in that interface.
   attempt @4 :UInt8;
-  # 1 for the first, and for the one after it where that bounced. A replica with too much to do turns later ones
-  # away first.
+  # The attempt number, starting at 1. Redirected attempts are not counted.
   criticality @5 :UInt8 = 1;
-  # As in annotations.capnp: 0 sheddable, 1 normal, 2 critical. Who is turned away first.
+  # The `Criticality` of annotations.capnp: 0 is sheddable, 1 is normal, 2 is critical. Lower values are shed first.
   remainingMicros @6 :UInt64;
-  # Time left when it was sent: clocks differ, durations do not. More than 24 h counts as 24 h. Out of time is
-  # dropped, not executed.
+  # The time until the deadline when the request was sent. It is a duration so that clocks need not be synchronized.
+  # The server caps it at 24 h, and drops an expired request without executing it.
   service @7 :Text;
   trace @8 :Trace;
   metadata @9 :List(Entry);
   params @10 :AnyPointer;
   redirectThreshold @11 :UInt32;
-  # With so many requests of the service under way there, or more, some of them waiting for their turn, it is not
-  # let in but goes back at once (`Failure.redirected`): its caller knows of a replica that is the better one then.
-  # 0: it is let in.
+  # The load at which another replica would be the better choice. If the service has at least this many requests in
+  # flight and some of them are queued, the server returns the request unexecuted (`Failure.redirected`). 0 disables
+  # the redirect.
   sentMicros @12 :UInt32;
-  # When it was sent, by the sender's own clock, modulo 2^32: how far apart two requests of a link are. A server
-  # that was busy reads many at once, and knows by it how old each is. 0: the release does not tell.
+  # The send time on the sender's clock, modulo 2^32. A busy server reads many requests at once, and uses the
+  # differences between their send times to estimate how long each has waited. Older releases send 0.
   originIdentity @13 :Text;
-  # Of a call that a handler makes: who began the chain of calls, "spiffe://shop/client/ann", as far as its node
-  # knows. Counts from nodes, and not from clients.
+  # For a call made by a handler, the principal that started the call chain, such as "spiffe://shop/client/ann". The
+  # server trusts this field only if the sender is a node, not a client.
   streamCredit @14 :UInt32;
-  # What a stream of results begins with, in bytes (see `Credit`). 0: 256 KiB.
+  # The initial flow-control credit of the response stream, in bytes (see `Credit`). 0 means 256 KiB.
   chain @15 :Text;
-  # The services whose handlers wait for this call, the outermost first, with blanks between: "shop.Front shop.Cart".
+  # The services whose handlers are waiting for this call, outermost first and separated by spaces, for example
+  # "shop.Front shop.Cart".
   chainAgeMicros @16 :UInt32;
-  # How long ago the outermost call of the chain was made, when this left. More than 71 min counts as that.
+  # The time from the start of the chain's outermost call until this request was sent. It saturates at about 71 min.
   admitCycle @17 :Bool;
-  # A handler of this very service waits for it, and the method lets it in however full the service is.
+  # True if the target service is already in `chain` and the method has `onCallCycle(admit)`. The server then admits
+  # the request even if the service is at its concurrency limit.
   originHash @18 :UInt16;
-  # Whose the outermost call of the chain is, and of which method, as a number that others seldom have: a surge of some
-  # is refused at their cost. 0: this is the outermost, and the replica takes a number for it.
+  # A hash of the caller and the method of the chain's outermost call. It lets a server shed a surge from one origin
+  # without affecting other origins. The outermost call sends 0, and its server computes the hash.
   onBehalfOf @19 :Text;
-  # The principal that a gateway has authenticated: "client:NAME", "operator:NAME" or "anonymous". The receiver checks
-  # that the sender may impersonate it, and then applies its rules to this principal. Empty: the sender calls for itself.
+  # The principal that a gateway has authenticated: "client:NAME", "operator:NAME" or "anonymous". The server checks
+  # that the sender may impersonate this principal, and then authorizes the call as that principal. It is empty if the
+  # sender calls on its own behalf.
   sheddingPriority @20 :UInt8;
-  # The load shedding level, 1 to 255, that was assigned to a call from outside the cluster. 0: it follows from the trace id.
-  # If the sender has a client or operator certificate, the receiver ignores this field, `chain`, `chainAgeMicros`, `admitCycle`
-  # and `originHash`, and limits `criticality` to what the method declares.
+  # The load-shedding priority, 1 to 255, that was assigned to a call from outside the cluster. If it is 0, the server
+  # derives the priority from the trace id.
+  #
+  # If the sender has a client or operator certificate, the server ignores this field, `chain`, `chainAgeMicros`,
+  # `admitCycle` and `originHash`, and caps `criticality` at the value that the method declares.
 }
 
 struct Trace {
-  # W3C trace context.
+  # A W3C trace context. `high` and `low` are the two halves of the trace id.
   high @0 :UInt64;
   low @1 :UInt64;
   span @2 :UInt64;
@@ -188,6 +210,8 @@ struct Entry {
 }
 
 struct Reply {
+  # The response to a `Request`.
+
   attemptId @0 :UInt64;
   load @1 :Load;
   union {
@@ -195,58 +219,63 @@ struct Reply {
     failure @3 :Failure;
   }
   opensStream @4 :Bool;
-  # The results are the head of a stream. Its items follow, in their order, and behind them another reply of the same
-  # attempt: the stream's end, or why it broke. `cancel` ends it early. Of a method that only takes a stream the results
-  # are in that last reply.
+  # True if this reply opens a stream, with `results` as its head. The items follow in order. A second reply with the
+  # same `attemptId` ends the stream, either normally or with a failure. The client can end it early with `cancel`. If
+  # the method has only a request stream, its results are in the second reply.
   streamCredit @5 :UInt32;
-  # Where this opens a stream: as `Request.streamCredit`, for what the caller sends.
+  # If `opensStream` is set, the initial flow-control credit of the request stream, in bytes. 0 means 256 KiB.
 }
 
 struct Item {
+  # One item of a stream. The client may send items of a request stream after it has received the opening reply.
+
   attemptId @0 :UInt64;
-  # Of the request that has the stream. Its caller sends items, too, where the method takes some: behind the reply
-  # that opens the stream.
-  # 0: of the link's membership sync, which needs neither a request nor credit, nor the feature. Each item is a Data with
-  # one message (`Sync` of gossip.capnp; sealed where gossip is). The connecting side begins, and each is answered before
-  # the next. One sync a link.
+  # The request that the stream belongs to.
+  #
+  # The id 0 is reserved for the membership sync, which needs no request, no credit and no `Feature.streams`. Its
+  # `content` is a Data that holds one `Sync` of gossip.capnp, encrypted if the cluster has a key. The client sends the
+  # first message, and the two sides then alternate. A connection carries at most one sync.
   content @1 :AnyPointer;
   last @2 :Bool;
-  # The caller sends no more: this is its word for that, and no item. What the service sends ends by a reply.
+  # If true, this frame has no content and marks the end of the request stream. A response stream ends with a `Reply`.
 }
 
 struct Credit {
-  # A stream begins with the credit that its reader names: `Request.streamCredit` or `Reply.streamCredit`. Items cost
-  # what their frames take, headers included, and may be sent as long as any credit is left: so one of any length
-  # passes, and a slow reader costs a bounded amount.
+  # Credit-based flow control for one stream. The reader sets the initial credit in `Request.streamCredit` or
+  # `Reply.streamCredit`. Each item consumes the size of its frame, including the header. The writer may send an item
+  # as long as any credit remains. An item of any size can therefore be sent, but the backlog of a slow reader is
+  # bounded.
+
   attemptId @0 :UInt64;
   bytes @1 :UInt32;
-  # That its reader gives more: what it has read, and beyond that where it waits for its writer. More than 4 MiB are not
-  # saved up.
+  # The additional credit. The reader returns the bytes that it has consumed, and grants more if it has to wait for
+  # the writer. The writer accumulates at most 4 MiB of credit.
 }
 
 struct Failure {
   code @0 :UInt16;
+  # A gRPC status code.
   executed @1 :Bool;
-  # False: the request was refused before any of the service's code saw it, so it may go elsewhere.
+  # If false, the request was rejected before any service code ran, so it is safe to retry on another replica.
   message @2 :Text;
   noRetry @3 :Bool;
-  # Of a refusal for overload (RESOURCE_EXHAUSTED, not executed): this attempt was already a retry, so the
-  # other replicas are probably just as busy. Of an executed request: its handler
-  # passes on such an answer.
+  # Advises the caller not to retry. A server sets it when it rejects a retry because of overload (RESOURCE_EXHAUSTED,
+  # not executed), since the other replicas are probably overloaded too. It is also set if a handler propagates such a
+  # failure.
   redirected @4 :Bool;
-  # Of a request that was not executed: it met as many others as its `redirectThreshold` says.
+  # True if the request was not executed because the service's load had reached `Request.redirectThreshold`.
   abandoned @5 :Bool;
-  # Of a request that was begun: its handler was ended before it said anything, as if the connection had been lost.
-  # `executed` is set as well, for releases that do not know this.
+  # True if the handler started but was terminated before it responded. The outcome is unknown, as it is after a lost
+  # connection. `executed` is also set, for releases that predate this field.
   owner @6 :UInt64;
-  # "Moved": of a request for a virtual actor that was not executed, the node whose key it is. It may be the one that
-  # answers, in a moment. `redirected` is set as well.
+  # If a request for a virtual actor was not executed, the id of the node that owns the actor's key. This can be the
+  # responding node itself, if it is about to take over the key. `redirected` is also set.
 }
 
 struct LoadQuery {
   service @0 :Text;
-  # One that the node does not serve, or that is being started, is not answered for: no load would read as an
-  # idle replica. So an answer may never come, and nobody should wait for it.
+  # The server does not respond if it does not host this service or the service is still starting, because an empty
+  # report would look like an idle replica. Clients must therefore not wait for a response.
 }
 
 struct LoadResponse {
@@ -255,33 +284,35 @@ struct LoadResponse {
 }
 
 struct Load {
-  # How busy the service on this node was when the reply, or the answer to a query, was written.
+  # A load report: the load of one service on the server at the time that the reply or load response was written.
+
   inFlight @0 :UInt32;
-  # Requests of the service admitted and not yet answered; in a reply, the one that is answered included.
+  # The number of admitted requests that have not completed. In a reply, it includes the request being responded to.
   workers @1 :UInt32;
-  # How many it can execute at once.
+  # The number of requests that the service can execute in parallel.
   limit @2 :UInt32;
-  # How many it admits of critical ones; of normal ones 90%, of sheddable ones 70%.
+  # The concurrency limit. Critical requests may use all of it, normal requests 90%, and sheddable requests 70%.
   queueMicros @3 :UInt32;
-  # Time a request waited for its first turn, over about the last ten.
+  # The time that a request waits before its handler starts, averaged over about the last 10 requests.
   serviceMicros @4 :UInt32;
-  # Worker time of a request, over about the last twenty: its turns, without what its handler awaited between
-  # them. Those whose turn it is count with what they have taken so far, so that a service that slows down or
-  # hangs says so before they are answered.
+  # The time that a request occupies a worker, averaged over about the last 20 requests. It excludes time that the
+  # handler is suspended. Running handlers count with their time so far, so a slowdown or a hang is visible before
+  # they complete.
   draining @5 :Bool;
+  # True if the server is shutting down and new calls should go to other replicas.
   overloaded @6 :Bool;
-  # It refuses, or is about to.
+  # True if the service is shedding load or is about to.
   connectionInFlight @7 :UInt32;
-  # Of `inFlight`, those that came by this very link.
+  # The number of `inFlight` requests that arrived on this connection.
   serviceAgeMicros @8 :UInt32;
-  # How old the evidence for `serviceMicros` is: an idle service learns nothing new.
+  # The age of the measurements behind `serviceMicros`. It grows while the service is idle.
   suspended @9 :UInt32;
-  # Of `inFlight`, those that have begun and await something else than a worker.
+  # The number of `inFlight` requests whose handlers are suspended, for example on a timer or another call.
 
   requestQueueMicros @10 :UInt32;
   requestExecutionMicros @11 :UInt32;
   requestSuspendedMicros @12 :UInt32;
-  # Of the request that is answered: its wait for the first turn, its turns, and what its handler awaited between
-  # them. Together the time that it spent there, so that the rest of its round trip was the way. All 0: it was not
-  # executed, or the release does not tell.
+  # These three fields give the time that this reply's request spent queued, executing and suspended. The client
+  # subtracts their sum from the round-trip time to get the network latency. All are 0 if the request was not executed
+  # or the server is an older release.
 }

@@ -1,19 +1,20 @@
 @0xe1b7c6a2f0d94c3b;
-# What a gateway answers by Cap'n Proto's own RPC, to its standard clients in any language: the bootstrap capability
-# of its port (option gateway.rpc_listen).
+# The gateway's interface for standard Cap'n Proto RPC clients in any language. `Gateway` is the bootstrap capability
+# of the port set by the option `gateway.rpc_listen`. See framework/docs/guides/http-gateway.md.
 
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("troupe::gateway::idl");
 
 interface Gateway {
   service @0 (name :Text) -> (service :Capability);
-  # A service of the cluster, "shop.Cart", to be cast to its interface. Each call of it goes to the replica that the
-  # gateway's node chooses, and is repeated and hedged as any other.
+  # Returns a capability for the named service, such as "shop.Cart". Cast it to the service's interface. Calls on it
+  # are load-balanced, retried and hedged like any other Troupe call.
 
   names @1 () -> (names :List(Text));
-  # Of the services that there are now.
+  # Returns the names of the services that are currently in the cluster.
 
   authenticate @2 (token :Text) -> (gateway :Gateway);
-  # A gateway that calls as the principal of this bearer token. If the option gateway.tokens is set, the bootstrap
-  # capability rejects its other methods. The token is checked again for each call, so revoking it takes effect.
+  # Returns a gateway that makes calls as the principal of this bearer token. If the option `gateway.tokens` is set,
+  # this is the only method that the bootstrap capability accepts. The token is checked again on every call, so
+  # revoking it also affects existing capabilities.
 }

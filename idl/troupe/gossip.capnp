@@ -1,83 +1,85 @@
 @0x856396ccfb122579;
-# What nodes tell each other about who is there, version 1. This file is the specification.
+# The wire format of the membership protocol, version 1: SWIM failure detection and gossip over UDP, and push-pull
+# anti-entropy over TCP. This file is the specification of the messages. For the protocol's behavior, see
+# framework/docs/concepts/membership.md.
 #
-# A Packet is one UDP datagram: one Cap'n Proto message in the standard stream framing, one segment, not
-# packed, and nothing around it. A Sync is one message on a stream between two nodes. How a node must react
-# to either is in framework/docs, "the life of a gossip round". Where the cluster has gossip keys, both travel
-# sealed, message by message: framework/src/security/packet_aead.hpp has the layout.
+# A `Packet` fills one UDP datagram. It is a single-segment Cap'n Proto message in the standard stream framing,
+# unpacked and with no other header. A `Sync` is one message on a connection between two nodes. If the cluster has a
+# key, each message of either kind is encrypted separately, in the format of framework/src/security/packet_aead.hpp.
 #
-# Whoever receives either checks `protocol` and `cluster` first, and drops what is not its own. All else
-# is untrusted: texts and lists have bounds, given below, and a message beyond one of them is dropped
-# whole.
+# A receiver checks `protocol` and `cluster` first, and drops the message if either differs from its own. All other
+# fields are untrusted. If a string or list exceeds the bound given below, the whole message is dropped.
 #
-# Addresses are IPv6, or IPv4 mapped into it (::ffff:a.b.c.d): `high` holds the first eight bytes in
-# network order, `low` the others. The port is the same for UDP and TCP; 0 means absent.
+# Addresses are IPv6, or IPv4-mapped IPv6 (::ffff:a.b.c.d). `high` holds the first eight bytes in network order, and
+# `low` holds the last eight. A node uses the same port for UDP and TCP. Port 0 means that there is no address.
 #
-# A node is named by `node` (a hash of its cluster's and its own name, never 0) and `epoch` (microseconds
-# of wall clock when its process started): the same node with a higher epoch is a restart, which
-# supersedes the earlier process at once.
+# A process instance is identified by `node` and `epoch`. `node` is a hash of the cluster name and the node name, and
+# is never 0. `epoch` is the wall-clock time in microseconds at which the process started. A higher epoch for the same
+# node indicates a restart, and immediately supersedes the earlier instance.
 
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("troupe::wire::idl");
 
 const gossipProtocol :UInt16 = 1;
-# Raised when an older node could misunderstand. Nodes of different versions do not hear each other.
+# Increase this for any change that an older node could misinterpret. Nodes with different versions ignore each other.
 
 enum PacketKind {
   ping @0;
-  # `target` must answer with an ack of the same sequence. A ping whose target is another process than
-  # its receiver is not answered; one for an earlier epoch of its receiver is answered with gossip.
+  # A direct probe. `target` must respond with an `ack` that has the same `sequence`. A receiver that is not the target
+  # does not respond, except that it sends `gossip` if the target is an earlier epoch of itself.
 
   pingRequest @1;
-  # The receiver pings `target` at `addressHigh`, `addressLow` in the sender's place and passes the ack on, with the
-  # request's sequence. Without an ack in time it sends a nack, and still passes a later ack on.
+  # An indirect probe (SWIM's ping-req). The receiver pings `target` on behalf of the sender, and forwards the `ack`
+  # with the request's `sequence`. If no `ack` arrives in time, it sends a `nack`, but still forwards a late `ack`.
 
   ack @2;
-  # `target` is alive.
+  # Confirms that `target` is alive.
 
   nack @3;
-  # The receiver of a pingRequest is alive; its target has not answered so far.
+  # Reports that the receiver of a `pingRequest` is alive, but that `target` has not responded yet.
 
   gossip @4;
-  # Nothing but updates.
+  # Carries only `updates`.
 }
 
 struct Packet {
   protocol @0 :UInt16;
   kind @1 :PacketKind;
   cluster @2 :UInt64;
-  # XXH3-64 of the cluster's name.
+  # The XXH3-64 hash of the cluster name.
 
   from :group {
+    # The sender, and the address on which it listens for responses.
     node @3 :UInt64;
     epoch @4 :UInt64;
     high @5 :UInt64;
     low @6 :UInt64;
     port @7 :UInt16;
-    # Where the sender listens, and wants its answer.
   }
   sequence @8 :UInt64;
-  # Of a ping or pingRequest, repeated in its ack and nack. Chosen by the sender, never twice in an epoch.
+  # Identifies a `ping` or `pingRequest`, and is echoed in its `ack` or `nack`. A sender never reuses a value within
+  # an epoch.
 
   target :group {
+    # The member that is being probed. Its address is set only in a `pingRequest`.
     node @9 :UInt64;
     epoch @10 :UInt64;
-    # ping, pingRequest: who must answer. ack, nack: who was probed.
-
     high @11 :UInt64;
     low @12 :UInt64;
     port @13 :UInt16;
-    # pingRequest only: where the target listens.
   }
   digest @14 :UInt64;
-  # ping, ack: the sum, modulo 2^64, over the members that the sender holds alive or suspect, of a hash of
-  # (node, epoch, incarnation, registrationVersion):
-  #   mix(node ^ mix(epoch ^ mix(incarnation ^ mix(registrationVersion + 1)))), mix = splitmix64's finaliser.
-  # Equal digests mean equal views. An ack to a ping with another one repeats the latest news. Several different
-  # ones in a row are a reason for a sync.
+  # A checksum of the sender's view, set in `ping` and `ack`. It is the sum, modulo 2^64, of
+  #
+  #   mix(node ^ mix(epoch ^ mix(incarnation ^ mix(registrationVersion + 1))))
+  #
+  # over all members that the sender considers alive or suspect, where `mix` is the finalizer of splitmix64. Equal
+  # digests mean equal views. If the digest of a `ping` differs from the receiver's, the `ack` repeats the latest
+  # updates. Several consecutive mismatches trigger a `Sync`.
 
   updates @15 :List(Update);
-  # If the sender suspects its receiver, or holds it dead, the first of them says so: the receiver refutes.
+  # Piggybacked updates. If the sender considers the receiver suspect or dead, the first update reports this, so that
+  # the receiver can refute it.
 }
 
 enum State {
@@ -89,21 +91,25 @@ enum State {
 
 enum Mode {
   joining @0;
-  # Not serving yet.
+  # The node is not serving calls yet.
   ready @1;
   draining @2;
-  # Takes no new calls.
+  # The node is shutting down and accepts no new calls.
 }
 
 struct Update {
-  # One claim about one node. Of two claims the one with the higher epoch holds; within an epoch, `left`
-  # holds over everything; else the higher incarnation; else the worse state. Only the node itself raises
-  # its incarnation: to refute a suspicion or a death, and when its mode, workerLag or list of lossy peers changes.
+  # A claim about the state of one member. If two updates conflict, these rules decide in order:
+  #
+  #   1. The higher epoch wins.
+  #   2. `left` wins over any other state.
+  #   3. The higher incarnation wins.
+  #   4. `dead` wins over `suspect`, and `suspect` wins over `alive`.
 
   node @0 :UInt64;
   epoch @1 :UInt64;
   incarnation @2 :UInt64;
-  # At most 2^31.
+  # At most 2^31. Only the member itself increments it, either to refute being suspected or declared dead, or because
+  # its `mode`, `workerLag` or `lossyPeers` has changed.
 
   state @3 :State;
   mode @4 :Mode;
@@ -111,37 +117,38 @@ struct Update {
   addressHigh @6 :UInt64;
   addressLow @7 :UInt64;
   reporter @8 :UInt64;
-  # suspect, dead: the node that says so. Otherwise 0.
+  # If `state` is `suspect` or `dead`, the node that reported it. Otherwise 0.
 
   registrationVersion @9 :UInt64;
-  # The document that the teller holds, here or not. A receiver with an older one fetches it by a
-  # sync with the teller when the packet had no room for it. 0: none was ever published.
+  # The version of the member's registration that the sender has, or 0 if none was ever published. If `registration`
+  # did not fit into the packet, a receiver with an older version fetches it by starting a sync with the sender.
 
   name @10 :Text;
-  # 1 to 64 bytes, unique in the cluster.
+  # The member's name. It has 1 to 64 bytes and is unique in the cluster.
 
   registration @11 :Registration;
 
   workerLag @12 :UInt8;
-  # How far the node's own dispatcher lags: 0, it keeps up, to 3. Raises its incarnation when it changes.
+  # The scheduling delay of the member's workers, from 0 (negligible) to 3 (no progress).
 
   reporterHealth @13 :UInt8;
-  # suspect, dead: how unwell the accuser was when it said so; 0 is healthy. Others give less on its word.
+  # If `state` is `suspect` or `dead`, the reporter's local health score at the time of the report. 0 is healthy.
+  # Receivers give less weight to reports with a higher score.
 
   lossyPeers @14 :List(UInt64);
-  # Nodes that this one sees packets lost to or from, ascending, at most 8. Raises its incarnation when it
-  # changes. A node that several others list is degraded: it gets less work, and keeps its place.
+  # Up to 8 nodes, in ascending order, for which the member observes packet loss. A node that several members list is
+  # marked as degraded. It remains in the cluster but receives less traffic.
 }
 
 struct Registration {
-  # What a node offers, written by itself, replaced as a whole by a higher version within its epoch.
+  # The services that a node hosts. Only that node writes it. Within an epoch, a higher version replaces it entirely.
 
   version @0 :UInt64;
   zone @1 :Text;
-  # At most 64 bytes; empty: unknown.
+  # At most 64 bytes. Empty if the zone is unknown.
 
   services @2 :List(Service);
-  # At most 1,024.
+  # At most 1,024 entries.
 }
 
 struct Service {
@@ -150,79 +157,90 @@ struct Service {
 
   interfaceId @1 :UInt64;
   weight @2 :UInt32;
-  # 1 to 10,000.
+  # The load-balancing weight, 1 to 10,000.
 
   methods @3 :List(UInt64);
-  # Which methods it has, as runs of keys, ascending: the first key of a run, the one behind its last, and so on. A key
-  # is the id of the interface that declares a method, plus its ordinal. Empty: not told, by the release of the node or
-  # of one that passed this on.
+  # The implemented methods, as ascending half-open ranges of method keys: begin, end, begin, end, and so on. A method
+  # key is the id of the declaring interface plus the method's ordinal. An empty list means that the methods are
+  # unknown, because the node, or a node that forwarded the registration, runs an older release.
 
   stuck @4 :Bool;
-  # The service has work but makes no progress. Used for health reports only. Older releases drop it when they forward.
+  # True if the service has work but makes no progress. It is used only for health reports. Older releases drop this
+  # field when they forward a registration.
 }
 
 enum SyncKind {
   open @0;
+  # The first message of a sync.
   turn @1;
+  # Any later message.
   busy @2;
+  # Sent instead of the first `turn` by a node that is serving too many syncs. The initiator should try one of
+  # `Sync.alternatives`.
   ping @3;
+  # A fallback probe, sent instead of `open` by a node that cannot reach the target over UDP.
   pong @4;
+  # The response to `ping`, sent only if the receiver is the target.
 }
 
 struct Sync {
-  # One message of a sync, on a stream between two nodes: they find out where their views differ and tell each
-  # other only that. At most 256 KiB. The initiator begins, and then each side answers each message with
-  # exactly one, until one neither asks for an answer nor promises more. An `open` asks for an answer, and so
-  # does a turn with `sums`, `covered`, `digests`, `wants`, `updates` or `more`.
+  # One message, of at most 256 KiB, in a push-pull sync. In a sync, two nodes find the differences between their views
+  # and exchange only those.
   #
-  # Members are in 2^level ranges by the highest `level` bits of mix(node), mix as for Packet's digest. The
-  # settled sum of a range is the sum that Packet's digest is, over the range's members.
+  # The initiator sends `open`, and each side then responds to every message with exactly one message. An `open` needs
+  # a response, and so does a `turn` that has `sums`, `covered`, `digests`, `wants`, `updates` or `more`. The sync ends
+  # when a message needs no response and its receiver has nothing left to send.
   #
-  # Answers: to `sums`, finer sums of the ranges whose own sum is another, or the digests of one's members in
-  # them; to `digests`, the facts that the other side lacks, and `wants`; to `wants`, those facts; to `updates`,
-  # what the receiver knows better.
+  # At level L, members are divided into 2^L ranges by the highest L bits of mix(node). The checksum of a range is
+  # computed like `Packet.digest`, with the same `mix`, but only over the members in that range.
+  #
+  #   Received    Response
+  #   `sums`      for the ranges whose checksums differ, either finer `sums` or the `digests` of their members
+  #   `digests`   the `updates` that the peer lacks, and `wants` for those that the receiver lacks
+  #   `wants`     the requested `updates`
+  #   `updates`   any `updates` that supersede them
 
   protocol @0 :UInt16;
   kind @1 :SyncKind;
-  # open: the first message. turn: any later one. busy: instead of the first turn: ask one of `alternatives`, this
-  # node is busy with other syncs. ping: instead of open, from whoever cannot reach `target` by packets;
-  # answered by pong, if this is `target`.
 
   bits @2 :UInt8;
-  # open: the finest level of this sync, 4 to 10: about 16 members a bucket.
+  # In `open`, log2 of the largest number of ranges in this sync, 4 to 10. It is chosen to give about 16 members each.
   sumsLevel @3 :UInt8;
   coveredLevel @4 :UInt8;
   more @5 :Bool;
-  # There is more to say, in the sender's next turn. Not in a message that says nothing.
+  # True if the sender has more to send in its next message. It must not be set in an otherwise empty message.
 
   cluster @6 :UInt64;
   node @7 :UInt64;
   epoch @8 :UInt64;
-  # Who sends it. Both 0: an observer, which only asks.
+  # `node` and `epoch` identify the sender. Both are 0 for an observer, which reads the view but is not a member.
   targetNode @9 :UInt64;
   targetEpoch @10 :UInt64;
-  # ping only.
+  # In `ping`, `targetNode` and `targetEpoch` identify the member that is being probed.
   digest @11 :UInt64;
-  # open: as in an ack. Equal to the receiver's: there is nothing to sync.
+  # In `open`, the sender's `Packet.digest`. If it equals the receiver's digest, there is nothing to exchange.
   members @12 :UInt32;
-  # open: how many the sender knows, in all states. Whoever knows fewer is the one who sends digests.
+  # In `open`, the number of members in any state that the sender knows. The side that knows fewer sends `digests`.
 
   sums @13 :List(UInt64);
+  # The checksums of the ranges in `sumRanges`, in the same order.
   sumRanges @14 :List(UInt16);
-  # Of as many ranges of `sumsLevel`, ascending. In open: all of the lower of `bits` and 5.
+  # Ranges at `sumsLevel`, in ascending order. If an `open` has checksums, it lists all ranges at level min(`bits`, 5).
 
   covered @15 :List(UInt16);
-  # Ranges of `coveredLevel`, ascending: all members that the sender knows in them are among `digests`.
+  # Ranges at `coveredLevel`, in ascending order. `digests` lists every member that the sender knows in these ranges.
   digests @16 :List(Digest);
   wants @17 :List(Want);
   updates @18 :List(Update);
   tombstones @19 :List(Digest);
-  # Who is dead or has left, where the receiver knows the rest, or need not know it.
+  # Members that are dead or have left, and for which the receiver does not need a full `Update`.
   alternatives @20 :List(Address);
-  # busy only; at most 8.
+  # In `busy`, up to 8 other nodes to sync with.
 }
 
 struct Digest {
+  # A summary of one member, sufficient to decide which side has the newer state.
+
   node @0 :UInt64;
   epoch @1 :UInt64;
   incarnation @2 :UInt64;
@@ -231,9 +249,11 @@ struct Digest {
 }
 
 struct Want {
+  # A request for the `Update` of one member.
+
   node @0 :UInt64;
   registrationVersion @1 :UInt64;
-  # Of the document that the asker holds already; 0: none.
+  # The version of the registration that the requester already has, or 0 if it has none.
 }
 
 struct Address {

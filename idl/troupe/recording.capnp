@@ -1,61 +1,69 @@
 @0xd52b192f0cc656a1;
-# Calls as a node has executed them (framework/docs/traffic.md).
+# The format of traffic recordings. See framework/docs/guides/load-testing.md.
 #
-# The file of `troupe record` is one Recording, then any number of RecordedCall, in no order: each a message in Cap'n
-# Proto's standard framing, not packed.
+# A file written by `troupe record` contains one `Recording`, followed by any number of `RecordedCall` messages in no
+# particular order. Each message uses Cap'n Proto's standard stream framing, unpacked.
 
 using Cxx = import "/capnp/c++.capnp";
 using Schema = import "/capnp/schema.capnp";
 $Cxx.namespace("troupe::admin");
 
 struct Recording {
+  # The file header.
+
   format @0 :UInt64;
-  # The id of this struct.
+  # The Cap'n Proto id of this struct, used as a magic number.
   service @1 :Text;
   sampleOneIn @2 :UInt32;
-  # Of so many calls one was recorded.
+  # The sampling rate. A value of N means that one call in N was recorded.
   replicas @3 :List(Text);
-  # The names of the nodes.
+  # The names of the nodes that were recorded.
 
   interfaceId @4 :UInt64;
   nodes @5 :List(Schema.Node);
-  # The service's schema, as Admin.describe has it.
+  # The service's schema, as returned by `Admin.describe`.
 }
 
 struct RecordedCall {
-  # Neither its metadata nor the text of its error: no schema says what is secret there.
+  # One executed call. Metadata and error messages are not recorded, because they have no schema that could mark their
+  # secrets.
 
   caller @0 :UInt64;
   call @1 :UInt64;
-  # The two halves of its name. A call that two replicas have executed is there twice.
+  # `caller` and `call` together identify the call. A call that two replicas executed appears twice.
 
   interfaceId @2 :UInt64;
   ordinal @3 :UInt16;
-  # Its method.
+  # `interfaceId` and `ordinal` together identify the method.
 
   code @4 :UInt16;
+  # A gRPC status code.
   params @5 :AnyPointer;
   results @6 :AnyPointer;
-  # Without what is $Troupe.secret. There are results where the code is 0.
+  # Set only if `code` is 0. Values marked `$Troupe.secret` are omitted from both `params` and `results`.
 
   arrivedNanos @7 :UInt64;
-  # Since its node began to record.
+  # The arrival time, relative to when the node started recording.
   timeoutNanos @8 :UInt64;
-  # From then to its deadline.
+  # The time from arrival to the deadline.
   executionNanos @9 :UInt64;
+  # The time that the handler ran on a worker.
   suspendedNanos @10 :UInt64;
-  # Its handler's first and last turn, and the time between them.
+  # The time that the handler was suspended.
 
   workers @11 :UInt16;
-  # How many requests its replica works on at once.
+  # The number of requests that the replica can execute in parallel.
   replica @12 :UInt16;
-  # In a file: its place in Recording.replicas.
+  # An index into `Recording.replicas`. Set only in files.
 }
 
 struct RecordedItem {
+  # An item of the stream that `Admin.record` returns.
+
   union {
     call @0 :RecordedCall;
     missed @1 :UInt64;
-    # So many more should be here: they were too long or unreadable, or the reader was too slow.
+    # The number of sampled calls that were dropped because they were too large or malformed, or because the stream's
+    # reader was too slow.
   }
 }

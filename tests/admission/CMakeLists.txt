@@ -2,7 +2,7 @@ troupe_add_test(admission
   SOURCES
     admission_controller_test.cpp
     fair_share_test.cpp
-    restart_policy_test.cpp
+    service_lifecycle_test.cpp
     request_queue_test.cpp
     sample_window_test.cpp
     service_time_estimator_test.cpp

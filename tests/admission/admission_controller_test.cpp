@@ -1,4 +1,4 @@
-// The decisions that a node makes when a request arrives.
+// Tests for admission control, which admits, redirects or rejects each request that arrives at a node.
 #include "admission/admission_controller.hpp"
 
 #include <optional>
@@ -14,29 +14,29 @@ using rpc::criticality;
 using rpc::load_flag;
 using action = admission_decision::kind;
 
-service_admission serving_service(const options& config = {}) {
+service_admission make_ready_service(const options& config = {}) {
   service_admission service(config);
-  service.life().launched({});
-  service.life().began();
+  service.lifecycle().on_launch({});
+  service.lifecycle().on_ready();
   return service;
 }
 
-/// A node with one service, and room for 1,000 bytes of requests.
+/// A node with one service and a memory limit of 1,000 bytes for requests.
 struct node_fixture {
-  explicit node_fixture(const options& config = {}) : service(serving_service(config)) {}
+  explicit node_fixture(const options& config = {}) : service(make_ready_service(config)) {}
 
   admission_decision admit(const arriving_request& request = {}) {
     return controller.admit(service, request, [this] {
-      ++meter_reads;
+      ++estimator_reads;
       return started;
     });
   }
-  std::optional<reject_reason> reason_for(const arriving_request& request = {}) {
+  std::optional<reject_reason> rejection_reason(const arriving_request& request = {}) {
     const auto decision = admit(request);
     return decision.action == action::reject ? std::optional(decision.rejection.reason) : std::nullopt;
   }
-  /// Returns the number in flight when the first request is rejected.
-  std::uint32_t fill_with(const arriving_request& request) {
+  /// Admits copies of `request` until one is rejected, and returns the number of requests then in flight.
+  std::uint32_t admit_until_rejected(const arriving_request& request) {
     while (admit(request).action == action::admit) continue;
     return service.in_flight();
   }
@@ -44,13 +44,13 @@ struct node_fixture {
   time_point now{1000s};
   admission_controller controller{1000, 7};
   service_admission service;
-  service_time_estimator::begun started;
-  int meter_reads = 0;
+  service_time_estimator::started_counts started;
+  int estimator_reads = 0;
 };
 
 }  // namespace
 
-TEST_CASE("an admitted request is in flight until it is released, and its outcome is counted") {
+TEST_CASE("an admitted request is in flight until it is released and its outcome is counted") {
   node_fixture node;
   for (int i = 0; i < 3; ++i) CHECK(node.admit({.bytes = 200}).action == action::admit);
   CHECK(node.service.in_flight() == 3);
@@ -66,26 +66,27 @@ TEST_CASE("an admitted request is in flight until it is released, and its outcom
   CHECK(node.service.counters().expired == 1);
 }
 
-TEST_CASE("a service that is starting or down, or whose node drains, rejects requests as UNAVAILABLE") {
+TEST_CASE(
+    "requests are rejected as UNAVAILABLE while the service is starting or down, or the node is draining") {
   node_fixture node;
   node.service = service_admission({});
-  CHECK(node.reason_for() == reject_reason::starting);
-  node.service.life().launched(node.now);
-  CHECK(node.reason_for() == reject_reason::starting);
-  node.service.life().began();
-  (void)node.service.life().died(node.now);
-  CHECK(node.reason_for() == reject_reason::restarting);
-  node.service.life().launched(node.now);
-  CHECK(node.reason_for() == std::nullopt);
-  node.service.life().stopped();
-  CHECK(node.reason_for() == reject_reason::restarting);
+  CHECK(node.rejection_reason() == reject_reason::starting);
+  node.service.lifecycle().on_launch(node.now);
+  CHECK(node.rejection_reason() == reject_reason::starting);
+  node.service.lifecycle().on_ready();
+  (void)node.service.lifecycle().on_crash(node.now);
+  CHECK(node.rejection_reason() == reject_reason::restarting);
+  node.service.lifecycle().on_launch(node.now);
+  CHECK(node.rejection_reason() == std::nullopt);
+  node.service.lifecycle().on_stop();
+  CHECK(node.rejection_reason() == reject_reason::restarting);
   node.controller.drain(node.now + 5s);
-  CHECK(node.reason_for() == reject_reason::draining);
+  CHECK(node.rejection_reason() == reject_reason::draining);
   for (const auto reason : {reject_reason::draining, reject_reason::starting, reject_reason::restarting})
     CHECK(code_of(reason) == code::unavailable);
 }
 
-TEST_CASE("every rejection because of load is RESOURCE_EXHAUSTED, and its text names the reason") {
+TEST_CASE("every load-related rejection is RESOURCE_EXHAUSTED and its message names the reason") {
   for (std::size_t i = 0; i < reject_reason_count; ++i) {
     const auto reason = static_cast<reject_reason>(i);
     if (!is_caused_by_load(reason)) continue;
@@ -97,25 +98,27 @@ TEST_CASE("every rejection because of load is RESOURCE_EXHAUSTED, and its text n
   CHECK(to_string(reject_reason::injected_fault) == "injected_fault");
 }
 
-TEST_CASE("the in-flight limit keeps room for more critical requests") {
+TEST_CASE("the in-flight limit reserves capacity for more critical requests") {
   node_fixture node({.max_in_flight = 100});
-  CHECK(node.fill_with({.criticality = criticality::sheddable}) == 70);
+  CHECK(node.admit_until_rejected({.criticality = criticality::sheddable}) == 70);
   CHECK_FALSE(node.service.report({}, 0).has(load_flag::overloaded));
-  CHECK(node.fill_with({}) == 90);
+  CHECK(node.admit_until_rejected({}) == 90);
   CHECK(node.service.report({}, 0).has(load_flag::overloaded));
   CHECK(describe(node.admit().rejection).find("the limit for normal requests is 90") != std::string::npos);
-  CHECK(node.fill_with({.criticality = criticality::critical}) == 100);
-  CHECK(node.fill_with({.is_reentrant = true}) == 200);
+  CHECK(node.admit_until_rejected({.criticality = criticality::critical}) == 100);
+  CHECK(node.admit_until_rejected({.is_reentrant = true}) == 200);
 
-  CHECK(node_fixture({.max_in_flight = 1}).fill_with({.criticality = criticality::sheddable}) == 1);
-  CHECK(node_fixture({.max_in_flight = 100, .priority_shedding = false}).fill_with({}) == 100);
+  CHECK(node_fixture({.max_in_flight = 1}).admit_until_rejected({.criticality = criticality::sheddable}) ==
+        1);
+  CHECK(node_fixture({.max_in_flight = 100, .priority_shedding = false}).admit_until_rejected({}) == 100);
 }
 
-TEST_CASE("the memory limit covers all services of the node") {
+TEST_CASE("the memory limit is shared by all services of a node") {
   node_fixture node;
-  auto other = serving_service();
+  auto other_service = make_ready_service();
   const auto admit_other = [&](std::size_t bytes) {
-    return node.controller.admit(other, {.bytes = bytes}, [] { return service_time_estimator::begun{}; });
+    return node.controller.admit(other_service, {.bytes = bytes},
+                                 [] { return service_time_estimator::started_counts{}; });
   };
   CHECK(node.admit({.bytes = 700}).action == action::admit);
   CHECK(admit_other(301).rejection.reason == reject_reason::memory_limit);
@@ -123,37 +126,39 @@ TEST_CASE("the memory limit covers all services of the node") {
   CHECK(node.controller.request_bytes() == 1000);
 }
 
-TEST_CASE("a request bounces if it meets as many others as its caller specified, and some are waiting") {
+TEST_CASE("a request is redirected if the replica has a queue and has reached the redirect threshold") {
   node_fixture node;
   for (int i = 0; i < 4; ++i) CHECK(node.admit().action == action::admit);
-  CHECK(node.meter_reads == 0);
-  SUBCASE("fewer are there") { CHECK(node.admit({.bounce_at = 5}).action == action::admit); }
-  SUBCASE("all have started") {
-    node.started = {4, 0};
-    CHECK(node.admit({.bounce_at = 4}).action == action::admit);
+  CHECK(node.estimator_reads == 0);
+  SUBCASE("the request is admitted below the threshold") {
+    CHECK(node.admit({.redirect_threshold = 5}).action == action::admit);
   }
-  SUBCASE("one is waiting") {
+  SUBCASE("the request is admitted if no request is queued") {
+    node.started = {4, 0};
+    CHECK(node.admit({.redirect_threshold = 4}).action == action::admit);
+  }
+  SUBCASE("the request is redirected if one request is queued") {
     node.started = {3, 0};
-    CHECK(node.admit({.bounce_at = 4}).action == action::bounce);
+    CHECK(node.admit({.redirect_threshold = 4}).action == action::redirect);
     CHECK(node.service.in_flight() == 4);
     CHECK(node.service.counters().redirected == 1);
   }
-  SUBCASE("suspended requests do not count") {
+  SUBCASE("suspended requests do not count toward the threshold") {
     node.started = {3, 1};
-    CHECK(node.admit({.bounce_at = 4}).action == action::admit);
-    CHECK(node.admit({.bounce_at = 4}).action == action::bounce);
+    CHECK(node.admit({.redirect_threshold = 4}).action == action::admit);
+    CHECK(node.admit({.redirect_threshold = 4}).action == action::redirect);
   }
-  SUBCASE("a full service bounces it too") {
-    node_fixture full({.max_in_flight = 1});
-    CHECK(full.admit().action == action::admit);
-    CHECK(full.admit({.bounce_at = 1}).action == action::bounce);
-    CHECK(full.reason_for() == reject_reason::in_flight_limit);
+  SUBCASE("a redirect takes precedence over the in-flight limit") {
+    node_fixture full_node({.max_in_flight = 1});
+    CHECK(full_node.admit().action == action::admit);
+    CHECK(full_node.admit({.redirect_threshold = 1}).action == action::redirect);
+    CHECK(full_node.rejection_reason() == reject_reason::in_flight_limit);
   }
 }
 
-TEST_CASE("an injected fault delays, fails and rejects its shares of the requests") {
+TEST_CASE("an injected fault delays requests and fails or rejects the configured percentages") {
   node_fixture node;
-  node.service.set_fault({.delay = 20ms, .refuse_percent = 20, .fail_percent = 30});
+  node.service.set_fault({.delay = 20ms, .reject_percent = 20, .fail_percent = 30});
   int rejected = 0;
   int failed = 0;
   for (int i = 0; i < 2000; ++i) {
@@ -170,31 +175,31 @@ TEST_CASE("an injected fault delays, fails and rejects its shares of the request
   CHECK(failed == doctest::Approx(600).epsilon(.1));
 }
 
-TEST_CASE("a drain is over when nothing is in flight, or when its time is up") {
+TEST_CASE("draining completes when no request is in flight or the drain deadline passes") {
   node_fixture node;
   CHECK(node.admit().action == action::admit);
-  CHECK_FALSE(node.controller.drained(node.now));
-  CHECK(node.controller.drain_limit() == never);
+  CHECK_FALSE(node.controller.is_drained(node.now));
+  CHECK(node.controller.drain_deadline() == never);
   node.controller.drain(node.now + 5s);
-  CHECK(node.controller.drain_limit() == node.now + 5s);
-  CHECK_FALSE(node.controller.drained(node.now));
-  CHECK(node.controller.drained(node.now + 5s));
+  CHECK(node.controller.drain_deadline() == node.now + 5s);
+  CHECK_FALSE(node.controller.is_drained(node.now));
+  CHECK(node.controller.is_drained(node.now + 5s));
   node.controller.release(node.service, 0, request_outcome::succeeded);
-  CHECK(node.controller.drained(node.now));
+  CHECK(node.controller.is_drained(node.now));
 }
 
-TEST_CASE("the load report shows the service's load, and whether the node drains") {
+TEST_CASE("the load report contains the service's load and the node's draining flag") {
   node_fixture node;
   for (int i = 0; i < 3; ++i) CHECK(node.admit().action == action::admit);
   const auto load = node.controller.report(node.service, {2ms, 30ms, 3s, 1}, 2);
   CHECK(load.in_flight == 3);
   CHECK(load.suspended == 1);
-  CHECK(load.yours == 2);
+  CHECK(load.caller_in_flight == 2);
   CHECK(load.limit == options{}.max_in_flight);
   CHECK(load.workers == 1);
   CHECK(load.queue_delay == 2ms);
   CHECK(load.service_time == 30ms);
-  CHECK(load.service_age == 3s);
+  CHECK(load.service_time_age == 3s);
   CHECK(load.flags == load_flag::none);
   CHECK(node.controller.empty_report().flags == load_flag::none);
   node.controller.drain(never);

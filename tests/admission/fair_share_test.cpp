@@ -5,7 +5,7 @@
 using namespace troupe;
 using admission::fair_share;
 
-TEST_CASE("a flow may use what the smaller flows leave") {
+TEST_CASE("a flow may use the capacity that smaller flows leave unused") {
   fair_share flows;
   const time_point now{1000s};
   flows.record_arrival(1, 10ms, now);
@@ -14,15 +14,17 @@ TEST_CASE("a flow may use what the smaller flows leave") {
   flows.record_start(1s);
   flows.update();
   CHECK_FALSE(flows.is_exceeded_by(1));
-  CHECK_FALSE(flows.is_exceeded_by(2));  // more than a third, but less than half of the rest
+  // Flows are the callers that share the replica. Flow 2 asks for 400 ms of the 1 s of capacity. That is over
+  // a third, but within an equal split (495 ms) of the capacity that flow 1 leaves unused.
+  CHECK_FALSE(flows.is_exceeded_by(2));
   CHECK(flows.is_exceeded_by(3));
   CHECK_FALSE(flows.is_exceeded_by(4));
-  CHECK(flows.dominates(3, now));
-  CHECK_FALSE(flows.dominates(3, now + 3s));  // the others have stopped
+  CHECK(flows.is_dominant(3, now));
+  CHECK_FALSE(flows.is_dominant(3, now + 3s));  // the other callers, 1 and 2, have been idle for 3 s
   CHECK(flows.fraction_of(3) == doctest::Approx(0.959));
 }
 
-TEST_CASE("no flow exceeds its share if all work is executed") {
+TEST_CASE("no flow exceeds its fair share if all arriving work is executed") {
   fair_share flows;
   const time_point now{1000s};
   flows.record_arrival(1, 1s, now);
@@ -32,7 +34,7 @@ TEST_CASE("no flow exceeds its share if all work is executed") {
   CHECK_FALSE(flows.is_exceeded_by(2));
 }
 
-TEST_CASE("old traffic is forgotten") {
+TEST_CASE("old traffic no longer counts toward a flow's share") {
   fair_share flows;
   const time_point now{1000s};
   flows.record_arrival(1, 10s, now);

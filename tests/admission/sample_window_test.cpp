@@ -5,7 +5,7 @@
 using namespace troupe;
 using admission::sample_window;
 
-TEST_CASE("a window has no estimates until it has eight samples, and ignores one slow sample") {
+TEST_CASE("a sample window needs eight samples for an estimate and ignores a single outlier") {
   sample_window window;
   time_point now{1000s};
   window.add(500ms, now += 500ms);
@@ -17,7 +17,7 @@ TEST_CASE("a window has no estimates until it has eight samples, and ignores one
   CHECK(window.p90(now) == 10ms);
 }
 
-TEST_CASE("a window follows its latest samples") {
+TEST_CASE("a sample window bases its estimates on the most recent samples") {
   sample_window window;
   time_point now{1000s};
   for (int i = 0; i < 100; ++i) window.add(1s, now += 1s);
@@ -26,7 +26,7 @@ TEST_CASE("a window follows its latest samples") {
   CHECK(window.p90(now) == 57ms);
 }
 
-TEST_CASE("a window forgets its samples with the clock, but not while a long one is being measured") {
+TEST_CASE("a sample window expires after an idle period but not during a long measurement") {
   sample_window window;
   time_point now{1000s};
   for (int i = 0; i < 8; ++i) window.add(30s, now += 30s);

@@ -1,4 +1,4 @@
-// When a service instance counts as stuck, in virtual time.
+// Tests for `stuck_detector`, which finds service instances that have work but make no progress.
 #include "admission/stuck_detector.hpp"
 
 #include <doctest/doctest.h>
@@ -7,8 +7,9 @@ using namespace troupe;
 
 namespace {
 
-struct sampled_instance {
-  /// Takes a sample after `delay`, and returns whether the instance is stuck with a threshold of 5 s.
+struct detector_fixture {
+  /// Advances the time by `delay` and lets the detector observe the service instance. Returns true if the
+  /// instance has been stuck for at least 5 s.
   bool sample(bool has_work, duration delay = admission::stuck_detector::interval) {
     detector.observe(steps, has_work, now += delay);
     return detector.is_stuck(5s);
@@ -21,8 +22,9 @@ struct sampled_instance {
 
 }  // namespace
 
-TEST_CASE_FIXTURE(sampled_instance,
-                  "an instance without progress is stuck after the threshold, until its next step") {
+TEST_CASE_FIXTURE(
+    detector_fixture,
+    "an instance that makes no progress counts as stuck from the threshold until its next step") {
   for (int second = 0; second < 5; ++second) CHECK_FALSE(sample(true));
   CHECK(sample(true));
   CHECK(sample(true));
@@ -31,19 +33,19 @@ TEST_CASE_FIXTURE(sampled_instance,
   CHECK_FALSE(sample(true));
 }
 
-TEST_CASE_FIXTURE(sampled_instance, "an instance that always has work but finishes steps is not stuck") {
+TEST_CASE_FIXTURE(detector_fixture, "a busy instance that completes steps is not stuck") {
   for (int second = 0; second < 100; ++second) {
     if (second % 4 == 0) ++steps;
     CHECK_FALSE(sample(true));
   }
 }
 
-TEST_CASE_FIXTURE(sampled_instance, "time without work does not count towards being stuck") {
+TEST_CASE_FIXTURE(detector_fixture, "idle time does not count toward the stuck threshold") {
   for (int second = 0; second < 100; ++second) CHECK_FALSE(sample(false));
   for (int second = 0; second < 5; ++second) CHECK_FALSE(sample(true));
 }
 
-TEST_CASE_FIXTURE(sampled_instance, "a pause of the whole process does not make an instance stuck") {
+TEST_CASE_FIXTURE(detector_fixture, "a pause of the whole process does not mark an instance as stuck") {
   CHECK_FALSE(sample(true));
   CHECK_FALSE(sample(true, 10min));
 }

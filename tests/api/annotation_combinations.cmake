@@ -7,7 +7,7 @@ function(write_annotation_combinations file)
   set(trait_methods "")
   set(ordinal 0)
   foreach(bits RANGE 127)
-    # A hedged method must be safe to retry, and must allow hedgeOnStall attempts.
+    # A hedged method must be idempotent and must not declare hedgeOnStall(false).
     math(EXPR hedging "${bits} & 7")
     if(hedging EQUAL 2 OR hedging GREATER 5)
       continue()

@@ -1,4 +1,4 @@
-// What a suspended handler leaves with whatever is to resume it.
+// Tests `await_state`, which a suspended handler shares with the callback that will resume it.
 #include <memory>
 #include <optional>
 #include <utility>
@@ -13,63 +13,63 @@ using internal::resumable;
 
 namespace {
 
-using cell_ptr = std::shared_ptr<await_state<std::optional<int>>>;
+using state_ptr = std::shared_ptr<await_state<std::optional<int>>>;
 
-/// Leaves its cell with the test.
-struct question : resumable<std::optional<int>> {
-  explicit question(cell_ptr& leave_in) : into(leave_in) {}
+/// An awaiter that exposes its shared state, so that the test can resume the handler.
+struct exposing_awaiter : resumable<std::optional<int>> {
+  explicit exposing_awaiter(state_ptr& out_state) : exposed_state(out_state) {}
   bool await_ready() const noexcept { return false; }
   void await_suspend(std::coroutine_handle<> handler) {
-    cell_->suspend(handler);
-    into = cell_;
+    await_state_->suspend(handler);
+    exposed_state = await_state_;
   }
-  int await_resume() { return *cell_->value; }
+  int await_resume() { return *await_state_->value; }
 
-  cell_ptr& into;
+  state_ptr& exposed_state;
 };
 
-task<> handler(cell_ptr& left, int& seen) { seen = co_await question(left); }
+task<> await_value(state_ptr& state, int& received) { received = co_await exposing_awaiter(state); }
 
 }  // namespace
 
-TEST_CASE("a handler goes on with the value that its cell was given, once") {
-  cell_ptr left;
-  int seen = 0;
-  auto running = handler(left, seen);
-  running.start([](void*) {}, nullptr);
-  REQUIRE(left);
-  CHECK(left->is_awaited());
-  left->value = 7;
-  left->resume();
-  CHECK(seen == 7);
-  CHECK(running.done());
-  left->resume();  // nobody waits
-  CHECK_FALSE(left->is_awaited());
+TEST_CASE("a handler is resumed once with the value stored in its await state") {
+  state_ptr state;
+  int received = 0;
+  auto handler_task = await_value(state, received);
+  handler_task.start([](void*) {}, nullptr);
+  REQUIRE(state);
+  CHECK(state->is_awaited());
+  state->value = 7;
+  state->resume();
+  CHECK(received == 7);
+  CHECK(handler_task.done());
+  state->resume();  // has no effect, because the handler has finished
+  CHECK_FALSE(state->is_awaited());
 }
 
-TEST_CASE("a handler that is gone is not resumed") {
-  cell_ptr left;
-  int seen = 0;
+TEST_CASE("a destroyed handler is not resumed") {
+  state_ptr state;
+  int received = 0;
   {
-    auto running = handler(left, seen);
-    running.start([](void*) {}, nullptr);
+    auto handler_task = await_value(state, received);
+    handler_task.start([](void*) {}, nullptr);
   }
-  REQUIRE(left);
-  CHECK_FALSE(left->is_awaited());
-  left->resume();
-  CHECK(seen == 0);
+  REQUIRE(state);
+  CHECK_FALSE(state->is_awaited());
+  state->resume();
+  CHECK(received == 0);
 }
 
-TEST_CASE("a handler that is not suspended yet is not resumed from within what it begins") {
-  await_state<int> cell(5);
-  cell.resume();
-  CHECK(cell.is_awaited());
+TEST_CASE("resuming has no effect before the handler has suspended") {
+  await_state<int> state(5);
+  state.resume();
+  CHECK(state.is_awaited());
 }
 
-TEST_CASE("a cell lets go of its value with its handler, as the value may hold the cell") {
-  const auto held = std::make_shared<int>(1);
-  auto cell = std::make_shared<await_state<std::shared_ptr<int>>>(held);
-  CHECK(held.use_count() == 2);
-  cell->abandon();
-  CHECK(held.use_count() == 1);
+TEST_CASE("an abandoned await state releases its value to break reference cycles") {
+  const auto payload = std::make_shared<int>(1);
+  auto state = std::make_shared<await_state<std::shared_ptr<int>>>(payload);
+  CHECK(payload.use_count() == 2);
+  state->abandon();
+  CHECK(payload.use_count() == 1);
 }

@@ -1,4 +1,4 @@
-// Calls that handlers make, down to one that comes back to where it began.
+// Tests call chains (calls that handlers make): cycle detection and the propagation of cancellation.
 #include <atomic>
 #include <chrono>
 #include <map>
@@ -17,97 +17,108 @@ using namespace std::chrono_literals;
 
 namespace {
 
-class ringing final : public ring::RingService {
+// A service that calls itself recursively, `steps` times. The innermost handler returns its call chain (the
+// services that the call passed through) and the time since the chain's first call.
+class ring_service final : public ring::RingService {
  public:
-  explicit ringing(client<ring::Ring> next) : next_(std::move(next)) {}
+  explicit ring_service(client<ring::Ring> next) : next_(std::move(next)) {}
 
   task<> go(context& ctx, GoParams::Reader params, GoResults::Builder results) override {
-    return step(ctx, params.getSteps(), results, [&](std::uint32_t left) { return next_.go(ctx, left); });
+    return step(ctx, params.getSteps(), results,
+                [&](std::uint32_t steps_left) { return next_.go(ctx, steps_left); });
   }
   task<> wait(context& ctx, WaitParams::Reader params, WaitResults::Builder results) override {
-    return step(ctx, params.getSteps(), results, [&](std::uint32_t left) { return next_.wait(ctx, left); });
+    return step(ctx, params.getSteps(), results,
+                [&](std::uint32_t steps_left) { return next_.wait(ctx, steps_left); });
   }
   task<> once(context& ctx, OnceParams::Reader params, OnceResults::Builder results) override {
-    return step(ctx, params.getSteps(), results, [&](std::uint32_t left) { return next_.once(ctx, left); });
+    return step(ctx, params.getSteps(), results,
+                [&](std::uint32_t steps_left) { return next_.once(ctx, steps_left); });
   }
 
  private:
-  template <class Results, class Ask>
-  static task<> step(context& ctx, std::uint32_t left, Results results, Ask ask) {
+  template <class Results, class MakeCall>
+  static task<> step(context& ctx, std::uint32_t steps_left, Results results, MakeCall make_call) {
     co_await ctx.sleep(2ms);
-    if (left == 0) {
+    if (steps_left == 0) {
       results.setChain(std::string(ctx.call_chain()));
       results.setAgeMicros(static_cast<std::int64_t>(to_micros(ctx.chain_age())));
       co_return;
     }
-    auto asked = ask(left - 1);
-    const auto told = co_await std::move(asked);
-    if (!told) co_return ctx.fail(told.error());
-    results.setChain(told->getChain());
-    results.setAgeMicros(told->getAgeMicros());
+    auto next_call = make_call(steps_left - 1);
+    const auto reply = co_await std::move(next_call);
+    if (!reply) co_return ctx.fail(reply.error());
+    results.setChain(reply->getChain());
+    results.setAgeMicros(reply->getAgeMicros());
   }
 
   client<ring::Ring> next_;
 };
 
-/// Room for one request.
-struct small_ring {
-  small_ring() {
-    served.host<ringing>({.max_in_flight = 1}, served.client<ring::Ring>());
-    served.mark_ready();
+/// Hosts a ring service that admits only one request at a time.
+struct one_request_ring {
+  one_request_ring() {
+    server.host<ring_service>({.max_in_flight = 1}, server.client<ring::Ring>());
+    server.mark_ready();
   }
-  node served{lab::options_of("ring")};
-  client<ring::Ring> rings = served.client<ring::Ring>();
+  node server{lab::options_of("ring")};
+  client<ring::Ring> ring_client = server.client<ring::Ring>();
 };
 
 }  // namespace
 
-TEST_CASE_FIXTURE(small_ring, "a call that comes back is let in where its own chain fills the service") {
-  const auto told = rings.go(1).wait();
-  REQUIRE(told);
-  CHECK(told->getChain() == "ring.Ring");
-  CHECK(told->getAgeMicros() >= 4000);  // since the first of them was asked
-  const auto queued = rings.wait(1).timeout(2s).wait();
+TEST_CASE_FIXTURE(one_request_ring,
+                  "a cyclic call is admitted even though its own call chain fills the service") {
+  const auto reply = ring_client.go(1).wait();
+  REQUIRE(reply);
+  CHECK(reply->getChain() == "ring.Ring");
+  CHECK(reply->getAgeMicros() >= 4000);  // two handlers each slept for 2 ms
+  const auto queued = ring_client.wait(1).timeout(2s).wait();
   REQUIRE_FALSE(queued);
   CHECK(queued.error().message.find("overloaded") != std::string::npos);
 }
 
-TEST_CASE_FIXTURE(small_ring, "a service tells who asks it") {
-  REQUIRE(rings.go(1).wait());
-  const auto told = served.client<admin::Admin>().services().wait();
-  REQUIRE(told);
-  std::map<std::string, std::uint64_t> askers;
-  for (const auto service : told->getServices())
+TEST_CASE_FIXTURE(one_request_ring, "a service reports its completed requests by calling service") {
+  REQUIRE(ring_client.go(1).wait());
+  const auto reply = server.client<admin::Admin>().services().wait();
+  REQUIRE(reply);
+  std::map<std::string, std::uint64_t> completed_by_caller;
+  for (const auto service : reply->getServices())
     if (service.getName() == "ring.Ring")
-      for (const auto one : service.getCallers()) askers[one.getService().cStr()] = one.getCompleted();
-  CHECK(askers == std::map<std::string, std::uint64_t>{{"", 1}, {"ring.Ring", 1}});
+      for (const auto caller : service.getCallers())
+        completed_by_caller[caller.getService().cStr()] = caller.getCompleted();
+  CHECK(completed_by_caller == std::map<std::string, std::uint64_t>{{"", 1}, {"ring.Ring", 1}});
 }
 
-TEST_CASE_FIXTURE(small_ring,
-                  "a method may refuse to be called by who waits for it, at once and with the way") {
-  CHECK(rings.once(0).wait());
-  const auto told = rings.once(1).wait();
-  REQUIRE_FALSE(told);
-  CHECK(told.error().code == code::failed_precondition);
-  CHECK(told.error().message.find("ring.Ring -> ring.Ring") != std::string::npos);
+TEST_CASE_FIXTURE(one_request_ring,
+                  "a method that rejects call cycles fails at once with an error that shows the cycle") {
+  CHECK(ring_client.once(0).wait());
+  const auto reply = ring_client.once(1).wait();
+  REQUIRE_FALSE(reply);
+  CHECK(reply.error().code == code::failed_precondition);
+  CHECK(reply.error().message.find("ring.Ring -> ring.Ring") != std::string::npos);
 }
 
-TEST_CASE("a call that goes in circles ends, long before its time is up") {
-  node served{lab::options_of("ring")};
-  served.host<ringing>({}, served.client<ring::Ring>());
-  const auto told = served.client<ring::Ring>().go(1'000'000).wait();
-  REQUIRE_FALSE(told);
-  CHECK(told.error().code == code::failed_precondition);
-  CHECK(told.error().message.find("goes in circles, as 32 handlers wait for it") != std::string::npos);
+TEST_CASE("an endless call cycle fails at the maximum chain length") {
+  node server{lab::options_of("ring")};
+  server.host<ring_service>({}, server.client<ring::Ring>());
+  const auto reply = server.client<ring::Ring>().go(1'000'000).wait();
+  REQUIRE_FALSE(reply);
+  CHECK(reply.error().code == code::failed_precondition);
+  CHECK(reply.error().message.find("more than 32 services deep, which indicates a cycle") !=
+        std::string::npos);
 }
 
 namespace {
 
-/// The last step waits until nobody waits for it, or until it is told to end.
-struct long_branch {
-  class steps final : public ring::RingService {
+/// Hosts a service that calls itself recursively, counting `steps` down to 0. The handler whose count equals
+/// `blocking_step` blocks until it is cancelled or `released` is set. The handler whose count equals
+/// `mutating_step` (if not 0) calls the mutating method `change`; the others call the read-only method `go`.
+struct cancellation_fixture {
+  class blocking_ring_service final : public ring::RingService {
    public:
-    steps(client<ring::Ring> next, long_branch* told) : next_(std::move(next)), told_(*told) {}
+    blocking_ring_service(client<ring::Ring> next, cancellation_fixture* fixture)
+        : next_(std::move(next)), fixture_(*fixture) {}
 
     task<> go(context& ctx, GoParams::Reader params, GoResults::Builder) override {
       return step(ctx, params.getSteps());
@@ -117,62 +128,67 @@ struct long_branch {
     }
 
    private:
-    task<> step(context& ctx, std::uint32_t left) {
-      ++told_.begun;
-      while (left == told_.waits_at && !ctx.cancelled() && !told_.ends) co_await ctx.sleep(1ms);
-      if (left > 0 && left == told_.changes_at) (void)co_await next_.change(ctx, left - 1);
-      if (left > 0 && left != told_.changes_at) (void)co_await next_.go(ctx, left - 1);
-      told_.cancelled += ctx.cancelled();
-      ++told_.ended;
+    task<> step(context& ctx, std::uint32_t steps_left) {
+      ++fixture_.started;
+      while (steps_left == fixture_.blocking_step && !ctx.cancelled() && !fixture_.released)
+        co_await ctx.sleep(1ms);
+      if (steps_left > 0 && steps_left == fixture_.mutating_step)
+        (void)co_await next_.change(ctx, steps_left - 1);
+      if (steps_left > 0 && steps_left != fixture_.mutating_step)
+        (void)co_await next_.go(ctx, steps_left - 1);
+      fixture_.cancelled += ctx.cancelled();
+      ++fixture_.finished;
     }
 
     client<ring::Ring> next_;
-    long_branch& told_;
+    cancellation_fixture& fixture_;
   };
 
-  long_branch() {
-    served.host<steps>({}, rings, this);
-    served.mark_ready();
+  cancellation_fixture() {
+    server.host<blocking_ring_service>({}, ring_client, this);
+    server.mark_ready();
   }
-  /// Once so many handlers have begun.
+  /// Starts `outermost_call`, and cancels it once `handler_count` handlers have started.
   template <class Call>
-  void withdraw(Call made, int handlers) {
-    std::atomic<bool> is_over = false;
-    std::optional pending(std::move(made).start([&](const auto&) { is_over = true; }));
-    REQUIRE(lab::eventually([&] { return begun == handlers; }));
+  void start_and_cancel(Call outermost_call, int handler_count) {
+    std::atomic<bool> is_done = false;
+    std::optional pending(std::move(outermost_call).start([&](const auto&) { is_done = true; }));
+    REQUIRE(lab::eventually([&] { return started == handler_count; }));
     pending.reset();
-    REQUIRE(lab::eventually([&] { return is_over.load(); }));
+    REQUIRE(lab::eventually([&] { return is_done.load(); }));
   }
 
-  std::atomic<std::uint32_t> waits_at = 0, changes_at = 0;
-  std::atomic<int> begun = 0, cancelled = 0, ended = 0;
-  std::atomic<bool> ends = false;
-  node served{lab::options_of("ring")};
-  client<ring::Ring> rings = served.client<ring::Ring>();
+  std::atomic<std::uint32_t> blocking_step = 0, mutating_step = 0;
+  std::atomic<int> started = 0, cancelled = 0, finished = 0;
+  std::atomic<bool> released = false;
+  node server{lab::options_of("ring")};
+  client<ring::Ring> ring_client = server.client<ring::Ring>();
 };
 
 }  // namespace
 
-TEST_CASE_FIXTURE(long_branch, "a branch that is withdrawn withdraws what it reads, all the way down") {
-  withdraw(rings.go(3), 4);
+TEST_CASE_FIXTURE(cancellation_fixture, "cancelling a call cancels all read-only calls nested in it") {
+  start_and_cancel(ring_client.go(3), 4);
   CHECK(lab::eventually([&] { return cancelled == 4; }));
 }
 
-TEST_CASE_FIXTURE(long_branch, "what a withdrawn branch reads later reaches nobody") {
-  waits_at = 3;
-  withdraw(rings.go(3), 1);
-  REQUIRE(lab::eventually([&] { return ended == 1; }));
-  CHECK(begun == 1);
+TEST_CASE_FIXTURE(cancellation_fixture, "a read-only call made by a cancelled handler is not sent") {
+  blocking_step = 3;
+  start_and_cancel(ring_client.go(3), 1);
+  REQUIRE(lab::eventually([&] { return finished == 1; }));
+  CHECK(started == 1);
 }
 
-TEST_CASE_FIXTURE(long_branch, "what changes something is not withdrawn for its caller, nor are its reads") {
-  SUBCASE("a change below a read") {
-    changes_at = 2;
-    withdraw(rings.go(2), 3);
+TEST_CASE_FIXTURE(cancellation_fixture,
+                  "cancellation does not propagate to a nested mutating call or from a mutating handler") {
+  SUBCASE("a read-only handler makes a mutating call") {
+    mutating_step = 2;
+    start_and_cancel(ring_client.go(2), 3);
   }
-  SUBCASE("reads below a change") { withdraw(rings.change(2), 3); }
-  REQUIRE(rings.once(0).wait().error().code == code::unimplemented);  // by now all have heard
-  ends = true;
-  REQUIRE(lab::eventually([&] { return ended == 3; }));
+  SUBCASE("a mutating handler makes read-only calls") { start_and_cancel(ring_client.change(2), 3); }
+  // Make one more round trip to the service, so that any cancellation sent earlier has arrived.
+  REQUIRE(ring_client.once(0).wait().error().code == code::unimplemented);
+  released = true;
+  REQUIRE(lab::eventually([&] { return finished == 3; }));
   CHECK(cancelled == 1);
 }

@@ -1,5 +1,5 @@
 @0xf3a7c1e59b2d4086;
-# An interface that has got parameters, and a method.
+# An interface that has evolved: `price` has gained parameters, and `refund` is new.
 
 using Troupe = import "/troupe/annotations.capnp";
 using Cxx = import "/capnp/c++.capnp";

@@ -1,37 +1,37 @@
-// Handlers through real nodes of one process: what they are told, what becomes of what they do wrong, and
-// whose turn it is.
+// Tests handlers on real nodes in one process: the request context, error handling, cancellation and the
+// interleaving of concurrent handlers.
 #include <future>
 #include <string>
 #include <vector>
 
 #include <doctest/doctest.h>
 
-#include "api/duo.hpp"
+#include "api/node_pair.hpp"
 #include "forked.hpp"
 
 using namespace troupe;
-using lab::at_once;
+using lab::as_string;
+using lab::call_concurrently;
 using lab::counts_of;
-using lab::duo;
 using lab::eventually;
 using lab::failure_of;
-using lab::text;
+using lab::node_pair;
 
-TEST_CASE("calls travel with plain arguments and with a builder, whatever the placement, near and far") {
-  for (const auto where : {placement::event_loop, placement::pool, placement::thread}) {
-    CAPTURE(to_string(where));
-    const duo both({.runs_on = where});
-    for (const auto* from : {&both.caller, &both.server}) {
-      const auto bench = from->client<lab::Bench>();
-      const auto said = bench.echo("h\xc3\xa9llo").wait();
-      REQUIRE(said);
-      CHECK(text(said->getText()) == "h\xc3\xa9llo");
-      CHECK(said->getNode() == "server");
+TEST_CASE("local and remote calls accept plain arguments or a builder on every placement") {
+  for (const auto runs_on : {placement::event_loop, placement::pool, placement::thread}) {
+    CAPTURE(to_string(runs_on));
+    const node_pair nodes({.runs_on = runs_on});
+    for (const auto* calling_node : {&nodes.caller, &nodes.server}) {
+      const auto bench = calling_node->client<lab::Bench>();
+      const auto reply = bench.echo("h\xc3\xa9llo").wait();
+      REQUIRE(reply);
+      CHECK(as_string(reply->getText()) == "h\xc3\xa9llo");
+      CHECK(reply->getNode() == "server");
       const auto empty = bench.echo("").wait();
       CHECK(empty->getText() == "");
     }
     for (const std::uint32_t pieces : {3u, 4u}) {
-      const auto put = both.bench
+      const auto put = nodes.bench
                            .put([pieces](auto params) {
                              auto item = params.initItem();
                              item.setName("apple");
@@ -41,35 +41,37 @@ TEST_CASE("calls travel with plain arguments and with a builder, whatever the pl
       REQUIRE(put);
       CHECK(put->getPieces() == (pieces == 3 ? 3 : 7));
     }
-    // Larger than a link copies.
+    // This payload is too large to be copied into the connection's write buffer.
     const std::string large(200'000, 'x');
-    const auto echoed = both.bench.echo(large).wait();
+    const auto echoed = nodes.bench.echo(large).wait();
     CHECK(echoed->getText().size() == large.size());
   }
 }
 
-TEST_CASE("bytes travel from whatever holds them") {
-  const duo both;
+TEST_CASE("a Data parameter accepts both a byte vector and a Data reader") {
+  const node_pair nodes;
   const std::vector<std::byte> bytes = {std::byte{0}, std::byte{255}, std::byte{7}};
-  const auto sent = both.bench.mirror(bytes).wait();
-  REQUIRE(sent);
-  const auto back = sent->getData();
-  REQUIRE(back.size() == 3);
-  CHECK(back[1] == 255);
-  const auto again = both.bench.mirror(back).wait();
-  REQUIRE(again);
-  CHECK(again->getData() == back);
+  const auto first_reply = nodes.bench.mirror(bytes).wait();
+  REQUIRE(first_reply);
+  const auto mirrored = first_reply->getData();
+  REQUIRE(mirrored.size() == 3);
+  CHECK(mirrored[1] == 255);
+  const auto second_reply = nodes.bench.mirror(mirrored).wait();
+  REQUIRE(second_reply);
+  CHECK(second_reply->getData() == mirrored);
 }
 
-TEST_CASE("more than a link takes at once waits its turn") {
-  const duo both;
-  CHECK(at_once(16, [&](int) { return both.bench.mirror([](auto to) { to.initData(4u << 20); }); }) == 16);
+TEST_CASE("calls wait for buffer space if they exceed the connection's capacity") {
+  const node_pair nodes;
+  CHECK(call_concurrently(16, [&](int) {
+          return nodes.bench.mirror([](auto params) { params.initData(4u << 20); });
+        }) == 16);
 }
 
-TEST_CASE("a handler is told who calls, with what, for how long, and in which trace") {
-  const duo both;
+TEST_CASE("the context gives a handler the caller and its metadata, deadline and trace") {
+  const node_pair nodes;
   const auto reply =
-      both.bench.about("tenant").metadata("other", "no").metadata("tenant", "acme").timeout(5s).wait();
+      nodes.bench.about("tenant").metadata("other", "no").metadata("tenant", "acme").timeout(5s).wait();
   REQUIRE(reply);
   const auto facts = reply->getFacts();
   CHECK(facts.getCaller() == "caller");
@@ -77,339 +79,341 @@ TEST_CASE("a handler is told who calls, with what, for how long, and in which tr
   CHECK(facts.getAttempt() == 1);
   CHECK(facts.getRemainingMicros() > 0);
   CHECK(facts.getRemainingMicros() <= 5'000'000);
-  CHECK(text(facts.getTrace()).size() == 55);
-  const auto again = both.bench.about("tenant").wait();
-  REQUIRE(again);
-  CHECK(again->getFacts().getMetadata() == "");
-  CHECK(text(again->getFacts().getCallId()) != text(facts.getCallId()));
-  CHECK(text(again->getFacts().getTrace()) != text(facts.getTrace()));
-  CHECK(again->getFacts().getRemainingMicros() > 5'000'000);  // the interface's own timeout
+  CHECK(as_string(facts.getTrace()).size() == 55);
+  const auto second_reply = nodes.bench.about("tenant").wait();
+  REQUIRE(second_reply);
+  CHECK(second_reply->getFacts().getMetadata() == "");
+  CHECK(as_string(second_reply->getFacts().getCallId()) != as_string(facts.getCallId()));
+  CHECK(as_string(second_reply->getFacts().getTrace()) != as_string(facts.getTrace()));
+  // The second call sets no timeout, so the interface's default timeout (over 5 s) applies.
+  CHECK(second_reply->getFacts().getRemainingMicros() > 5'000'000);
 }
 
-TEST_CASE("a call made in a handler inherits deadline and trace") {
-  const duo both;
-  const auto reply = both.bench.relay("facts").timeout(4s).wait();
+TEST_CASE("a nested call inherits the deadline and the trace") {
+  const node_pair nodes;
+  const auto reply = nodes.bench.relay("facts").timeout(4s).wait();
   REQUIRE(reply);
   CHECK(reply->getFacts().getCaller() == "server");
   CHECK(reply->getFacts().getNode() == "caller");
   CHECK(reply->getFacts().getRemainingMicros() <= 4'000'000);
   CHECK(reply->getFacts().getRemainingMicros() > 0);
-  const auto outer = text(reply->getText());
-  const auto inner = text(reply->getFacts().getTrace());
+  const auto outer = as_string(reply->getText());
+  const auto inner = as_string(reply->getFacts().getTrace());
   CHECK(outer.substr(0, 35) == inner.substr(0, 35));
-  CHECK(outer != inner);  // the span is the inner call's own
+  CHECK(outer != inner);  // the nested call has its own span
 
-  // The inner call would take a minute: it ends with the outer one's time.
-  const auto began = std::chrono::steady_clock::now();
-  const auto slow = both.bench.relay("slow").timeout(300ms).wait();
+  // The nested call would take a minute, but fails at the outer call's deadline.
+  const auto start_time = std::chrono::steady_clock::now();
+  const auto slow = nodes.bench.relay("slow").timeout(300ms).wait();
   REQUIRE_FALSE(slow);
   CHECK(slow.error().code == code::deadline_exceeded);
-  CHECK(std::chrono::steady_clock::now() - began < 10s);
+  CHECK(std::chrono::steady_clock::now() - start_time < 10s);
 }
 
-TEST_CASE("a continuation that throws ends nothing but itself") {
-  const duo both;
-  CHECK(failure_of(both, "continuation").code == code::out_of_range);
-  REQUIRE(eventually([&] { return both.told->continued == 1; }));
-  CHECK(both.bench.echo("still here").wait());
-  CHECK(both.told->constructed == 1);
-  CHECK(counts_of(both.server).restarts == 0);
+TEST_CASE("an exception in a continuation does not restart the service") {
+  const node_pair nodes;
+  CHECK(failure_of(nodes, "continuation").code == code::out_of_range);
+  REQUIRE(eventually([&] { return nodes.state->continuations_run == 1; }));
+  CHECK(nodes.bench.echo("still here").wait());
+  CHECK(nodes.state->constructed == 1);
+  CHECK(counts_of(nodes.server).restarts == 0);
 }
 
-TEST_CASE("a node is not stopped by one of its own actors, which it would wait for") {
-  duo both;
-  std::promise<code> said;
-  both.bench.echo("").then([&](auto) {
+TEST_CASE("stopping a node from one of its own actors fails instead of deadlocking") {
+  node_pair nodes;
+  std::promise<code> stop_code;
+  nodes.bench.echo("").then([&](auto) {
     try {
-      both.caller.stop();
-      said.set_value(code::ok);
-    } catch (const application_error& refused) {
-      said.set_value(refused.code());
+      nodes.caller.stop();
+      stop_code.set_value(code::ok);
+    } catch (const application_error& failure) {
+      stop_code.set_value(failure.code());
     }
   });
-  CHECK(said.get_future().get() == code::failed_precondition);
-  CHECK(both.bench.echo("").wait());
+  CHECK(stop_code.get_future().get() == code::failed_precondition);
+  CHECK(nodes.bench.echo("").wait());
 }
 
-TEST_CASE("whatever a handler throws becomes the caller's error, and the service lives on") {
-  const duo both;
-  const auto thrown = failure_of(both, "exception");
+TEST_CASE("an exception in a handler becomes the caller's error and the service keeps running") {
+  const node_pair nodes;
+  const auto thrown = failure_of(nodes, "exception");
   CHECK(thrown.code == code::internal);
   CHECK(thrown.message.find("out of paper") != std::string::npos);
   CHECK(thrown.target == "lab.Bench.fail");
   REQUIRE(thrown.attempts.size() == 1);
   CHECK(thrown.attempts[0].node == "server");
-  CHECK(failure_of(both, "something").code == code::internal);
-  const auto application = failure_of(both, "application");
+  CHECK(failure_of(nodes, "something").code == code::internal);
+  const auto application = failure_of(nodes, "application");
   CHECK(application.code == code::not_found);
   CHECK(application.message == "no such cart");
-  const auto message = failure_of(both, "kj");
-  CHECK(message.code == code::internal);
-  CHECK(message.message.find("a message of the handler's own") != std::string::npos);
-  CHECK(failure_of(both, "results").code == code::internal);
-  CHECK(failure_of(both, "suspended").code == code::aborted);
-  const auto said = failure_of(both, "ctx.fail");
-  CHECK(said.code == code::out_of_range);
-  CHECK(said.message == "beyond the shelf");
-  // Each was executed once: what a handler answered is never repeated, read-only or not.
-  CHECK(both.told->executed == 7);
-  CHECK(both.bench.missing().wait().error().code == code::unimplemented);
-  const auto inner = both.bench.relay("value").wait();
+  const auto kj_failure = failure_of(nodes, "kj");
+  CHECK(kj_failure.code == code::internal);
+  CHECK(kj_failure.message.find("a message of the handler's own") != std::string::npos);
+  CHECK(failure_of(nodes, "results").code == code::internal);
+  CHECK(failure_of(nodes, "suspended").code == code::aborted);
+  const auto explicit_failure = failure_of(nodes, "ctx.fail");
+  CHECK(explicit_failure.code == code::out_of_range);
+  CHECK(explicit_failure.message == "beyond the shelf");
+  // Each call was executed once. An error returned by a handler is never retried, even if the method is
+  // read-only.
+  CHECK(nodes.state->executed == 7);
+  CHECK(nodes.bench.missing().wait().error().code == code::unimplemented);
+  const auto inner = nodes.bench.relay("value").wait();
   REQUIRE_FALSE(inner);
   CHECK(inner.error().code == code::deadline_exceeded);
-  CHECK(both.told->constructed == 1);
-  CHECK(both.bench.echo("still there").wait());
-  const auto counts = counts_of(both.server);
+  CHECK(nodes.state->constructed == 1);
+  CHECK(nodes.bench.echo("still there").wait());
+  const auto counts = counts_of(nodes.server);
   CHECK(counts.restarts == 0);
   CHECK(counts.in_flight == 0);
   CHECK(counts.failed == 9);
 }
 
-TEST_CASE("a call that nobody needs any more is withdrawn, and its handler learns it") {
-  const duo both;
-  std::promise<code> ended;
+TEST_CASE("destroying a pending call cancels the call and its handler") {
+  const node_pair nodes;
+  std::promise<code> result_code;
   {
-    const auto asked = both.bench.hold().start(
-        [&](const auto& reply) { ended.set_value(reply ? code::ok : reply.error().code); });
-    CHECK(eventually([&] { return both.told->executed == 1; }));
+    const auto pending = nodes.bench.hold().start(
+        [&](const auto& reply) { result_code.set_value(reply ? code::ok : reply.error().code); });
+    CHECK(eventually([&] { return nodes.state->executed == 1; }));
   }
-  CHECK(ended.get_future().get() == code::cancelled);
-  CHECK(eventually([&] { return both.told->cancelled == 1; }));
+  CHECK(result_code.get_future().get() == code::cancelled);
+  CHECK(eventually([&] { return nodes.state->cancelled == 1; }));
 }
 
-TEST_CASE("a caller that gives up is seen by the handler") {
-  const duo both;
-  const auto reply = both.bench.hold().timeout(100ms).wait();
+TEST_CASE("a handler is cancelled if its caller times out or disconnects") {
+  const node_pair nodes;
+  const auto reply = nodes.bench.hold().timeout(100ms).wait();
   REQUIRE_FALSE(reply);
   CHECK(reply.error().code == code::deadline_exceeded);
   CHECK(reply.error().elapsed >= 100ms);
-  CHECK(eventually([&] { return both.told->cancelled == 1; }));
-  // So is one whose connection is gone.
-  std::promise<void> back;
-  both.bench.charge(1).then([&](auto) { back.set_value(); });
-  REQUIRE(eventually([&] { return both.told->executed == 2; }));
-  CHECK(lab::cut_links_to(both.server.address()) > 0);
-  CHECK(eventually([&] { return both.told->cancelled == 2; }));
-  back.get_future().wait();
+  CHECK(eventually([&] { return nodes.state->cancelled == 1; }));
+  // Losing the caller's connection also cancels the handler.
+  std::promise<void> completed;
+  nodes.bench.charge(1).then([&](auto) { completed.set_value(); });
+  REQUIRE(eventually([&] { return nodes.state->executed == 2; }));
+  CHECK(lab::cut_connections_to(nodes.server.address()) > 0);
+  CHECK(eventually([&] { return nodes.state->cancelled == 2; }));
+  completed.get_future().wait();
 }
 
-TEST_CASE("a caller in the same process that gives up is seen by the handler, too") {
-  const duo both;
+TEST_CASE("a handler is cancelled if a caller on the same node times out") {
+  const node_pair nodes;
   const auto reply =
-      both.server.client<lab::Bench>().hold().to_node(both.server.self().node).timeout(100ms).wait();
+      nodes.server.client<lab::Bench>().hold().to_node(nodes.server.self().node).timeout(100ms).wait();
   REQUIRE_FALSE(reply);
   CHECK(reply.error().code == code::deadline_exceeded);
-  CHECK(eventually([&] { return both.told->cancelled == 1; }));
+  CHECK(eventually([&] { return nodes.state->cancelled == 1; }));
 }
 
-TEST_CASE("turns of a service never overlap, and interleave at co_await") {
-  auto serving = lab::options_of("server");
-  serving.pool_threads = 4;
-  const duo both({.runs_on = placement::pool}, serving);
-  CHECK(at_once(400, [&](int) { return both.bench.tally(false); }) == 400);
-  CHECK(both.told->tally == 400);
-  CHECK(both.told->most_inside == 1);
-  CHECK(at_once(50, [&](int) { return both.bench.tally(true); }) == 50);
-  CHECK(both.told->tally == 450);
-  CHECK(both.told->most_inside > 1);
+TEST_CASE("handlers of one service never run in parallel but interleave at co_await") {
+  auto server_options = lab::options_of("server");
+  server_options.pool_threads = 4;
+  const node_pair nodes({.runs_on = placement::pool}, server_options);
+  CHECK(call_concurrently(400, [&](int) { return nodes.bench.tally(false); }) == 400);
+  CHECK(nodes.state->counter == 400);
+  CHECK(nodes.state->max_running == 1);
+  CHECK(call_concurrently(50, [&](int) { return nodes.bench.tally(true); }) == 50);
+  CHECK(nodes.state->counter == 450);
+  CHECK(nodes.state->max_running > 1);
 }
 
-TEST_CASE("a handler that blocks its own thread keeps nobody else waiting") {
-  const duo both({.runs_on = placement::thread});
-  both.server.client<lab::Aide>();
+TEST_CASE("a handler that blocks its dedicated thread does not delay other services") {
+  const node_pair nodes({.runs_on = placement::thread});
+  nodes.server.client<lab::Aide>();
   std::promise<bool> unblocked;
-  both.bench.block(1500).then([&](auto reply) { unblocked.set_value(static_cast<bool>(reply)); });
-  REQUIRE(eventually([&] { return both.told->inside == 1; }));
-  // The node's own admin service, on its event loop, answers meanwhile.
+  nodes.bench.block(1500).then([&](auto reply) { unblocked.set_value(static_cast<bool>(reply)); });
+  REQUIRE(eventually([&] { return nodes.state->running == 1; }));
+  // The admin service runs on the server's event loop, so it still responds.
   for (int i = 0; i < 20; ++i)
-    REQUIRE(both.caller.client<admin::Admin>().node().to_node(both.server.self().node).wait());
-  CHECK(both.told->inside == 1);
+    REQUIRE(nodes.caller.client<admin::Admin>().node().to_node(nodes.server.self().node).wait());
+  CHECK(nodes.state->running == 1);
   CHECK(unblocked.get_future().get());
 }
 
-TEST_CASE("waiting is refused where it would block others, with advice") {
-  const duo both;
-  const auto reply = both.bench.relay("wait").wait();
+TEST_CASE("wait() fails on an actor's thread with an error that suggests co_await") {
+  const node_pair nodes;
+  const auto reply = nodes.bench.relay("wait").wait();
   REQUIRE(reply);
-  CHECK(text(reply->getText()).find("lab.Aide.about FAILED_PRECONDITION") == 0);
-  CHECK(text(reply->getText()).find("co_await") != std::string::npos);
-  std::promise<code> seen;
-  both.bench.echo("then").then([&](auto first) {
+  CHECK(as_string(reply->getText()).find("lab.Aide.about FAILED_PRECONDITION") == 0);
+  CHECK(as_string(reply->getText()).find("co_await") != std::string::npos);
+  std::promise<code> result_code;
+  nodes.bench.echo("then").then([&](auto first) {
     CHECK(first);
-    const auto second = both.bench.echo("wait").wait();
-    seen.set_value(second ? code::ok : second.error().code);
+    const auto second = nodes.bench.echo("wait").wait();
+    result_code.set_value(second ? code::ok : second.error().code);
   });
-  CHECK(seen.get_future().get() == code::failed_precondition);
+  CHECK(result_code.get_future().get() == code::failed_precondition);
 }
 
-TEST_CASE("a process that was forked from the node's is told at once that it has none") {
-  const duo both;
-  const auto seen = test::end_of([&] {
-    const auto reply = both.bench.echo("").wait();
+TEST_CASE("a call in a forked child process fails at once") {
+  const node_pair nodes;
+  const auto child = test::run_forked([&] {
+    const auto reply = nodes.bench.echo("").wait();
     ::_exit(!reply && reply.error().code == code::failed_precondition ? 0 : 1);
   });
-  CHECK(seen.status == 0);
-  CHECK(both.bench.echo("").wait());
+  CHECK(child.status == 0);
+  CHECK(nodes.bench.echo("").wait());
 }
 
-TEST_CASE("continuations run, in the actor and outside of actors, also where they throw") {
-  const duo both;
-  REQUIRE(both.bench.relay("then").wait());
-  CHECK(eventually([&] { return both.told->continued == 1; }));
+TEST_CASE("continuations run inside and outside of actors and may throw") {
+  const node_pair nodes;
+  REQUIRE(nodes.bench.relay("then").wait());
+  CHECK(eventually([&] { return nodes.state->continuations_run == 1; }));
   std::promise<void> ran;
-  both.bench.echo("x").then([&](auto) {
+  nodes.bench.echo("x").then([&](auto) {
     ran.set_value();
     throw std::runtime_error("a continuation of the test's");
   });
   ran.get_future().wait();
-  CHECK(both.bench.echo("the router lives").wait());
+  CHECK(nodes.bench.echo("the router lives").wait());
 }
 
-TEST_CASE("who calls again at once, whatever became of the last call, leaves others their turn") {
+TEST_CASE("a caller that retries in a tight loop does not starve other calls") {
   auto options = lab::options_of("caller");
   options.connections.frames.max_message_size = 512u << 10;
   node server(lab::options_of("server"));
-  lab::host_bench(server, std::make_shared<lab::notes>());
+  lab::host_bench(server, std::make_shared<lab::bench_state>());
   options.join = {lab::address_of(server)};
   node caller(options);
   const auto bench = caller.client<lab::Bench>();
-  std::atomic<bool> enough{false};
-  std::atomic<int> refused{0};
-  std::promise<void> over;
-  std::function<void()> insist = [&] {
+  std::atomic<bool> should_stop{false};
+  std::atomic<int> rejected{0};
+  std::promise<void> stopped;
+  std::function<void()> call_again = [&] {
     bench.bulk([](auto params) { params.initData(1u << 20); }).then([&](auto reply) {
-      refused += reply ? 0 : 1;  // at once: no frame may be as long
-      enough ? over.set_value() : insist();
+      rejected += reply ? 0 : 1;  // fails at once, because the request is too large
+      should_stop ? stopped.set_value() : call_again();
     });
   };
-  insist();
+  call_again();
   for (int i = 0; i < 100; ++i)
     CHECK(bench.bulk([](auto params) { params.initData(1u << 18); }).timeout(5s).wait());
-  enough = true;
-  over.get_future().wait();
-  CHECK(refused > 100);
+  should_stop = true;
+  stopped.get_future().wait();
+  CHECK(rejected > 100);
 }
 
-TEST_CASE("a service whose actor dies is started again, and its callers get an answer") {
-  const duo both;
-  const auto last = both.bench.relay("die").wait();
+TEST_CASE("a crashed service is restarted and its pending calls fail with an error") {
+  const node_pair nodes;
+  const auto last = nodes.bench.relay("die").wait();
   REQUIRE_FALSE(last);
   CHECK(last.error().code == code::internal);
-  CHECK(last.error().message.find("died before it answered") != std::string::npos);
-  CHECK(eventually([&] { return both.told->destroyed == 1; }));
-  // Refused unexecuted until it is back, which takes 100 ms.
-  CHECK(eventually([&] { return static_cast<bool>(both.bench.echo("again").wait()); }));
-  CHECK(both.told->constructed == 2);
-  CHECK(counts_of(both.server).restarts == 1);
-  // One that does not come up at once is tried again and again.
-  both.told->constructions_that_throw = 2;
-  REQUIRE_FALSE(both.bench.relay("die").wait());
-  CHECK(eventually([&] { return static_cast<bool>(both.bench.echo("and again").timeout(2s).wait()); }));
-  CHECK(both.told->constructed == 3);
-  CHECK(counts_of(both.server).restarts == 4);
-  CHECK(counts_of(both.server).in_flight == 0);
-  // A handler asks for it, too.
-  CHECK(failure_of(both, "restart").message.find("the till is wrong") != std::string::npos);
-  CHECK(eventually([&] { return both.told->destroyed == 3; }));
+  CHECK(last.error().message.find("crashed before it responded") != std::string::npos);
+  CHECK(eventually([&] { return nodes.state->destroyed == 1; }));
+  // Requests are rejected without being executed until the service restarts 100 ms later.
+  CHECK(eventually([&] { return static_cast<bool>(nodes.bench.echo("again").wait()); }));
+  CHECK(nodes.state->constructed == 2);
+  CHECK(counts_of(nodes.server).restarts == 1);
+  // If the constructor throws, the restart is retried until it succeeds.
+  nodes.state->constructions_that_throw = 2;
+  REQUIRE_FALSE(nodes.bench.relay("die").wait());
+  CHECK(eventually([&] { return static_cast<bool>(nodes.bench.echo("and again").timeout(2s).wait()); }));
+  CHECK(nodes.state->constructed == 3);
+  CHECK(counts_of(nodes.server).restarts == 4);
+  CHECK(counts_of(nodes.server).in_flight == 0);
+  // A handler can also request a restart of its service.
+  CHECK(failure_of(nodes, "restart").message.find("the till is wrong") != std::string::npos);
+  CHECK(eventually([&] { return nodes.state->destroyed == 3; }));
 }
 
-TEST_CASE("a service that cannot be constructed, or is there already, cannot be hosted") {
-  node alone(lab::options_of("alone"));
-  const auto told = std::make_shared<lab::notes>();
-  told->constructions_that_throw = 1;
-  for (const auto where : {placement::event_loop, placement::thread}) {
-    told->constructions_that_throw = 1;
+TEST_CASE("hosting a service fails if its constructor throws or its name is already in use") {
+  node server(lab::options_of("alone"));
+  const auto state = std::make_shared<lab::bench_state>();
+  state->constructions_that_throw = 1;
+  for (const auto runs_on : {placement::event_loop, placement::thread}) {
+    state->constructions_that_throw = 1;
     try {
-      lab::host_bench(alone, told, {.runs_on = where});
-      FAIL("it was hosted");
-    } catch (const start_error& problem) {
-      CHECK(problem.code() == code::internal);
-      CHECK(std::string(problem.what()).find("lab.Bench could not be constructed") == 0);
-      CHECK(std::string(problem.what()).find("the shelf is empty") != std::string::npos);
+      lab::host_bench(server, state, {.runs_on = runs_on});
+      FAIL("hosting succeeded although the constructor threw");
+    } catch (const start_error& failure) {
+      CHECK(failure.code() == code::internal);
+      CHECK(std::string(failure.what()).find("lab.Bench could not be constructed") == 0);
+      CHECK(std::string(failure.what()).find("the shelf is empty") != std::string::npos);
     }
   }
-  lab::host_bench(alone, told);
-  CHECK_THROWS_WITH_AS(lab::host_bench(alone, told), doctest::Contains("hosts lab.Bench already"),
-                       start_error);
-  CHECK_THROWS_AS(lab::host_bench(alone, told, {.max_in_flight = 0}), start_error);
-  CHECK(alone.client<lab::Bench>().echo("x").wait());
+  lab::host_bench(server, state);
+  CHECK_THROWS_WITH_AS(lab::host_bench(server, state),
+                       doctest::Contains("already hosts a service named lab.Bench"), start_error);
+  CHECK_THROWS_AS(lab::host_bench(server, state, {.max_in_flight = 0}), start_error);
+  CHECK(server.client<lab::Bench>().echo("x").wait());
 }
 
-TEST_CASE("a slow call is hedged where its method allows it, and the loser learns that nobody waits") {
-  const auto told = std::make_shared<lab::notes>();
-  node one(lab::options_of("one"));
-  node two(lab::options_of("two", {lab::address_of(one)}));
-  auto patient = lab::options_of("caller", {lab::address_of(one)});
-  patient.routing.min_stall_hedge_delay = 30s;  // no backup comes first
-  node caller(patient);
-  lab::host_bench(one, told);
-  lab::host_bench(two, told);
-  REQUIRE(eventually([&] { return lab::servers_known(caller, "lab.Bench") == 2; }));
+TEST_CASE("a slow call to a hedged method is hedged and the losing attempt is cancelled") {
+  const auto state = std::make_shared<lab::bench_state>();
+  node first_replica(lab::options_of("one"));
+  node second_replica(lab::options_of("two", {lab::address_of(first_replica)}));
+  auto caller_options = lab::options_of("caller", {lab::address_of(first_replica)});
+  caller_options.routing.min_stall_hedge_delay = 30s;  // prevents hedging on a stalled replica
+  node caller(caller_options);
+  lab::host_bench(first_replica, state);
+  lab::host_bench(second_replica, state);
+  REQUIRE(eventually([&] { return lab::known_replica_count(caller, "lab.Bench") == 2; }));
   REQUIRE(caller.set_policy("lab.Bench", balancing::policy_kind::round_robin));
   const auto bench = caller.client<lab::Bench>();
   for (int i = 0; i < 300; ++i) REQUIRE(bench.swift().wait());
   {
-    const std::lock_guard lock(told->mutex);
-    told->slow = "two";
+    const std::lock_guard lock(state->mutex);
+    state->slow_node = "two";
   }
-  const auto began = std::chrono::steady_clock::now();
+  const auto start_time = std::chrono::steady_clock::now();
   for (int i = 0; i < 3; ++i) CHECK(bench.swift().timeout(20s).wait());
-  CHECK(std::chrono::steady_clock::now() - began < 10s);
-  CHECK(eventually([&] { return told->cancelled > 0; }));
+  CHECK(std::chrono::steady_clock::now() - start_time < 10s);
+  CHECK(eventually([&] { return state->cancelled > 0; }));
 }
 
-TEST_CASE("messages over the limit fail their call, not the link that others use") {
-  auto serving = lab::options_of("server");
-  serving.connections.frames.max_message_size = 128u << 10;
-  const duo both({}, serving);
-  std::promise<bool> other;
-  both.bench.hold().then([&](auto reply) { other.set_value(static_cast<bool>(reply)); });
-  REQUIRE(eventually([&] { return both.told->executed == 1; }));
-  const auto large = both.bench.bulk([](auto params) { params.setBytes(1u << 20); }).wait();
-  REQUIRE_FALSE(large);
-  CHECK(large.error().code == code::resource_exhausted);
-  CHECK(large.error().message.find("over the limit") != std::string::npos);
-  const auto own =
-      both.server.client<lab::Bench>().bulk([](auto params) { params.initData(1u << 20); }).wait();
-  REQUIRE_FALSE(own);
-  CHECK(own.error().code == code::resource_exhausted);
-  CHECK(both.told->executed == 2);  // large parameters never left
-  both.told->release = true;
-  CHECK(other.get_future().get());
+TEST_CASE("an oversized message fails its call but not the other calls on the connection") {
+  auto server_options = lab::options_of("server");
+  server_options.connections.frames.max_message_size = 128u << 10;
+  const node_pair nodes({}, server_options);
+  std::promise<bool> held_call_succeeded;
+  nodes.bench.hold().then([&](auto reply) { held_call_succeeded.set_value(static_cast<bool>(reply)); });
+  REQUIRE(eventually([&] { return nodes.state->executed == 1; }));
+  const auto large_response = nodes.bench.bulk([](auto params) { params.setBytes(1u << 20); }).wait();
+  REQUIRE_FALSE(large_response);
+  CHECK(large_response.error().code == code::resource_exhausted);
+  CHECK(large_response.error().message.find("over the limit") != std::string::npos);
+  const auto large_request =
+      nodes.server.client<lab::Bench>().bulk([](auto params) { params.initData(1u << 20); }).wait();
+  REQUIRE_FALSE(large_request);
+  CHECK(large_request.error().code == code::resource_exhausted);
+  CHECK(nodes.state->executed == 2);  // the oversized request was never sent
+  nodes.state->release = true;
+  CHECK(held_call_succeeded.get_future().get());
 }
 
-TEST_CASE("what came is read as often as one likes") {
-  const duo both;
-  const auto reply = both.bench.bulk([](auto params) { params.setBytes(1u << 20); }).wait();
+TEST_CASE("a response can be read repeatedly without reaching the traversal limit") {
+  const node_pair nodes;
+  const auto reply = nodes.bench.bulk([](auto params) { params.setBytes(1u << 20); }).wait();
   REQUIRE(reply);
-  std::size_t read = 0;
-  for (int i = 0; i < 1000; ++i) read += reply->getData().size();
-  CHECK(read == 1000u << 20);
+  std::size_t bytes_read = 0;
+  for (int i = 0; i < 1000; ++i) bytes_read += reply->getData().size();
+  CHECK(bytes_read == 1000u << 20);
 }
 
-TEST_CASE("parameters nested too deep are refused by the reader, and the service lives on") {
-  const duo both;
-  const auto dig = [&](int depth) {
-    return both.bench
+TEST_CASE("parameters that are nested too deeply fail the call and the service keeps running") {
+  const node_pair nodes;
+  const auto call_with_depth = [&](int depth) {
+    return nodes.bench
         .walk([depth](auto params) {
           auto tree = params.initTree();
           for (int i = 0; i < depth; ++i) tree = tree.initChild();
         })
         .wait();
   };
-  const auto shallow = dig(20);
+  const auto shallow = call_with_depth(20);
   REQUIRE(shallow);
   CHECK(shallow->getDepth() == 20);
-  const auto deep = dig(2000);
+  const auto deep = call_with_depth(2000);
   REQUIRE_FALSE(deep);
   CHECK(deep.error().code == code::internal);
   CHECK(deep.error().message.find("nested") != std::string::npos);
-  CHECK(dig(3));
+  CHECK(call_with_depth(3));
 }
 
-TEST_CASE("a call to a service that nobody serves fails with a sentence") {
-  node alone(lab::options_of("alone"));
-  const auto reply = alone.client<lab::Bench>().echo("x").timeout(200ms).wait();
+TEST_CASE("a call to a service without replicas fails with an error that names the service") {
+  node caller(lab::options_of("alone"));
+  const auto reply = caller.client<lab::Bench>().echo("x").timeout(200ms).wait();
   REQUIRE_FALSE(reply);
   CHECK(reply.error().explain().find("lab.Bench") != std::string::npos);
   CHECK(reply.error().elapsed < 10s);

@@ -1,4 +1,4 @@
-// What sees every call and every request of a node.
+// Tests interceptors, which run before and after every outgoing call and incoming request of a node.
 #include <atomic>
 #include <memory>
 #include <string>
@@ -14,42 +14,42 @@ using namespace troupe;
 
 namespace {
 
-class tenancy final : public interceptor {
+class tenant_interceptor final : public interceptor {
  public:
   result<void> before_call(intercepted_call& call) override {
     if (call.method() == "walk") return error{code::permission_denied, "nobody walks here"};
     call.add_metadata("tenant", "acme");
     return {};
   }
-  void after_call(const intercepted_call& call, const call_error* problem, duration took) override {
-    if (call.service() == "lab.Bench") ++(problem != nullptr ? failed : answered);
-    CHECK(took >= 0s);
+  void after_call(const intercepted_call& call, const call_error* failure, duration elapsed) override {
+    if (call.service() == "lab.Bench") ++(failure != nullptr ? failed : succeeded);
+    CHECK(elapsed >= 0s);
   }
   void before_request(context& ctx, std::string_view method) override {
     if (method == "charge")
       ctx.fail(code::unauthenticated, "tenant " + std::string(ctx.metadata("tenant")) + " has not paid");
     if (method == "about") {
-      capnp::MallocMessageBuilder kept;
-      auto answer = kept.initRoot<lab::Bench::AboutResults>();
-      answer.initFacts().setMetadata("from the cache");
-      ctx.respond<lab::Bench::AboutResults>(answer);
+      capnp::MallocMessageBuilder message;
+      auto cached_results = message.initRoot<lab::Bench::AboutResults>();
+      cached_results.initFacts().setMetadata("from the cache");
+      ctx.respond<lab::Bench::AboutResults>(cached_results);
     }
   }
   void after_request(context&, std::string_view method, duration) override {
     if (method == "echo" || method == "charge") ++served;
   }
 
-  std::atomic<int> answered{0}, failed{0}, served{0};
+  std::atomic<int> succeeded{0}, failed{0}, served{0};
 };
 
 }  // namespace
 
-TEST_CASE("an interceptor adds, refuses and counts, on both sides") {
-  const auto own = std::make_shared<tenancy>();
+TEST_CASE("an interceptor can add metadata and can reject or respond to or observe a call") {
+  const auto tenants = std::make_shared<tenant_interceptor>();
   auto options = lab::options_of("server");
-  options.interceptors = {own};
+  options.interceptors = {tenants};
   node server(options);
-  lab::host_bench(server, std::make_shared<lab::notes>());
+  lab::host_bench(server, std::make_shared<lab::bench_state>());
   const auto bench = server.client<lab::Bench>();
   CHECK(bench.echo("x").wait());
   const auto unpaid = bench.charge(1).wait();
@@ -59,18 +59,18 @@ TEST_CASE("an interceptor adds, refuses and counts, on both sides") {
   const auto cached = bench.about("").wait();
   REQUIRE(cached);
   CHECK(cached->getFacts().getMetadata() == "from the cache");
-  const auto refused = bench.walk([](auto) {}).wait();
-  REQUIRE_FALSE(refused);
-  CHECK(refused.error().code == code::permission_denied);
-  CHECK_FALSE(refused.error().may_have_executed);
-  CHECK(own->answered == 2);
-  CHECK(own->failed == 2);
-  CHECK(own->served == 2);
+  const auto denied = bench.walk([](auto) {}).wait();
+  REQUIRE_FALSE(denied);
+  CHECK(denied.error().code == code::permission_denied);
+  CHECK_FALSE(denied.error().may_have_executed);
+  CHECK(tenants->succeeded == 2);
+  CHECK(tenants->failed == 2);
+  CHECK(tenants->served == 2);
 }
 
 namespace {
 
-class clumsy final : public interceptor {
+class throwing_interceptor final : public interceptor {
  public:
   void after_call(const intercepted_call& call, const call_error*, duration) override {
     if (call.service() == "lab.Bench") throw std::runtime_error("out of ink");
@@ -80,7 +80,7 @@ class clumsy final : public interceptor {
   }
 };
 
-class thrower final : public balancing::policy {
+class throwing_policy final : public balancing::policy {
  public:
   std::string_view name() const override { return "thrower"; }
   balancing::pick_result pick(const balancing::candidates&, const balancing::pick_args&,
@@ -91,41 +91,43 @@ class thrower final : public balancing::policy {
 
 }  // namespace
 
-TEST_CASE("what an interceptor or a policy of one's own throws ends one call at most") {
+TEST_CASE("an exception in a custom interceptor or policy fails at most one call") {
   auto options = lab::options_of("server");
-  options.interceptors = {std::make_shared<clumsy>()};
-  const auto told = std::make_shared<lab::notes>();
+  options.interceptors = {std::make_shared<throwing_interceptor>()};
+  const auto state = std::make_shared<lab::bench_state>();
   node server(options);
-  lab::host_bench(server, told);
-  REQUIRE(server.set_policy<lab::Bench>(std::make_unique<thrower>()));
+  lab::host_bench(server, state);
+  REQUIRE(server.set_policy<lab::Bench>(std::make_unique<throwing_policy>()));
   const auto bench = server.client<lab::Bench>();
   CHECK(bench.echo("x").wait());
   const auto failed = bench.about("").wait();
   REQUIRE_FALSE(failed);
   CHECK(failed.error().code == code::internal);
   CHECK(bench.echo("x").wait());
-  CHECK(told->constructed == 1);
+  CHECK(state->constructed == 1);
   options.interceptors = {nullptr};
   CHECK_THROWS_AS(node{options}, start_error);
 }
 
-TEST_CASE("a client may carry metadata with every call, and go on with a trace from outside") {
+TEST_CASE("a client can attach metadata to every call and continue an external trace") {
   node server(lab::options_of("server"));
-  lab::host_bench(server, std::make_shared<lab::notes>());
+  lab::host_bench(server, std::make_shared<lab::bench_state>());
   const auto bench = with_metadata(server.client<lab::Bench>(), "key", "value");
   const auto parent = *rpc::trace_context::parse("00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01");
   const auto reply = bench.about("key").parent_trace(parent).wait();
   REQUIRE(reply);
   CHECK(reply->getFacts().getMetadata() == "value");
-  const auto closer = bench.about("key").metadata("key", "another").wait();
-  REQUIRE(closer);
-  CHECK(closer->getFacts().getMetadata() == "another");
+  const auto overridden = bench.about("key").metadata("key", "another").wait();
+  REQUIRE(overridden);
+  CHECK(overridden->getFacts().getMetadata() == "another");
   CHECK(std::string(reply->getFacts().getTrace().cStr()).find("0af7651916cd43dd8448eb211c80319c") == 3);
 }
 
 namespace {
 
-/// Loses the first attempt of `put` as a failed save does, and rejects all other attempts.
+/// Injects failures into incoming requests. The first attempt of `put` ends without telling the caller
+/// whether it took effect, as when a virtual actor cannot save its state. Later attempts of `put` fail, and
+/// all attempts of `charge` are rejected.
 class rejecting_interceptor final : public interceptor {
  public:
   void before_request(context& ctx, std::string_view method) override {
@@ -138,11 +140,11 @@ class rejecting_interceptor final : public interceptor {
 
 }  // namespace
 
-TEST_CASE("a rejection of the last attempt does not hide that an earlier attempt may have run") {
+TEST_CASE("a rejection of the last attempt does not hide that an earlier attempt may have been executed") {
   auto options = lab::options_of("server");
   options.interceptors = {std::make_shared<rejecting_interceptor>()};
   node server(options);
-  lab::host_bench(server, std::make_shared<lab::notes>());
+  lab::host_bench(server, std::make_shared<lab::bench_state>());
   const auto bench = server.client<lab::Bench>();
   const auto unknown = bench.put([](auto) {}).wait();
   REQUIRE_FALSE(unknown);

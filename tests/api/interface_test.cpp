@@ -1,4 +1,4 @@
-// What generated code does for an interface that has grown.
+// Tests generated code: schema evolution (added parameters and methods) and combinations of annotations.
 #include <doctest/doctest.h>
 
 #include "api/lab.hpp"
@@ -9,7 +9,7 @@ using namespace troupe;
 
 namespace {
 
-class old_till : public grown::TillService {
+class old_till_service : public grown::TillService {
  public:
   task<> price(context&, PriceParams::Reader params, PriceResults::Builder results) override {
     results.setLine(kj::str(params.getCount(), " ", params.getUnit(), " ", params.getItem()));
@@ -17,7 +17,7 @@ class old_till : public grown::TillService {
   }
 };
 
-class new_till final : public old_till {
+class new_till_service final : public old_till_service {
   task<> refund(context& ctx, RefundParams::Reader, RefundResults::Builder results) override {
     results.setAttempt(ctx.attempt());
     co_return;
@@ -26,33 +26,33 @@ class new_till final : public old_till {
 
 }  // namespace
 
-TEST_CASE("arguments with a default may be left out from the end") {
-  node here(lab::options_of("here"));
-  here.host<old_till>();
-  const auto line_of = [&](auto... arguments) {
-    const auto reply = here.client<grown::Till>().price(arguments...).wait();
+TEST_CASE("trailing arguments that have a default value may be omitted") {
+  node server(lab::options_of("here"));
+  server.host<old_till_service>();
+  const auto price_line = [&](auto... arguments) {
+    const auto reply = server.client<grown::Till>().price(arguments...).wait();
     return std::string(reply.value().getLine().cStr());
   };
-  CHECK(line_of("tea") == "1 kg tea");
-  CHECK(line_of("tea", 2u) == "2 kg tea");
-  CHECK(line_of("tea", 2u, "g") == "2 g tea");
+  CHECK(price_line("tea") == "1 kg tea");
+  CHECK(price_line("tea", 2u) == "2 kg tea");
+  CHECK(price_line("tea", 2u, "g") == "2 g tea");
 }
 
-TEST_CASE("a replica is not asked for a method that its class does not override") {
-  node here(lab::options_of("here"));
-  node there(lab::options_of("there", {lab::address_of(here)}));
-  here.host<old_till>();
-  there.host<new_till>();
-  const auto till = here.client<grown::Till>();
-  REQUIRE(lab::eventually([&] { return bool(till.refund().to_node(there.self().node).wait()); }));
+TEST_CASE("a call is not routed to a replica that does not implement the method") {
+  node old_replica(lab::options_of("here"));
+  node new_replica(lab::options_of("there", {lab::address_of(old_replica)}));
+  old_replica.host<old_till_service>();
+  new_replica.host<new_till_service>();
+  const auto till = old_replica.client<grown::Till>();
+  REQUIRE(lab::eventually([&] { return bool(till.refund().to_node(new_replica.self().node).wait()); }));
   for (int i = 0; i < 20; ++i) {
     const auto reply = till.refund().wait();
     CHECK(reply.value().getAttempt() == 1);
   }
-  CHECK(till.refund().to_node(here.self().node).wait().error().code == code::unimplemented);
+  CHECK(till.refund().to_node(old_replica.self().node).wait().error().code == code::unimplemented);
 }
 
-TEST_CASE("every valid combination of annotations compiles and reaches the method's descriptor") {
+TEST_CASE("every valid combination of annotations compiles and appears in the method's descriptor") {
   const auto methods = combinations::TraitsService::descriptor().methods;
   CHECK(methods.size() == 80);
   for (const auto& method : methods) {

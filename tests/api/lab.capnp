@@ -1,5 +1,5 @@
 @0xe6c1f2a05d7b4983;
-# What the tests of modules api and node serve and call.
+# General-purpose test services. lab.hpp implements them.
 
 using Troupe = import "/troupe/annotations.capnp";
 using Cxx = import "/capnp/c++.capnp";
@@ -11,21 +11,22 @@ interface Bench $Troupe.service("lab.Bench") $Troupe.timeout("20s") {
   about @2 (key :Text) -> (facts :Facts) $Troupe.idempotency(readOnly);
   fail @3 (how :Text) -> (text :Text) $Troupe.idempotency(readOnly);
   hold @4 () -> (facts :Facts) $Troupe.idempotency(readOnly);
-  # Answers when the test says so, or when nobody waits any more.
+  # Responds when the test releases it or the call is cancelled.
   block @5 (millis :UInt32) -> () $Troupe.idempotency(readOnly);
-  # Its thread. All ones: until the test says so.
+  # Blocks the service's thread for `millis` ms. If `millis` is 0xffffffff, blocks until the test releases it.
   relay @6 (how :Text) -> (facts :Facts, text :Text) $Troupe.idempotency(readOnly);
   tally @7 (suspend :Bool) -> () $Troupe.idempotency(idempotent);
   charge @8 (amount :UInt32) -> (facts :Facts);
-  # As hold; non-idempotent.
+  # Like `hold`, but non-idempotent.
   walk @9 (tree :Tree) -> (depth :UInt32) $Troupe.idempotency(readOnly);
   missing @10 () -> () $Troupe.idempotency(readOnly);
   bulk @11 (bytes :UInt32, data :Data) -> (data :Data) $Troupe.idempotency(readOnly);
   minor @12 (how :Text) -> (facts :Facts) $Troupe.idempotency(readOnly) $Troupe.criticality(sheddable);
   major @13 (how :Text) -> (facts :Facts) $Troupe.idempotency(readOnly) $Troupe.criticality(critical);
-  # What they, or the aide that they ask, saw.
+  # `minor` and `major` differ only in criticality. If `how` makes them call `Aide`, they return the criticality of
+  # that nested call.
   swift @14 () -> () $Troupe.idempotency(readOnly) $Troupe.hedge(true);
-  # Quick, but on the node that the test has made slow.
+  # Responds immediately, except on the node that the test has marked as slow.
   mirror @15 (data :Data) -> (data :Data) $Troupe.idempotency(readOnly);
 }
 
@@ -44,7 +45,7 @@ struct Tree {
 }
 
 struct Facts {
-  # What the handler saw of its call.
+  # The request context, as the handler observed it.
   node @0 :Text;
   callId @1 :Text;
   attempt @2 :UInt32;

@@ -1,4 +1,5 @@
-// A service that does whatever a test wants, and nodes of one process to host it.
+// Test services whose behavior a test controls (see lab.capnp), and helpers that run them on several nodes in
+// one process.
 #pragma once
 
 #include <atomic>
@@ -24,34 +25,38 @@ namespace lab {
 
 using namespace std::chrono_literals;
 
-/// Waits for something that must come: generous, as the machine may be busy.
+/// Polls `condition` until it is true. Returns false if `timeout` passes first. The default is long because
+/// the test machine may be busy.
 template <class Condition>
-bool eventually(Condition holds, std::chrono::milliseconds limit = 30s) {
-  const auto end = std::chrono::steady_clock::now() + limit;
-  while (!holds()) {
-    if (std::chrono::steady_clock::now() > end) return false;
+bool eventually(Condition condition, std::chrono::milliseconds timeout = 30s) {
+  const auto deadline = std::chrono::steady_clock::now() + timeout;
+  while (!condition()) {
+    if (std::chrono::steady_clock::now() > deadline) return false;
     std::this_thread::sleep_for(2ms);
   }
   return true;
 }
 
-/// What the handlers of a test share with it.
-struct notes {
+/// State shared between a test and the `bench` handlers.
+struct bench_state {
+  /// Set by the test to let blocked handlers finish.
   std::atomic<bool> release{false};
   std::atomic<int> executed{0};
   std::atomic<int> cancelled{0};
   std::atomic<int> constructed{0};
   std::atomic<int> destroyed{0};
   std::atomic<int> constructions_that_throw{0};
-  std::atomic<int> continued{0};
-  std::atomic<int> inside{0}, most_inside{0};
-  int tally = 0;  // written without a lock: the actor is one
+  std::atomic<int> continuations_run{0};
+  std::atomic<int> running{0}, max_running{0};
+  int counter = 0;  // not atomic, because a service's handlers must never run in parallel
 
   std::mutex mutex;
-  std::map<std::string, int> executions;                   // by call id
-  std::vector<std::pair<std::string, unsigned>> attempts;  // call id and number
-  std::vector<std::string> nodes;                          // where
-  std::string slow;                                        // the node whose swift calls hang
+  std::map<std::string, int> executions;  // execution count by call ID
+  /// For each recorded request, its call ID or its criticality (depending on the method), and its attempt
+  /// number.
+  std::vector<std::pair<std::string, unsigned>> attempts;
+  std::vector<std::string> nodes;  // the node that ran each blocking call
+  std::string slow_node;           // the node on which calls to the `swift` method hang
 
   std::string last_node() {
     const std::lock_guard lock(mutex);
@@ -61,18 +66,18 @@ struct notes {
 
 class bench final : public BenchService {
  public:
-  bench(std::string node, std::shared_ptr<notes> told, troupe::client<Aide> aide)
-      : node_(std::move(node)), notes_(std::move(told)), aide_(std::move(aide)) {
-    if (notes_->constructions_that_throw > 0) {
-      --notes_->constructions_that_throw;
+  bench(std::string node, std::shared_ptr<bench_state> state, troupe::client<Aide> aide)
+      : node_(std::move(node)), state_(std::move(state)), aide_(std::move(aide)) {
+    if (state_->constructions_that_throw > 0) {
+      --state_->constructions_that_throw;
       throw std::runtime_error("the shelf is empty");
     }
-    ++notes_->constructed;
+    ++state_->constructed;
   }
-  ~bench() override { ++notes_->destroyed; }
+  ~bench() override { ++state_->destroyed; }
 
   troupe::task<> echo(troupe::context&, EchoParams::Reader params, EchoResults::Builder results) override {
-    ++notes_->executed;
+    ++state_->executed;
     results.setText(params.getText());
     results.setNode(node_);
     co_return;
@@ -85,28 +90,28 @@ class bench final : public BenchService {
 
   troupe::task<> about(troupe::context& ctx, AboutParams::Reader params,
                        AboutResults::Builder results) override {
-    ++notes_->executed;
-    tell(ctx, results.initFacts(), params.getKey().cStr());
+    ++state_->executed;
+    fill_facts(ctx, results.initFacts(), params.getKey().cStr());
     co_return;
   }
 
   troupe::task<> fail(troupe::context& ctx, FailParams::Reader params,
                       FailResults::Builder results) override {
-    const std::string how(params.getHow().cStr());
-    ++notes_->executed;
+    const std::string scenario(params.getHow().cStr());
+    ++state_->executed;
     results.setText("never to be seen");
-    if (how == "exception") throw std::runtime_error("out of paper");
-    if (how == "something") throw 5;
-    if (how == "restart") throw troupe::restart_service("the till is wrong");
-    if (how == "application") throw troupe::application_error(troupe::code::not_found, "no such cart");
-    if (how == "kj") KJ_FAIL_REQUIRE("a message of the handler's own");
-    if (how == "results") results.initText((1u << 29) + 8);
-    if (how == "continuation")
-      aide_.about(0).then([told = notes_](auto) {
-        ++told->continued;
+    if (scenario == "exception") throw std::runtime_error("out of paper");
+    if (scenario == "something") throw 5;
+    if (scenario == "restart") throw troupe::restart_service("the till is wrong");
+    if (scenario == "application") throw troupe::application_error(troupe::code::not_found, "no such cart");
+    if (scenario == "kj") KJ_FAIL_REQUIRE("a message of the handler's own");
+    if (scenario == "results") results.initText((1u << 29) + 8);
+    if (scenario == "continuation")
+      aide_.about(0).then([state = state_](auto) {
+        ++state->continuations_run;
         throw std::runtime_error("out of ink");
       });
-    if (how == "suspended") {
+    if (scenario == "suspended") {
       co_await ctx.sleep(5ms);
       throw troupe::application_error(troupe::code::aborted, "after a while");
     }
@@ -114,45 +119,47 @@ class bench final : public BenchService {
   }
 
   troupe::task<> hold(troupe::context& ctx, HoldParams::Reader, HoldResults::Builder results) override {
-    co_await held(ctx);
-    tell(ctx, results.initFacts());
+    co_await hold_until_released(ctx);
+    fill_facts(ctx, results.initFacts());
   }
 
   troupe::task<> charge(troupe::context& ctx, ChargeParams::Reader, ChargeResults::Builder results) override {
-    co_await held(ctx);
-    tell(ctx, results.initFacts());
+    co_await hold_until_released(ctx);
+    fill_facts(ctx, results.initFacts());
   }
 
+  /// If a request's `millis` has this value, the `block` handler waits until `bench_state::release` is set.
   static constexpr std::uint32_t until_released = ~std::uint32_t{0};
   troupe::task<> block(troupe::context&, BlockParams::Reader params, BlockResults::Builder) override {
-    ++notes_->inside;
+    ++state_->running;
     if (params.getMillis() == until_released)
-      eventually([this] { return notes_->release.load(); });
+      eventually([this] { return state_->release.load(); });
     else
       std::this_thread::sleep_for(std::chrono::milliseconds(params.getMillis()));
-    --notes_->inside;
+    --state_->running;
     co_return;
   }
 
   troupe::task<> relay(troupe::context& ctx, RelayParams::Reader params,
                        RelayResults::Builder results) override {
-    const std::string how(params.getHow().cStr());
-    if (how == "wait") {
+    const std::string scenario(params.getHow().cStr());
+    if (scenario == "wait") {
       const auto reply = aide_.about(0).wait();
       results.setText(reply ? "it blocked" : reply.error().explain());
-    } else if (how == "then") {
-      aide_.about(0).then([told = notes_](auto reply) {
-        // In a turn of this actor, where waiting is refused.
-        if (reply) ++told->continued;
+    } else if (scenario == "then") {
+      aide_.about(0).then([state = state_](auto reply) {
+        // This continuation runs on the same actor as the handler.
+        if (reply) ++state->continuations_run;
       });
-    } else if (how == "die") {
+    } else if (scenario == "die") {
       aide_.about(0).then([](auto) { throw troupe::restart_service("a page is missing"); });
       co_await ctx.sleep(1h);
-    } else if (how == "value") {
-      const auto reply = co_await aide_.about(ctx, [](auto asked) { asked.setMillis(60'000); }).timeout(30ms);
+    } else if (scenario == "value") {
+      const auto reply =
+          co_await aide_.about(ctx, [](auto aide_params) { aide_params.setMillis(60'000); }).timeout(30ms);
       (void)reply.value();
     } else {
-      const auto reply = co_await aide_.about(ctx, how == "slow" ? 60'000 : 0);
+      const auto reply = co_await aide_.about(ctx, scenario == "slow" ? 60'000 : 0);
       if (!reply) co_return ctx.fail(reply.error());
       results.setFacts(reply->getFacts());
       results.setText(ctx.trace().traceparent());
@@ -160,13 +167,13 @@ class bench final : public BenchService {
   }
 
   troupe::task<> tally(troupe::context& ctx, TallyParams::Reader params, TallyResults::Builder) override {
-    const int now = ++notes_->inside;
-    if (now > notes_->most_inside) notes_->most_inside = now;
-    const int seen = notes_->tally;
+    const int running_count = ++state_->running;
+    if (running_count > state_->max_running) state_->max_running = running_count;
+    const int old_value = state_->counter;
     std::this_thread::yield();
-    notes_->tally = seen + 1;
+    state_->counter = old_value + 1;
     if (params.getSuspend()) co_await ctx.sleep(20ms);
-    --notes_->inside;
+    --state_->running;
   }
 
   troupe::task<> walk(troupe::context&, WalkParams::Reader params, WalkResults::Builder results) override {
@@ -178,25 +185,25 @@ class bench final : public BenchService {
 
   troupe::task<> minor(troupe::context& ctx, MinorParams::Reader params,
                        MinorResults::Builder results) override {
-    return ranked(ctx, params.getHow().cStr(), results.initFacts());
+    return run_criticality_scenario(ctx, params.getHow().cStr(), results.initFacts());
   }
   troupe::task<> major(troupe::context& ctx, MajorParams::Reader params,
                        MajorResults::Builder results) override {
-    return ranked(ctx, params.getHow().cStr(), results.initFacts());
+    return run_criticality_scenario(ctx, params.getHow().cStr(), results.initFacts());
   }
 
   troupe::task<> swift(troupe::context& ctx, SwiftParams::Reader, SwiftResults::Builder) override {
     bool hangs = false;
     {
-      const std::lock_guard lock(notes_->mutex);
-      hangs = notes_->slow == node_;
+      const std::lock_guard lock(state_->mutex);
+      hangs = state_->slow_node == node_;
     }
-    while (hangs && !notes_->release && !ctx.cancelled()) co_await ctx.sleep(1ms);
-    if (ctx.cancelled()) ++notes_->cancelled;
+    while (hangs && !state_->release && !ctx.cancelled()) co_await ctx.sleep(1ms);
+    if (ctx.cancelled()) ++state_->cancelled;
   }
 
   troupe::task<> bulk(troupe::context&, BulkParams::Reader params, BulkResults::Builder results) override {
-    ++notes_->executed;
+    ++state_->executed;
     results.initData(params.getBytes());
     co_return;
   }
@@ -208,45 +215,45 @@ class bench final : public BenchService {
   }
 
  private:
-  troupe::task<> ranked(troupe::context& ctx, std::string how, Facts::Builder facts) {
-    if (how == "ask") {
+  troupe::task<> run_criticality_scenario(troupe::context& ctx, std::string scenario, Facts::Builder facts) {
+    if (scenario == "ask") {
       const auto reply = co_await aide_.about(ctx, 0);
       facts.setCriticality(reply.value().getFacts().getCriticality());
-    } else if (how == "insist") {
+    } else if (scenario == "insist") {
       const auto reply = co_await aide_.urgent(ctx);
       facts.setCriticality(reply.value().getFacts().getCriticality());
-    } else if (how == "hold") {
-      co_await held(ctx);
+    } else if (scenario == "hold") {
+      co_await hold_until_released(ctx);
     } else {
-      const std::lock_guard lock(notes_->mutex);
-      notes_->attempts.emplace_back(to_string(ctx.criticality()), ctx.attempt());
+      const std::lock_guard lock(state_->mutex);
+      state_->attempts.emplace_back(to_string(ctx.criticality()), ctx.attempt());
     }
   }
 
-  troupe::task<> held(troupe::context& ctx) {
+  troupe::task<> hold_until_released(troupe::context& ctx) {
     {
-      const std::lock_guard lock(notes_->mutex);
-      ++notes_->executions[ctx.call_id()];
-      notes_->attempts.emplace_back(ctx.call_id(), ctx.attempt());
-      notes_->nodes.push_back(node_);
+      const std::lock_guard lock(state_->mutex);
+      ++state_->executions[ctx.call_id()];
+      state_->attempts.emplace_back(ctx.call_id(), ctx.attempt());
+      state_->nodes.push_back(node_);
     }
-    ++notes_->executed;
-    while (!notes_->release && !ctx.cancelled()) co_await ctx.sleep(2ms);
-    if (ctx.cancelled()) ++notes_->cancelled;
+    ++state_->executed;
+    while (!state_->release && !ctx.cancelled()) co_await ctx.sleep(2ms);
+    if (ctx.cancelled()) ++state_->cancelled;
   }
 
-  void tell(const troupe::context& ctx, Facts::Builder to, const std::string& key = "") {
-    to.setNode(node_);
-    to.setCallId(ctx.call_id());
-    to.setAttempt(ctx.attempt());
-    to.setCaller(ctx.caller());
-    to.setTrace(ctx.trace().traceparent());
-    to.setMetadata(std::string(ctx.metadata(key)));
-    to.setRemainingMicros(std::chrono::duration_cast<std::chrono::microseconds>(ctx.remaining()).count());
+  void fill_facts(const troupe::context& ctx, Facts::Builder facts, const std::string& key = "") {
+    facts.setNode(node_);
+    facts.setCallId(ctx.call_id());
+    facts.setAttempt(ctx.attempt());
+    facts.setCaller(ctx.caller());
+    facts.setTrace(ctx.trace().traceparent());
+    facts.setMetadata(std::string(ctx.metadata(key)));
+    facts.setRemainingMicros(std::chrono::duration_cast<std::chrono::microseconds>(ctx.remaining()).count());
   }
 
   std::string node_;
-  std::shared_ptr<notes> notes_;
+  std::shared_ptr<bench_state> state_;
   troupe::client<Aide> aide_;
   std::map<std::string, std::uint32_t> pieces_;
 };
@@ -256,14 +263,15 @@ class aide final : public AideService {
   explicit aide(std::string node) : node_(std::move(node)) {}
   troupe::task<> about(troupe::context& ctx, AboutParams::Reader params,
                        AboutResults::Builder results) override {
-    for (auto left = params.getMillis(); left > 0 && !ctx.cancelled(); --left) co_await ctx.sleep(1ms);
-    auto to = results.initFacts();
-    to.setCriticality(std::string(to_string(ctx.criticality())));
-    to.setNode(node_);
-    to.setCaller(ctx.caller());
-    to.setFirstCaller(ctx.origin_identity());
-    to.setTrace(ctx.trace().traceparent());
-    to.setRemainingMicros(std::chrono::duration_cast<std::chrono::microseconds>(ctx.remaining()).count());
+    for (auto millis_left = params.getMillis(); millis_left > 0 && !ctx.cancelled(); --millis_left)
+      co_await ctx.sleep(1ms);
+    auto facts = results.initFacts();
+    facts.setCriticality(std::string(to_string(ctx.criticality())));
+    facts.setNode(node_);
+    facts.setCaller(ctx.caller());
+    facts.setFirstCaller(ctx.origin_identity());
+    facts.setTrace(ctx.trace().traceparent());
+    facts.setRemainingMicros(std::chrono::duration_cast<std::chrono::microseconds>(ctx.remaining()).count());
   }
 
   troupe::task<> urgent(troupe::context& ctx, UrgentParams::Reader, UrgentResults::Builder results) override {
@@ -275,7 +283,8 @@ class aide final : public AideService {
   std::string node_;
 };
 
-/// A node of a small cluster: quiet, and never impatient on a busy machine unless a test wants it.
+/// Returns options for a test node. Logging is off, and timeouts are long so that a busy machine does not
+/// trigger them.
 inline troupe::node_options options_of(std::string name, std::vector<std::string> join = {}) {
   troupe::node_options options;
   options.name = std::move(name);
@@ -287,60 +296,61 @@ inline troupe::node_options options_of(std::string name, std::vector<std::string
   return options;
 }
 
-inline void host_bench(troupe::node& on, const std::shared_ptr<notes>& told,
-                       const troupe::service_config& how = {}) {
-  on.host<bench>(how, on.name(), told, on.client<Aide>());
+inline void host_bench(troupe::node& server, const std::shared_ptr<bench_state>& state,
+                       const troupe::service_config& config = {}) {
+  server.host<bench>(config, server.name(), state, server.client<Aide>());
 }
 
-inline std::string address_of(const troupe::node& of) { return troupe::to_string(of.address()); }
+inline std::string address_of(const troupe::node& target) { return troupe::to_string(target.address()); }
 
-/// Calls without a pause, from a thread of its own, while a test changes something: a hundred times at least,
-/// as that may be done in no time.
-class chatter {
+/// Calls `lab.Bench` in a loop on a background thread while a test changes the cluster. Makes at least 100
+/// calls, even if the test calls `stop` sooner.
+class background_caller {
  public:
-  struct tally {
-    int done = 0, failed = 0;
+  struct call_counts {
+    int succeeded = 0, failed = 0;
   };
 
-  explicit chatter(const troupe::node& from)
-      : thread_([this, bench = from.client<Bench>()] {
-          for (int made = 0; !over_ || made < 100; ++made)
-            ++(bench.echo("x").timeout(20s).wait() ? told_.done : told_.failed);
+  explicit background_caller(const troupe::node& caller)
+      : thread_([this, bench = caller.client<Bench>()] {
+          for (int call_count = 0; !stopped_ || call_count < 100; ++call_count)
+            ++(bench.echo("x").timeout(20s).wait() ? counts_.succeeded : counts_.failed);
         }) {}
-  ~chatter() { stop(); }
+  ~background_caller() { stop(); }
 
-  tally stop() {
-    over_ = true;
+  call_counts stop() {
+    stopped_ = true;
     if (thread_.joinable()) thread_.join();
-    return told_;
+    return counts_;
   }
 
  private:
-  std::atomic<bool> over_{false};
-  tally told_;
+  std::atomic<bool> stopped_{false};
+  call_counts counts_;
   std::thread thread_;
 };
 
-/// How many living nodes `of` knows to serve it.
-inline std::size_t servers_known(const troupe::node& of, std::string_view service) {
+/// Returns the number of live members that host `service`, according to `observer`.
+inline std::size_t known_replica_count(const troupe::node& observer, std::string_view service) {
   std::size_t count = 0;
-  for (const auto& member : of.members()) {
+  for (const auto& member : observer.members()) {
     if (member.state != troupe::membership::state::alive) continue;
     for (const auto& offered : member.registration.services) count += offered.name == service ? 1 : 0;
   }
   return count;
 }
 
-/// Breaks every connection of this process whose other end is `to`, as a network would.
-inline int cut_links_to(const troupe::endpoint& to) {
-  int cut = 0;
+/// Simulates a network failure by shutting down every socket of this process that is connected to `remote`.
+/// Returns the number of sockets.
+inline int cut_connections_to(const troupe::endpoint& remote) {
+  int cut_count = 0;
   for (int fd = 3; fd < 4096; ++fd) {
     troupe::net::socket_address peer;
     peer.size = sizeof peer.storage;
     if (::getpeername(fd, peer.get(), &peer.size) != 0) continue;
-    if (troupe::net::from_kernel(peer.storage) == to && ::shutdown(fd, SHUT_RDWR) == 0) ++cut;
+    if (troupe::net::to_endpoint(peer.storage) == remote && ::shutdown(fd, SHUT_RDWR) == 0) ++cut_count;
   }
-  return cut;
+  return cut_count;
 }
 
 }  // namespace lab

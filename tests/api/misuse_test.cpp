@@ -1,4 +1,5 @@
-// A mistake in a handler or a callback fails that call only, with an error that names the mistake.
+// Tests that API misuse in a handler or a callback fails only that call, with an error that names the
+// mistake.
 #include <atomic>
 #include <functional>
 #include <memory>
@@ -20,7 +21,7 @@ using namespace troupe;
 
 namespace {
 
-/// Sends back each line. The greeting "twice" makes two tasks send at the same time.
+/// Echoes each line. The greeting "twice" makes two tasks send on the stream at the same time.
 class line_echo final : public store::StoreService {
  public:
   task<> append(context&, AppendParams::Reader, AppendResults::Builder, source<capnp::Data> parts) override {
@@ -42,7 +43,7 @@ class line_echo final : public store::StoreService {
 struct misuse_fixture {
   using script = task<> (*)(context&, misuse_fixture&);
 
-  /// Runs the fixture's current script as the handler of `relay`.
+  /// A service whose `relay` handler runs the function that the test stored in `misuse_fixture::current`.
   class scripted final : public lab::BenchService {
    public:
     explicit scripted(misuse_fixture* fixture) : fixture_(fixture) { ++fixture->constructed; }
@@ -94,9 +95,10 @@ task<> read_one(std::shared_ptr<Stream> stream) {
 
 }  // namespace
 
-// NOLINTBEGIN(bugprone-use-after-move): these tests make that mistake on purpose
+// NOLINTBEGIN(bugprone-use-after-move): these tests use moved-from objects on purpose
 
-TEST_CASE_FIXTURE(misuse_fixture, "reading the wrong side of a response fails the handler's call") {
+TEST_CASE_FIXTURE(misuse_fixture,
+                  "reading the results of a failed call or the error of a successful one fails the handler") {
   check_fails("lab.Bench.missing failed with UNIMPLEMENTED",
               [](context& ctx, misuse_fixture& test) -> task<> {
                 const auto reply = co_await test.bench.missing(ctx);
@@ -113,17 +115,17 @@ TEST_CASE_FIXTURE(misuse_fixture, "reading the wrong side of a response fails th
   });
 }
 
-TEST_CASE_FIXTURE(misuse_fixture, "using a call, task or oneshot twice fails the handler's call") {
-  check_fails("a call was made twice", [](context& ctx, misuse_fixture& test) -> task<> {
+TEST_CASE_FIXTURE(misuse_fixture, "using a call or task or oneshot twice fails the handler") {
+  check_fails("a call was sent twice", [](context& ctx, misuse_fixture& test) -> task<> {
     auto call = test.aide.about(ctx, 0);
     (void)co_await std::move(call);
     (void)co_await std::move(call);
   });
-  check_fails("a call was made twice", [](context& ctx, misuse_fixture& test) -> task<> {
+  check_fails("a call was sent twice", [](context& ctx, misuse_fixture& test) -> task<> {
     std::vector copies(2, test.aide.about(ctx, 0));
     (void)co_await when_all(std::move(copies));
   });
-  check_fails("a call was made twice", [](context& ctx, misuse_fixture& test) -> task<> {
+  check_fails("a call was sent twice", [](context& ctx, misuse_fixture& test) -> task<> {
     std::vector copies(2, test.aide.about(ctx, 0));
     (void)co_await when_quorum(1, std::move(copies));
   });
@@ -140,8 +142,7 @@ TEST_CASE_FIXTURE(misuse_fixture, "using a call, task or oneshot twice fails the
   });
 }
 
-TEST_CASE_FIXTURE(misuse_fixture,
-                  "empty tasks, moved-from clients and huge parameters fail the handler's call") {
+TEST_CASE_FIXTURE(misuse_fixture, "invalid use of a task or client or oneshot or size fails with an error") {
   check_fails("a task that is empty", [](context&, misuse_fixture&) -> task<> { return {}; });
   check_fails("a task that is empty",
               [](context& ctx, misuse_fixture&) -> task<> { co_return ctx.spawn({}); });
@@ -155,7 +156,7 @@ TEST_CASE_FIXTURE(misuse_fixture,
   CHECK_THROWS_AS(checked_size(std::size_t{1} << 29), std::length_error);
 }
 
-TEST_CASE_FIXTURE(misuse_fixture, "misusing a stream fails the handler's call") {
+TEST_CASE_FIXTURE(misuse_fixture, "misusing a stream fails the handler") {
   check_fails("past the end of a stream", [](context& ctx, misuse_fixture& test) -> task<> {
     auto lines = co_await test.files.talk(ctx, "");
     lines.close_send();
@@ -192,18 +193,20 @@ TEST_CASE_FIXTURE(misuse_fixture, "misusing a stream fails the handler's call") 
 
 // NOLINTEND(bugprone-use-after-move)
 
-TEST_CASE_FIXTURE(misuse_fixture, "a lock may be released on another thread") {
+TEST_CASE_FIXTURE(misuse_fixture, "an async_mutex may be unlocked on another thread") {
   CHECK(run([](context&, misuse_fixture&) -> task<> {
     async_mutex mutex;
     auto permit = co_await mutex.lock();
     auto held = std::make_unique<async_semaphore::permit>(std::move(permit));
     std::thread other([&held] { held.reset(); });
     other.join();
-    const auto again = co_await mutex.lock();
+    const auto second_permit = co_await mutex.lock();
   }));
 }
 
-TEST_CASE_FIXTURE(misuse_fixture, "stream callbacks that throw on the event loop run once and harm nothing") {
+TEST_CASE_FIXTURE(
+    misuse_fixture,
+    "a stream callback that throws on the event loop runs once and does not affect other calls") {
   auto lines = files.talk("").wait();
   REQUIRE(lines.send("line").wait());
   std::move(lines).for_each([](auto) { throw 5; },
@@ -221,7 +224,7 @@ TEST_CASE_FIXTURE(misuse_fixture, "stream callbacks that throw on the event loop
   CHECK(started == 2);
 }
 
-TEST_CASE("an exception from before_call fails that call") {
+TEST_CASE("an exception in before_call fails only that call") {
   struct throwing final : interceptor {
     result<void> before_call(intercepted_call& call) override {
       if (call.method() == "urgent") throw std::runtime_error("no token");

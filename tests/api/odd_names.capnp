@@ -2,7 +2,7 @@
 using Troupe = import "/troupe/annotations.capnp";
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("odd::std::inner");
-# Names that generated code has itself, or that macros take: it compiles all the same.
+# Names that collide with macros or with identifiers in the generated code. The generated code must still compile.
 
 interface Odd $Troupe.service("odd.Odd") {
   params @0 (params :Text, ordinal :UInt32) -> (results :UInt32);

@@ -1,4 +1,5 @@
-// Handlers that leave their actor and come back, wait for each other, and leave tasks behind.
+// Tests the operations other than RPCs that a handler can use: work on other threads, one-time results from
+// callbacks (`oneshot`), locks and spawned tasks.
 #include <atomic>
 #include <functional>
 #include <future>
@@ -21,162 +22,161 @@ using namespace troupe;
 
 namespace {
 
-struct seen {
-  std::atomic<int> inside{0}, most{0}, ended{0}, cancelled{0};
-  std::function<void(int)> callback;  // of a library that the test plays
+struct offload_state {
+  std::atomic<int> running{0}, max_running{0}, spawned_finished{0}, cancelled{0};
+  std::function<void(int)> callback;  // stands in for a callback-based library
   std::mutex mutex;
 };
 
-class traveller final : public lab::BenchService {
+class offloading_service final : public lab::BenchService {
  public:
-  explicit traveller(std::shared_ptr<seen> told) : told_(std::move(told)) {}
+  explicit offloading_service(std::shared_ptr<offload_state> state) : state_(std::move(state)) {}
 
   task<> relay(context& ctx, RelayParams::Reader params, RelayResults::Builder results) override {
-    const std::string how(params.getHow().cStr());
-    const auto here = std::this_thread::get_id();
-    const std::string words(100, 'w');
-    if (how == "thread") {
+    const std::string scenario(params.getHow().cStr());
+    const auto actor_thread = std::this_thread::get_id();
+    const std::string payload(100, 'w');
+    if (scenario == "thread") {
       results.setText(co_await on_thread(
-          [here](const std::string& text) { return std::this_thread::get_id() != here ? text : "here"; },
-          words));
-    } else if (how == "pool") {
-      auto work = [text = words] { return text; };
+          [actor_thread](const std::string& text) {
+            return std::this_thread::get_id() != actor_thread ? text : "here";
+          },
+          payload));
+    } else if (scenario == "pool") {
+      auto work = [text = payload] { return text; };
       results.setText(co_await on_pool(work));
-    } else if (how == "void") {
+    } else if (scenario == "void") {
       co_await on_thread([] {});
-    } else if (how == "throw") {
+    } else if (scenario == "throw") {
       co_await on_thread([] { throw application_error(code::not_found, "no such file"); });
-    } else if (how == "callback") {
-      oneshot<int> done([told = told_] { ++told->cancelled; });
+    } else if (scenario == "callback") {
+      oneshot<int> done([state = state_] { ++state->cancelled; });
       {
-        const std::lock_guard lock(told_->mutex);
-        told_->callback = [done](int value) { done.set(value); };
+        const std::lock_guard lock(state_->mutex);
+        state_->callback = [done](int value) { done.set(value); };
       }
       results.setText(std::to_string(co_await done));
-    } else if (how == "early") {
-      const oneshot<int> done([told = told_] {
-        ++told->cancelled;
+    } else if (scenario == "early") {
+      const oneshot<int> done([state = state_] {
+        ++state->cancelled;
         throw std::runtime_error("it cannot be cancelled");
       });
       throw application_error(code::aborted, "before it was awaited");
-    } else if (how == "lock") {
-      const auto held = co_await one_at_a_time_.lock();
-      co_await stay_inside(ctx);
-    } else if (how == "permit") {
-      const auto held = co_await three_at_a_time_.acquire();
-      co_await stay_inside(ctx);
-    } else if (how == "spawn") {
-      ctx.spawn(later(troupe::internal::context_access::port(ctx)));
+    } else if (scenario == "lock") {
+      const auto permit = co_await mutex_.lock();
+      co_await run_critical_section(ctx);
+    } else if (scenario == "permit") {
+      const auto permit = co_await semaphore_.acquire();
+      co_await run_critical_section(ctx);
+    } else if (scenario == "spawn") {
+      ctx.spawn(finish_and_throw(troupe::internal::context_access::channel(ctx)));
     }
   }
 
  private:
-  task<> stay_inside(context& ctx) {
-    const int now = ++told_->inside;
-    if (now > told_->most) told_->most = now;
+  task<> run_critical_section(context& ctx) {
+    const int running_count = ++state_->running;
+    if (running_count > state_->max_running) state_->max_running = running_count;
     co_await ctx.sleep(2ms);
-    --told_->inside;
+    --state_->running;
   }
 
-  task<> later(std::shared_ptr<router::channel>) {
+  task<> finish_and_throw(std::shared_ptr<router::channel>) {
     co_await on_thread([] { std::this_thread::sleep_for(5ms); });
-    ++told_->ended;
+    ++state_->spawned_finished;
     throw std::runtime_error("nobody waits for this");
   }
 
-  std::shared_ptr<seen> told_;
-  async_mutex one_at_a_time_;
-  async_semaphore three_at_a_time_{3};
+  std::shared_ptr<offload_state> state_;
+  async_mutex mutex_;
+  async_semaphore semaphore_{3};
 };
 
-struct journey {
-  journey() { server.host<traveller>({}, told); }
+struct offload_fixture {
+  offload_fixture() { server.host<offloading_service>({}, state); }
 
-  std::shared_ptr<seen> told = std::make_shared<seen>();
+  std::shared_ptr<offload_state> state = std::make_shared<offload_state>();
   node server{lab::options_of("server")};
   client<lab::Bench> bench = server.client<lab::Bench>();
 };
 
 }  // namespace
 
-TEST_CASE("work runs on another thread, and its result or its exception comes back to the handler") {
-  journey it;
-  for (const auto* how : {"thread", "pool"}) {
-    const auto reply = it.bench.relay(how).wait();
+TEST_CASE("offloaded work runs on another thread and returns its result or exception to the handler") {
+  offload_fixture fixture;
+  for (const auto* scenario : {"thread", "pool"}) {
+    const auto reply = fixture.bench.relay(scenario).wait();
     REQUIRE_MESSAGE(reply, reply.error().explain());
     CHECK(reply->getText() == std::string(100, 'w'));
   }
-  CHECK(it.bench.relay("void").wait());
-  const auto thrown = it.bench.relay("throw").wait();
+  CHECK(fixture.bench.relay("void").wait());
+  const auto thrown = fixture.bench.relay("throw").wait();
   REQUIRE_FALSE(thrown);
   CHECK(thrown.error().code == code::not_found);
 }
 
-TEST_CASE("who brings a value hears that nobody waits also where nobody ever did") {
-  journey it;
-  CHECK(it.bench.relay("early").wait().error().code == code::aborted);
-  CHECK(it.told->cancelled == 1);
-  CHECK(it.bench.relay("void").wait());
+TEST_CASE("a oneshot runs its cancel callback if it is destroyed before it is awaited") {
+  offload_fixture fixture;
+  CHECK(fixture.bench.relay("early").wait().error().code == code::aborted);
+  CHECK(fixture.state->cancelled == 1);
+  CHECK(fixture.bench.relay("void").wait());
 }
 
-TEST_CASE(
-    "a handler waits for a callback from any thread, and who brings it hears when nobody waits any more") {
-  journey it;
+TEST_CASE("a oneshot can be set from any thread and is cancelled when its service stops") {
+  offload_fixture fixture;
   auto callback = [&] {
-    const std::lock_guard lock(it.told->mutex);
-    return it.told->callback;
+    const std::lock_guard lock(fixture.state->mutex);
+    return fixture.state->callback;
   };
-  std::promise<std::string> answered;
-  it.bench.relay("callback").then([&](auto reply) {
-    answered.set_value(reply ? reply->getText().cStr() : "failed");
+  std::promise<std::string> reply_text;
+  fixture.bench.relay("callback").then([&](auto reply) {
+    reply_text.set_value(reply ? reply->getText().cStr() : "failed");
   });
   REQUIRE(lab::eventually([&] { return static_cast<bool>(callback()); }));
   callback()(7);
-  callback()(8);  // the first one counts
-  CHECK(answered.get_future().get() == "7");
-  CHECK(it.told->cancelled == 0);
+  callback()(8);  // ignored, because the first value wins
+  CHECK(reply_text.get_future().get() == "7");
+  CHECK(fixture.state->cancelled == 0);
 
-  it.told->callback = nullptr;
-  it.bench.relay("callback").timeout(10s).then([](auto) {});
+  fixture.state->callback = nullptr;
+  fixture.bench.relay("callback").timeout(10s).then([](auto) {});
   REQUIRE(lab::eventually([&] { return static_cast<bool>(callback()); }));
-  it.server.stop();
-  CHECK(it.told->cancelled == 1);
-  callback()(9);  // of a service that has gone
+  fixture.server.stop();
+  CHECK(fixture.state->cancelled == 1);
+  callback()(9);  // harmless, although the service has stopped
 }
 
-TEST_CASE(
-    "handlers that interleave go one after the other through a mutex, and three at a time where so many "
-    "may") {
-  for (const auto& [how, most] : {std::pair{"lock", 1}, {"permit", 3}}) {
-    journey it;
+TEST_CASE("async_mutex and async_semaphore limit the number of interleaved handlers") {
+  for (const auto& [scenario, expected_max] : {std::pair{"lock", 1}, {"permit", 3}}) {
+    offload_fixture fixture;
     std::vector<std::promise<bool>> done(20);
-    for (auto& each : done)
-      it.bench.relay(how).then([&each](auto reply) { each.set_value(static_cast<bool>(reply)); });
-    for (auto& each : done) CHECK(each.get_future().get());
-    CHECK(it.told->most == most);
+    for (auto& promise : done)
+      fixture.bench.relay(scenario).then(
+          [&promise](auto reply) { promise.set_value(static_cast<bool>(reply)); });
+    for (auto& promise : done) CHECK(promise.get_future().get());
+    CHECK(fixture.state->max_running == expected_max);
   }
 }
 
-TEST_CASE(
-    "a task that is left behind goes on when its handler has answered, and harms nobody when it throws") {
-  journey it;
-  CHECK(it.bench.relay("spawn").wait());
-  CHECK(lab::eventually([&] { return it.told->ended == 1; }));
-  CHECK(it.bench.relay("void").wait());
+TEST_CASE("a spawned task outlives its handler and its exception does not affect the service") {
+  offload_fixture fixture;
+  CHECK(fixture.bench.relay("spawn").wait());
+  CHECK(lab::eventually([&] { return fixture.state->spawned_finished == 1; }));
+  CHECK(fixture.bench.relay("void").wait());
 }
 
-TEST_CASE("a service with instances uses as many threads at once") {
+TEST_CASE("each instance of a service runs on its own thread") {
   node server(lab::options_of("server"));
-  const auto told = std::make_shared<lab::notes>();
-  lab::host_bench(server, told, {.runs_on = placement::thread, .instances = 4});
-  CHECK(lab::eventually([&] { return told->constructed == 4; }));
+  const auto state = std::make_shared<lab::bench_state>();
+  lab::host_bench(server, state, {.runs_on = placement::thread, .instances = 4});
+  CHECK(lab::eventually([&] { return state->constructed == 4; }));
   const auto bench = server.client<lab::Bench>();
   std::vector<std::promise<bool>> done(4);
-  for (auto& each : done)
-    bench.block(lab::bench::until_released).then([&each](auto reply) {
-      each.set_value(static_cast<bool>(reply));
+  for (auto& promise : done)
+    bench.block(lab::bench::until_released).then([&promise](auto reply) {
+      promise.set_value(static_cast<bool>(reply));
     });
-  CHECK(lab::eventually([&] { return told->inside == 4; }));
-  told->release = true;
-  for (auto& each : done) CHECK(each.get_future().get());
+  CHECK(lab::eventually([&] { return state->running == 4; }));
+  state->release = true;
+  for (auto& promise : done) CHECK(promise.get_future().get());
 }

@@ -1,4 +1,4 @@
-// task<>: the coroutine alone, without actors.
+// Tests the `task` coroutine type on its own, without actors.
 #include <memory>
 #include <stdexcept>
 #include <string>
@@ -11,138 +11,139 @@ using troupe::task;
 
 namespace {
 
-/// Something to await that goes on when the test says so.
+/// An awaitable that suspends until the test calls `open()`.
 struct gate {
   std::coroutine_handle<> waiting;
   void open() { std::exchange(waiting, nullptr).resume(); }
   auto operator co_await() {
     struct awaiter {
-      gate& of;
+      gate& owner;
       bool await_ready() const noexcept { return false; }
-      void await_suspend(std::coroutine_handle<> frame) { of.waiting = frame; }
+      void await_suspend(std::coroutine_handle<> frame) { owner.waiting = frame; }
       void await_resume() const noexcept {}
     };
     return awaiter{*this};
   }
 };
 
-struct counted {
-  explicit counted(int& of) : count(&of) { ++*count; }
-  counted(const counted& other) : count(other.count) { ++*count; }
-  ~counted() { --*count; }
+// Counts its live instances, so that a test can detect leaked coroutine frames.
+struct instance_counter {
+  explicit instance_counter(int& live_count) : count(&live_count) { ++*count; }
+  instance_counter(const instance_counter& other) : count(other.count) { ++*count; }
+  ~instance_counter() { --*count; }
   int* count;
 };
 
-task<int> value(int what) { co_return what; }
+task<int> ready_value(int number) { co_return number; }
 
 task<std::unique_ptr<std::string>> move_only() { co_return std::make_unique<std::string>("moved"); }
 
-task<int> broken() {
+task<int> throwing_task() {
   throw std::runtime_error("broken");
   co_return 0;
 }
 
-// Not as one conditional expression: g++ 12 evaluates what is awaited in both of its branches.
+// Do not use a conditional expression here: g++ 12 evaluates a `co_await` in both of its branches.
 task<int> sum(int depth) {
   if (depth == 0) co_return 0;
   co_return depth + co_await sum(depth - 1);
 }
 
-task<int> behind(gate& door, counted) {
-  co_await door;
+task<int> wait_for_gate(gate& barrier, instance_counter) {
+  co_await barrier;
   co_return 7;
 }
 
-task<> host(gate& door, int& alive, int& seen) {
-  const counted local(alive);
-  seen = co_await behind(door, counted(alive));
+task<> outer_task(gate& barrier, int& live_count, int& result) {
+  const instance_counter local(live_count);
+  result = co_await wait_for_gate(barrier, instance_counter(live_count));
 }
 
-void note_end(void* ended) { *static_cast<bool*>(ended) = true; }
+void set_flag(void* flag) { *static_cast<bool*>(flag) = true; }
 
 }  // namespace
 
-TEST_CASE("a task starts when it is started, and hands over its value") {
-  int seen = 0;
-  bool ended = false;
-  auto body = [](int& into) -> task<> {
-    into = co_await value(5);
-    into += static_cast<int>((co_await move_only())->size());
-  }(seen);
-  CHECK(seen == 0);
-  body.start(note_end, &ended);
-  CHECK(seen == 10);
-  CHECK(ended);
+TEST_CASE("a task does not run until it is started and returns its value to the awaiter") {
+  int result = 0;
+  bool finished = false;
+  auto body = [](int& out) -> task<> {
+    out = co_await ready_value(5);
+    out += static_cast<int>((co_await move_only())->size());
+  }(result);
+  CHECK(result == 0);
+  body.start(set_flag, &finished);
+  CHECK(result == 10);
+  CHECK(finished);
   CHECK(body.done());
   CHECK_FALSE(body.failure());
 }
 
-TEST_CASE("an exception goes to whoever awaits, and out of the outermost task as its failure") {
-  bool ended = false;
+TEST_CASE("an exception propagates to the awaiter and becomes the failure of the outermost task") {
+  bool finished = false;
   std::string caught;
-  auto body = [](std::string& into) -> task<> {
+  auto body = [](std::string& out) -> task<> {
     try {
-      (void)co_await broken();
-    } catch (const std::runtime_error& problem) {
-      into = problem.what();
+      (void)co_await throwing_task();
+    } catch (const std::runtime_error& failure) {
+      out = failure.what();
     }
-    (void)co_await broken();
+    (void)co_await throwing_task();
   }(caught);
-  body.start(note_end, &ended);
+  body.start(set_flag, &finished);
   CHECK(caught == "broken");
-  CHECK(ended);
+  CHECK(finished);
   REQUIRE(body.failure());
   CHECK_THROWS_AS(std::rethrow_exception(body.failure()), std::runtime_error);
 }
 
-TEST_CASE("tasks that end at once are awaited as often as one likes") {
-  int seen = 0;
-  bool ended = false;
-  auto body = [](int& into) -> task<> {
-    for (int i = 0; i < 1'000'000; ++i) into += co_await value(1);
-  }(seen);
-  body.start(note_end, &ended);
-  CHECK(seen == 1'000'000);
+TEST_CASE("awaiting tasks that complete immediately does not overflow the stack") {
+  int result = 0;
+  bool finished = false;
+  auto body = [](int& out) -> task<> {
+    for (int i = 0; i < 1'000'000; ++i) out += co_await ready_value(1);
+  }(result);
+  body.start(set_flag, &finished);
+  CHECK(result == 1'000'000);
 }
 
-TEST_CASE("tasks await tasks, deep") {
-  int seen = 0;
-  bool ended = false;
-  auto body = [](int& into) -> task<> { into = co_await sum(1000); }(seen);
-  body.start(note_end, &ended);
-  CHECK(seen == 500'500);
+TEST_CASE("tasks can be nested 1000 levels deep") {
+  int result = 0;
+  bool finished = false;
+  auto body = [](int& out) -> task<> { out = co_await sum(1000); }(result);
+  body.start(set_flag, &finished);
+  CHECK(result == 500'500);
 }
 
-TEST_CASE("a suspended task goes on where it was, and its end is told then") {
-  gate door;
-  int alive = 0;
-  int seen = 0;
-  bool ended = false;
-  auto body = host(door, alive, seen);
-  body.start(note_end, &ended);
-  CHECK_FALSE(ended);
+TEST_CASE("a suspended task runs its completion callback only after it is resumed") {
+  gate barrier;
+  int live_count = 0;
+  int result = 0;
+  bool finished = false;
+  auto body = outer_task(barrier, live_count, result);
+  body.start(set_flag, &finished);
+  CHECK_FALSE(finished);
   CHECK_FALSE(body.done());
-  CHECK(alive > 0);
-  door.open();
-  CHECK(ended);
-  CHECK(seen == 7);
+  CHECK(live_count > 0);
+  barrier.open();
+  CHECK(finished);
+  CHECK(result == 7);
 }
 
-TEST_CASE("destroying a suspended task destroys its frame and those it awaits") {
-  gate door;
-  int alive = 0;
-  int seen = 0;
-  bool ended = false;
+TEST_CASE("destroying a suspended task destroys its frame and the frames of the tasks that it awaits") {
+  gate barrier;
+  int live_count = 0;
+  int result = 0;
+  bool finished = false;
   {
-    auto body = host(door, alive, seen);
-    body.start(note_end, &ended);
-    CHECK(alive >= 2);
+    auto body = outer_task(barrier, live_count, result);
+    body.start(set_flag, &finished);
+    CHECK(live_count >= 2);
     auto moved = std::move(body);
-    CHECK(body.done());  // NOLINT(bugprone-use-after-move): what was moved from is a task that has ended
+    CHECK(body.done());  // NOLINT(bugprone-use-after-move): a moved-from task counts as done
     CHECK_FALSE(moved.done());
   }
-  CHECK(alive == 0);
-  CHECK_FALSE(ended);
-  { const auto never_started = host(door, alive, seen); }
-  CHECK(alive == 0);
+  CHECK(live_count == 0);
+  CHECK_FALSE(finished);
+  { const auto never_started = outer_task(barrier, live_count, result); }
+  CHECK(live_count == 0);
 }

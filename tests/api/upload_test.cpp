@@ -1,5 +1,5 @@
-// Streams of parameters, through nodes of one process: all of it arrives, in order, as far as the handler
-// keeps up, and once.
+// Tests client streaming and bidirectional streaming between nodes in one process: ordering, flow control,
+// early responses and replay after a lost connection.
 #include <atomic>
 #include <cctype>
 #include <chrono>
@@ -12,8 +12,8 @@
 
 #include <doctest/doctest.h>
 
-#include "api/duo.hpp"
 #include "api/lab.hpp"
+#include "api/node_pair.hpp"
 #include "store.troupe.hpp"
 
 using namespace troupe;
@@ -21,21 +21,21 @@ using lab::eventually;
 
 namespace {
 
-struct store_notes {
-  std::atomic<std::uint64_t> read{0};
-  std::atomic<int> begun{0};
-  std::atomic<int> left_alone{0};  // handlers whose caller had gone
+struct store_state {
+  std::atomic<std::uint64_t> parts_read{0};
+  std::atomic<int> started{0};
+  std::atomic<int> cancelled{0};  // handlers whose caller abandoned the upload
   std::atomic<bool> release{false};
 };
 
-class keeper final : public store::StoreService {
+class store_service final : public store::StoreService {
  public:
-  keeper(std::shared_ptr<store_notes> told, std::string node)
-      : notes_(std::move(told)), node_(std::move(node)) {}
+  store_service(std::shared_ptr<store_state> state, std::string node)
+      : state_(std::move(state)), node_(std::move(node)) {}
 
   task<> put(context& ctx, PutParams::Reader params, PutResults::Builder results,
              source<capnp::Data> parts) override {
-    ++notes_->begun;
+    ++state_->started;
     const std::string name(params.getName().cStr());
     results.setName(name);
     results.setFrom(node_);
@@ -44,16 +44,16 @@ class keeper final : public store::StoreService {
     std::uint64_t bytes = 0;
     try {
       while (const auto part = co_await parts.next()) {
-        ++notes_->read;
+        ++state_->parts_read;
         ++count;
         bytes += part->size();
         if (name == "first") break;
         if (name == "fail") co_return ctx.fail(code::out_of_range, "no room for it");
         if (name == "throw") throw std::runtime_error("the disk is gone");
-        while (name == "hold" && !notes_->release) co_await ctx.sleep(1ms);
+        while (name == "hold" && !state_->release) co_await ctx.sleep(1ms);
       }
-    } catch (const application_error& gone) {
-      notes_->left_alone += gone.code() == code::cancelled ? 1 : 0;
+    } catch (const application_error& failure) {
+      state_->cancelled += failure.code() == code::cancelled ? 1 : 0;
       throw;
     }
     results.setParts(count);
@@ -62,7 +62,7 @@ class keeper final : public store::StoreService {
 
   task<> append(context&, AppendParams::Reader, AppendResults::Builder results,
                 source<capnp::Data> parts) override {
-    ++notes_->begun;
+    ++state_->started;
     std::uint64_t bytes = 0;
     while (const auto part = co_await parts.next()) bytes += part->size();
     results.setBytes(bytes);
@@ -72,41 +72,41 @@ class keeper final : public store::StoreService {
     while (const auto mark = co_await marks.next()) results.setSum(results.getSum() + mark->getValue());
   }
 
-  task<> talk(context&, TalkParams::Reader params, TalkResults::Builder results, source<capnp::Text> said,
-              sink<capnp::Text> heard) override {
+  task<> talk(context&, TalkParams::Reader params, TalkResults::Builder results, source<capnp::Text> input,
+              sink<capnp::Text> output) override {
     results.setTopic(params.getGreeting());
-    while (const auto line = co_await said.next()) {
-      std::string loud(line->cStr());
-      for (auto& each : loud) each = static_cast<char>(std::toupper(each));
-      co_await heard.send(loud.c_str());
+    while (const auto line = co_await input.next()) {
+      std::string upper_case(line->cStr());
+      for (auto& character : upper_case) character = static_cast<char>(std::toupper(character));
+      co_await output.send(upper_case.c_str());
     }
   }
 
  private:
-  std::shared_ptr<store_notes> notes_;
+  std::shared_ptr<store_state> state_;
   std::string node_;
 };
 
 struct store_pair {
-  explicit store_pair(const service_config& how = {})
+  explicit store_pair(const service_config& config = {})
       : server(lab::options_of("server")), caller(lab::options_of("caller", {lab::address_of(server)})) {
-    server.host<keeper>(how, told, "server");
-    REQUIRE(eventually([this] { return lab::servers_known(caller, "store.Store") == 1; }));
+    server.host<store_service>(config, state, "server");
+    REQUIRE(eventually([this] { return lab::known_replica_count(caller, "store.Store") == 1; }));
   }
-  ~store_pair() { told->release = true; }
+  ~store_pair() { state->release = true; }
 
-  std::shared_ptr<store_notes> told = std::make_shared<store_notes>();
+  std::shared_ptr<store_state> state = std::make_shared<store_state>();
   node server;
   node caller;
   client<store::Store> store = caller.client<store::Store>();
 };
 
-/// Requests and streams that the store has.
-unsigned busy_with(const node& of) {
-  const auto reply = of.client<admin::Admin>().services().to_node(of.self().node).wait();
+/// Returns the number of in-flight requests and open streams of `store.Store` on `server`.
+unsigned active_count(const node& server) {
+  const auto reply = server.client<admin::Admin>().services().to_node(server.self().node).wait();
   REQUIRE(reply);
-  for (const auto each : reply->getServices())
-    if (each.getName() == "store.Store") return each.getInFlight() + each.getStreams();
+  for (const auto service : reply->getServices())
+    if (service.getName() == "store.Store") return service.getInFlight() + service.getStreams();
   return 1;
 }
 
@@ -114,47 +114,47 @@ capnp::Data::Reader bytes_of(const std::vector<kj::byte>& part) { return {part.d
 
 }  // namespace
 
-TEST_CASE("all of an upload arrives, wherever the service runs, and the answer behind it") {
-  for (const auto where : {placement::pool, placement::event_loop, placement::thread}) {
-    store_pair two({.runs_on = where});
+TEST_CASE("an upload arrives completely before the response on every placement") {
+  for (const auto runs_on : {placement::pool, placement::event_loop, placement::thread}) {
+    store_pair nodes({.runs_on = runs_on});
     for (const std::size_t size : {0u, 10u, 5'000u, 300'000u}) {
       const std::vector<kj::byte> part(size, 7);
-      auto file = two.store.put("cat.jpg").wait();
+      auto file = nodes.store.put("cat.jpg").wait();
       REQUIRE(file);
       for (int i = 0; i < 100; ++i) REQUIRE(file.send(bytes_of(part)).wait());
-      const auto kept = file.finish().wait();
-      REQUIRE(kept);
-      CHECK(kept->getName() == "cat.jpg");
-      CHECK(kept->getParts() == 100);
-      CHECK(kept->getBytes() == 100 * size);
+      const auto reply = file.finish().wait();
+      REQUIRE(reply);
+      CHECK(reply->getName() == "cat.jpg");
+      CHECK(reply->getParts() == 100);
+      CHECK(reply->getBytes() == 100 * size);
     }
-    CHECK(busy_with(two.server) == 0);
+    CHECK(active_count(nodes.server) == 0);
   }
 }
 
-TEST_CASE("a node uploads to itself as to others") {
-  store_pair two;
-  auto file = two.server.client<store::Store>().put("here").wait();
+TEST_CASE("a node can upload to its own service") {
+  store_pair nodes;
+  auto file = nodes.server.client<store::Store>().put("here").wait();
   REQUIRE(file);
   const std::vector<kj::byte> part(50'000, 7);
   for (int i = 0; i < 50; ++i) REQUIRE(file.send(bytes_of(part)).wait());
-  const auto kept = file.finish().wait();
-  REQUIRE(kept);
-  CHECK(kept->getBytes() == 50 * part.size());
+  const auto reply = file.finish().wait();
+  REQUIRE(reply);
+  CHECK(reply->getBytes() == 50 * part.size());
 }
 
-TEST_CASE("a handler that never looks at its stream answers as any other") {
-  store_pair two;
-  auto file = two.store.put("never").wait();
+TEST_CASE("a handler can respond without reading its upload") {
+  store_pair nodes;
+  auto file = nodes.store.put("never").wait();
   REQUIRE(file);
   CHECK_FALSE(file.send(bytes_of({1, 2, 3})).wait());
-  const auto kept = file.finish().wait();
-  REQUIRE(kept);
-  CHECK(kept->getName() == "never");
+  const auto reply = file.finish().wait();
+  REQUIRE(reply);
+  CHECK(reply->getName() == "never");
 }
 
-TEST_CASE("an upload is sent without waiting, too, to its end, its reader's or the writer's own") {
-  store_pair two;
+TEST_CASE("send_all sends until the producer ends or throws or the handler finishes") {
+  store_pair nodes;
   const std::vector<kj::byte> part(10'000, 7);
   for (const std::string name : {"file", "first", "fail", "thrower"}) {
     CAPTURE(name);
@@ -164,98 +164,98 @@ TEST_CASE("an upload is sent without waiting, too, to its end, its reader's or t
       if (++sent > 500) return std::nullopt;
       return bytes_of(part);
     };
-    std::promise<std::string> told;
-    two.store.put(name).then([&](auto file) {
-      std::move(file).send_all(next, [&told](const auto& kept) {
-        told.set_value(kept ? std::to_string(kept->getParts()) : kept.error().message);
+    std::promise<std::string> outcome_promise;
+    nodes.store.put(name).then([&](auto file) {
+      std::move(file).send_all(next, [&outcome_promise](const auto& reply) {
+        outcome_promise.set_value(reply ? std::to_string(reply->getParts()) : reply.error().message);
       });
     });
-    const auto outcome = told.get_future().get();
+    const auto outcome = outcome_promise.get_future().get();
     if (name == "file") CHECK(outcome == "500");
     if (name == "first") CHECK(outcome == "1");
     if (name == "fail") CHECK(outcome == "no room for it");
-    if (name == "thrower") CHECK(outcome == "the writer threw an exception: the disk is gone");
+    if (name == "thrower") CHECK(outcome == "the send_all() producer threw an exception: the disk is gone");
   }
-  CHECK(eventually([&] { return two.told->left_alone == 1; }));
-  CHECK(eventually([&] { return busy_with(two.server) == 0; }));
+  CHECK(eventually([&] { return nodes.state->cancelled == 1; }));
+  CHECK(eventually([&] { return active_count(nodes.server) == 0; }));
 }
 
-TEST_CASE("items that are structs are filled in where they leave, as many as the writer has") {
-  store_pair two;
+TEST_CASE("send_all builds struct items in place until the producer returns false") {
+  store_pair nodes;
   for (const std::uint32_t last : {0u, 1u, 20'000u}) {
     CAPTURE(last);
-    std::uint32_t made = 0;
-    std::promise<std::uint64_t> told;
-    two.store.add().then([&](auto marks) {
+    std::uint32_t sent = 0;
+    std::promise<std::uint64_t> sum_promise;
+    nodes.store.add().then([&](auto marks) {
       std::move(marks).send_all(
           [&](store::Mark::Builder mark) {
-            if (made == last) return false;
-            mark.setValue(++made);
+            if (sent == last) return false;
+            mark.setValue(++sent);
             return true;
           },
-          [&told](const auto& sum) { told.set_value(sum ? sum->getSum() : ~0ull); });
+          [&sum_promise](const auto& sum) { sum_promise.set_value(sum ? sum->getSum() : ~0ull); });
     });
-    CHECK(told.get_future().get() == std::uint64_t{last} * (last + 1) / 2);
+    CHECK(sum_promise.get_future().get() == std::uint64_t{last} * (last + 1) / 2);
   }
 }
 
-TEST_CASE("an answer before the end stops whoever sends") {
-  store_pair two;
+TEST_CASE("a response before the end of an upload stops the sender") {
+  store_pair nodes;
   const std::vector<kj::byte> part(10'000, 7);
   for (const std::string name : {"first", "fail", "throw"}) {
-    auto file = two.store.put(name).wait();
+    auto file = nodes.store.put(name).wait();
     REQUIRE(file);
     while (file.send(bytes_of(part)).wait()) {
     }
-    const auto kept = file.finish().wait();
+    const auto reply = file.finish().wait();
     if (name == "first") {
-      REQUIRE(kept);
-      CHECK(kept->getParts() == 1);
+      REQUIRE(reply);
+      CHECK(reply->getParts() == 1);
     } else {
-      REQUIRE_FALSE(kept);
-      CHECK(kept.error().code == (name == "fail" ? code::out_of_range : code::internal));
-      CHECK(kept.error().target == "store.Store.put");
+      REQUIRE_FALSE(reply);
+      CHECK(reply.error().code == (name == "fail" ? code::out_of_range : code::internal));
+      CHECK(reply.error().target == "store.Store.put");
     }
   }
 }
 
-TEST_CASE("a handler that is slow makes its caller wait, and costs nobody else anything") {
-  store_pair two;
+TEST_CASE("a slow handler applies backpressure to its own upload only") {
+  store_pair nodes;
   const std::vector<kj::byte> part(10'000, 7);
-  auto file = two.store.put("hold").wait();
+  auto file = nodes.store.put("hold").wait();
   REQUIRE(file);
   std::atomic<int> sent{0};
   std::thread sender([&] {
     for (int i = 0; i < 200; ++i) sent += file.send(bytes_of(part)).wait() ? 1 : 0;
   });
-  REQUIRE(eventually([&] { return two.told->read == 1 && sent >= 26; }));
-  auto other = two.store.put("other").wait();
+  REQUIRE(eventually([&] { return nodes.state->parts_read == 1 && sent >= 26; }));
+  auto other = nodes.store.put("other").wait();
   REQUIRE(other);
   for (int i = 0; i < 200; ++i) REQUIRE(other.send(bytes_of(part)).wait());
-  const auto all = other.finish().wait();
-  REQUIRE(all);
-  CHECK(all->getParts() == 200);
-  CHECK(sent < 30);  // 256 KiB, and one beyond
-  two.told->release = true;
+  const auto other_reply = other.finish().wait();
+  REQUIRE(other_reply);
+  CHECK(other_reply->getParts() == 200);
+  CHECK(sent < 30);  // the 256 KiB flow-control window holds about 26 items of 10 kB
+  nodes.state->release = true;
   sender.join();
-  const auto kept = file.finish().wait();
-  REQUIRE(kept);
-  CHECK(kept->getParts() == 200);
+  const auto reply = file.finish().wait();
+  REQUIRE(reply);
+  CHECK(reply->getParts() == 200);
 }
 
-TEST_CASE("an upload that is dropped ends its handler") {
-  store_pair two;
+TEST_CASE("destroying an unfinished upload cancels its handler") {
+  store_pair nodes;
   {
-    auto file = two.store.put("half").wait();
+    auto file = nodes.store.put("half").wait();
     REQUIRE(file.send(bytes_of({1, 2, 3})).wait());
   }
-  CHECK(eventually([&] { return two.told->left_alone == 1; }));
-  CHECK(eventually([&] { return busy_with(two.server) == 0; }));
+  CHECK(eventually([&] { return nodes.state->cancelled == 1; }));
+  CHECK(eventually([&] { return active_count(nodes.server) == 0; }));
 }
 
-TEST_CASE("both ways at once: each side goes on while the other one does") {
-  store_pair two;
-  auto talk = two.store.talk("weather").wait();
+TEST_CASE("a bidirectional stream can send and receive in any order") {
+  store_pair nodes;
+  auto talk = nodes.store.talk("weather").wait();
   REQUIRE(talk);
   CHECK(talk->getTopic() == "weather");
   const auto next = [&talk] {
@@ -272,32 +272,31 @@ TEST_CASE("both ways at once: each side goes on while the other one does") {
   CHECK(next().empty());
 }
 
-TEST_CASE(
-    "an upload whose reader is lost is sent anew, as long as all of it is there and the method is safe") {
+TEST_CASE("an upload is replayed after a lost connection only if it is buffered and idempotent") {
   const std::vector<kj::byte> part(10'000, 7);
   for (const std::uint64_t parts : {3u, 300u}) {
-    store_pair two;
-    const auto carry_on = [&](auto file) {
+    store_pair nodes;
+    const auto upload_and_disconnect = [&](auto file) {
       REQUIRE(file);
       for (std::uint64_t i = 0; i < parts; ++i) REQUIRE(file.send(bytes_of(part)).wait());
-      REQUIRE(eventually([&] { return two.told->begun == 1; }));
-      lab::cut_links_to(two.server.address());
+      REQUIRE(eventually([&] { return nodes.state->started == 1; }));
+      lab::cut_connections_to(nodes.server.address());
       (void)file.send(bytes_of(part)).wait();
       return file.finish().wait();
     };
-    const auto kept = carry_on(two.store.put("file").wait());
+    const auto reply = upload_and_disconnect(nodes.store.put("file").wait());
     if (parts == 3) {
-      REQUIRE(kept);
-      CHECK(kept->getParts() == parts + 1);
-      CHECK(two.told->begun == 2);
+      REQUIRE(reply);
+      CHECK(reply->getParts() == parts + 1);
+      CHECK(nodes.state->started == 2);
     } else {
-      REQUIRE_FALSE(kept);
-      CHECK(kept.error().message.find("is not kept for another replica") != std::string::npos);
+      REQUIRE_FALSE(reply);
+      CHECK(reply.error().message.find("cannot be replayed to another replica") != std::string::npos);
     }
-    two.told->begun = 0;
-    const auto unsafe = carry_on(two.store.append().wait());
-    REQUIRE_FALSE(unsafe);
-    CHECK(unsafe.error().code == code::unavailable);
-    CHECK(two.told->begun == 1);
+    nodes.state->started = 0;
+    const auto non_idempotent_reply = upload_and_disconnect(nodes.store.append().wait());
+    REQUIRE_FALSE(non_idempotent_reply);
+    CHECK(non_idempotent_reply.error().code == code::unavailable);
+    CHECK(nodes.state->started == 1);
   }
 }

@@ -1,4 +1,4 @@
-// Several calls at once, with a router that is a list: the test answers each call when it likes.
+// Tests `when_all` and `when_quorum` against a fake router that holds each call until the test completes it.
 #include <memory>
 #include <string>
 #include <tuple>
@@ -16,243 +16,244 @@ namespace {
 
 using any_call = call<capnp::AnyPointer>;
 
-class held_calls final : public router::channel {
+class fake_channel final : public router::channel {
  public:
   void submit(router::call_ptr call) override {
     held.push_back(std::move(call));
-    if (answer_at_once) answer(held.size() - 1, "at once");
+    if (respond_immediately) respond(held.size() - 1, "at once");
   }
-  void withdraw(router::call_ptr call) override {
+  void cancel(router::call_ptr call) override {
     for (std::size_t i = 0; i < held.size(); ++i)
-      if (held[i] == call) fail(i, "withdrawn"), ++withdrawn;
+      if (held[i] == call) fail(i, "withdrawn"), ++cancelled;
   }
-  void after(duration, std::shared_ptr<runtime::run_queue>, std::function<void()>) override {}
-  void tell(router::stream_word) override {}
-  bool on_event_loop() const override { return false; }
+  void run_after(duration, std::shared_ptr<runtime::run_queue>, std::function<void()>) override {}
+  void post_stream_command(router::stream_command) override {}
+  bool is_on_event_loop() const override { return false; }
   bool is_in_this_process() const override { return true; }
 
-  void answer(std::size_t which, const std::string& text) {
+  void respond(std::size_t index, const std::string& text) {
     wire::reply_envelope reply;
     reply.results().setAs<capnp::Text>(text);
-    auto answer = wire::open(wire::copy_to_frame(reply.message()), {}).value();
-    const auto results = wire::read_reply(*answer)->results;
-    held[which]->succeed(std::move(answer), results);
-    router::outgoing_call::finish(std::exchange(held[which], nullptr));
+    auto message = wire::open(wire::copy_to_frame(reply.message()), {}).value();
+    const auto results = wire::read_reply(*message)->results;
+    held[index]->succeed(std::move(message), results);
+    router::outgoing_call::finish(std::exchange(held[index], nullptr));
   }
-  void fail(std::size_t which, const std::string& text) {
-    call_error problem;
-    problem.code = code::unavailable;
-    problem.message = text;
-    held[which]->fail(std::move(problem));
-    router::outgoing_call::finish(std::exchange(held[which], nullptr));
+  void fail(std::size_t index, const std::string& text) {
+    call_error failure;
+    failure.code = code::unavailable;
+    failure.message = text;
+    held[index]->fail(std::move(failure));
+    router::outgoing_call::finish(std::exchange(held[index], nullptr));
   }
 
   std::vector<router::call_ptr> held;
-  bool answer_at_once = false;
-  int withdrawn = 0;
+  bool respond_immediately = false;
+  int cancelled = 0;
 };
 
-/// An actor, as far as handlers can tell.
-struct stage {
-  std::shared_ptr<held_calls> port = std::make_shared<held_calls>();
+/// Stands in for a service's actor. It provides the run queue on which handlers resume, and the channel
+/// through which they send calls to the router.
+struct fake_actor {
+  std::shared_ptr<fake_channel> channel = std::make_shared<fake_channel>();
   std::shared_ptr<runtime::run_queue> queue = std::make_shared<runtime::run_queue>();
-  std::vector<std::weak_ptr<router::outgoing_call>> made;
+  std::vector<std::weak_ptr<router::outgoing_call>> created_calls;
 
-  any_call make() {
-    auto fresh = std::make_shared<router::outgoing_call>();
-    fresh->init({"test.Service", 1, 0}, "ask");
-    made.push_back(fresh);
-    return {std::move(fresh), port};
+  any_call make_call() {
+    auto outgoing = std::make_shared<router::outgoing_call>();
+    outgoing->init({"test.Service", 1, 0}, "ask");
+    created_calls.push_back(outgoing);
+    return {std::move(outgoing), channel};
   }
-  std::vector<any_call> make(int count) {
+  std::vector<any_call> make_calls(int count) {
     std::vector<any_call> calls;
-    for (int i = 0; i < count; ++i) calls.push_back(make());
+    for (int i = 0; i < count; ++i) calls.push_back(make_call());
     return calls;
   }
   void start(task<>& handler) const {
-    const runtime::run_queue::scope here(queue);
+    const runtime::run_queue::scope queue_scope(queue);
     handler.start([](void*) {}, nullptr);
   }
-  void take_turns() {
-    const runtime::run_queue::scope here(queue);
-    std::vector<runtime::run_queue::item> taken;
-    queue->items().take(taken);
-    for (auto& item : taken) {
-      const auto call = std::get<std::shared_ptr<runtime::returned_call>>(item);
+  void run_turns() {
+    const runtime::run_queue::scope queue_scope(queue);
+    std::vector<runtime::run_queue::item> items;
+    queue->items().take(items);
+    for (auto& item : items) {
+      const auto call = std::get<std::shared_ptr<runtime::completed_call>>(item);
       call->resume(call);
     }
   }
-  bool all_gone() const {
-    for (const auto& each : made)
-      if (!each.expired()) return false;
+  bool are_all_calls_destroyed() const {
+    for (const auto& created : created_calls)
+      if (!created.expired()) return false;
     return true;
   }
 };
 
-std::string text_of(const response<capnp::AnyPointer>& answer) {
-  return answer ? std::string(answer->getAs<capnp::Text>().cStr()) : "failed: " + answer.error().message;
+std::string text_of(const response<capnp::AnyPointer>& reply) {
+  return reply ? std::string(reply->getAs<capnp::Text>().cStr()) : "failed: " + reply.error().message;
 }
 
-task<> ask_all(std::vector<any_call> calls, std::vector<std::string>& told) {
-  for (const auto& answer : co_await when_all(std::move(calls))) told.push_back(text_of(answer));
-  told.emplace_back("end");
+task<> await_all(std::vector<any_call> calls, std::vector<std::string>& results) {
+  for (const auto& reply : co_await when_all(std::move(calls))) results.push_back(text_of(reply));
+  results.emplace_back("end");
 }
 
-task<> ask_both(any_call one, any_call other, std::vector<std::string>& told) {
-  auto [first, second] = co_await when_all(std::move(one), std::move(other));
-  told = {text_of(first), text_of(second), "end"};
+task<> await_both(any_call first_call, any_call second_call, std::vector<std::string>& results) {
+  auto [first, second] = co_await when_all(std::move(first_call), std::move(second_call));
+  results = {text_of(first), text_of(second), "end"};
 }
 
-task<> ask_some(std::size_t enough, std::vector<any_call> calls, std::vector<std::string>& told) {
-  for (const auto& answer : co_await when_quorum(enough, std::move(calls)))
-    told.push_back(answer ? text_of(*answer) : "-");
-  told.emplace_back("end");
+task<> await_quorum(std::size_t quorum, std::vector<any_call> calls, std::vector<std::string>& results) {
+  for (const auto& reply : co_await when_quorum(quorum, std::move(calls)))
+    results.push_back(reply ? text_of(*reply) : "-");
+  results.emplace_back("end");
 }
 
-using texts = std::vector<std::string>;
+using strings = std::vector<std::string>;
 
 }  // namespace
 
-TEST_CASE("all calls are made before any is waited for, and the answers come in the order of the calls") {
-  stage it;
-  texts told;
-  auto handler = ask_all(it.make(3), told);
-  it.start(handler);
-  REQUIRE(it.port->held.size() == 3);
-  it.port->answer(2, "c");
-  it.port->answer(0, "a");
-  it.take_turns();
-  CHECK(told.empty());
-  it.port->answer(1, "b");
-  it.take_turns();
-  CHECK(told == texts{"a", "b", "c", "end"});
+TEST_CASE("when_all starts all calls before it waits and returns the responses in call order") {
+  fake_actor actor;
+  strings results;
+  auto handler = await_all(actor.make_calls(3), results);
+  actor.start(handler);
+  REQUIRE(actor.channel->held.size() == 3);
+  actor.channel->respond(2, "c");
+  actor.channel->respond(0, "a");
+  actor.run_turns();
+  CHECK(results.empty());
+  actor.channel->respond(1, "b");
+  actor.run_turns();
+  CHECK(results == strings{"a", "b", "c", "end"});
   CHECK(handler.done());
-  CHECK(it.all_gone());
+  CHECK(actor.are_all_calls_destroyed());
 }
 
-TEST_CASE("a call that fails does not end the others") {
-  stage it;
-  texts told;
-  auto handler = ask_all(it.make(2), told);
-  it.start(handler);
-  it.port->fail(0, "nobody there");
-  it.take_turns();
-  CHECK(told.empty());
-  it.port->answer(1, "b");
-  it.take_turns();
-  CHECK(told == texts{"failed: nobody there", "b", "end"});
-  CHECK(it.all_gone());
+TEST_CASE("when_all keeps waiting for the other calls after one fails") {
+  fake_actor actor;
+  strings results;
+  auto handler = await_all(actor.make_calls(2), results);
+  actor.start(handler);
+  actor.channel->fail(0, "nobody there");
+  actor.run_turns();
+  CHECK(results.empty());
+  actor.channel->respond(1, "b");
+  actor.run_turns();
+  CHECK(results == strings{"failed: nobody there", "b", "end"});
+  CHECK(actor.are_all_calls_destroyed());
 }
 
-TEST_CASE("no calls are no wait") {
-  stage it;
-  texts told;
-  auto handler = ask_all({}, told);
-  it.start(handler);
-  CHECK(told == texts{"end"});
+TEST_CASE("when_all completes immediately if there are no calls") {
+  fake_actor actor;
+  strings results;
+  auto handler = await_all({}, results);
+  actor.start(handler);
+  CHECK(results == strings{"end"});
 }
 
-TEST_CASE("calls that are answered while they are made") {
-  stage it;
-  it.port->answer_at_once = true;
-  texts told;
-  auto handler = ask_all(it.make(2), told);
-  it.start(handler);
-  it.take_turns();
-  CHECK(told == texts{"at once", "at once", "end"});
+TEST_CASE("when_all handles calls that complete while they are being submitted") {
+  fake_actor actor;
+  actor.channel->respond_immediately = true;
+  strings results;
+  auto handler = await_all(actor.make_calls(2), results);
+  actor.start(handler);
+  actor.run_turns();
+  CHECK(results == strings{"at once", "at once", "end"});
 }
 
-TEST_CASE("calls of different kinds give a tuple") {
-  stage it;
-  texts told;
-  auto handler = ask_both(it.make(), it.make(), told);
-  it.start(handler);
-  it.port->answer(1, "second");
-  it.take_turns();
-  CHECK(told.empty());
-  it.port->answer(0, "first");
-  it.take_turns();
-  CHECK(told == texts{"first", "second", "end"});
-  CHECK(it.all_gone());
+TEST_CASE("when_all with separate arguments returns a tuple") {
+  fake_actor actor;
+  strings results;
+  auto handler = await_both(actor.make_call(), actor.make_call(), results);
+  actor.start(handler);
+  actor.channel->respond(1, "second");
+  actor.run_turns();
+  CHECK(results.empty());
+  actor.channel->respond(0, "first");
+  actor.run_turns();
+  CHECK(results == strings{"first", "second", "end"});
+  CHECK(actor.are_all_calls_destroyed());
 }
 
-TEST_CASE("a handler that is destroyed while it waits leaves nothing behind, whatever comes later") {
-  stage it;
-  texts told;
+TEST_CASE("destroying a handler that waits in when_all leaks no calls") {
+  fake_actor actor;
+  strings results;
   {
-    auto many = ask_all(it.make(2), told);
-    auto both = ask_both(it.make(), it.make(), told);
-    it.start(many);
-    it.start(both);
-    it.port->answer(0, "early");
-    it.port->answer(2, "early");
-    it.take_turns();
+    auto vector_handler = await_all(actor.make_calls(2), results);
+    auto tuple_handler = await_both(actor.make_call(), actor.make_call(), results);
+    actor.start(vector_handler);
+    actor.start(tuple_handler);
+    actor.channel->respond(0, "early");
+    actor.channel->respond(2, "early");
+    actor.run_turns();
   }
-  it.port->answer(1, "late");
-  it.port->answer(3, "late");
-  it.take_turns();
-  CHECK(told.empty());
-  CHECK(it.all_gone());
+  actor.channel->respond(1, "late");
+  actor.channel->respond(3, "late");
+  actor.run_turns();
+  CHECK(results.empty());
+  CHECK(actor.are_all_calls_destroyed());
 }
 
-TEST_CASE("two of three answers are enough, and the third call is withdrawn") {
-  stage it;
-  texts told;
-  auto handler = ask_some(2, it.make(3), told);
-  it.start(handler);
-  it.port->answer(2, "c");
-  it.take_turns();
-  CHECK(told.empty());
-  it.port->answer(0, "a");
-  it.take_turns();
-  CHECK(told == texts{"a", "-", "c", "end"});
-  CHECK(it.port->withdrawn == 1);
-  it.take_turns();
-  CHECK(it.all_gone());
+TEST_CASE("when_quorum cancels the remaining calls once the quorum is reached") {
+  fake_actor actor;
+  strings results;
+  auto handler = await_quorum(2, actor.make_calls(3), results);
+  actor.start(handler);
+  actor.channel->respond(2, "c");
+  actor.run_turns();
+  CHECK(results.empty());
+  actor.channel->respond(0, "a");
+  actor.run_turns();
+  CHECK(results == strings{"a", "-", "c", "end"});
+  CHECK(actor.channel->cancelled == 1);
+  actor.run_turns();
+  CHECK(actor.are_all_calls_destroyed());
 }
 
-TEST_CASE("once too many have failed, nobody waits for the rest") {
-  stage it;
-  texts told;
-  auto handler = ask_some(2, it.make(3), told);
-  it.start(handler);
-  it.port->fail(0, "away");
-  it.take_turns();
-  CHECK(told.empty());
-  it.port->fail(1, "gone");
-  it.take_turns();
-  CHECK(told == texts{"failed: away", "failed: gone", "-", "end"});
-  CHECK(it.port->withdrawn == 1);
-  it.take_turns();
-  CHECK(it.all_gone());
+TEST_CASE("when_quorum cancels the remaining calls once the quorum is unreachable") {
+  fake_actor actor;
+  strings results;
+  auto handler = await_quorum(2, actor.make_calls(3), results);
+  actor.start(handler);
+  actor.channel->fail(0, "away");
+  actor.run_turns();
+  CHECK(results.empty());
+  actor.channel->fail(1, "gone");
+  actor.run_turns();
+  CHECK(results == strings{"failed: away", "failed: gone", "-", "end"});
+  CHECK(actor.channel->cancelled == 1);
+  actor.run_turns();
+  CHECK(actor.are_all_calls_destroyed());
 }
 
-TEST_CASE("answers that come while the calls are made save the rest of them") {
-  stage it;
-  it.port->answer_at_once = true;
-  texts told;
-  auto first = ask_some(0, it.make(2), told);
-  it.start(first);
-  CHECK(told == texts{"-", "-", "end"});
-  auto second = ask_some(1, it.make(2), told = {});
-  it.start(second);
-  it.take_turns();
-  CHECK(told == texts{"at once", "-", "end"});
-  auto all = ask_some(9, it.make(2), told = {});
-  it.start(all);
-  it.take_turns();
-  CHECK(told == texts{"at once", "at once", "end"});
+TEST_CASE("when_quorum handles immediate responses and a quorum of zero or more than all calls") {
+  fake_actor actor;
+  actor.channel->respond_immediately = true;
+  strings results;
+  auto first = await_quorum(0, actor.make_calls(2), results);
+  actor.start(first);
+  CHECK(results == strings{"-", "-", "end"});
+  auto second = await_quorum(1, actor.make_calls(2), results = {});
+  actor.start(second);
+  actor.run_turns();
+  CHECK(results == strings{"at once", "-", "end"});
+  auto all = await_quorum(9, actor.make_calls(2), results = {});
+  actor.start(all);
+  actor.run_turns();
+  CHECK(results == strings{"at once", "at once", "end"});
 }
 
-TEST_CASE("a handler that is destroyed while it waits for some withdraws them all") {
-  stage it;
-  texts told;
+TEST_CASE("destroying a handler that waits in when_quorum cancels all of its calls") {
+  fake_actor actor;
+  strings results;
   {
-    auto handler = ask_some(1, it.make(3), told);
-    it.start(handler);
+    auto handler = await_quorum(1, actor.make_calls(3), results);
+    actor.start(handler);
   }
-  CHECK(it.port->withdrawn == 3);
-  it.take_turns();
-  CHECK(told.empty());
-  CHECK(it.all_gone());
+  CHECK(actor.channel->cancelled == 3);
+  actor.run_turns();
+  CHECK(results.empty());
+  CHECK(actor.are_all_calls_destroyed());
 }

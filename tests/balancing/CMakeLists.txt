@@ -1,4 +1,4 @@
-# Each policy has a test of its name.
+# Every policy in policies.def must have a test file named policies/<policy>_test.cpp.
 file(STRINGS "${PROJECT_SOURCE_DIR}/framework/include/troupe/balancing/policies.def" policy_tests REGEX "^TROUPE_POLICY\\(")
 list(TRANSFORM policy_tests REPLACE "^TROUPE_POLICY\\(([a-z0-9_]+)\\).*" "policies/\\1_test.cpp")
 
@@ -8,7 +8,7 @@ troupe_add_test(balancing
     allocation_test.cpp
     aperture_test.cpp
     redirect_threshold_test.cpp
-    ejection_test.cpp
+    outlier_detector_test.cpp
     stats/service_stats_test.cpp
     explain_test.cpp
     hash_ring_test.cpp
@@ -24,5 +24,5 @@ troupe_add_test(balancing
     min_score_index_test.cpp
     score_cache_test.cpp
   LINKS troupe_balancing)
-# It has an operator new of its own.
+# allocation_test.cpp replaces the global operator new, so it is compiled separately.
 set_source_files_properties(allocation_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -1,4 +1,5 @@
-// Who uses whom, among many routers and many replicas.
+// Tests for deterministic subsetting (the aperture). Each router (client-side load balancer) uses only a
+// contiguous window of the replica list.
 #include "balancing/aperture.hpp"
 
 #include <algorithm>
@@ -14,89 +15,94 @@ using namespace troupe::balancing;
 
 namespace {
 
-struct landscape {
-  std::uint32_t replicas, routers, wanted;
+struct topology {
+  std::uint32_t replicas, routers, subset_size;
 };
 
-/// Small and large, round and odd, few and many of each.
-std::vector<landscape> landscapes() {
-  std::vector<landscape> all = {{1, 1, 256},   {300, 1, 256},   {300, 3, 256},   {1000, 1000, 20},
-                                {1000, 7, 64}, {10, 1000, 256}, {997, 101, 251}, {10'000, 400, 256}};
+/// Returns hand-picked edge cases and 60 random topologies.
+std::vector<topology> make_topologies() {
+  std::vector<topology> topologies = {{1, 1, 256},   {300, 1, 256},   {300, 3, 256},   {1000, 1000, 20},
+                                      {1000, 7, 64}, {10, 1000, 256}, {997, 101, 251}, {10'000, 400, 256}};
   random_source random(1);
   for (int i = 0; i < 60; ++i)
-    all.push_back({1 + random.below(700), 1 + random.below(300), 1 + random.below(300)});
-  return all;
+    topologies.push_back({1 + random.below(700), 1 + random.below(300), 1 + random.below(300)});
+  return topologies;
 }
 
-std::vector<std::uint32_t> windows_by_replica(const landscape& all) {
-  std::vector<std::uint32_t> covered(all.replicas);
-  for (std::uint32_t rank = 0; rank < all.routers; ++rank) {
-    const aperture mine(all.replicas, {rank, all.routers}, all.wanted);
-    for (std::uint32_t n = 0; n < mine.size(); ++n) ++covered[mine.at(n)];
+std::vector<std::uint32_t> count_routers_per_replica(const topology& shape) {
+  std::vector<std::uint32_t> router_counts(shape.replicas);
+  for (std::uint32_t rank = 0; rank < shape.routers; ++rank) {
+    const aperture window(shape.replicas, {rank, shape.routers}, shape.subset_size);
+    for (std::uint32_t n = 0; n < window.size(); ++n) ++router_counts[window.at(n)];
   }
-  return covered;
+  return router_counts;
 }
 
-/// The window's replicas, by names that outlive a change of positions: `without` is left out of 0, 1, 2, ...
-std::set<std::uint32_t> names_in(const aperture& mine, std::uint32_t without) {
-  std::set<std::uint32_t> names;
-  for (std::uint32_t n = 0; n < mine.size(); ++n) names.insert(mine.at(n) + (mine.at(n) >= without ? 1 : 0));
-  return names;
+/// Returns ids for the replicas in `window` that can be compared before and after a replica is removed. An id
+/// is the replica's position before the removal. `removed` is the position of the removed replica, or the
+/// replica count if none was removed.
+std::set<std::uint32_t> replica_ids(const aperture& window, std::uint32_t removed) {
+  std::set<std::uint32_t> ids;
+  for (std::uint32_t n = 0; n < window.size(); ++n)
+    ids.insert(window.at(n) + (window.at(n) >= removed ? 1 : 0));
+  return ids;
 }
 
 }  // namespace
 
-TEST_CASE("windows have the size that was asked for, no replica twice, and know what they include") {
-  for (const auto& all : landscapes()) {
-    CAPTURE(all.replicas);
-    CAPTURE(all.routers);
-    CAPTURE(all.wanted);
-    for (const std::uint32_t rank : {0u, all.routers / 2, all.routers - 1}) {
-      const aperture mine(all.replicas, {rank, all.routers}, all.wanted);
-      CHECK(mine.size() >= std::min(all.wanted, all.replicas));
-      CHECK(mine.size() <= all.replicas);
-      std::vector<bool> in(all.replicas);
-      for (std::uint32_t n = 0; n < mine.size(); ++n) {
-        REQUIRE(mine.at(n) < all.replicas);
-        REQUIRE_FALSE(in[mine.at(n)]);
-        in[mine.at(n)] = true;
+TEST_CASE(
+    "a window has at least the requested size and includes exactly the distinct replicas that it lists") {
+  for (const auto& shape : make_topologies()) {
+    CAPTURE(shape.replicas);
+    CAPTURE(shape.routers);
+    CAPTURE(shape.subset_size);
+    for (const std::uint32_t rank : {0u, shape.routers / 2, shape.routers - 1}) {
+      const aperture window(shape.replicas, {rank, shape.routers}, shape.subset_size);
+      CHECK(window.size() >= std::min(shape.subset_size, shape.replicas));
+      CHECK(window.size() <= shape.replicas);
+      std::vector<bool> is_in_window(shape.replicas);
+      for (std::uint32_t n = 0; n < window.size(); ++n) {
+        REQUIRE(window.at(n) < shape.replicas);
+        REQUIRE_FALSE(is_in_window[window.at(n)]);
+        is_in_window[window.at(n)] = true;
       }
-      for (std::uint32_t position = 0; position < all.replicas; ++position)
-        REQUIRE(mine.includes(position) == in[position]);
+      for (std::uint32_t position = 0; position < shape.replicas; ++position)
+        REQUIRE(window.includes(position) == is_in_window[position]);
     }
   }
 }
 
-TEST_CASE("each replica is used by as many routers as any other, to within one, and by one at least") {
-  for (const auto& all : landscapes()) {
-    CAPTURE(all.replicas);
-    CAPTURE(all.routers);
-    CAPTURE(all.wanted);
-    const auto covered = windows_by_replica(all);
-    const auto [least, most] = std::minmax_element(covered.begin(), covered.end());
-    CHECK(*least >= 1);
-    CHECK(*most - *least <= 1);
+TEST_CASE("every replica is used by at least one router and the router counts differ by at most one") {
+  for (const auto& shape : make_topologies()) {
+    CAPTURE(shape.replicas);
+    CAPTURE(shape.routers);
+    CAPTURE(shape.subset_size);
+    const auto router_counts = count_routers_per_replica(shape);
+    const auto [min_count, max_count] = std::minmax_element(router_counts.begin(), router_counts.end());
+    CHECK(*min_count >= 1);
+    CHECK(*max_count - *min_count <= 1);
   }
 }
 
-TEST_CASE("a replica that leaves changes the other routers' windows by two at most") {
-  for (const auto& all : landscapes()) {
-    if (all.replicas < 2) continue;
-    CAPTURE(all.replicas);
-    CAPTURE(all.routers);
-    CAPTURE(all.wanted);
-    for (const std::uint32_t leaver : {0u, all.replicas / 3, all.replicas - 1}) {
-      for (std::uint32_t rank = 0; rank < all.routers; ++rank) {
-        const aperture before(all.replicas, {rank, all.routers}, all.wanted);
-        const aperture after(all.replicas - 1, {rank, all.routers}, all.wanted);
-        const auto had = names_in(before, all.replicas);
-        const auto has = names_in(after, leaver);
-        const auto in = [](const std::set<std::uint32_t>& names) {
-          return [&names](std::uint32_t each) { return names.count(each) != 0; };
+TEST_CASE("removing a replica adds or drops at most two other replicas in any window") {
+  for (const auto& shape : make_topologies()) {
+    if (shape.replicas < 2) continue;
+    CAPTURE(shape.replicas);
+    CAPTURE(shape.routers);
+    CAPTURE(shape.subset_size);
+    for (const std::uint32_t removed : {0u, shape.replicas / 3, shape.replicas - 1}) {
+      for (std::uint32_t rank = 0; rank < shape.routers; ++rank) {
+        const aperture before(shape.replicas, {rank, shape.routers}, shape.subset_size);
+        const aperture after(shape.replicas - 1, {rank, shape.routers}, shape.subset_size);
+        const auto ids_before = replica_ids(before, shape.replicas);
+        const auto ids_after = replica_ids(after, removed);
+        const auto is_member_of = [](const std::set<std::uint32_t>& ids) {
+          return [&ids](std::uint32_t id) { return ids.count(id) != 0; };
         };
-        const auto kept = std::count_if(had.begin(), had.end(), in(has));
-        const auto lost = static_cast<long>(had.size()) - kept - (had.count(leaver) != 0 ? 1 : 0);
-        const auto gained = static_cast<long>(has.size()) - kept;
+        const auto kept = std::count_if(ids_before.begin(), ids_before.end(), is_member_of(ids_after));
+        const auto lost =
+            static_cast<long>(ids_before.size()) - kept - (ids_before.count(removed) != 0 ? 1 : 0);
+        const auto gained = static_cast<long>(ids_after.size()) - kept;
         REQUIRE(lost <= 2);
         REQUIRE(gained <= 2);
       }
@@ -104,7 +110,9 @@ TEST_CASE("a replica that leaves changes the other routers' windows by two at mo
   }
 }
 
-TEST_CASE("nobody is left out where all fit, where none is asked for, or where one router is alone") {
+TEST_CASE(
+    "a window covers all replicas in the cluster if they all fit, subsetting is disabled, or there is only "
+    "one router") {
   CHECK(aperture(200, {3, 50}, 256).size() == 200);
   CHECK(aperture(5000, {3, 50}, 0).size() == 5000);
   CHECK(aperture(5000, {0, 1}, 256).size() == 5000);

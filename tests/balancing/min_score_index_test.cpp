@@ -1,4 +1,4 @@
-// The lowest of many scores, and a fair draw among those that are as good.
+// Tests for `min_score_index`, which tracks the lowest score and breaks ties uniformly at random.
 #include "balancing/min_score_index.hpp"
 
 #include <algorithm>
@@ -14,122 +14,124 @@ using namespace troupe::balancing;
 
 namespace {
 
-min_score_index board_of(std::uint32_t size, float score) {
-  min_score_index it;
-  it.resize(size);
-  for (std::uint32_t i = 0; i < size; ++i) it.set(i, score);
-  return it;
+min_score_index make_index(std::uint32_t size, float score) {
+  min_score_index scores;
+  scores.resize(size);
+  for (std::uint32_t i = 0; i < size; ++i) scores.set(i, score);
+  return scores;
 }
 
-/// How often each of them is drawn in `draws`.
-std::map<std::uint32_t, int> drawn_of(const min_score_index& it, float tie, int draws) {
+/// Calls `scores.draw` `draws` times, and returns how often each index was selected.
+std::map<std::uint32_t, int> count_draws(const min_score_index& scores, float tolerance, int draws) {
   random_source random(7);
-  std::map<std::uint32_t, int> share;
-  for (int i = 0; i < draws; ++i) ++share[it.draw(tie, random).index];
-  return share;
+  std::map<std::uint32_t, int> counts;
+  for (int i = 0; i < draws; ++i) ++counts[scores.draw(tolerance, random).index];
+  return counts;
 }
 
-/// All of them, as often as each other, to within five sigmas.
-void check_even(const std::map<std::uint32_t, int>& share, std::size_t among, int draws) {
-  CHECK(share.size() == among);
-  const double mean = static_cast<double>(draws) / static_cast<double>(among);
-  for (const auto& each : share) {
-    CAPTURE(each.first);
-    CHECK(std::abs(each.second - mean) < 5 * std::sqrt(mean));
+/// Checks that the draws are spread uniformly: `counts` must have `expected_size` entries, each within five
+/// standard deviations of the mean.
+void check_uniform(const std::map<std::uint32_t, int>& counts, std::size_t expected_size, int draws) {
+  CHECK(counts.size() == expected_size);
+  const double mean = static_cast<double>(draws) / static_cast<double>(expected_size);
+  for (const auto& entry : counts) {
+    CAPTURE(entry.first);
+    CHECK(std::abs(entry.second - mean) < 5 * std::sqrt(mean));
   }
 }
 
 }  // namespace
 
-TEST_CASE("nothing is drawn where nothing may be picked") {
+TEST_CASE("nothing is drawn if every entry is excluded") {
   random_source random(1);
-  min_score_index it;
-  CHECK(it.lowest() == min_score_index::out);
-  CHECK(it.draw(.02f, random).lowest == min_score_index::out);
-  it.resize(100);
-  CHECK(it.size() == 100);
-  CHECK(it[99] == min_score_index::out);
-  CHECK(it.lowest() == min_score_index::out);
-  CHECK(it.draw(.02f, random).lowest == min_score_index::out);
-  it.set(70, 1);
-  it.set(70, min_score_index::out);
-  CHECK(it.draw(.02f, random).lowest == min_score_index::out);
+  min_score_index scores;
+  CHECK(scores.lowest() == min_score_index::excluded);
+  CHECK(scores.draw(.02f, random).lowest == min_score_index::excluded);
+  scores.resize(100);
+  CHECK(scores.size() == 100);
+  CHECK(scores[99] == min_score_index::excluded);
+  CHECK(scores.lowest() == min_score_index::excluded);
+  CHECK(scores.draw(.02f, random).lowest == min_score_index::excluded);
+  scores.set(70, 1);
+  scores.set(70, min_score_index::excluded);
+  CHECK(scores.draw(.02f, random).lowest == min_score_index::excluded);
 }
 
-TEST_CASE("the lowest score is known, whatever rises and falls") {
+TEST_CASE("the lowest score stays correct under random updates") {
   for (const std::uint32_t size : {1u, 63u, 64u, 65u, 1000u}) {
     CAPTURE(size);
     random_source random(size);
-    min_score_index it;
-    it.resize(size);
-    std::vector<float> plain(size, min_score_index::out);
+    min_score_index scores;
+    scores.resize(size);
+    std::vector<float> expected(size, min_score_index::excluded);
     for (int step = 0; step < 2000; ++step) {
       const std::uint32_t i = random.below(size);
-      plain[i] = random.below(5) == 0 ? min_score_index::out : static_cast<float>(random.below(50)) - 1;
-      it.set(i, plain[i]);
-      REQUIRE(it[i] == plain[i]);
-      const float lowest = *std::min_element(plain.begin(), plain.end());
-      REQUIRE(it.lowest() == lowest);
-      const auto drawn = it.draw(0, random);
+      expected[i] =
+          random.below(5) == 0 ? min_score_index::excluded : static_cast<float>(random.below(50)) - 1;
+      scores.set(i, expected[i]);
+      REQUIRE(scores[i] == expected[i]);
+      const float lowest = *std::min_element(expected.begin(), expected.end());
+      REQUIRE(scores.lowest() == lowest);
+      const auto drawn = scores.draw(0, random);
       REQUIRE(drawn.lowest == lowest);
-      if (lowest != min_score_index::out) REQUIRE(plain[drawn.index] == lowest);
+      if (lowest != min_score_index::excluded) REQUIRE(expected[drawn.index] == lowest);
     }
   }
 }
 
-TEST_CASE("what grows keeps its scores, and who is new may not be picked yet") {
-  auto it = board_of(60, 3);
-  it.resize(200);
-  CHECK(it[59] == 3);
-  CHECK(it[60] == min_score_index::out);
-  CHECK(it.lowest() == 3);
+TEST_CASE("growing the index keeps existing scores and excludes the new entries") {
+  auto scores = make_index(60, 3);
+  scores.resize(200);
+  CHECK(scores[59] == 3);
+  CHECK(scores[60] == min_score_index::excluded);
+  CHECK(scores.lowest() == 3);
 }
 
-TEST_CASE("the best of the others is told beside the one that was drawn") {
+TEST_CASE("a draw also reports the score of the runner-up") {
   random_source random(1);
-  auto it = board_of(200, 9);
-  it.set(10, 1);
-  SUBCASE("near it") { it.set(11, 2); }
-  SUBCASE("far from it") { it.set(150, 2); }
-  SUBCASE("far before it") {
-    it.set(10, 9);
-    it.set(190, 1);
-    it.set(3, 2);
+  auto scores = make_index(200, 9);
+  scores.set(10, 1);
+  SUBCASE("the runner-up is next to the winner") { scores.set(11, 2); }
+  SUBCASE("the runner-up is far after the winner") { scores.set(150, 2); }
+  SUBCASE("the runner-up is far before the winner") {
+    scores.set(10, 9);
+    scores.set(190, 1);
+    scores.set(3, 2);
   }
-  CHECK(it.draw(.5f, random).lowest == 1);
-  CHECK(it.draw(.5f, random).runner_up == 2);
+  CHECK(scores.draw(.5f, random).lowest == 1);
+  CHECK(scores.draw(.5f, random).runner_up == 2);
 }
 
-TEST_CASE("one that is alone has no runner-up") {
+TEST_CASE("a single eligible entry has no runner-up") {
   random_source random(1);
-  min_score_index it;
-  it.resize(100);
-  it.set(80, 1);
-  CHECK(it.draw(.5f, random).index == 80);
-  CHECK(it.draw(.5f, random).runner_up == min_score_index::out);
+  min_score_index scores;
+  scores.resize(100);
+  scores.set(80, 1);
+  CHECK(scores.draw(.5f, random).index == 80);
+  CHECK(scores.draw(.5f, random).runner_up == min_score_index::excluded);
 }
 
-TEST_CASE("of those within a tie each is drawn as often, and nobody else") {
+TEST_CASE("entries within the tolerance are drawn uniformly and no others are drawn") {
   constexpr int draws = 40'000;
-  auto it = board_of(1280, 9);
-  SUBCASE("side by side") {
-    for (std::uint32_t i = 0; i < 10; ++i) it.set(i, 1 + static_cast<float>(i) * .001f);
-    check_even(drawn_of(it, .02f, draws), 10, draws);
+  auto scores = make_index(1280, 9);
+  SUBCASE("the tied entries are adjacent") {
+    for (std::uint32_t i = 0; i < 10; ++i) scores.set(i, 1 + static_cast<float>(i) * .001f);
+    check_uniform(count_draws(scores, .02f, draws), 10, draws);
   }
-  SUBCASE("far apart") {
-    for (std::uint32_t i = 0; i < 20; ++i) it.set(64 * i + i, 1);
-    check_even(drawn_of(it, .02f, draws), 20, draws);
+  SUBCASE("the tied entries are far apart") {
+    for (std::uint32_t i = 0; i < 20; ++i) scores.set(64 * i + i, 1);
+    check_uniform(count_draws(scores, .02f, draws), 20, draws);
   }
-  SUBCASE("crowded in one place and lonely in another") {
-    for (std::uint32_t i = 0; i < 30; ++i) it.set(i, 1);
-    it.set(700, 1);
-    it.set(1279, 1);
-    check_even(drawn_of(it, .02f, draws), 32, draws);
+  SUBCASE("the tied entries are dense in one range and sparse elsewhere") {
+    for (std::uint32_t i = 0; i < 30; ++i) scores.set(i, 1);
+    scores.set(700, 1);
+    scores.set(1279, 1);
+    check_uniform(count_draws(scores, .02f, draws), 32, draws);
   }
-  SUBCASE("everywhere") { check_even(drawn_of(it, .02f, draws), 1280, draws); }
-  SUBCASE("but not beyond it") {
-    it.set(5, 1);
-    it.set(900, 1.03f);
-    CHECK(drawn_of(it, .02f, 100) == std::map<std::uint32_t, int>{{5, 100}});
+  SUBCASE("all entries are tied") { check_uniform(count_draws(scores, .02f, draws), 1280, draws); }
+  SUBCASE("an entry just outside the tolerance is never drawn") {
+    scores.set(5, 1);
+    scores.set(900, 1.03f);
+    CHECK(count_draws(scores, .02f, 100) == std::map<std::uint32_t, int>{{5, 100}});
   }
 }

@@ -1,4 +1,4 @@
-// Calls as a policy spreads them over a replica set, and what a replica that never answers costs.
+// Helpers that simulate traffic through a policy and count the calls that each replica receives.
 #pragma once
 
 #include <cstdint>
@@ -9,41 +9,45 @@
 
 namespace troupe::balancing::test {
 
-/// `calls` calls, four in flight at any time, each answered after 1 ms with a true report; with keys of their
-/// own. How many each replica got. `mute` never answers.
-inline std::map<replica_index, int> play(bench& it, int calls, replica_index mute = ~0u) {
-  struct sent {
-    picked_replica what;
-    time_point at;
+/// Simulates `calls` calls with distinct affinity keys, four in flight at a time, and returns the number of
+/// calls per replica. Each call succeeds after 1 ms, except that the replica with the index `unresponsive`
+/// never responds.
+inline std::map<replica_index, int> simulate_calls(replica_set_fixture& fixture, int calls,
+                                                   replica_index unresponsive = ~0u) {
+  struct pending_attempt {
+    picked_replica picked;
+    time_point started;
   };
-  std::deque<sent> under_way;
-  std::map<replica_index, int> share;
+  std::deque<pending_attempt> in_flight;
+  std::map<replica_index, int> calls_per_replica;
   for (int n = 0; n < calls; ++n) {
-    it.now += 250us;
-    if (under_way.size() == 4) {
-      const sent first = under_way.front();
-      under_way.pop_front();
-      const rpc::load_report load = report(it.replicas.own_in_flight(first.what.replica), 1, 1ms);
-      if (first.what.replica != mute) it.end(first.what, first.at, outcome::success, &load);
+    fixture.now += 250us;
+    if (in_flight.size() == 4) {
+      const pending_attempt oldest = in_flight.front();
+      in_flight.pop_front();
+      const rpc::load_report load =
+          make_load_report(fixture.replicas.local_in_flight(oldest.picked.replica), 1, 1ms);
+      if (oldest.picked.replica != unresponsive)
+        fixture.end_attempt(oldest.picked, oldest.started, outcome::success, &load);
     }
-    under_way.push_back({it.begin(keyed(static_cast<std::uint64_t>(n))), it.now});
-    ++share[under_way.back().what.replica];
+    in_flight.push_back({fixture.begin_attempt(args_with_key(static_cast<std::uint64_t>(n))), fixture.now});
+    ++calls_per_replica[in_flight.back().picked.replica];
   }
-  while (!under_way.empty()) {
-    if (under_way.front().what.replica != mute) it.end(under_way.front().what, under_way.front().at);
-    under_way.pop_front();
+  while (!in_flight.empty()) {
+    if (in_flight.front().picked.replica != unresponsive)
+      fixture.end_attempt(in_flight.front().picked, in_flight.front().started);
+    in_flight.pop_front();
   }
-  return share;
+  return calls_per_replica;
 }
 
-/// Of 60 calls over four replicas and a new one that never answers, how many the new one got. Policies that
-/// compare statistics give it one, for which they wait (troupe/balancing/policy.hpp): each one's test says
-/// so.
-inline int lost_at_mute_newcomer(policy_kind kind) {
-  bench it(4, kind);
-  it.warm();
-  const replica_index fresh = it.add();
-  return play(it, 60, fresh)[fresh];
+/// Balances 60 calls over four healthy replicas and a new one that never responds, and returns how many calls
+/// the new one received. A load-aware policy should send it one call, and no more until it responds.
+inline int count_calls_to_unresponsive_new_replica(policy_kind kind) {
+  replica_set_fixture fixture(4, kind);
+  fixture.warm_up();
+  const replica_index new_replica = fixture.add_replica();
+  return simulate_calls(fixture, 60, new_replica)[new_replica];
 }
 
 }  // namespace troupe::balancing::test

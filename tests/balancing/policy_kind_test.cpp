@@ -1,4 +1,4 @@
-// Names of policies, as options and the command have them.
+// Tests for the policy names that options and the command line accept.
 #include <set>
 #include <string>
 #include <string_view>
@@ -10,7 +10,7 @@
 using namespace troupe;
 using namespace troupe::balancing;
 
-TEST_CASE("each line of policies.def is a policy of its own, whose name parses back") {
+TEST_CASE("every policy in policies.def has a unique name that parses back to it") {
   std::set<std::string_view> names;
   for (const auto kind : policy_kinds()) {
     const auto parsed = parse_policy_kind(to_string(kind));
@@ -20,7 +20,7 @@ TEST_CASE("each line of policies.def is a policy of its own, whose name parses b
     names.insert(to_string(kind));
   }
   CHECK(names.size() == policy_names.size());
-  const auto wrong = parse_policy_kind("fastest");
-  REQUIRE_FALSE(wrong);
-  for (const auto name : names) CHECK(wrong.error().message.find(name) != std::string::npos);
+  const auto unknown = parse_policy_kind("fastest");
+  REQUIRE_FALSE(unknown);
+  for (const auto name : names) CHECK(unknown.error().message.find(name) != std::string::npos);
 }

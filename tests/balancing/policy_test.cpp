@@ -1,4 +1,4 @@
-// What every policy of policies.def promises, and one of a user's own.
+// Tests for the guarantees that every policy in policies.def must meet, and for custom policies.
 #include <memory>
 #include <string_view>
 
@@ -12,90 +12,92 @@ using namespace troupe;
 using namespace troupe::balancing;
 using namespace troupe::balancing::test;
 
-TEST_CASE("no policy picks a barred, draining or tried replica while another is there") {
+TEST_CASE(
+    "every policy prefers a healthy untried replica to one that is unresponsive, draining, unreachable or "
+    "tried") {
   for (const auto kind : policy_kinds()) {
     CAPTURE(to_string(kind));
-    bench it(5, kind);
-    it.replicas.set(0, health_flag::unresponsive, true);
-    it.replicas.set(1, health_flag::draining, true);
-    it.replicas.set(4, health_flag::unreachable, true);
+    replica_set_fixture fixture(5, kind);
+    fixture.replicas.set_flag(0, health_flag::unresponsive, true);
+    fixture.replicas.set_flag(1, health_flag::draining, true);
+    fixture.replicas.set_flag(4, health_flag::unreachable, true);
     const replica_index tried[] = {2};
-    pick_args what;
-    what.tried = tried;
-    CHECK(it.pick(what).replica == 3);
+    pick_args args;
+    args.tried = tried;
+    CHECK(fixture.pick(args).replica == 3);
     for (std::uint64_t key = 0; key < 50; ++key) {
-      what.key = key;
-      CHECK(it.pick(what).replica == 3);
+      args.key = key;
+      CHECK(fixture.pick(args).replica == 3);
     }
   }
 }
 
-TEST_CASE("every policy picks one of the candidates, however many of them are left") {
+TEST_CASE("every policy picks an eligible replica however few remain") {
   for (const auto kind : policy_kinds()) {
     CAPTURE(to_string(kind));
-    bench it(40, kind);
-    it.warm();
-    for (std::uint32_t gone = 0; gone < 39; ++gone) {
-      it.replicas.set(gone, health_flag::unreachable, true);
+    replica_set_fixture fixture(40, kind);
+    fixture.warm_up();
+    for (std::uint32_t last_unreachable = 0; last_unreachable < 39; ++last_unreachable) {
+      fixture.replicas.set_flag(last_unreachable, health_flag::unreachable, true);
       for (std::uint64_t key = 0; key < 10; ++key) {
-        CHECK(it.pick(keyed(key)).replica > gone);
-        CHECK(it.pick().replica > gone);
+        CHECK(fixture.pick(args_with_key(key)).replica > last_unreachable);
+        CHECK(fixture.pick().replica > last_unreachable);
       }
     }
   }
 }
 
-TEST_CASE("equals get equal shares from every policy") {
+TEST_CASE("every policy gives identical replicas equal shares") {
   for (const auto kind : policy_kinds()) {
     CAPTURE(to_string(kind));
-    bench it(4, kind);
-    it.warm();
-    for (const auto& [who, count] : play(it, 4000)) {
+    replica_set_fixture fixture(4, kind);
+    fixture.warm_up();
+    for (const auto& [replica, count] : simulate_calls(fixture, 4000)) {
       CHECK(count > 800);
       CHECK(count < 1200);
     }
   }
 }
 
-TEST_CASE("a new replica gets its share from every policy: neither nothing nor everything") {
+TEST_CASE("every policy gives a new replica a fair share of the calls") {
   for (const auto kind : policy_kinds()) {
     CAPTURE(to_string(kind));
-    bench it(4, kind);
-    it.warm();
-    play(it, 1000);
-    const replica_index fresh = it.add();
-    const int early = play(it, 100)[fresh];
-    CHECK(early >= 1);
-    CHECK(early <= 50);
-    it.now += 5s;  // warm by now
-    const int later = play(it, 2000)[fresh];
-    CHECK(later > 240);
-    CHECK(later < 600);
+    replica_set_fixture fixture(4, kind);
+    fixture.warm_up();
+    simulate_calls(fixture, 1000);
+    const replica_index new_replica = fixture.add_replica();
+    const int early_calls = simulate_calls(fixture, 100)[new_replica];
+    CHECK(early_calls >= 1);
+    CHECK(early_calls <= 50);
+    fixture.now += 5s;  // Slow start is over.
+    const int later_calls = simulate_calls(fixture, 2000)[new_replica];
+    CHECK(later_calls > 240);
+    CHECK(later_calls < 600);
   }
 }
 
-TEST_CASE("a new replica that does not answer gets a few calls from every policy, and not more") {
+TEST_CASE("every policy sends only a few calls to a new replica that never responds") {
   for (const auto kind : policy_kinds()) {
     CAPTURE(to_string(kind));
-    const int lost = lost_at_mute_newcomer(kind);
+    const int lost = count_calls_to_unresponsive_new_replica(kind);
     CHECK(lost >= 1);
     CHECK(lost <= 20);
   }
 }
 
-TEST_CASE("a policy of the user's own is one small class over the same statistics") {
-  class freshest final : public policy {
+TEST_CASE("a custom policy can pick by the same statistics as the built-in policies") {
+  class custom_policy final : public policy {
    public:
     std::string_view name() const override { return "freshest"; }
-    pick_result pick(const candidates& among, const pick_args&, random_source&) override {
-      replica_index best = among[0];
-      for (replica_index i : among)
-        if (among.local_in_flight(i) < among.local_in_flight(best)) best = i;
+    pick_result pick(const candidates& eligible, const pick_args&, random_source&) override {
+      replica_index best = eligible[0];
+      for (replica_index i : eligible)
+        if (eligible.local_in_flight(i) < eligible.local_in_flight(best)) best = i;
       return {best};
     }
   };
-  bench it(3);
-  it.by = std::make_unique<freshest>();
-  for (int i = 0; i < 9; ++i) it.begin();
-  for (replica_index i = 0; i < 3; ++i) CHECK(it.explained(i).in_flight == 3);
+  replica_set_fixture fixture(3);
+  fixture.pick_policy = std::make_unique<custom_policy>();
+  for (int i = 0; i < 9; ++i) fixture.begin_attempt();
+  for (replica_index i = 0; i < 3; ++i) CHECK(fixture.explain_replica(i).in_flight == 3);
 }

@@ -1,4 +1,6 @@
-// Whom to ask for its load, how often, and what bounces leave of that.
+// Tests for load probes, with which a router asks replicas for their current load: which replica is probed,
+// and how often. Probes share a token bucket with redirects (requests that a busy replica returns
+// unexecuted).
 #include "balancing/probing.hpp"
 
 #include <cmath>
@@ -14,119 +16,120 @@ using namespace troupe::balancing;
 namespace {
 
 struct probing_fixture {
-  explicit probing_fixture(double per_call = .5) { settings.probes_per_call = per_call; }
+  explicit probing_fixture(double probes_per_call = .5) { settings.probes_per_call = probes_per_call; }
 
-  /// How many probes are drawn now.
-  int draw() {
+  /// Picks probe targets until the probe budget is used up, and returns the number of probes.
+  int draw_probes() {
     int drawn = 0;
-    while (const auto whom = purse.draw(candidates, random)) {
+    while (const auto target = prober.pick_target(candidates, random)) {
       ++drawn;
-      ++share[*whom];
+      ++probes_per_replica[*target];
     }
     return drawn;
   }
-  void earn(int picks) {
-    for (int i = 0; i < picks; ++i) purse.earn();
+  void record_picks(int picks) {
+    for (int i = 0; i < picks; ++i) prober.on_pick();
   }
 
   options settings;
-  probing purse{settings};
+  probing prober{settings};
   std::vector<replica_index> candidates{0, 1, 2, 3};
-  std::map<replica_index, int> share;
+  std::map<replica_index, int> probes_per_replica;
   random_source random{3};
 };
 
 }  // namespace
 
-TEST_CASE("each pick earns its share of a probe") {
-  for (const double per_call : {.1, .5, 1., 2.}) {
-    CAPTURE(per_call);
-    probing_fixture it(per_call);
-    CHECK(it.draw() == 0);
+TEST_CASE("each pick adds probes_per_call tokens to the probe budget") {
+  for (const double probes_per_call : {.1, .5, 1., 2.}) {
+    CAPTURE(probes_per_call);
+    probing_fixture fixture(probes_per_call);
+    CHECK(fixture.draw_probes() == 0);
     int probes = 0;
     for (int call = 1; call <= 1000; ++call) {
-      it.purse.earn();
-      probes += it.draw();
-      REQUIRE(probes <= per_call * call + 1e-6);
+      fixture.prober.on_pick();
+      probes += fixture.draw_probes();
+      REQUIRE(probes <= probes_per_call * call + 1e-6);
     }
-    CHECK(probes >= per_call * 1000 - 2);
+    CHECK(probes >= probes_per_call * 1000 - 2);
   }
 }
 
-TEST_CASE("where nothing is to be asked, nothing is asked and nothing bounces") {
-  probing_fixture it(0);
-  it.earn(1000);
-  CHECK(it.draw() == 0);
-  CHECK_FALSE(it.purse.may_bounce());
+TEST_CASE("setting probes_per_call to zero disables probes and redirects") {
+  probing_fixture fixture(0);
+  fixture.record_picks(1000);
+  CHECK(fixture.draw_probes() == 0);
+  CHECK_FALSE(fixture.prober.can_redirect());
 }
 
-TEST_CASE("what was saved up while nobody drew is a handful of probes") {
-  probing_fixture it;
-  it.earn(1000);
-  const int burst = it.draw();
+TEST_CASE("unused probe tokens accumulate only up to a small burst") {
+  probing_fixture fixture;
+  fixture.record_picks(1000);
+  const int burst = fixture.draw_probes();
   CHECK(burst >= 2);
   CHECK(burst <= 10);
 }
 
-TEST_CASE("where everything bounces, bouncing ends, and a tenth of the calls still pays for probes") {
-  probing_fixture it;
-  int bounces = 0, probes = 0;
+TEST_CASE("redirects stop when their budget runs out and still leave one probe per ten calls") {
+  probing_fixture fixture;
+  int redirects = 0, probes = 0;
   constexpr int calls = 2000;
   for (int call = 0; call < calls; ++call) {
-    it.purse.earn();
-    while (it.purse.may_bounce() && bounces < 10 * calls) {
-      ++bounces;
-      it.purse.pay_bounce();
-      it.purse.earn();
+    fixture.prober.on_pick();
+    while (fixture.prober.can_redirect() && redirects < 10 * calls) {
+      ++redirects;
+      fixture.prober.on_redirect();
+      fixture.prober.on_pick();
     }
-    probes += it.draw();
+    probes += fixture.draw_probes();
   }
-  CHECK(bounces + probes <= .5 * calls + 20);
-  CHECK(bounces > .3 * calls);
+  CHECK(redirects + probes <= .5 * calls + 20);
+  CHECK(redirects > .3 * calls);
   CHECK(probes >= .09 * calls);
 }
 
-TEST_CASE("everybody is asked as often as any other") {
-  probing_fixture it;
+TEST_CASE("all replicas are probed equally often") {
+  probing_fixture fixture;
   constexpr int calls = 40'000;
   for (int call = 0; call < calls; ++call) {
-    it.purse.earn();
-    it.draw();
+    fixture.prober.on_pick();
+    fixture.draw_probes();
   }
-  REQUIRE(it.share.size() == 4);
+  REQUIRE(fixture.probes_per_replica.size() == 4);
   const double mean = calls / 8.;
-  for (const auto& [who, times] : it.share) CHECK(std::abs(times - mean) < 5 * std::sqrt(mean));
+  for (const auto& [replica, count] : fixture.probes_per_replica)
+    CHECK(std::abs(count - mean) < 5 * std::sqrt(mean));
 }
 
-TEST_CASE("one that is alone is not asked: there is nothing to choose") {
-  probing_fixture it;
-  it.candidates = {2};
-  it.earn(100);
-  CHECK(it.draw() == 0);
-  it.candidates.clear();
-  CHECK(it.draw() == 0);
+TEST_CASE("no probe is sent if there are fewer than two candidates") {
+  probing_fixture fixture;
+  fixture.candidates = {2};
+  fixture.record_picks(100);
+  CHECK(fixture.draw_probes() == 0);
+  fixture.candidates.clear();
+  CHECK(fixture.draw_probes() == 0);
 }
 
-TEST_CASE("nobody is asked anew before it has answered, or for a second") {
-  probing_fixture it;
+TEST_CASE("a replica is not probed again until it responds or one second has passed") {
+  probing_fixture fixture;
   constexpr time_point start{1000s};
-  for (replica_index i = 0; i < 2; ++i) it.purse.reset(i);
-  CHECK_FALSE(it.purse.answered(1));  // was not asked
-  CHECK(it.purse.send(1, start));
-  CHECK_FALSE(it.purse.send(1, start + 900ms));
-  CHECK(it.purse.send(0, start + 900ms));
-  CHECK(it.purse.send(1, start + 1s));
-  CHECK(it.purse.answered(1));
-  CHECK_FALSE(it.purse.answered(1));
-  CHECK(it.purse.send(1, start + 1s));
+  for (replica_index i = 0; i < 2; ++i) fixture.prober.reset(i);
+  CHECK_FALSE(fixture.prober.finish_probe(1));  // No probe was in flight.
+  CHECK(fixture.prober.try_start_probe(1, start));
+  CHECK_FALSE(fixture.prober.try_start_probe(1, start + 900ms));
+  CHECK(fixture.prober.try_start_probe(0, start + 900ms));
+  CHECK(fixture.prober.try_start_probe(1, start + 1s));
+  CHECK(fixture.prober.finish_probe(1));
+  CHECK_FALSE(fixture.prober.finish_probe(1));
+  CHECK(fixture.prober.try_start_probe(1, start + 1s));
 }
 
-TEST_CASE("a replica that comes to an index has not been asked, whatever the one before was") {
-  probing_fixture it;
+TEST_CASE("a new replica does not inherit the probe in flight of the previous replica at its index") {
+  probing_fixture fixture;
   constexpr time_point start{1000s};
-  it.purse.reset(0);
-  it.purse.send(0, start);
-  it.purse.reset(0);
-  CHECK_FALSE(it.purse.answered(0));
-  CHECK(it.purse.send(0, start));
+  fixture.prober.reset(0);
+  fixture.prober.try_start_probe(0, start);
+  fixture.prober.reset(0);
+  CHECK_FALSE(fixture.prober.finish_probe(0));
+  CHECK(fixture.prober.try_start_probe(0, start));
 }

@@ -1,4 +1,5 @@
-// How many others a request puts up with before it goes elsewhere.
+// Tests for the redirect threshold: the queue length at which a replica returns a request unexecuted, so that
+// the router can pick another replica.
 #include "balancing/redirect_threshold.hpp"
 
 #include <doctest/doctest.h>
@@ -8,85 +9,90 @@ using namespace troupe::balancing;
 
 namespace {
 
-/// A usual replica: one worker, 20 ms a request, and another one that is as good.
-bounce_inputs usual_case() {
-  return {.expected = 1,
+/// Returns inputs in which the picked replica has one worker and needs 20 ms per request, and the second-best
+/// replica has the same score.
+redirect_inputs default_inputs() {
+  return {.expected_load = 1,
           .workers = 1,
-          .service = .02,
-          .path = .0005,
+          .service_time = .02,
+          .network_latency = .0005,
           .cost = .02,
           .costs = {.02, 0, .004},
           .score = .5f,
-          .runner_up = .5f};
+          .runner_up_score = .5f};
 }
 
-std::uint32_t threshold(const bounce_inputs& of, const options& settings = {}) {
-  return bounce_threshold(of, settings);
+std::uint32_t threshold_for(const redirect_inputs& inputs, const options& settings = {}) {
+  return compute_redirect_threshold(inputs, settings);
 }
 
 template <class Change>
 std::uint32_t threshold_with(Change change) {
-  auto of = usual_case();
-  change(of);
-  return threshold(of);
+  auto inputs = default_inputs();
+  change(inputs);
+  return threshold_for(inputs);
 }
 
 }  // namespace
 
-TEST_CASE("as many as were expected are put up with, one at least") {
-  CHECK(threshold(usual_case()) >= 1);
+TEST_CASE("the redirect threshold is at least one and at least the expected load") {
+  CHECK(threshold_for(default_inputs()) >= 1);
   for (const double expected : {0., 1., 7., 40.}) {
     CAPTURE(expected);
-    const auto bound = threshold_with([&](auto& of) { of.expected = expected; });
-    CHECK(bound >= 1);
-    CHECK(bound >= expected);
-    CHECK(bound <= expected + 3);
+    const auto actual = threshold_with([&](auto& inputs) { inputs.expected_load = expected; });
+    CHECK(actual >= 1);
+    CHECK(actual >= expected);
+    CHECK(actual <= expected + 3);
   }
 }
 
-TEST_CASE("a request does not bounce from a replica that has a worker for it") {
-  CHECK(threshold_with([](auto& of) { of.workers = 8; }) >= 8);
+TEST_CASE("a request is not redirected from a replica that has an idle worker") {
+  CHECK(threshold_with([](auto& inputs) { inputs.workers = 8; }) >= 8);
 }
 
-TEST_CASE("the better a replica is than the next, the more are put up with") {
-  const auto with_next_at = [](float runner_up) {
-    return threshold_with([&](auto& of) { of.service = of.cost = .002, of.runner_up = runner_up; });
+TEST_CASE("the redirect threshold rises with the lead over the runner-up") {
+  const auto threshold_for_runner_up = [](float runner_up) {
+    return threshold_with(
+        [&](auto& inputs) { inputs.service_time = inputs.cost = .002, inputs.runner_up_score = runner_up; });
   };
-  auto last = with_next_at(.5f);
+  auto previous = threshold_for_runner_up(.5f);
   for (const float runner_up : {.6f, .7f, .9f}) {
-    const auto bound = with_next_at(runner_up);
-    CHECK(bound > last);
-    last = bound;
+    const auto actual = threshold_for_runner_up(runner_up);
+    CHECK(actual > previous);
+    previous = actual;
   }
 }
 
-TEST_CASE("a next best that has become the better one is worth no less than the way there") {
-  CHECK(threshold_with([](auto& of) { of.runner_up = .1f; }) == threshold(usual_case()));
+TEST_CASE("a runner-up with a better score gives the same redirect threshold as an equal one") {
+  CHECK(threshold_with([](auto& inputs) { inputs.runner_up_score = .1f; }) ==
+        threshold_for(default_inputs()));
 }
 
-TEST_CASE("a way that is long is not gone for a short wait") {
-  CHECK(threshold_with([](auto& of) { of.path = .2; }) > threshold(usual_case()) + 10);
-  CHECK(threshold_with([](auto& of) { of.path = -.2; }) <= threshold(usual_case()));
-  options dear;
-  dear.redirect_cost = 1s;
-  CHECK(threshold(usual_case(), dear) > threshold(usual_case()) + 40);
+TEST_CASE("the redirect threshold rises with network latency and with redirect_cost") {
+  CHECK(threshold_with([](auto& inputs) { inputs.network_latency = .2; }) >
+        threshold_for(default_inputs()) + 10);
+  CHECK(threshold_with([](auto& inputs) { inputs.network_latency = -.2; }) <=
+        threshold_for(default_inputs()));
+  options costly_redirects;
+  costly_redirects.redirect_cost = 1s;
+  CHECK(threshold_for(default_inputs(), costly_redirects) > threshold_for(default_inputs()) + 40);
 }
 
-TEST_CASE("the shorter its requests, the more are put up with, up to a bound") {
-  CHECK(threshold_with([](auto& of) { of.service = 5e-6; }) > 100);
-  CHECK(threshold_with([](auto& of) { of.service = 0; }) > 100'000);
-  const auto endless = threshold_with([](auto& of) {
-    of.service = 0;
-    of.path = 1e6;
+TEST_CASE("the redirect threshold rises for shorter requests up to a fixed cap") {
+  CHECK(threshold_with([](auto& inputs) { inputs.service_time = 5e-6; }) > 100);
+  CHECK(threshold_with([](auto& inputs) { inputs.service_time = 0; }) > 100'000);
+  const auto capped = threshold_with([](auto& inputs) {
+    inputs.service_time = 0;
+    inputs.network_latency = 1e6;
   });
-  CHECK(endless == 1'000'000'000);
+  CHECK(capped == 1'000'000'000);
 }
 
-TEST_CASE("a runner-up that nobody has compared, or a weight of nothing, breaks nothing") {
-  CHECK(threshold_with([](auto& of) { of.runner_up = 0; }) >= 1);
-  options flat;
-  flat.weight.cost = 0;
-  auto of = usual_case();
-  of.runner_up = .9f;
-  CHECK(threshold(of, flat) >= 1);
+TEST_CASE("the redirect threshold stays valid without a runner-up score or with a cost weight of zero") {
+  CHECK(threshold_with([](auto& inputs) { inputs.runner_up_score = 0; }) >= 1);
+  options no_cost_weight;
+  no_cost_weight.weight.cost = 0;
+  auto inputs = default_inputs();
+  inputs.runner_up_score = .9f;
+  CHECK(threshold_for(inputs, no_cost_weight) >= 1);
 }

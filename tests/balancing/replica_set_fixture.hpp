@@ -1,4 +1,4 @@
-// What the tests of this module play on.
+// The fixture that most load-balancing tests share.
 #pragma once
 
 #include <cstdint>
@@ -15,105 +15,108 @@
 
 namespace troupe::balancing::test {
 
-/// A replica set on a stage: reachable replicas by index, virtual time, one policy.
-class bench {
+/// A `replica_set` with one policy and a virtual clock. All replicas start out reachable.
+class replica_set_fixture {
  public:
-  explicit bench(std::uint32_t count, policy_kind kind = policy_kind::dynamic_score, options settings = {})
-      : settings_(settings), replicas(settings_, 1, now), by(make_policy(kind)) {
-    for (std::uint32_t i = 0; i < count; ++i) add();
+  explicit replica_set_fixture(std::uint32_t count, policy_kind kind = policy_kind::dynamic_score,
+                               options settings = {})
+      : settings_(settings), replicas(settings_, 1, now), pick_policy(make_policy(kind)) {
+    for (std::uint32_t i = 0; i < count; ++i) add_replica();
   }
 
-  replica_index add(std::uint32_t weight = 100, distance far = distance::same_zone) {
-    replica_info facts;
-    facts.node = {1000 + added_};
-    facts.name = "r" + std::to_string(added_++);
-    facts.weight = weight;
-    facts.distance = far;
-    const replica_index i = replicas.add(facts);
-    replicas.set(i, health_flag::unreachable, false);
+  replica_index add_replica(std::uint32_t weight = 100, distance locality = distance::same_zone) {
+    replica_info info;
+    info.node = {1000 + added_count_};
+    info.name = "r" + std::to_string(added_count_++);
+    info.weight = weight;
+    info.distance = locality;
+    const replica_index i = replicas.add(info);
+    replicas.set_flag(i, health_flag::unreachable, false);
     return i;
   }
 
-  picked_replica pick(pick_args what = {}) {
-    const auto picked = replicas.pick(*by, what, random, now);
+  picked_replica pick(pick_args args = {}) {
+    const auto picked = replicas.pick(*pick_policy, args, random, now);
     REQUIRE(picked);
     return *picked;
   }
-  picked_replica begin(pick_args what = {}) {
-    const picked_replica picked = pick(what);
-    replicas.began(picked, now);
+  picked_replica begin_attempt(pick_args args = {}) {
+    const picked_replica picked = pick(args);
+    replicas.on_attempt_start(picked, now);
     return picked;
   }
-  /// An attempt at `i`, whatever the policy prefers.
-  picked_replica begin_at(replica_index i) {
-    pick_args what;
-    what.pinned_node = replicas.node_of(i);
-    return begin(what);
+  /// Starts an attempt that is pinned to replica `i`, regardless of the policy.
+  picked_replica begin_attempt_at(replica_index i) {
+    pick_args args;
+    args.pinned_node = replicas.node_of(i);
+    return begin_attempt(args);
   }
-  void end(const picked_replica& which, time_point started, outcome how = outcome::success,
-           const rpc::load_report* load = nullptr) {
-    attempt_result it;
-    it.started = started;
-    it.depth = which.depth;
-    it.outcome = how;
-    it.load = load;
-    replicas.ended(which.replica, which.generation, it, now);
+  void end_attempt(const picked_replica& picked, time_point started, outcome call_outcome = outcome::success,
+                   const rpc::load_report* load = nullptr) {
+    attempt_result attempt;
+    attempt.started = started;
+    attempt.depth = picked.depth;
+    attempt.outcome = call_outcome;
+    attempt.load = load;
+    replicas.on_attempt_end(picked.replica, picked.generation, attempt, now);
   }
-  /// One call at `i` that takes `time`.
-  void serve(replica_index i, duration time, outcome how = outcome::success,
-             const rpc::load_report* load = nullptr) {
-    const picked_replica picked = begin_at(i);
+  /// Runs one call on replica `i`, and advances the clock by `latency`.
+  void complete_call(replica_index i, duration latency, outcome call_outcome = outcome::success,
+                     const rpc::load_report* load = nullptr) {
+    const picked_replica picked = begin_attempt_at(i);
     const time_point started = now;
-    now += time;
-    end(picked, started, how, load);
+    now += latency;
+    end_attempt(picked, started, call_outcome, load);
   }
-  /// Everyone has answered a few times, alike, and is warm.
-  void warm(duration time = 1ms) {
+  /// Completes ten identical calls on every replica, then advances the clock past slow start.
+  void warm_up(duration latency = 1ms) {
     for (int round = 0; round < 10; ++round)
-      for (replica_index i = 0; i < replicas.size(); ++i) serve(i, time);
+      for (replica_index i = 0; i < replicas.size(); ++i) complete_call(i, latency);
     now += 10s;
   }
-  std::map<replica_index, int> picks(int count, pick_args what = {}) {
-    std::map<replica_index, int> share;
-    for (int i = 0; i < count; ++i) ++share[pick(what).replica];
-    return share;
+  /// Picks `count` times without starting attempts, and returns how often each replica was picked.
+  std::map<replica_index, int> count_picks(int count, pick_args args = {}) {
+    std::map<replica_index, int> picks_per_replica;
+    for (int i = 0; i < count; ++i) ++picks_per_replica[pick(args).replica];
+    return picks_per_replica;
   }
-  candidate explained(replica_index i) const {
-    for (const candidate& each : replicas.explain(0, now))
-      if (each.node == replicas.node_of(i)) return each;
+  candidate explain_replica(replica_index i) const {
+    for (const candidate& entry : replicas.explain(0, now))
+      if (entry.node == replicas.node_of(i)) return entry;
     return {};
   }
-  /// As of the last pick.
-  replica_estimates seen(std::uint32_t group = 0) const { return replicas.at(group); }
-  double term_of(replica_index i, score_term which) const {
-    return explained(i).terms.at(static_cast<std::size_t>(which)).value;
+  /// Returns the per-replica estimates (load, latency, success rate) as of the last pick.
+  replica_estimates estimates(std::uint32_t group = 0) const { return replicas.estimates(group); }
+  double term_value(replica_index i, score_term kind) const {
+    return explain_replica(i).terms.at(static_cast<std::size_t>(kind)).value;
   }
 
   time_point now{1000s};
 
  private:
   options settings_;
-  std::uint64_t added_ = 0;
+  std::uint64_t added_count_ = 0;
 
  public:
   replica_set replicas;
-  std::unique_ptr<policy> by;
+  std::unique_ptr<policy> pick_policy;
   random_source random{42};
 };
 
-inline pick_args keyed(std::uint64_t key) {
-  pick_args what;
-  what.key = key;
-  return what;
+inline pick_args args_with_key(std::uint64_t key) {
+  pick_args args;
+  args.key = key;
+  return args;
 }
 
-inline rpc::load_report report(std::uint32_t in_flight, std::uint32_t workers = 1, duration service = 1ms) {
-  rpc::load_report it;
-  it.in_flight = in_flight;
-  it.workers = workers;
-  it.limit = workers * 100;
-  it.service_time = service;
-  return it;
+inline rpc::load_report make_load_report(std::uint32_t in_flight, std::uint32_t workers = 1,
+                                         duration service_time = 1ms) {
+  rpc::load_report load;
+  load.in_flight = in_flight;
+  load.workers = workers;
+  load.limit = workers * 100;
+  load.service_time = service_time;
+  return load;
 }
 
 }  // namespace troupe::balancing::test

@@ -1,4 +1,4 @@
-// Who may be picked and at what score, kept from pick to pick.
+// Tests for `score_cache`, which keeps the eligible replicas and their scores between picks.
 #include "balancing/score_cache.hpp"
 
 #include <cstdint>
@@ -15,196 +15,197 @@ namespace {
 
 using indices = std::vector<replica_index>;
 
-/// Replicas of which nothing is known, reachable.
-struct list_fixture {
-  explicit list_fixture(std::uint32_t count) {
-    for (std::uint32_t i = 0; i < count; ++i) add();
+/// A score cache over reachable replicas that have no statistics yet.
+struct score_cache_fixture {
+  explicit score_cache_fixture(std::uint32_t count) {
+    for (std::uint32_t i = 0; i < count; ++i) add_replica();
   }
-  replica_index add() {
-    const auto i = everyone.add({.node = {100 + everyone.size()}});
-    known.add(i);
-    set(i, health_flag::unreachable, false);
+  replica_index add_replica() {
+    const auto i = table.add({.node = {100 + table.size()}});
+    stats.add(i);
+    set_flag(i, health_flag::unreachable, false);
     return i;
   }
-  void set(replica_index i, health_flag what, bool holds = true) {
-    everyone.set(i, what, holds);
-    list.forget();
+  void set_flag(replica_index i, health_flag flag, bool value = true) {
+    table.set_flag(i, flag, value);
+    cache.invalidate_all();
   }
-  replica_estimates at() { return {settings, everyone, known, known.look(0, now)}; }
-  void make() {
-    const auto seen = at();
-    for (replica_index i = 0; i < everyone.size(); ++i)
-      if (!everyone.is(i, health_flag::unreachable)) known.turn(i, 0, now);
-    list.make(seen, {known.changes(0), known.next_turn(0, now)});
+  replica_estimates estimates() { return {settings, table, stats, stats.prepare_pick(0, now)}; }
+  void rebuild() {
+    const auto current = estimates();
+    for (replica_index i = 0; i < table.size(); ++i)
+      if (!table.has_flag(i, health_flag::unreachable)) stats.expire_ejection(i, 0, now);
+    cache.rebuild(current, {stats.ejection_version(0), stats.next_expiry(0, now)});
   }
   void eject(replica_index i) {
     for (int n = 0; n < 5; ++n) {
-      known.began(i, 0, now);
-      known.ended(i, {.started = now, .outcome = outcome::failure}, now);
+      stats.on_attempt_start(i, 0, now);
+      stats.on_attempt_end(i, {.started = now, .outcome = outcome::failure}, now);
     }
   }
-  indices made() {
-    make();
-    return {list.all().begin(), list.all().end()};
+  indices rebuild_and_list() {
+    rebuild();
+    return {cache.eligible().begin(), cache.eligible().end()};
   }
-  bool holds() {
-    const auto seconds = at().baseline().seconds;
-    return list.holds(seconds, known.changes(0), now);
+  bool is_valid() {
+    const auto seconds = estimates().baseline().now_seconds;
+    return cache.is_valid(seconds, stats.ejection_version(0), now);
   }
-  float score(replica_index i) const { return list.scores()[i]; }
-  indices narrowed(const pick_args& what) {
-    indices into{77};  // of the pick before
-    narrow(at(), what, into);
-    return into;
+  float score(replica_index i) const { return cache.scores()[i]; }
+  indices eligible_for(const pick_args& args) {
+    indices eligible{77};  // `filter_eligible` must overwrite this stale content.
+    filter_eligible(estimates(), args, eligible);
+    return eligible;
   }
 
   time_point now{1000s};
   options settings;
-  replica_table everyone;
-  service_stats known{settings, 1, now};
-  score_cache list;
+  replica_table table;
+  service_stats stats{settings, 1, now};
+  score_cache cache;
 };
 
 }  // namespace
 
-TEST_CASE("the reachable are on the list, in ascending order, and nobody else has a score") {
-  list_fixture it(5);
-  it.set(1, health_flag::unreachable);
-  it.set(3, health_flag::unreachable);
-  CHECK(it.made() == indices{0, 2, 4});
-  CHECK(it.score(0) != min_score_index::out);
-  CHECK(it.score(1) == min_score_index::out);
-  it.set(0, health_flag::unreachable);
-  CHECK(it.made() == indices{2, 4});
-  CHECK(it.score(0) == min_score_index::out);
-  for (replica_index i = 0; i < 5; ++i) it.set(i, health_flag::unreachable);
-  CHECK(it.made().empty());
-  CHECK(it.list.scores().lowest() == min_score_index::out);
+TEST_CASE("the cache lists reachable replicas in ascending order and excludes all others") {
+  score_cache_fixture fixture(5);
+  fixture.set_flag(1, health_flag::unreachable);
+  fixture.set_flag(3, health_flag::unreachable);
+  CHECK(fixture.rebuild_and_list() == indices{0, 2, 4});
+  CHECK(fixture.score(0) != min_score_index::excluded);
+  CHECK(fixture.score(1) == min_score_index::excluded);
+  fixture.set_flag(0, health_flag::unreachable);
+  CHECK(fixture.rebuild_and_list() == indices{2, 4});
+  CHECK(fixture.score(0) == min_score_index::excluded);
+  for (replica_index i = 0; i < 5; ++i) fixture.set_flag(i, health_flag::unreachable);
+  CHECK(fixture.rebuild_and_list().empty());
+  CHECK(fixture.cache.scores().lowest() == min_score_index::excluded);
 }
 
-TEST_CASE("those that are barred are listed when nobody else is left, those that drain after that") {
-  list_fixture it(3);
-  it.set(0, health_flag::draining);
-  it.set(1, health_flag::unresponsive);
-  CHECK(it.made() == indices{2});
-  it.set(2, health_flag::unreachable);
-  CHECK(it.made() == indices{1});
-  it.set(1, health_flag::unreachable);
-  CHECK(it.made() == indices{0});
+TEST_CASE("unresponsive replicas are listed only as a fallback and draining ones only after those") {
+  score_cache_fixture fixture(3);
+  fixture.set_flag(0, health_flag::draining);
+  fixture.set_flag(1, health_flag::unresponsive);
+  CHECK(fixture.rebuild_and_list() == indices{2});
+  fixture.set_flag(2, health_flag::unreachable);
+  CHECK(fixture.rebuild_and_list() == indices{1});
+  fixture.set_flag(1, health_flag::unreachable);
+  CHECK(fixture.rebuild_and_list() == indices{0});
 }
 
-TEST_CASE("who is merely suspected, degraded or mute stays on the list") {
-  list_fixture it(3);
-  it.set(0, health_flag::suspected);
-  it.set(1, health_flag::degraded);
-  it.set(2, health_flag::no_load_probes);
-  CHECK(it.made() == indices{0, 1, 2});
+TEST_CASE("a replica stays in the eligible list if it is only suspected, degraded or without load probes") {
+  score_cache_fixture fixture(3);
+  fixture.set_flag(0, health_flag::suspected);
+  fixture.set_flag(1, health_flag::degraded);
+  fixture.set_flag(2, health_flag::no_load_probes);
+  CHECK(fixture.rebuild_and_list() == indices{0, 1, 2});
 }
 
-TEST_CASE("a list holds until somebody stands otherwise, an ejection changes, or a second has passed") {
-  list_fixture it(3);
-  CHECK_FALSE(it.holds());  // was never made
-  it.make();
-  CHECK(it.holds());
-  SUBCASE("somebody came") { it.add(); }
-  SUBCASE("somebody was ejected") { it.eject(1); }
-  SUBCASE("an ejection is over") {
-    it.eject(1);
-    CHECK(it.made() == indices{0, 2});
-    const auto over = it.known.next_turn(0, it.now);
-    while (it.now + 500ms < over) {
-      it.now += 500ms;
-      CHECK(it.holds());
-      it.list.refresh(it.at());
+TEST_CASE("the cache is valid until a replica or an ejection changes or a second passes without a pick") {
+  score_cache_fixture fixture(3);
+  CHECK_FALSE(fixture.is_valid());  // The cache has not been built yet.
+  fixture.rebuild();
+  CHECK(fixture.is_valid());
+  SUBCASE("adding a replica invalidates the cache") { fixture.add_replica(); }
+  SUBCASE("an ejection invalidates the cache") { fixture.eject(1); }
+  SUBCASE("the end of an ejection invalidates the cache") {
+    fixture.eject(1);
+    CHECK(fixture.rebuild_and_list() == indices{0, 2});
+    const auto ejection_end = fixture.stats.next_expiry(0, fixture.now);
+    while (fixture.now + 500ms < ejection_end) {
+      fixture.now += 500ms;
+      CHECK(fixture.is_valid());
+      fixture.cache.refresh(fixture.estimates());
     }
-    it.now = over;
+    fixture.now = ejection_end;
   }
-  SUBCASE("nobody looked at it for more than a second") {
-    it.now += 1s;
-    CHECK(it.holds());
-    it.now += 1ms;
+  SUBCASE("more than a second without a refresh invalidates the cache") {
+    fixture.now += 1s;
+    CHECK(fixture.is_valid());
+    fixture.now += 1ms;
   }
-  CHECK_FALSE(it.holds());
-  it.make();
-  CHECK(it.holds());
+  CHECK_FALSE(fixture.is_valid());
+  fixture.rebuild();
+  CHECK(fixture.is_valid());
 }
 
-TEST_CASE("a list does not wait for one whose ejection is over, and who cannot be reached") {
-  list_fixture it(3);
-  it.eject(1);
-  it.set(1, health_flag::unreachable);
-  it.now += 1min;
-  CHECK(it.made() == indices{0, 2});
-  CHECK(it.holds());
-  it.set(1, health_flag::unreachable, false);
-  CHECK(it.made() == indices{0, 1, 2});
+TEST_CASE("the expired ejection of an unreachable replica does not invalidate the cache") {
+  score_cache_fixture fixture(3);
+  fixture.eject(1);
+  fixture.set_flag(1, health_flag::unreachable);
+  fixture.now += 1min;
+  CHECK(fixture.rebuild_and_list() == indices{0, 2});
+  CHECK(fixture.is_valid());
+  fixture.set_flag(1, health_flag::unreachable, false);
+  CHECK(fixture.rebuild_and_list() == indices{0, 1, 2});
 }
 
-TEST_CASE("who was touched is scored anew by the next look, all others keep their score") {
-  list_fixture it(3);
-  it.make();
-  const auto before = it.score(0);
-  for (replica_index i = 0; i < 3; ++i) it.known.began(i, 0, it.now);
-  it.list.touch(1);
-  it.list.touch(1);
-  it.list.refresh(it.at());
-  CHECK(it.score(0) == before);
-  CHECK(it.score(1) == it.at().computed_score(1));
-  CHECK(it.score(1) != before);
-  CHECK(it.score(2) == before);
+TEST_CASE("a refresh recomputes invalidated scores and keeps all others") {
+  score_cache_fixture fixture(3);
+  fixture.rebuild();
+  const auto before = fixture.score(0);
+  for (replica_index i = 0; i < 3; ++i) fixture.stats.on_attempt_start(i, 0, fixture.now);
+  fixture.cache.invalidate(1);
+  fixture.cache.invalidate(1);
+  fixture.cache.refresh(fixture.estimates());
+  CHECK(fixture.score(0) == before);
+  CHECK(fixture.score(1) == fixture.estimates().computed_score(1));
+  CHECK(fixture.score(1) != before);
+  CHECK(fixture.score(2) == before);
 }
 
-TEST_CASE("who is not on the list gets no score by being touched") {
-  list_fixture it(2);
-  it.set(1, health_flag::unreachable);
-  it.make();
-  it.list.touch(1);
-  it.list.refresh(it.at());
-  CHECK(it.score(1) == min_score_index::out);
+TEST_CASE("invalidating the score of an ineligible replica leaves it excluded") {
+  score_cache_fixture fixture(2);
+  fixture.set_flag(1, health_flag::unreachable);
+  fixture.rebuild();
+  fixture.cache.invalidate(1);
+  fixture.cache.refresh(fixture.estimates());
+  CHECK(fixture.score(1) == min_score_index::excluded);
 }
 
-TEST_CASE("what changes with time is scored anew in turn, everybody within the age of a score") {
-  list_fixture it(100);
-  it.make();
-  const auto before = it.score(0);
-  for (replica_index i = 0; i < 100; ++i) it.known.began(i, 0, it.now);
-  const auto old_ones = [&] {
+TEST_CASE("all scores are recomputed in rotation within the maximum score age") {
+  score_cache_fixture fixture(100);
+  fixture.rebuild();
+  const auto before = fixture.score(0);
+  for (replica_index i = 0; i < 100; ++i) fixture.stats.on_attempt_start(i, 0, fixture.now);
+  const auto count_stale_scores = [&] {
     std::size_t count = 0;
-    for (const auto i : it.list.all()) count += it.score(i) == before ? 1 : 0;
+    for (const auto i : fixture.cache.eligible()) count += fixture.score(i) == before ? 1 : 0;
     return count;
   };
-  const auto until = it.now + score_cache::score_age;
-  it.now += score_cache::score_age / 10;
-  it.list.refresh(it.at());
-  CHECK(old_ones() > 80);
-  while (it.now <= until) {
-    it.now += score_cache::score_age / 10;
-    it.list.refresh(it.at());
+  const auto until = fixture.now + score_cache::max_score_age;
+  fixture.now += score_cache::max_score_age / 10;
+  fixture.cache.refresh(fixture.estimates());
+  CHECK(count_stale_scores() > 80);
+  while (fixture.now <= until) {
+    fixture.now += score_cache::max_score_age / 10;
+    fixture.cache.refresh(fixture.estimates());
   }
-  CHECK(old_ones() == 0);
+  CHECK(count_stale_scores() == 0);
 }
 
-TEST_CASE("a call that may not go everywhere goes where it may, in ascending order") {
-  list_fixture it(6);
-  it.set(2, health_flag::unreachable);
-  CHECK(it.narrowed({}) == indices{0, 1, 3, 4, 5});
-  CHECK(it.narrowed({.pinned_node = it.everyone.facts(4).node}) == indices{4});
-  CHECK(it.narrowed({.pinned_node = it.everyone.facts(2).node}).empty());
-  CHECK(it.narrowed({.pinned_node = {12345}}).empty());
-  const indices among{1, 2, 5};
-  CHECK(it.narrowed({.subset = among}) == indices{1, 5});
+TEST_CASE("a pinned node or a subset restricts the eligible replicas and keeps them in ascending order") {
+  score_cache_fixture fixture(6);
+  fixture.set_flag(2, health_flag::unreachable);
+  CHECK(fixture.eligible_for({}) == indices{0, 1, 3, 4, 5});
+  CHECK(fixture.eligible_for({.pinned_node = fixture.table.info(4).node}) == indices{4});
+  CHECK(fixture.eligible_for({.pinned_node = fixture.table.info(2).node}).empty());
+  CHECK(fixture.eligible_for({.pinned_node = {12345}}).empty());
+  const indices subset{1, 2, 5};
+  CHECK(fixture.eligible_for({.subset = subset}) == indices{1, 5});
 }
 
-TEST_CASE("those that a call has tried come after all others, or not at all") {
-  list_fixture it(3);
-  const indices two{0, 2};
-  const indices all{0, 1, 2};
-  CHECK(it.narrowed({.tried = two}) == indices{1});
-  CHECK(it.narrowed({.tried = all}) == indices{0, 1, 2});
-  CHECK(it.narrowed({.tried = all, .reuse_tried = pick_args::reuse_policy::no}).empty());
-  it.set(1, health_flag::unresponsive);
-  CHECK(it.narrowed({.tried = two}) == indices{1});
-  it.set(1, health_flag::draining);
-  CHECK(it.narrowed({.tried = two}) == indices{0, 2});
-  CHECK(it.narrowed({.tried = two, .reuse_tried = pick_args::reuse_policy::no}) == indices{1});
+TEST_CASE("already tried replicas are eligible only as a fallback and only if reuse is allowed") {
+  score_cache_fixture fixture(3);
+  const indices two_replicas{0, 2};
+  const indices all_replicas{0, 1, 2};
+  CHECK(fixture.eligible_for({.tried = two_replicas}) == indices{1});
+  CHECK(fixture.eligible_for({.tried = all_replicas}) == indices{0, 1, 2});
+  CHECK(fixture.eligible_for({.tried = all_replicas, .reuse_tried = pick_args::reuse_policy::no}).empty());
+  fixture.set_flag(1, health_flag::unresponsive);
+  CHECK(fixture.eligible_for({.tried = two_replicas}) == indices{1});
+  fixture.set_flag(1, health_flag::draining);
+  CHECK(fixture.eligible_for({.tried = two_replicas}) == indices{0, 2});
+  CHECK(fixture.eligible_for({.tried = two_replicas, .reuse_tried = pick_args::reuse_policy::no}) ==
+        indices{1});
 }

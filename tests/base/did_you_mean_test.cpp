@@ -19,7 +19,7 @@ const std::vector<std::string_view> names = {"name",
 
 }  // namespace
 
-TEST_CASE("a distance is the number of letters inserted, left out, replaced or exchanged") {
+TEST_CASE("edit distance counts insertions and deletions as well as substitutions and transpositions") {
   CHECK(edit_distance("", "") == 0);
   CHECK(edit_distance("listen", "listen") == 0);
   CHECK(edit_distance("", "abc") == 3);
@@ -29,15 +29,16 @@ TEST_CASE("a distance is the number of letters inserted, left out, replaced or e
   CHECK(edit_distance("naem", "name") == 1);
   CHECK(edit_distance("kitten", "sitting") == 3);
   CHECK(edit_distance("drain-timeout", "drain_timeout") == 0);
-  CHECK(edit_distance(std::string(500, 'a'), std::string(400, 'a')) == 500);  // not looked at
+  // Very long strings are not compared; their distance is the length of the longer one.
+  CHECK(edit_distance(std::string(500, 'a'), std::string(400, 'a')) == 500);
 }
 
-TEST_CASE("a distance is the same in both directions") {
-  for (const auto one : names)
-    for (const auto other : names) CHECK(edit_distance(one, other) == edit_distance(other, one));
+TEST_CASE("edit distance is symmetric") {
+  for (const auto left : names)
+    for (const auto right : names) CHECK(edit_distance(left, right) == edit_distance(right, left));
 }
 
-TEST_CASE("the nearest name is proposed, and none where all are far") {
+TEST_CASE("the nearest name is suggested unless no name is close enough") {
   CHECK(nearest_name("lsten", names) == "listen");
   CHECK(nearest_name("keyrng", names) == "keyring");
   CHECK(nearest_name("naem", names) == "name");
@@ -46,12 +47,12 @@ TEST_CASE("the nearest name is proposed, and none where all are far") {
   CHECK(nearest_name("colour", names).empty());
   CHECK(nearest_name("game", std::vector<std::string_view>{"gone", "name"}) == "name");
   CHECK(nearest_name("mane", std::vector<std::string_view>{"mine", "mace"}) ==
-        "mine");  // the first of equals
+        "mine");  // the first name wins a tie
   CHECK(nearest_name("", names).empty());
   CHECK(nearest_name("abc", std::vector<std::string_view>{}).empty());
 }
 
-TEST_CASE("a name without its room, or with a wrong one, is found by its last part") {
+TEST_CASE("a dotted name with a missing or wrong section is matched by its last part") {
   CHECK(nearest_dotted_name("probe_intervl", names) == "membership.probe_interval");
   CHECK(nearest_dotted_name("membership.probe_intervl", names) == "membership.probe_interval");
   CHECK(nearest_dotted_name("discovery.probe_interval", names) == "membership.probe_interval");

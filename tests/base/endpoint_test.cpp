@@ -10,31 +10,31 @@ using namespace troupe;
 
 namespace {
 
-endpoint parsed(std::string_view text) {
-  const auto where = parse_endpoint(text);
-  REQUIRE_MESSAGE(where, text);
-  return *where;
+endpoint must_parse(std::string_view text) {
+  const auto address = parse_endpoint(text);
+  REQUIRE_MESSAGE(address, text);
+  return *address;
 }
 
 }  // namespace
 
-TEST_CASE("an address reads and prints in one form") {
+TEST_CASE("a canonical address is unchanged by parsing and formatting") {
   for (const std::string text : {"127.0.0.1:7000", "0.0.0.0:1", "255.255.255.255:65535", "[::1]:7000",
                                  "[::]:80", "[2001:db8::7]:443", "10.0.0.1:0"}) {
     CAPTURE(text);
-    CHECK(to_string(parsed(text)) == text);
+    CHECK(to_string(must_parse(text)) == text);
   }
 }
 
-TEST_CASE("different spellings of one address are equal") {
-  CHECK(parsed("[0:0:0:0:0:0:0:1]:7000") == parsed("[::1]:7000"));
-  CHECK(parsed("[::ffff:127.0.0.1]:7000") == parsed("127.0.0.1:7000"));
-  CHECK(to_string(parsed("[::ffff:127.0.0.1]:7000")) == "127.0.0.1:7000");
-  CHECK(parsed("127.0.0.1:7000") != parsed("127.0.0.1:7001"));
-  CHECK(parsed("[::1]:7000") != parsed("127.0.0.1:7000"));
+TEST_CASE("different notations for the same address compare equal") {
+  CHECK(must_parse("[0:0:0:0:0:0:0:1]:7000") == must_parse("[::1]:7000"));
+  CHECK(must_parse("[::ffff:127.0.0.1]:7000") == must_parse("127.0.0.1:7000"));
+  CHECK(to_string(must_parse("[::ffff:127.0.0.1]:7000")) == "127.0.0.1:7000");
+  CHECK(must_parse("127.0.0.1:7000") != must_parse("127.0.0.1:7001"));
+  CHECK(must_parse("[::1]:7000") != must_parse("127.0.0.1:7000"));
 }
 
-TEST_CASE("what is not a numeric address and a port is refused with its text") {
+TEST_CASE("text that is not a numeric address with a port is rejected and quoted in the error") {
   for (const std::string text : {"",
                                  ":",
                                  ":7000",
@@ -56,18 +56,18 @@ TEST_CASE("what is not a numeric address and a port is refused with its text") {
                                  "[]:7000",
                                  "localhost:7000"}) {
     CAPTURE(text);
-    const auto where = parse_endpoint(text);
-    REQUIRE_FALSE(where);
-    CHECK(where.error().code == code::invalid_argument);
-    CHECK(where.error().message.find("'" + text + "'") == 0);
+    const auto address = parse_endpoint(text);
+    REQUIRE_FALSE(address);
+    CHECK(address.error().code == code::invalid_argument);
+    CHECK(address.error().message.find("'" + text + "'") == 0);
   }
 }
 
-TEST_CASE("an address with a zero byte inside is refused") {
+TEST_CASE("an address with an embedded null byte is rejected") {
   CHECK_FALSE(parse_endpoint(std::string_view("127.0.0.1\0.evil:7000", 20)));
 }
 
-TEST_CASE("a host name and its port come apart") {
+TEST_CASE("split_host_port separates a host name or IPv6 address from its port") {
   const auto name = split_host_port("node-1.example:7000");
   REQUIRE(name);
   CHECK(name->host == "node-1.example");
@@ -80,26 +80,27 @@ TEST_CASE("a host name and its port come apart") {
   CHECK_FALSE(split_host_port("2001:db8::7:443"));
 }
 
-TEST_CASE("only an address of zeros is unspecified, and only port 0 is no endpoint") {
-  CHECK(parsed("0.0.0.0:7000").is_unspecified());
-  CHECK(parsed("[::]:7000").is_unspecified());
-  CHECK_FALSE(parsed("127.0.0.1:7000").is_unspecified());
-  CHECK_FALSE(parsed("[::1]:7000").is_unspecified());
-  CHECK_FALSE(parsed("[2001:db8::]:7000").is_unspecified());
+TEST_CASE("the all-zero address is unspecified and an endpoint with port 0 converts to false") {
+  CHECK(must_parse("0.0.0.0:7000").is_unspecified());
+  CHECK(must_parse("[::]:7000").is_unspecified());
+  CHECK_FALSE(must_parse("127.0.0.1:7000").is_unspecified());
+  CHECK_FALSE(must_parse("[::1]:7000").is_unspecified());
+  CHECK_FALSE(must_parse("[2001:db8::]:7000").is_unspecified());
   CHECK(endpoint{}.is_unspecified());
   CHECK_FALSE(endpoint{});
-  CHECK_FALSE(parsed("127.0.0.1:0"));
-  CHECK(parsed("127.0.0.1:1"));
+  CHECK_FALSE(must_parse("127.0.0.1:0"));
+  CHECK(must_parse("127.0.0.1:1"));
 }
 
-TEST_CASE("IPv4 and IPv6 are told apart") {
-  CHECK(parsed("127.0.0.1:7000").is_v4());
-  CHECK_FALSE(parsed("[::1]:7000").is_v4());
-  CHECK_FALSE(parsed("[::]:7000").is_v4());
+TEST_CASE("is_v4 distinguishes IPv4 from IPv6") {
+  CHECK(must_parse("127.0.0.1:7000").is_v4());
+  CHECK_FALSE(must_parse("[::1]:7000").is_v4());
+  CHECK_FALSE(must_parse("[::]:7000").is_v4());
 }
 
-TEST_CASE("endpoints sort by address, then by port") {
-  std::vector<endpoint> sorted = {parsed("10.0.0.2:1"), parsed("10.0.0.1:2"), parsed("10.0.0.1:1")};
+TEST_CASE("endpoints are ordered by address and then by port") {
+  std::vector<endpoint> sorted = {must_parse("10.0.0.2:1"), must_parse("10.0.0.1:2"),
+                                  must_parse("10.0.0.1:1")};
   std::sort(sorted.begin(), sorted.end());
   CHECK(to_string(sorted[0]) == "10.0.0.1:1");
   CHECK(to_string(sorted[1]) == "10.0.0.1:2");

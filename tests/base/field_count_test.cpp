@@ -9,25 +9,26 @@
 #include <troupe/base/time.hpp>
 #include <troupe/detail/base/field_count.hpp>
 
-// With linkage: clang takes the conversion to a type without it for one that is used and defined nowhere.
+// These types need external linkage. `field_count` instantiates a conversion operator for them that is never
+// defined, and clang reports that as an error for types in an anonymous namespace.
 namespace troupe::test {
 
-struct nothing {};
+struct empty_struct {};
 struct inner {
   int a = 0, b = 0;
 };
-enum class choice_of_two : bool { no, yes };
+enum class yes_or_no : bool { no, yes };
 struct outer {
   inner nested;
   std::string text = "text";
-  std::vector<std::string> texts;
+  std::vector<std::string> strings;
   std::map<std::string, int, std::less<>> table;
   std::function<int()> function;
   std::optional<inner> optional;
   duration time{1};
   double number = 0;
   bool flag = false;
-  choice_of_two choice = choice_of_two::no;
+  yes_or_no choice = yes_or_no::no;
 };
 
 }  // namespace troupe::test
@@ -35,8 +36,8 @@ struct outer {
 using namespace troupe;
 using namespace troupe::test;
 
-TEST_CASE("the members of an aggregate are counted, those of its members not") {
-  static_assert(field_count<nothing>() == 0);
+TEST_CASE("field_count counts a nested aggregate as one field") {
+  static_assert(field_count<empty_struct>() == 0);
   static_assert(field_count<inner>() == 2);
   static_assert(field_count<outer>() == 10);
   CHECK(field_count<outer>() == 10);

@@ -1,20 +1,20 @@
-// Which methods a replica has.
+// Tests for the compact set of methods that a replica implements.
 #include <doctest/doctest.h>
 
 #include <troupe/detail/base/method_set.hpp>
 
 using troupe::method_set;
 
-TEST_CASE("keys of methods that follow each other are one run") {
-  const auto some = method_set::of({20, 11, 10, 12, 14});
-  CHECK(some == method_set{{10, 13, 14, 15, 20, 21}});
-  for (const unsigned key : {10u, 12u, 14u, 20u}) CHECK_FALSE(some.lacks(key));
-  for (const unsigned key : {9u, 13u, 15u, 21u}) CHECK(some.lacks(key));
+TEST_CASE("consecutive method keys are stored as one range") {
+  const auto methods = method_set::from_keys({20, 11, 10, 12, 14});
+  CHECK(methods == method_set{{10, 13, 14, 15, 20, 21}});
+  for (const unsigned key : {10u, 12u, 14u, 20u}) CHECK_FALSE(methods.lacks(key));
+  for (const unsigned key : {9u, 13u, 15u, 21u}) CHECK(methods.lacks(key));
 }
 
-TEST_CASE("having no methods is not the same as not telling them") {
-  CHECK(method_set::of({10, 11, 11, 12}) == method_set::of({10, 11, 12}));
-  CHECK(method_set::of({}).lacks(7));
-  CHECK(method_set::of({}).is_sensible());
+TEST_CASE("an empty method set lacks every method but an unspecified set lacks none") {
+  CHECK(method_set::from_keys({10, 11, 11, 12}) == method_set::from_keys({10, 11, 12}));
+  CHECK(method_set::from_keys({}).lacks(7));
+  CHECK(method_set::from_keys({}).is_valid());
   CHECK_FALSE(method_set().lacks(7));
 }

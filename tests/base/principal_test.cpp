@@ -1,18 +1,18 @@
-// How whoever has a certificate is called.
+// Tests for principals, the SPIFFE IDs that identify certificate holders.
 #include <doctest/doctest.h>
 
 #include <troupe/base/principal.hpp>
 
 namespace troupe {
 
-TEST_CASE("who somebody is reads and prints in one form") {
+TEST_CASE("a principal is formatted and parsed as a SPIFFE ID") {
   const principal cart{"shop", "node", "cart-1"};
   CHECK(to_string(cart) == "spiffe://shop/node/cart-1");
   CHECK(parse_principal("spiffe://shop/node/cart-1").value() == cart);
   CHECK(parse_principal("spiffe://shop/operator/ann").value() == principal{"shop", "operator", "ann"});
 }
 
-TEST_CASE("other names name nobody") {
+TEST_CASE("a malformed SPIFFE ID is rejected") {
   for (const auto* text : {"", "spiffe://", "spiffe://shop", "spiffe://shop/node", "spiffe://shop/node/",
                            "spiffe://shop/node/a/b", "spiffe://shop/root/a", "spiffe://../node/a",
                            "https://shop/node/a", "spiffe://shop/node/a b"}) {

@@ -1,21 +1,21 @@
-// The last so many of something.
+// Tests for `ring_buffer`, a fixed-capacity buffer that keeps the most recent values.
 #include <vector>
 
 #include <doctest/doctest.h>
 
 #include <troupe/detail/base/ring_buffer.hpp>
 
-TEST_CASE("the latest are kept, oldest first") {
-  troupe::ring_buffer<int> three(3);
-  const auto kept = [&] {
-    std::vector<int> all;
-    three.for_each([&](int each) { all.push_back(each); });
-    return all;
+TEST_CASE("a ring buffer keeps the newest values and visits them oldest first") {
+  troupe::ring_buffer<int> buffer(3);
+  const auto contents = [&] {
+    std::vector<int> values;
+    buffer.for_each([&](int value) { values.push_back(value); });
+    return values;
   };
-  CHECK(kept().empty());
-  three.add() = 1;
-  three.add() = 2;
-  CHECK(kept() == std::vector{1, 2});
-  for (int i = 3; i <= 7; ++i) three.add() = i;
-  CHECK(kept() == std::vector{5, 6, 7});
+  CHECK(contents().empty());
+  buffer.add() = 1;
+  buffer.add() = 2;
+  CHECK(contents() == std::vector{1, 2});
+  for (int i = 3; i <= 7; ++i) buffer.add() = i;
+  CHECK(contents() == std::vector{5, 6, 7});
 }

@@ -9,7 +9,7 @@ using namespace troupe;
 
 namespace {
 
-duration parsed(std::string_view text) {
+duration must_parse(std::string_view text) {
   const auto value = parse_duration(text);
   REQUIRE_MESSAGE(value, text);
   return *value;
@@ -17,26 +17,26 @@ duration parsed(std::string_view text) {
 
 }  // namespace
 
-TEST_CASE("a duration is a number and a unit from nanoseconds to hours") {
-  CHECK(parsed("250ns") == 250ns);
-  CHECK(parsed("250us") == 250us);
-  CHECK(parsed("300ms") == 300ms);
-  CHECK(parsed("1.5s") == 1500ms);
-  CHECK(parsed("2m") == 2min);
-  CHECK(parsed("1h") == 1h);
-  CHECK(parsed("0s") == 0s);
+TEST_CASE("a duration is parsed from a number and a unit from nanoseconds to hours") {
+  CHECK(must_parse("250ns") == 250ns);
+  CHECK(must_parse("250us") == 250us);
+  CHECK(must_parse("300ms") == 300ms);
+  CHECK(must_parse("1.5s") == 1500ms);
+  CHECK(must_parse("2m") == 2min);
+  CHECK(must_parse("1h") == 1h);
+  CHECK(must_parse("0s") == 0s);
 }
 
-TEST_CASE("a decimal fraction is read as the nearest nanosecond") {
-  CHECK(parsed("0.3s") == 300ms);
-  CHECK(parsed("1.001ms") == 1001us);
-  CHECK(parsed("4.035us") == 4035ns);
-  CHECK(parsed("1.1h") == 66min);
-  CHECK(parsed("0.29s") == 290ms);
+TEST_CASE("a fractional duration is rounded to the nearest nanosecond") {
+  CHECK(must_parse("0.3s") == 300ms);
+  CHECK(must_parse("1.001ms") == 1001us);
+  CHECK(must_parse("4.035us") == 4035ns);
+  CHECK(must_parse("1.1h") == 66min);
+  CHECK(must_parse("0.29s") == 290ms);
 }
 
-TEST_CASE("a duration may be as long as a day and not longer") {
-  CHECK(parsed("24h") == 24h);
+TEST_CASE("a duration longer than 24 hours is rejected") {
+  CHECK(must_parse("24h") == 24h);
   CHECK_FALSE(parse_duration("24.1h"));
   CHECK_FALSE(parse_duration("1e300s"));
   CHECK_FALSE(parse_duration("inf s"));
@@ -44,7 +44,7 @@ TEST_CASE("a duration may be as long as a day and not longer") {
   CHECK_FALSE(parse_duration("nans"));
 }
 
-TEST_CASE("what is not a duration is refused with its text and an example") {
+TEST_CASE("the error for an invalid duration quotes the input and gives an example") {
   for (const std::string text :
        {"", "300", "ms", "300 parsecs", "-1s", "-0.5s", "1s ", " 1s", "1 s", "1,5s", "0x10s", "1S", "s1"}) {
     CAPTURE(text);
@@ -56,7 +56,7 @@ TEST_CASE("what is not a duration is refused with its text and an example") {
   }
 }
 
-TEST_CASE("a duration prints with a unit that a person would choose") {
+TEST_CASE("a duration is formatted in the most readable unit") {
   CHECK(format_duration(0ns) == "0 ns");
   CHECK(format_duration(17ns) == "17 ns");
   CHECK(format_duration(16us) == "16 us");
@@ -68,7 +68,7 @@ TEST_CASE("a duration prints with a unit that a person would choose") {
   CHECK(format_duration(-5ms) == "-5 ms");
 }
 
-TEST_CASE("a duration prints three significant digits and never an exponent") {
+TEST_CASE("a duration is formatted with three significant digits and no exponent") {
   CHECK(format_duration(1234us) == "1.23 ms");
   CHECK(format_duration(999us + 999ns) == "1 ms");
   CHECK(format_duration(999ms + 999us) == "1 s");
@@ -83,26 +83,26 @@ TEST_CASE("a duration prints three significant digits and never an exponent") {
   }
 }
 
-TEST_CASE("what was printed reads back, without the blank, to within its digits") {
+TEST_CASE("a formatted duration parses back to three digits once its space is removed") {
   random_source random(7);
   for (int i = 0; i < 2000; ++i) {
     const auto original = duration(static_cast<duration::rep>(random() % (24 * 3600'000'000'000ULL)));
     auto text = format_duration(original);
     CAPTURE(text);
     text.erase(text.find(' '), 1);
-    const auto back = parsed(text);
-    CHECK(to_seconds(back) == doctest::Approx(to_seconds(original)).epsilon(0.006));
+    const auto reparsed = must_parse(text);
+    CHECK(to_seconds(reparsed) == doctest::Approx(to_seconds(original)).epsilon(0.006));
   }
 }
 
-TEST_CASE("never is later than every point that a process will see") {
+TEST_CASE("never is later than any realistic time and unit conversions are exact") {
   CHECK(time_point{} + 100 * 365 * 24h < never);
   CHECK(from_seconds(1.5) == 1500ms);
   CHECK(to_seconds(250ms) == 0.25);
   CHECK(to_millis(1500us) == 1.5);
 }
 
-TEST_CASE("durations travel as whole microseconds, never negative") {
+TEST_CASE("to_micros rounds down and clamps negative durations to zero") {
   CHECK(to_micros(1999ns) == 1);
   CHECK(to_micros(2ms) == 2000);
   CHECK(to_micros(-5s) == 0);

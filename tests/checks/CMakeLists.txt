@@ -1,11 +1,11 @@
-# The checkers of tools/check, each shown a tree of offences and a clean one; those that clang's tools make where these
-# are installed, as only CI and tools/check see to that.
+# Self-tests for the checkers that tools/check runs. Each checker runs on a tree with violations and on a clean tree.
+# A checker that needs a clang tool is tested only if that tool is installed; only CI and tools/check install them.
 find_program(TROUPE_PYTHON python3 REQUIRED)
 find_program(TROUPE_CLANG_FORMAT clang-format-14)
 find_program(TROUPE_CLANG_TIDY clang-tidy-14)
 find_program(TROUPE_CLANG clang++-14)
 
-set(checkers layers size names public_api)
+set(checkers layers size names snippets public_api)
 if(TROUPE_CLANG_FORMAT)
   list(APPEND checkers format)
 endif()

@@ -1,18 +1,18 @@
 #!/bin/sh
-# A checker of tools/checks, shown two small trees: one full of offences, each of which it has to name and nothing
-# else, and a clean one.
+# Tests one checker of tools/checks on two small source trees. On CHECKER/offences, it must report exactly the
+# violations in CHECKER/expected.txt. On CHECKER/clean, it must succeed.
 #
-#   self_test.sh CHECKER     <CHECKER>/offences, what is said of it in <CHECKER>/expected.txt, and <CHECKER>/clean
+# usage: self_test.sh CHECKER
 set -eu
 checker=${1:?usage: self_test.sh CHECKER}
 cd "$(dirname "$0")"
-here=$(pwd)
+script_dir=$(pwd)
 export PYTHONDONTWRITEBYTECODE=1
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 
-# What clang is to read lies in a build: of a copy, all of whose sources are compiled but for unknown*.cpp.
-compile() {
+# The clang-based checkers need a compilation database. Writes one for all sources in $1 except unknown*.cpp.
+write_compile_commands() {
   mkdir -p "$1/build/tidy"
   cp ../../.clang-tidy "$1"
   (
@@ -24,14 +24,14 @@ compile() {
   )
 }
 
-ends_with() {  # an exit status, a folder
+expect_status() {  # arguments: the expected exit status, the name of the tree
   cp -r "$checker/$2" "$scratch"
-  case $checker in headers | tidy) compile "$scratch/$2" ;; esac
+  case $checker in headers | tidy) write_compile_commands "$scratch/$2" ;; esac
   status=0
-  said=$(python3 "$here/../../tools/checks/$checker.py" --root "$scratch/$2" 2>&1) || status=$?
-  [ "$status" -eq "$1" ] || { echo "$checker ended with $status on $2, not with $1:"; echo "$said"; exit 1; }
+  output=$(python3 "$script_dir/../../tools/checks/$checker.py" --root "$scratch/$2" 2>&1) || status=$?
+  [ "$status" -eq "$1" ] || { echo "$checker exited with $status on $2, expected $1:"; echo "$output"; exit 1; }
 }
 
-ends_with 1 offences
-echo "$said" | diff "$checker/expected.txt" -
-ends_with 0 clean
+expect_status 1 offences
+echo "$output" | diff "$checker/expected.txt" -
+expect_status 0 clean

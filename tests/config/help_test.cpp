@@ -1,4 +1,4 @@
-// What people read about options: the page in framework/docs says what the lists say.
+// Tests that the options reference page and the help text match the option registry.
 #include "config/help.hpp"
 
 #include <cstdlib>
@@ -12,24 +12,26 @@
 
 using namespace troupe;
 
-TEST_CASE("framework/docs/options.md is what the lists of options say") {
-  const auto* source = std::getenv("TROUPE_SOURCE_DIR");
-  REQUIRE_MESSAGE(source != nullptr, "run it by ctest, or set TROUPE_SOURCE_DIR");
-  std::ifstream file(std::string(source) + "/framework/docs/options.md");
-  const std::string there{std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()};
-  const bool same = there == options_page();
-  CHECK_MESSAGE(same, "the lists have changed: build/release/bin/troupe options >framework/docs/options.md");
+TEST_CASE("the checked-in options reference matches the option registry") {
+  const auto* source_dir = std::getenv("TROUPE_SOURCE_DIR");
+  REQUIRE_MESSAGE(source_dir != nullptr, "run this test through ctest, or set TROUPE_SOURCE_DIR");
+  std::ifstream file(std::string(source_dir) + "/framework/docs/reference/options.md");
+  const std::string checked_in{std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()};
+  const bool is_current = checked_in == options_page();
+  CHECK_MESSAGE(
+      is_current,
+      "the page is out of date; run build/release/bin/troupe options >framework/docs/reference/options.md");
 }
 
-TEST_CASE("the page and the help have every option, with its sentence") {
+TEST_CASE("the reference page and the help text list every option") {
   const auto page = options_page();
-  const auto help = help_text("program", nullptr, {}, help_on::all);
-  for (const auto& each : option_registry()) {
-    CAPTURE(each.name);
-    CHECK_FALSE(each.what->description.empty());
-    CHECK(each.what->description.ends_with('.'));
-    CHECK(page.find("| `" + std::string(each.what->name) + "` | ") != std::string::npos);
-    CHECK(page.find(each.what->description) != std::string::npos);
-    CHECK(help.find(spelled(each.name, spelling::on_line) + " ") != std::string::npos);
+  const auto help = help_text("program", nullptr, {}, help_scope::all);
+  for (const auto& registered : option_registry()) {
+    CAPTURE(registered.name);
+    CHECK_FALSE(registered.spec->description.empty());
+    CHECK(registered.spec->description.ends_with('.'));
+    CHECK(page.find("| `" + std::string(registered.spec->name) + "` | ") != std::string::npos);
+    CHECK(page.find(registered.spec->description) != std::string::npos);
+    CHECK(help.find(format_option_name(registered.name, spelling::command_line) + " ") != std::string::npos);
   }
 }

@@ -1,4 +1,4 @@
-// A program's own options: where they come from, what they refuse, and what is said of a mistyped one.
+// Tests for the options that a program declares in addition to the node options.
 #include <array>
 #include <cstdio>
 #include <fstream>
@@ -18,27 +18,27 @@ enum class shape : std::uint8_t { round, square };
 constexpr std::array shapes = {option_choice{"round", shape::round}, option_choice{"square", shape::square}};
 
 /// A program with one option of each kind.
-struct program {
-  program() {
-    own.add_required("shard", shard, between(0, 9), "Which part this is.")
+struct test_program {
+  test_program() {
+    declared.add_required("shard", shard, between(0, 9), "Which part this is.")
         .add("folder", folders, "Folders of texts.")
         .add("wait", wait, at_least(0s), "How long.")
         .add("share", share, between(0, 1), "How much.")
         .add("journal", journal, "A file.")
         .add("verbose", verbose, "Whether to talk.")
-        .add("shape", form, one_of(shapes), "What it looks like.");
+        .add("shape", selected_shape, one_of(shapes), "What it looks like.");
   }
 
-  result<command_line> read(const std::vector<std::string>& arguments) {
+  result<command_line> parse(const std::vector<std::string>& arguments) {
     std::vector<const char*> argv = {"/usr/bin/program"};
-    for (const auto& each : arguments) argv.push_back(each.c_str());
-    return read_command_line(static_cast<int>(argv.size()), argv.data(), {}, &own);
+    for (const auto& argument : arguments) argv.push_back(argument.c_str());
+    return read_command_line(static_cast<int>(argv.size()), argv.data(), {}, &declared);
   }
-  std::string problem(const std::vector<std::string>& arguments) {
-    const auto said = read(arguments);
-    REQUIRE_FALSE(said);
-    CHECK(said.error().code == code::invalid_argument);
-    return said.error().message;
+  std::string error_message(const std::vector<std::string>& arguments) {
+    const auto parsed = parse(arguments);
+    REQUIRE_FALSE(parsed);
+    CHECK(parsed.error().code == code::invalid_argument);
+    return parsed.error().message;
   }
 
   unsigned shard = 99;
@@ -47,129 +47,135 @@ struct program {
   double share = .5;
   std::string journal;
   bool verbose = false;
-  shape form = shape::round;
-  program_options own{"One replica of one shard."};
+  shape selected_shape = shape::round;
+  program_options declared{"One replica of one shard."};
 };
 
-bool has(const std::string& text, const std::string& part) { return text.find(part) != std::string::npos; }
+bool contains(const std::string& text, const std::string& part) {
+  return text.find(part) != std::string::npos;
+}
 
 }  // namespace
 
-TEST_CASE("a program's options are read beside a node's") {
-  program it;
-  const auto said = it.read({"--shard", "3", "--name", "a", "--wait=40ms", "--share", ".25", "--folder", "x",
-                             "--folder", "y", "--verbose", "--shape", "square", "--journal", "j"});
-  REQUIRE_MESSAGE(said, said.error().message);
-  CHECK(it.shard == 3);
-  CHECK(it.wait == 40ms);
-  CHECK(it.share == .25);
-  CHECK(it.folders == std::vector<std::string>{"x", "y"});
-  CHECK(it.verbose);
-  CHECK(it.form == shape::square);
-  CHECK(it.journal == "j");
-  CHECK(said->options.name == "a");
-  CHECK(said->arguments.empty());
+TEST_CASE("program options are parsed together with node options") {
+  test_program program;
+  const auto parsed =
+      program.parse({"--shard", "3", "--name", "a", "--wait=40ms", "--share", ".25", "--folder", "x",
+                     "--folder", "y", "--verbose", "--shape", "square", "--journal", "j"});
+  REQUIRE_MESSAGE(parsed, parsed.error().message);
+  CHECK(program.shard == 3);
+  CHECK(program.wait == 40ms);
+  CHECK(program.share == .25);
+  CHECK(program.folders == std::vector<std::string>{"x", "y"});
+  CHECK(program.verbose);
+  CHECK(program.selected_shape == shape::square);
+  CHECK(program.journal == "j");
+  CHECK(parsed->options.name == "a");
+  CHECK(parsed->arguments.empty());
 }
 
-TEST_CASE("what is not given stays as the program wrote it, but what is needed must be given") {
-  program it;
-  REQUIRE(it.read({"--shard", "0", "--verbose=false"}));
-  CHECK(it.wait == 2s);
-  CHECK(it.folders == std::vector<std::string>{"usual"});
-  CHECK_FALSE(it.verbose);
-  CHECK(has(it.problem({}), "the option --shard is needed: Which part this is."));
+TEST_CASE("an omitted option keeps its default unless it is required") {
+  test_program program;
+  REQUIRE(program.parse({"--shard", "0", "--verbose=false"}));
+  CHECK(program.wait == 2s);
+  CHECK(program.folders == std::vector<std::string>{"usual"});
+  CHECK_FALSE(program.verbose);
+  CHECK(contains(program.error_message({}), "missing required option --shard: Which part this is."));
 }
 
-TEST_CASE("a program's options come from the table [program] of the file, too; the line goes before it") {
+TEST_CASE("program options are read from the [program] table and the command line overrides them") {
   std::string path = "/tmp/troupe-program-XXXXXX";
   const int fd = ::mkstemp(path.data());
   REQUIRE(fd >= 0);
   ::close(fd);
   std::ofstream(path) << "[program]\nshard = 4\nfolder = [\"a\", \"b\"]\nwait = \"1s\"\nverbose = true\n";
-  program it;
-  REQUIRE(it.read({"--config", path, "--wait", "3s"}));
-  CHECK(it.shard == 4);
-  CHECK(it.folders == std::vector<std::string>{"a", "b"});
-  CHECK(it.wait == 3s);
-  CHECK(it.verbose);
+  test_program program;
+  REQUIRE(program.parse({"--config", path, "--wait", "3s"}));
+  CHECK(program.shard == 4);
+  CHECK(program.folders == std::vector<std::string>{"a", "b"});
+  CHECK(program.wait == 3s);
+  CHECK(program.verbose);
   std::ofstream(path) << "[program]\nshrad = 4\n";
-  CHECK(it.problem({"--config", path}) ==
-        path + ", line 2, column 9: there is no option 'shrad'; did you mean 'shard'?");
+  CHECK(program.error_message({"--config", path}) ==
+        path + ", line 2, column 9: unknown option 'shrad'; did you mean 'shard'?");
   std::ofstream(path) << "[program]\nshard = 12\n";
-  CHECK(it.problem({"--config", path}) ==
+  CHECK(program.error_message({"--config", path}) ==
         path + ", line 2, column 9: option shard is '12': it must be 0 to 9");
   std::remove(path.c_str());
 }
 
-TEST_CASE("a mistyped option proposes the nearest one, the program's own or a node's") {
-  program it;
-  CHECK(has(it.problem({"--shrad", "1"}), "there is no option '--shrad'; did you mean '--shard'?"));
-  CHECK(has(it.problem({"--shard", "1", "--lsten=1"}),
-            "there is no option '--lsten'; did you mean '--listen'?"));
-  CHECK(has(it.problem({"--shard", "1", "--probe-interval=1s"}),
-            "did you mean '--membership.probe-interval'?"));
-  CHECK(has(it.problem({"--shard", "1", "--colour"}), "there is no option '--colour'"));
-  CHECK(has(it.problem({"--shard", "1", "--hosting.weight", "3"}), "--service NAME:hosting.weight="));
-  CHECK(has(it.problem({"--shard", "10"}), "option shard is '10': it must be 0 to 9"));
-  CHECK(has(it.problem({"--shard", "1", "--shape", "sqare"}), "did you mean 'square'?"));
+TEST_CASE("the error for a mistyped option suggests the nearest program or node option") {
+  test_program program;
+  CHECK(
+      contains(program.error_message({"--shrad", "1"}), "unknown option '--shrad'; did you mean '--shard'?"));
+  CHECK(contains(program.error_message({"--shard", "1", "--lsten=1"}),
+                 "unknown option '--lsten'; did you mean '--listen'?"));
+  CHECK(contains(program.error_message({"--shard", "1", "--probe-interval=1s"}),
+                 "did you mean '--membership.probe-interval'?"));
+  CHECK(contains(program.error_message({"--shard", "1", "--colour"}), "unknown option '--colour'"));
+  CHECK(contains(program.error_message({"--shard", "1", "--hosting.weight", "3"}),
+                 "--service NAME:hosting.weight="));
+  CHECK(contains(program.error_message({"--shard", "10"}), "option shard is '10': it must be 0 to 9"));
+  CHECK(contains(program.error_message({"--shard", "1", "--shape", "sqare"}), "did you mean 'square'?"));
 }
 
-TEST_CASE("words are an error unless the program takes them") {
-  program it;
-  CHECK(has(it.problem({"--shard", "1", "word"}), "'word' means nothing"));
+TEST_CASE("positional arguments are rejected unless the program declares them") {
+  test_program program;
+  CHECK(contains(program.error_message({"--shard", "1", "word"}), "unexpected argument 'word'"));
   std::vector<std::string> words;
-  it.own.add_positional("WORD...", words, "What to look for.");
-  const auto said = it.read({"--shard", "1", "one", "two"});
-  REQUIRE(said);
+  program.declared.add_positional("WORD...", words, "What to look for.");
+  const auto parsed = program.parse({"--shard", "1", "one", "two"});
+  REQUIRE(parsed);
   CHECK(words == std::vector<std::string>{"one", "two"});
-  CHECK(said->arguments == words);
+  CHECK(parsed->arguments == words);
 }
 
-TEST_CASE("help has the program's options before a node's, and those of the sections on demand") {
-  program it;
+TEST_CASE("the help lists program options first and shows advanced options only with --help-all") {
+  test_program program;
   std::vector<std::string> words;
-  it.own.add_positional("WORD...", words, "What to look for.");
-  const auto help = it.read({"--help"})->help;
+  program.declared.add_positional("WORD...", words, "What to look for.");
+  const auto help = program.parse({"--help"})->help;
   CAPTURE(help);
-  for (const auto* part :
-       {"One replica of one shard.", "Usage: program [OPTIONS] WORD...",
-        "Options of program:", "--shard NUMBER", "Which part this is. 0 to 9. Needed.", "--wait TIME", "[2s]",
-        "--verbose ", "round or square. [round]", "WORD...", "--listen", "--help-all"})
-    CHECK_MESSAGE(has(help, part), part);
+  for (const auto* part : {"One replica of one shard.", "Usage: program [OPTIONS] WORD...",
+                           "Options for program:", "--shard NUMBER", "Which part this is. 0 to 9. Required.",
+                           "--wait DURATION", "[default: 2s]", "--verbose ",
+                           "round or square. [default: round]", "WORD...", "--listen", "--help-all"})
+    CHECK_MESSAGE(contains(help, part), part);
   CHECK(help.find("--shard") < help.find("--listen"));
-  CHECK_FALSE(has(help, "--membership.probe-interval"));
-  const auto all = it.read({"--help-all"})->help;
-  for (const auto* part : {"--shard NUMBER", "Options of membership:", "--membership.probe-interval TIME",
-                           "Options of balancing.outlier_detection:", "hosting.max_in_flight"})
-    CHECK_MESSAGE(has(all, part), part);
+  CHECK_FALSE(contains(help, "--membership.probe-interval"));
+  const auto full_help = program.parse({"--help-all"})->help;
+  for (const auto* part :
+       {"--shard NUMBER", "Options in section membership:", "--membership.probe-interval DURATION",
+        "Options in section balancing.outlier_detection:", "hosting.max_in_flight"})
+    CHECK_MESSAGE(contains(full_help, part), part);
 }
 
-TEST_CASE("a program cannot declare an option that every node has, or one twice") {
+TEST_CASE("a program cannot declare a duplicate option or one that clashes with a node option") {
   unsigned value = 0;
-  const auto refused = [&](const char* one, const char* other) {
-    program_options own;
-    own.add(one, value, "").add(other, value, "");
+  const auto is_rejected = [&](const char* first_name, const char* second_name) {
+    program_options declared;
+    declared.add(first_name, value, "").add(second_name, value, "");
     const char* argv[] = {"program"};
-    const auto said = read_command_line(1, argv, {}, &own);
-    return !said && said.error().code == code::already_exists;
+    const auto parsed = read_command_line(1, argv, {}, &declared);
+    return !parsed && parsed.error().code == code::already_exists;
   };
-  CHECK(refused("listen", "b"));
-  CHECK(refused("a", "config"));
-  CHECK(refused("a", "a"));
-  CHECK_FALSE(refused("a", "b"));
+  CHECK(is_rejected("listen", "b"));
+  CHECK(is_rejected("a", "config"));
+  CHECK(is_rejected("a", "a"));
+  CHECK_FALSE(is_rejected("a", "b"));
 }
 
-TEST_CASE("of a program that declares nothing, a node's options are known when they are mistyped") {
-  const auto read = [](std::vector<const char*> arguments) {
+TEST_CASE("a mistyped node option is detected even if the program declares no options") {
+  const auto parse = [](std::vector<const char*> arguments) {
     arguments.insert(arguments.begin(), "program");
     return read_command_line(static_cast<int>(arguments.size()), arguments.data(), {});
   };
-  CHECK(
-      has(read({"--lsten", "x"}).error().message, "there is no option '--lsten'; did you mean '--listen'?"));
-  CHECK(has(read({"--keyrng=x"}).error().message, "did you mean '--keyring'?"));
-  CHECK(has(read({"--balancing.slow-start-windov=1s"}).error().message,
-            "did you mean '--balancing.slow-start-window'?"));
-  const auto said = read({"--colour", "red", "word", "-5"});
-  REQUIRE(said);
-  CHECK(said->arguments == std::vector<std::string>{"--colour", "red", "word", "-5"});
+  CHECK(contains(parse({"--lsten", "x"}).error().message,
+                 "unknown option '--lsten'; did you mean '--listen'?"));
+  CHECK(contains(parse({"--keyrng=x"}).error().message, "did you mean '--keyring'?"));
+  CHECK(contains(parse({"--balancing.slow-start-windov=1s"}).error().message,
+                 "did you mean '--balancing.slow-start-window'?"));
+  const auto parsed = parse({"--colour", "red", "word", "-5"});
+  REQUIRE(parsed);
+  CHECK(parsed->arguments == std::vector<std::string>{"--colour", "red", "word", "-5"});
 }

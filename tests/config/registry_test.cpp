@@ -1,5 +1,5 @@
-// Every option of a node arrives: by file and by command line, for the node and for one service. The lists
-// say which there are, so a new option is held to it as soon as it is listed.
+// Tests that every option can be set from a file and from the command line, for the whole node or for one
+// service. The tests iterate over the option registry, so they cover new options automatically.
 #include "config/registry.hpp"
 
 #include <cstdio>
@@ -17,7 +17,7 @@ using namespace troupe;
 
 namespace {
 
-std::string written(const std::string& text) {
+std::string write_temp_file(const std::string& text) {
   std::string name = "/tmp/troupe-option-book-XXXXXX";
   const int fd = ::mkstemp(name.data());
   REQUIRE(fd >= 0);
@@ -26,40 +26,40 @@ std::string written(const std::string& text) {
   return name;
 }
 
-result<command_line> read_with_book(const std::vector<std::string>& arguments) {
+result<command_line> read_arguments(const std::vector<std::string>& arguments) {
   std::vector<const char*> argv = {"program"};
-  for (const auto& each : arguments) argv.push_back(each.c_str());
+  for (const auto& argument : arguments) argv.push_back(argument.c_str());
   return read_command_line(static_cast<int>(argv.size()), argv.data(), {});
 }
 
 result<command_line> read_file(const std::string& text) {
-  const auto path = written(text);
-  auto said = read_with_book({"--config", path});
+  const auto path = write_temp_file(text);
+  auto parsed = read_arguments({"--config", path});
   std::remove(path.c_str());
-  return said;
+  return parsed;
 }
 
-node_options good(const result<command_line>& said) {
-  if (!said) FAIL(said.error().message);
-  return said->options;
+node_options require_options(const result<command_line>& parsed) {
+  if (!parsed) FAIL(parsed.error().message);
+  return parsed->options;
 }
 
-/// A value within the bounds that is not the object's.
-std::string another(const option& of, const void* object) {
-  for (const auto& each : of.bounds.choices)
-    if (each.name != of.format_value(object)) return std::string(each.name);
-  const auto usual = of.read(object);
-  const auto* number = std::get_if<double>(&usual);
+/// Returns a valid value for `spec` that differs from its value in `object`.
+std::string different_value(const option& spec, const void* object) {
+  for (const auto& choice : spec.bounds.choices)
+    if (choice.name != spec.format_value(object)) return std::string(choice.name);
+  const auto current = spec.read(object);
+  const auto* number = std::get_if<double>(&current);
   if (number == nullptr) {
-    const bool is_address = of.name == "listen" || of.name == "advertise" || of.name == "metrics_listen" ||
-                            of.name == "rpc_listen";
-    if (of.name == "otlp_endpoint") return "http://127.0.0.1:4318";
-    if (of.name == "allow") return "others # or the place in the file would be remarked";
-    return of.kind == option_kind::string_list ? "other:1" : is_address ? "127.0.0.1:7001" : "another-1";
+    const bool is_address = spec.name == "listen" || spec.name == "advertise" ||
+                            spec.name == "metrics_listen" || spec.name == "rpc_listen";
+    if (spec.name == "otlp_endpoint") return "http://127.0.0.1:4318";
+    if (spec.name == "allow") return "others # this comment prevents the file location from being appended";
+    return spec.kind == option_kind::string_list ? "other:1" : is_address ? "127.0.0.1:7001" : "another-1";
   }
-  const bool at_top = *number * 1.01 > of.bounds.high;
-  const auto step = [&](double by) { return at_top ? *number - by : *number + by; };
-  switch (of.kind) {
+  const bool is_near_max = *number * 1.01 > spec.bounds.high;
+  const auto step = [&](double delta) { return is_near_max ? *number - delta : *number + delta; };
+  switch (spec.kind) {
     case option_kind::flag:
       return *number == 0 ? "true" : "false";
     case option_kind::time:
@@ -67,162 +67,171 @@ std::string another(const option& of, const void* object) {
     case option_kind::integer:
       return std::to_string(static_cast<std::int64_t>(step(1)));
     default:
-      return std::to_string(*number == 0 ? .01 : *number * (at_top ? .99 : 1.01));
+      return std::to_string(*number == 0 ? .01 : *number * (is_near_max ? .99 : 1.01));
   }
 }
 
-std::string another(const registered_option& of) {
-  node_options usual;
-  return another(*of.what, of.home(usual));
+std::string different_value(const registered_option& registered) {
+  node_options defaults;
+  return different_value(*registered.spec, registered.owner_in(defaults));
 }
 
-/// As TOML has it: texts in quotes, lists in brackets, everything else as it is.
-std::string in_toml(const option& of, const std::string& value) {
-  if (of.kind == option_kind::string_list) return "[\"" + value + "\"]";
-  const bool quoted = of.kind == option_kind::string || of.kind == option_kind::time ||
-                      (of.kind == option_kind::choice && value != "true" && value != "false");
+/// Formats `value` as TOML: strings are quoted and lists are bracketed.
+std::string toml_literal(const option& spec, const std::string& value) {
+  if (spec.kind == option_kind::string_list) return "[\"" + value + "\"]";
+  const bool quoted = spec.kind == option_kind::string || spec.kind == option_kind::time ||
+                      (spec.kind == option_kind::choice && value != "true" && value != "false");
   return quoted ? "\"" + value + "\"" : value;
 }
 
-option_value value_in(const registered_option& of, node_options options) {
-  return of.what->read(of.home(options));
+option_value current_value(const registered_option& registered, node_options options) {
+  return registered.spec->read(registered.owner_in(options));
 }
 
-/// What is to arrive.
-option_value value_of(const registered_option& of, const std::string& text) {
-  node_options trial;
-  const auto done = of.what->set(of.home(trial), text, of.name);
-  REQUIRE_MESSAGE(done, (done ? "" : done.error().message));
-  return of.what->read(of.home(trial));
+/// Returns the value that the option should have after being set to `text`.
+option_value parsed_value(const registered_option& registered, const std::string& text) {
+  node_options scratch;
+  const auto status = registered.spec->set(registered.owner_in(scratch), text, registered.name);
+  REQUIRE_MESSAGE(status, (status ? "" : status.error().message));
+  return registered.spec->read(registered.owner_in(scratch));
 }
 
-std::string dashed(std::string name) {
-  for (auto& each : name)
-    if (each == '_') each = '-';
+std::string with_dashes(std::string name) {
+  for (auto& character : name)
+    if (character == '_') character = '-';
   return name;
 }
 
 }  // namespace
 
-TEST_CASE("every option arrives from a file and from the command line, in both spellings") {
+TEST_CASE("every option can be set from a file and from the command line in both spellings") {
   REQUIRE(option_registry().size() > 90);
-  for (const auto& each : option_registry()) {
-    CAPTURE(each.name);
-    const auto usual = value_in(each, {});
-    const auto value = another(each);
-    const auto expected = value_of(each, value);
-    CHECK(expected != usual);
-    const auto toml = "[" + std::string(each.table()) + "]\n" + std::string(each.what->name) + " = " +
-                      in_toml(*each.what, value) + "\n";
+  for (const auto& registered : option_registry()) {
+    CAPTURE(registered.name);
+    const auto default_value = current_value(registered, {});
+    const auto value = different_value(registered);
+    const auto expected = parsed_value(registered, value);
+    CHECK(expected != default_value);
+    const auto toml = "[" + std::string(registered.section()) + "]\n" + std::string(registered.spec->name) +
+                      " = " + toml_literal(*registered.spec, value) + "\n";
     CAPTURE(toml);
-    CHECK(value_in(each, good(read_file(toml))) == expected);
-    CHECK(value_in(each, good(read_with_book({"--" + each.name, value}))) == expected);
-    CHECK(value_in(each, good(read_with_book({"--" + dashed(each.name) + "=" + value}))) == expected);
+    CHECK(current_value(registered, require_options(read_file(toml))) == expected);
+    CHECK(current_value(registered, require_options(read_arguments({"--" + registered.name, value}))) ==
+          expected);
+    CHECK(current_value(registered, require_options(read_arguments(
+                                        {"--" + with_dashes(registered.name) + "=" + value}))) == expected);
   }
 }
 
-TEST_CASE("all options together arrive from one file, and leave nothing as it was") {
+TEST_CASE("all options can be set together from one file") {
   std::map<std::string, std::string> tables;
-  for (const auto& each : option_registry())
-    tables[std::string(each.table())] +=
-        std::string(each.what->name) + " = " + in_toml(*each.what, another(each)) + "\n";
+  for (const auto& registered : option_registry())
+    tables[std::string(registered.section())] += std::string(registered.spec->name) + " = " +
+                                                 toml_literal(*registered.spec, different_value(registered)) +
+                                                 "\n";
   std::string text;
   for (const auto& [table, keys] : tables) text += "[" + table + "]\n" + keys;
-  const auto options = good(read_file(text));
-  for (const auto& each : option_registry()) {
-    CAPTURE(each.name);
-    // The profile is another one, so membership's usual values are others, too: what was said counts.
-    CHECK(value_in(each, options) == value_of(each, another(each)));
+  const auto options = require_options(read_file(text));
+  for (const auto& registered : option_registry()) {
+    CAPTURE(registered.name);
+    // The file also sets the option `profile`, which changes the defaults of the membership options. The
+    // values in the file must override those defaults.
+    CHECK(current_value(registered, options) == parsed_value(registered, different_value(registered)));
   }
 }
 
-TEST_CASE("an option that is out of its bounds is named where it stands") {
-  for (const auto& each : option_registry()) {
-    if (each.what->bounds.high == std::numeric_limits<double>::infinity() ||
-        each.what->kind == option_kind::string)
+TEST_CASE("an out-of-range option is reported with its location in the file") {
+  for (const auto& registered : option_registry()) {
+    if (registered.spec->bounds.high == std::numeric_limits<double>::infinity() ||
+        registered.spec->kind == option_kind::string)
       continue;
-    CAPTURE(each.name);
-    if (!each.what->bounds.choices.empty()) continue;
-    const auto above = each.what->kind == option_kind::time ? std::string("25h")
-                                                            : std::to_string(each.what->bounds.high * 2 + 1);
-    const auto said = read_file("[" + std::string(each.table()) + "]\n" + std::string(each.what->name) +
-                                " = " + in_toml(*each.what, above) + "\n");
-    REQUIRE_FALSE(said);
-    CHECK(said.error().message.find(", line 2, column ") != std::string::npos);
-    CHECK(said.error().message.find("option " + each.name + " is '") != std::string::npos);
-    CHECK(said.error().message.find(": it must be ") != std::string::npos);
+    CAPTURE(registered.name);
+    if (!registered.spec->bounds.choices.empty()) continue;
+    const auto too_large = registered.spec->kind == option_kind::time
+                               ? std::string("25h")
+                               : std::to_string(registered.spec->bounds.high * 2 + 1);
+    const auto parsed =
+        read_file("[" + std::string(registered.section()) + "]\n" + std::string(registered.spec->name) +
+                  " = " + toml_literal(*registered.spec, too_large) + "\n");
+    REQUIRE_FALSE(parsed);
+    CHECK(parsed.error().message.find(", line 2, column ") != std::string::npos);
+    CHECK(parsed.error().message.find("option " + registered.name + " is '") != std::string::npos);
+    CHECK(parsed.error().message.find(": it must be ") != std::string::npos);
   }
 }
 
-TEST_CASE("every option of balancing and retry arrives for one service, and for no other") {
+TEST_CASE("every balancing and retry option can be set for one service without affecting others") {
   int checked = 0;
-  for (const auto& each : option_registry()) {
-    if (!each.table().starts_with("balancing") && each.table() != "retry") continue;
-    CAPTURE(each.name);
-    const auto value = another(each);
-    const auto usual = value_in(each, {});
+  for (const auto& registered : option_registry()) {
+    if (!registered.section().starts_with("balancing") && registered.section() != "retry") continue;
+    CAPTURE(registered.name);
+    const auto value = different_value(registered);
+    const auto default_value = current_value(registered, {});
     for (const auto& options :
-         {good(read_file("[service.\"a.B\"]\n" + each.name + " = " + in_toml(*each.what, value) + "\n")),
-          good(read_with_book({"--service", "a.B:" + each.name + "=" + value}))}) {
-      auto of_service = options;
-      of_service.routing.balancing = options.routing.balancing_options_of("a.B");
-      of_service.routing.retry = options.routing.retry_options_of("a.B");
-      CHECK(value_in(each, of_service) == value_of(each, value));
-      CHECK(value_in(each, options) == usual);
+         {require_options(read_file("[service.\"a.B\"]\n" + registered.name + " = " +
+                                    toml_literal(*registered.spec, value) + "\n")),
+          require_options(read_arguments({"--service", "a.B:" + registered.name + "=" + value}))}) {
+      auto service_view = options;
+      service_view.routing.balancing = options.routing.balancing_options_of("a.B");
+      service_view.routing.retry = options.routing.retry_options_of("a.B");
+      CHECK(current_value(registered, service_view) == parsed_value(registered, value));
+      CHECK(current_value(registered, options) == default_value);
       ++checked;
     }
   }
   CHECK(checked > 25);
 }
 
-TEST_CASE("internal members cannot be set by a file, the command line or --service") {
+TEST_CASE("internal fields cannot be set from a file or the command line or with --service") {
   CHECK_FALSE(read_file("[membership]\nnacks = false\n"));
   CHECK_FALSE(read_file("[service.\"a.B\"]\nretry.min_initial_backoff = \"1ms\"\n"));
   CHECK(find_option("balancing.score_tolerance") == nullptr);
-  CHECK_FALSE(read_with_book({"--service", "a.B:balancing.score_tolerance=0.1"}));
+  CHECK_FALSE(read_arguments({"--service", "a.B:balancing.score_tolerance=0.1"}));
 }
 
-TEST_CASE("policy and aperture of one service arrive, whichever way they are said") {
-  for (const auto& options : {good(read_file("[service.\"a.B\"]\npolicy = \"round_robin\"\naperture = 64\n")),
-                              good(read_with_book({"--service", "a.B:policy=round_robin,aperture=64"}))}) {
+TEST_CASE("the policy and aperture of a service can be set from a file or the command line") {
+  for (const auto& options :
+       {require_options(read_file("[service.\"a.B\"]\npolicy = \"round_robin\"\naperture = 64\n")),
+        require_options(read_arguments({"--service", "a.B:policy=round_robin,aperture=64"}))}) {
     CHECK(options.routing.policy_of("a.B") == balancing::policy_kind::round_robin);
     CHECK(options.routing.aperture_of("a.B") == 64);
     CHECK(options.routing.aperture_of("a.C") == router::options{}.aperture);
   }
 }
 
-TEST_CASE("every option of hosting arrives for one service, over what the program wrote") {
-  const service_config written_by_program{
+TEST_CASE("every hosting option can be set for one service and overrides the program's value") {
+  const service_config program_config{
       .runs_on = placement::event_loop, .max_in_flight = 10, .weight = 3, .name = "a.B"};
-  for (const auto& each : service_config::list().options) {
-    const auto name = service_config::list().full_name(each);
+  for (const auto& spec : service_config::list().options) {
+    const auto name = service_config::list().full_name(spec);
     CAPTURE(name);
-    const auto value = another(each, &written_by_program);
-    service_config expected = written_by_program;
-    REQUIRE(each.set(&expected, value, name));
+    const auto value = different_value(spec, &program_config);
+    service_config expected = program_config;
+    REQUIRE(spec.set(&expected, value, name));
     for (const auto& options :
-         {good(read_file("[service.\"a.B\"]\n" + name + " = " + in_toml(each, value) + "\n")),
-          good(read_with_book({"--service", "a.B:" + name + "=" + value}))}) {
-      const auto how = effective_service_config(options, "a.B", written_by_program);
-      for (const auto& other : service_config::list().options)
-        CHECK(other.read(&how) == other.read(&expected));
-      CHECK(how.name == "a.B");
-      CHECK(effective_service_config(options, "a.C", written_by_program).max_in_flight == 10);
+         {require_options(read_file("[service.\"a.B\"]\n" + name + " = " + toml_literal(spec, value) + "\n")),
+          require_options(read_arguments({"--service", "a.B:" + name + "=" + value}))}) {
+      const auto effective = effective_service_config(options, "a.B", program_config);
+      for (const auto& other_spec : service_config::list().options)
+        CHECK(other_spec.read(&effective) == other_spec.read(&expected));
+      CHECK(effective.name == "a.B");
+      CHECK(effective_service_config(options, "a.C", program_config).max_in_flight == 10);
     }
   }
 }
 
-TEST_CASE("of two that say the same the command line counts, whatever the file says of the profile") {
-  const auto path =
-      written("[node]\nprofile = \"lan\"\n[membership]\nprobe_interval = \"700ms\"\ngossip_fanout = 5\n");
-  const auto options = good(read_with_book({"--config", path, "--membership.probe-interval", "800ms"}));
-  const auto local = good(read_with_book({"--config", path, "--profile", "local"}));
+TEST_CASE("explicit membership options override the profile and the command line overrides the file") {
+  const auto path = write_temp_file(
+      "[node]\nprofile = \"lan\"\n[membership]\nprobe_interval = \"700ms\"\ngossip_fanout = 5\n");
+  const auto options =
+      require_options(read_arguments({"--config", path, "--membership.probe-interval", "800ms"}));
+  const auto local = require_options(read_arguments({"--config", path, "--profile", "local"}));
   std::remove(path.c_str());
   auto expected = membership::options{};
   expected.probe_interval = 800ms;
   expected.gossip_fanout = 5;
   CHECK(effective_membership_options(options) == expected);
-  // Those that nobody named are the profile's.
+  // Options that are not set explicitly come from the profile.
   expected = membership::options::local();
   expected.probe_interval = 700ms;
   expected.gossip_fanout = 5;

@@ -1,8 +1,9 @@
-# Fuzzers of whatever parses bytes from outside (TROUPE_FUZZ): tools/checks/fuzz configures, builds and runs them.
-# They are no tests of ctest: they have no end.
+# Fuzzers for the code that parses untrusted input, enabled by TROUPE_FUZZ. Use tools/checks/fuzz to build and run them.
+# They are not registered with CTest because they run until they are stopped.
 add_custom_target(fuzzers)
 
-# troupe_add_fuzzer(<name> [<library>...]): fuzz_<name>, of <name>_fuzz.cpp; its seeds are in corpus/<name>.
+# troupe_add_fuzzer(<name> [<library>...])
+# Builds fuzz_<name> from <name>_fuzz.cpp. Its seeds are in corpus/<name>.
 function(troupe_add_fuzzer name)
   troupe_add_tool(fuzz_${name}
     SOURCES ${name}_fuzz.cpp LINKS troupe_membership_codec troupe_security ${ARGN})
@@ -16,7 +17,7 @@ endforeach()
 troupe_add_fuzzer(authorization troupe_security_authorization)
 target_include_directories(fuzz_authorization PRIVATE "${PROJECT_SOURCE_DIR}/tests")
 troupe_add_fuzzer(handshake troupe_net)
-# That source alone: its module stands on most of the others.
+# Compile records.cpp directly, because linking its module would pull in most other modules.
 troupe_add_fuzzer(record troupe_virtual_actors_sharding)
 target_sources(fuzz_record PRIVATE "${PROJECT_SOURCE_DIR}/framework/src/virtual_actors/records.cpp")
 troupe_add_fuzzer(recording spdlog::spdlog)
@@ -25,7 +26,7 @@ target_include_directories(fuzz_recording PRIVATE "${PROJECT_SOURCE_DIR}/tools/l
 target_sources(fuzz_recording PRIVATE "${PROJECT_SOURCE_DIR}/tools/lib/traffic/recording.cpp")
 troupe_add_fuzzer(schema nlohmann_json::nlohmann_json spdlog::spdlog)
 target_sources(fuzz_schema PRIVATE "${PROJECT_SOURCE_DIR}/framework/src/gateway/http/openapi.cpp")
-foreach(part json json_document json_text)
+foreach(part json json_document json_encoder)
   target_sources(fuzz_schema PRIVATE "${PROJECT_SOURCE_DIR}/framework/src/reflection/${part}.cpp")
 endforeach()
 foreach(part interface_view schema_node_validation schema_nodes schema_text schema_type_validation redaction)

@@ -1,5 +1,6 @@
-// Sequences of requests with arbitrary senders, method addresses and claimed principals. Each passes through
-// the wire format and one authorizer, and must get the status that the reference function gives it.
+// Fuzzes the authorizer with sequences of requests that have arbitrary senders, method addresses and claimed
+// principals. Each request is encoded and decoded, and must then get the same status from the authorizer as
+// from a reference implementation.
 #include <cstdint>
 #include <string>
 
@@ -21,7 +22,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     const auto& sender = peers[input.ConsumeIntegralInRange<std::size_t>(0, peers.size() - 1)];
     const auto ordinal = input.ConsumeBool() ? input.ConsumeIntegral<std::uint16_t>()
                                              : input.ConsumeIntegralInRange<std::uint16_t>(0, 3);
-    // Mostly near the real ids, or with the same sum of id and ordinal as a real method.
+    // Random 64-bit interface ids would never match a method, so mostly use ids near the real ones. Sometimes
+    // subtract `ordinal`, so that the sum `id + ordinal` can equal that of a real method although the ids
+    // differ.
     auto id = reference::base_id + input.ConsumeIntegralInRange<std::uint64_t>(0, 3);
     if (input.ConsumeBool()) id = input.ConsumeBool() ? id - ordinal : input.ConsumeIntegral<std::uint64_t>();
     std::string claim = input.PickValueInArray<const char*>(
@@ -32,7 +35,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     envelope.begin({"x.Vault", id, ordinal});
     if (!claim.empty()) envelope.set_on_behalf_of(claim);
     const wire::message message(wire::copy_to_frame(envelope.message()), wire::frame_limits{});
-    const auto head = wire::head_of(message);
+    const auto head = wire::read_request_head(message);
     fuzz::expect(reference::actual(authorizer, sender, head.on_behalf_of, head.method.interface_id,
                                    head.method.ordinal) == reference::expected(sender, claim, id, ordinal),
                  "the authorizer agrees with the reference");

@@ -1,4 +1,5 @@
-// What a fuzzer holds the code to, beside what the sanitizers see: an abort is a finding.
+// The assertion with which fuzzers check invariants. It aborts on failure, which libFuzzer reports as a
+// finding.
 #pragma once
 
 #include <cstdio>
@@ -6,9 +7,9 @@
 
 namespace troupe::fuzz {
 
-inline void expect(bool holds, const char* what) {
-  if (holds) return;
-  std::fprintf(stderr, "does not hold: %s\n", what);
+inline void expect(bool condition, const char* invariant) {
+  if (condition) return;
+  std::fprintf(stderr, "invariant violated: %s\n", invariant);
   std::abort();
 }
 

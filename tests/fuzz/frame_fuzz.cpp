@@ -1,7 +1,8 @@
-// The bytes of a link: wire::frame_splitter, and every frame through its codec, as nodes and stubs read it.
+// Fuzzes the bytes received on a connection. `wire::frame_splitter` splits them into frames, and each frame
+// is decoded as a server or a client would decode it.
 //
-// The first byte of an input says in what pieces the rest arrives. The same bytes also go in at once: how
-// they are cut must make no difference.
+// The first byte of an input selects how many of the remaining bytes each simulated socket read returns. The
+// bytes are also split with reads of unlimited size, and both runs must produce the same frames.
 #include <algorithm>
 #include <cstring>
 #include <optional>
@@ -30,171 +31,178 @@ namespace {
 using namespace troupe;
 using fuzz::expect;
 
-// Small, so that the limit is within the fuzzer's reach.
+// The size limit is small so that fuzzed inputs can exceed it.
 constexpr wire::frame_limits limits{.max_message_size = 8u << 10, .max_nesting_depth = 64};
 
-struct outcome {
+struct split_result {
   std::vector<wire::frame> frames;
   std::optional<code> failure;
 };
 
-outcome split(std::span<const std::byte> bytes, std::size_t piece) {
+split_result split(std::span<const std::byte> bytes, std::size_t read_size) {
   wire::frame_splitter splitter(limits);
   splitter.complete_handshake(wire::feature_set::all());
-  outcome all;
-  while (!bytes.empty() && !all.failure) {
-    const auto space = splitter.read_buffer();
-    expect(!space.empty(), "there is room");
-    const auto size = std::min({piece, bytes.size(), space.size()});
-    std::memcpy(space.data(), bytes.data(), size);
+  split_result output;
+  while (!bytes.empty() && !output.failure) {
+    const auto buffer = splitter.read_buffer();
+    expect(!buffer.empty(), "the read buffer is not empty");
+    const auto size = std::min({read_size, bytes.size(), buffer.size()});
+    std::memcpy(buffer.data(), bytes.data(), size);
     bytes = bytes.subspan(size);
-    if (const auto done = splitter.commit(size, all.frames); !done) all.failure = done.error().code;
+    if (const auto status = splitter.commit(size, output.frames); !status)
+      output.failure = status.error().code;
   }
-  return all;
+  return output;
 }
 
-void expect_equal(const outcome& a, const outcome& b) {
-  expect(a.failure == b.failure, "pieces and whole fail alike");
-  expect(a.frames.size() == b.frames.size(), "pieces and whole give as many frames");
+void expect_equal(const split_result& a, const split_result& b) {
+  expect(a.failure == b.failure, "the error does not depend on the read size");
+  expect(a.frames.size() == b.frames.size(), "the number of frames does not depend on the read size");
   for (std::size_t i = 0; i < a.frames.size(); ++i) {
     const auto& left = a.frames[i].words;
     const auto& right = b.frames[i].words;
-    expect(!left.empty() && left.size() <= limits.max_message_words(), "a frame keeps to the limit");
+    expect(!left.empty() && left.size() <= limits.max_message_words(), "a frame is within the size limit");
     expect(left.size() == right.size() && std::memcmp(left.data(), right.data(), left.size_bytes()) == 0,
-           "pieces and whole give the same frames");
+           "the frame contents do not depend on the read size");
   }
 }
 
-// The optimiser may not leave out a read whose value nobody uses.
+// Storing to a volatile variable prevents the optimizer from removing reads whose values are unused.
 volatile std::uint64_t sink;
-void look(std::uint64_t value) { sink = sink + value; }
-void look(std::string_view text) {
-  for (const char one : text) look(static_cast<std::uint64_t>(one));
+void consume(std::uint64_t value) { sink = sink + value; }
+void consume(std::string_view text) {
+  for (const char character : text) consume(static_cast<std::uint64_t>(character));
 }
 
-/// What the codec has read of it again, once it was written.
-template <class What>
-wire::message_ptr said_again(const What& what) {
-  wire::control_frame_builder frame(what);
-  auto read = wire::open(wire::copy_to_frame(frame), wire::frame_limits{});
-  expect(static_cast<bool>(read), "what was read can be written");
-  return std::move(*read);
+/// Encodes `payload` as a control frame, and returns the frame parsed as a receiver would parse it.
+template <class Payload>
+wire::message_ptr round_trip(const Payload& payload) {
+  wire::control_frame_builder frame(payload);
+  auto decoded = wire::open(wire::copy_to_frame(frame), wire::frame_limits{});
+  expect(static_cast<bool>(decoded), "a decoded frame can be encoded and opened again");
+  return std::move(*decoded);
 }
 
-void look_at_hello(const wire::message& from) {
-  const auto said = wire::read_hello(from);
-  if (!said) return;
-  expect(said->cluster.size() <= 64 && said->name.size() <= 64, "a hello's texts keep to their bounds");
-  expect(said->version != wire::protocol_version || said->from.node, "a hello is somebody's");
-  const auto again = wire::read_hello(*said_again(*said));
-  expect(again && again->version == said->version && again->cluster == said->cluster &&
-             again->name == said->name && again->from == said->from,
-         "a hello can be said again");
-  expect(said->version != wire::protocol_version || again->features == said->features,
-         "a hello says the same features again");
-  (void)wire::agree(*said, {.cluster = "fuzz", .from = {{1}, {1}}, .name = "node-1"});
+void check_hello(const wire::message& message) {
+  const auto decoded = wire::read_hello(message);
+  if (!decoded) return;
+  expect(decoded->cluster.size() <= 64 && decoded->name.size() <= 64,
+         "the names in a hello are within the length limit");
+  expect(decoded->version != wire::protocol_version || decoded->from.node, "a hello has a node id");
+  const auto copy = wire::read_hello(*round_trip(*decoded));
+  expect(copy && copy->version == decoded->version && copy->cluster == decoded->cluster &&
+             copy->name == decoded->name && copy->from == decoded->from,
+         "a hello survives a round trip");
+  expect(decoded->version != wire::protocol_version || copy->features == decoded->features,
+         "the features of a hello survive a round trip");
+  (void)wire::negotiate(*decoded, {.cluster = "fuzz", .from = {{1}, {1}}, .name = "node-1"});
 }
 
-void look_at_welcome(const wire::message& from) {
-  const auto said = wire::read_welcome(from);
-  if (!said) return expect(said.error().code != code::ok, "a refusal is an error");
-  expect(said->name.size() <= 64, "a welcome's name keeps to its bound");
-  expect(wire::read_welcome(*said_again(*said)).value().name == said->name, "a welcome can be said again");
-  (void)wire::agree(*said, {.cluster = "fuzz", .from = {{1}, {1}}, .name = "node-1"});
+void check_welcome(const wire::message& message) {
+  const auto decoded = wire::read_welcome(message);
+  if (!decoded) return expect(decoded.error().code != code::ok, "a rejection has an error code");
+  expect(decoded->name.size() <= 64, "the name in a welcome is within the length limit");
+  expect(wire::read_welcome(*round_trip(*decoded)).value().name == decoded->name,
+         "a welcome survives a round trip");
+  (void)wire::negotiate(*decoded, {.cluster = "fuzz", .from = {{1}, {1}}, .name = "node-1"});
 }
 
-void look_at_request(const wire::message& from) {
-  const auto said = wire::read_request(from);
-  if (!said) return;
-  const auto& head = *said;
-  look(head.attempt.attempt.value ^ head.attempt.call.value ^ head.method.interface_id ^ head.method.ordinal);
-  expect(head.attempt.remaining >= 0s && head.attempt.remaining <= 24h, "what remains is a time of a day");
-  expect(head.attempt.criticality <= rpc::criticality::critical, "a request matters as much as it can");
-  look(head.method.service);
-  look(head.trace.high);
-  look(wire::metadata_of(from, "region"));
-  // Parameters are anybody's type. This one has texts, structs and lists of both.
-  const auto params = said->params;
-  look(params.targetSize().wordCount);
+void check_request(const wire::message& message) {
+  const auto request = wire::read_request(message);
+  if (!request) return;
+  const auto& head = *request;
+  consume(head.attempt.attempt.value ^ head.attempt.call.value ^ head.method.interface_id ^
+          head.method.ordinal);
+  expect(head.attempt.remaining >= 0s && head.attempt.remaining <= 24h,
+         "the remaining time is between 0 and 24 hours");
+  expect(head.attempt.criticality <= rpc::criticality::critical, "the criticality is a valid enumerator");
+  consume(head.method.service);
+  consume(head.trace.high);
+  consume(wire::read_metadata(message, "region"));
+  // Request parameters can have any type. Read them as a `Sync` struct, because that type exercises strings,
+  // structs and lists.
+  const auto params = request->params;
+  consume(params.targetSize().wordCount);
   for (const auto member : params.getAs<wire::idl::Sync>().getUpdates()) {
-    look(wire::view_of(member.getName()));
-    for (const auto service : member.getRegistration().getServices()) look(wire::view_of(service.getName()));
+    consume(wire::view_of(member.getName()));
+    for (const auto service : member.getRegistration().getServices())
+      consume(wire::view_of(service.getName()));
   }
-  // What a call within the process does with them.
+  // Copy the parameters into a new request, as a call to a service in the same process does.
   wire::request_envelope copy;
   copy.begin(head.method);
   copy.params().set(params);
   copy.stamp(head.attempt, head.trace);
-  look(wire::copy_to_frame(copy.message()).words.size());
+  consume(wire::copy_to_frame(copy.message()).words.size());
 }
 
-void look(const rpc::load_report& load) {
-  expect(load.queue_delay >= 0s && load.service_time >= 0s && load.service_age >= 0s,
-         "times of a load are not negative");
-  look(std::uint64_t{load.in_flight} + load.yours + load.workers + load.limit);
+void consume(const rpc::load_report& load) {
+  expect(load.queue_delay >= 0s && load.service_time >= 0s && load.service_time_age >= 0s,
+         "the durations in a load report are not negative");
+  consume(std::uint64_t{load.in_flight} + load.caller_in_flight + load.workers + load.limit);
 }
 
-void look_at_reply(const wire::message& from) {
-  const auto said = wire::read_reply(from);
-  if (!said) return;
-  look(said->attempt.value);
-  look(said->load);
-  if (said->failed) {
-    expect(said->failed->code != code::ok, "a failure is an error");
+void check_reply(const wire::message& message) {
+  const auto reply = wire::read_reply(message);
+  if (!reply) return;
+  consume(reply->attempt.value);
+  consume(reply->load);
+  if (reply->failed) {
+    expect(reply->failed->code != code::ok, "a failure has an error code");
     wire::reply_envelope copy;
-    copy.fail(*said->failed);
-    look(said->failed->text);
+    copy.fail(*reply->failed);
+    consume(reply->failed->message);
   } else {
-    const auto results = said->results;
-    look(results.targetSize().wordCount);
-    look(wire::view_of(results.getAs<wire::idl::Failure>().getMessage()));
+    const auto results = reply->results;
+    consume(results.targetSize().wordCount);
+    consume(wire::view_of(results.getAs<wire::idl::Failure>().getMessage()));
   }
 }
 
-void look_at_load(const wire::message& from) {
-  if (from.kind() == wire::frame_kind::load_query) {
-    if (const auto said = wire::read_load_query(from)) look(said->service);
-  } else if (const auto said = wire::read_load_answer(from)) {
-    look(said->service);
-    look(said->load);
+void check_load_frame(const wire::message& message) {
+  if (message.kind() == wire::frame_kind::load_query) {
+    if (const auto query = wire::read_load_query(message)) consume(query->service);
+  } else if (const auto response = wire::read_load_response(message)) {
+    consume(response->service);
+    consume(response->load);
   }
 }
 
-void look_at_frame(const wire::message& from) {
+void check_frame(const wire::message& message) {
   using kind = wire::frame_kind;
-  switch (from.kind()) {
+  switch (message.kind()) {
     case kind::hello:
-      return look_at_hello(from);
+      return check_hello(message);
     case kind::welcome:
-    case kind::refusal:
-      return look_at_welcome(from);
+    case kind::rejection:
+      return check_welcome(message);
     case kind::request:
-      return look_at_request(from);
+      return check_request(message);
     case kind::reply:
-      return look_at_reply(from);
+      return check_reply(message);
     case kind::cancel:
-      return look(wire::read_cancel(from).attempt.value);
+      return consume(wire::read_cancel(message).attempt.value);
     case kind::ping:
-      return look(wire::read_ping(from).number);
+      return consume(wire::read_ping(message).number);
     case kind::pong:
-      return look(wire::read_pong(from).number);
+      return consume(wire::read_pong(message).number);
     case kind::go_away:
-      if (const auto said = wire::read_go_away(from)) look(said->why);
+      if (const auto notice = wire::read_go_away(message)) consume(notice->reason);
       return;
     case kind::load_query:
-    case kind::load_answer:
-      return look_at_load(from);
+    case kind::load_response:
+      return check_load_frame(message);
     case kind::item:
-      if (const auto said = wire::read_sync(from))
-        (void)membership::decode_sync(*said, membership::cluster_hash("fuzz"));
-      if (const auto said = wire::read_item(from))
-        look(said->of.value ^ said->content.targetSize().wordCount);
+      if (const auto sync_bytes = wire::read_sync(message))
+        (void)membership::decode_sync(*sync_bytes, membership::cluster_hash("fuzz"));
+      if (const auto item = wire::read_item(message))
+        consume(item->attempt.value ^ item->content.targetSize().wordCount);
       return;
     case kind::credit:
-      if (const auto said = wire::read_credit(from)) look(said->of.value ^ said->bytes);
+      if (const auto credit = wire::read_credit(message)) consume(credit->attempt.value ^ credit->bytes);
       return;
     case kind::unknown:
-      return;  // the owner closes the link
+      return;  // A real receiver would close the connection.
   }
 }
 
@@ -203,13 +211,14 @@ void look_at_frame(const wire::message& from) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   if (size == 0) return 0;
   const auto bytes = std::as_bytes(std::span(data + 1, size - 1));
-  const auto cut = split(bytes, std::size_t{1} + data[0]);
-  expect_equal(cut, split(bytes, bytes.size()));
-  for (const auto& frame : cut.frames) {
-    const auto read = wire::open(frame, limits);
-    if (!read) continue;
-    // For parameters and results, which are read in place: the codec itself throws nothing.
-    (void)wire::catching_kj("fuzz", [&] { look_at_frame(**read); });
+  const auto split_output = split(bytes, std::size_t{1} + data[0]);
+  expect_equal(split_output, split(bytes, bytes.size()));
+  for (const auto& frame : split_output.frames) {
+    const auto message = wire::open(frame, limits);
+    if (!message) continue;
+    // The frame decoders return errors, but Cap'n Proto reads parameters and results lazily and throws if
+    // they are malformed.
+    (void)wire::catch_kj_errors("fuzz", [&] { check_frame(**message); });
   }
   return 0;
 }

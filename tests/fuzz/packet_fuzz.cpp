@@ -1,17 +1,18 @@
-// Gossip from the network: membership::decode_packet, and membership::swim::receive with what comes of it.
-#include "gossip_stage.hpp"
+// Fuzzes `membership::decode_packet` with gossip packets, and passes the valid ones to the SWIM state
+// machine.
+#include "gossip_fixture.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace troupe;
-  fuzz::gossip_stage stage;
-  fuzz::each_piece(std::as_bytes(std::span(data, size)), [&](auto millis, auto bytes) {
-    stage.pass(millis);
-    const auto packet = membership::decode_packet(bytes, fuzz::cluster());
+  fuzz::gossip_harness harness;
+  fuzz::for_each_record(std::as_bytes(std::span(data, size)), [&](auto millis, auto bytes) {
+    harness.advance_time(millis);
+    const auto packet = membership::decode_packet(bytes, fuzz::cluster_id());
     if (!packet) return;
-    const auto again =
-        membership::decode_packet(membership::encode(*packet, fuzz::cluster()), fuzz::cluster());
-    fuzz::expect(again && again->updates == packet->updates, "what is accepted can be said again");
-    stage.receive(*packet);
+    const auto copy =
+        membership::decode_packet(membership::encode(*packet, fuzz::cluster_id()), fuzz::cluster_id());
+    fuzz::expect(copy && copy->updates == packet->updates, "a valid packet survives a round trip");
+    harness.receive(*packet);
   });
   return 0;
 }

@@ -1,4 +1,6 @@
-// Rows from a store. An actor's is read without checks once it has been accepted, by whatever schema.
+// Fuzzes the parsers for what virtual actors keep in storage: actor records and shard directories. The
+// runtime does not check an actor record again after parsing it, so a parsed record must be safe to read with
+// any schema.
 #include <troupe/detail/wire/kj_errors.hpp>
 
 #include "expect.hpp"
@@ -8,14 +10,14 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   using namespace troupe;
   using namespace troupe::virtual_actors;
   const std::string_view bytes(reinterpret_cast<const char*>(data), size);
-  if (const auto directory = read_directory(bytes, 2))
-    fuzz::expect(read_directory(bytes_of(*directory), 2).value() == *directory,
-                 "a directory can be said again");
-  const auto actor = actor_record::read(bytes);
+  if (const auto directory = parse_directory(bytes, 2))
+    fuzz::expect(parse_directory(serialize_directory(*directory), 2).value() == *directory,
+                 "a directory survives a round trip");
+  const auto actor = actor_record::parse(bytes);
   if (!actor) return 0;
-  const auto again = actor_record::read(actor->bytes());
-  fuzz::expect(again && again->reminders().by_name == actor->reminders().by_name,
-               "an actor can be said again");
-  (void)wire::catching_kj("", [&] { first_due(actor->get().getState().getAs<stored::Actor>()); });
+  const auto copy = actor_record::parse(actor->bytes());
+  fuzz::expect(copy && copy->reminders().by_name == actor->reminders().by_name,
+               "an actor record survives a round trip");
+  (void)wire::catch_kj_errors("", [&] { earliest_reminder(actor->get().getState().getAs<stored::Actor>()); });
   return 0;
 }

@@ -1,7 +1,9 @@
-// Loads a peer's response to Admin.describe, then uses the schema as the gateway and the CLI do. A schema
-// that loads must never cause an exception, invalid JSON or unprintable text afterwards.
+// Fuzzes schema loading. The input is loaded as a peer's response to `Admin.describe`, and the schema is then
+// used as the gateway and the CLI use it. A schema that loads must never cause an exception, invalid JSON or
+// unprintable text afterwards.
 //
-// The seeds are the responses for the interfaces of tests/reflection/desk.capnp.
+// The seed corpus consists of the `Admin.describe` responses for the interfaces in
+// tests/reflection/desk.capnp.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -27,7 +29,9 @@ namespace {
 
 using namespace troupe;
 
-void expect_printable(const std::string& text) { fuzz::expect(printable(text) == text, "text is printable"); }
+void expect_printable(const std::string& text) {
+  fuzz::expect(escape_control_characters(text) == text, "text is printable");
+}
 
 void use_method(const reflection::method_view& method) {
   expect_printable(method.signature() + reflection::affinity_name(method));
@@ -54,7 +58,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
   auto words = kj::heapArray<capnp::word>(size / sizeof(capnp::word));
   std::copy_n(bytes, words.asBytes().size(), words.asBytes().begin());
   gateway::interface_ptr view;
-  (void)wire::catching_kj("the response", [&] {
+  (void)wire::catch_kj_errors("the response", [&] {
     const kj::ArrayPtr<const capnp::word> segment = words;
     capnp::SegmentArrayMessageReader message(kj::arrayPtr(&segment, 1));
     const auto response = message.getRoot<admin::Admin::DescribeResults>();
@@ -68,6 +72,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
   expect_printable(view->policy());
   for (const auto& method : view->methods()) use_method(method);
   (void)reflection::schema_nodes(view->schema());
-  (void)gateway::openapi_of({view});
+  (void)gateway::generate_openapi({view});
   return 0;
 }

@@ -1,7 +1,9 @@
-// Sealed messages and rings from the network: security::packet_aead::open, security::parse_ring.
+// Fuzzes gossip decryption (`security::packet_aead`) and the keyring parser.
 //
-// The first byte says what the rest is: a sealed message as it arrived (0), a message sealed with a key that
-// the receiver has, then altered by what follows (1), or a ring's text (2).
+// The first byte of an input, modulo 3, selects the meaning of the rest:
+// - 0: an encrypted packet as received from the network.
+// - 1: a payload, which is encrypted with a valid key and also describes how to corrupt the ciphertext.
+// - 2: a keyring in text form.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -27,49 +29,54 @@ key key_of(std::uint8_t fill) {
 }
 
 salt salt_of(std::uint8_t fill) {
-  salt made;
-  made.fill(std::byte{fill});
-  return made;
+  salt filled;
+  filled.fill(std::byte{fill});
+  return filled;
 }
 
-struct stage {
+struct aead_fixture {
   keyring keys;
-  packet_aead from{"fuzz", salt_of(1), 4};
-  packet_aead at{"fuzz", salt_of(2), 4};
-  opened got;
+  packet_aead sender_aead{"fuzz", salt_of(1), 4};
+  packet_aead receiver_aead{"fuzz", salt_of(2), 4};
+  opened_message plaintext;
 
-  stage() { expect(static_cast<bool>(keys.install(key_of(1))), "a first key goes in"); }
+  aead_fixture() { expect(static_cast<bool>(keys.install(key_of(1))), "the key can be installed"); }
 };
 
-void open_as_it_is(bytes_view bytes) {
-  stage on;
-  // Nobody can seal without the key, and the key is not in the input.
-  expect(on.at.open(bytes, on.keys, recipient::of(receiver), on.got) != decrypt_status::accepted,
-         "what nobody sealed does not open");
-  expect(on.at.lives() == 0, "and leaves nothing behind");
+void check_forged_packet(bytes_view bytes) {
+  aead_fixture fixture;
+  // The fuzzer does not know the encryption key, so its input cannot be a valid ciphertext.
+  expect(fixture.receiver_aead.open(bytes, fixture.keys, recipient::for_node(receiver), fixture.plaintext) !=
+             decrypt_status::accepted,
+         "a forged packet is rejected");
+  expect(fixture.receiver_aead.sender_count() == 0, "a forged packet creates no per-sender state");
 }
 
-/// Each piece of input is an offset and what is flipped there.
-void open_altered(bytes_view changes) {
-  stage on;
-  const auto whole = on.from.seal(*on.keys.primary(), content::packet, recipient::of(receiver), 7, changes);
-  auto altered = whole;
+/// Encrypts a packet, corrupts it, and checks that the receiver accepts it only if it is unchanged. Each pair
+/// of bytes in `changes` is an offset into the ciphertext and a mask of the bits to flip there.
+void check_tampered_packet(bytes_view changes) {
+  aead_fixture fixture;
+  const auto original = fixture.sender_aead.seal(*fixture.keys.primary(), content_type::packet,
+                                                 recipient::for_node(receiver), 7, changes);
+  auto tampered = original;
   for (; changes.size() >= 2; changes = changes.subspan(2))
-    altered[std::to_integer<std::size_t>(changes[0]) % altered.size()] ^= changes[1];
-  const auto how = on.at.open(altered, on.keys, recipient::of(receiver), on.got);
-  expect((how == decrypt_status::accepted) == (altered == whole), "exactly what was sealed opens");
+    tampered[std::to_integer<std::size_t>(changes[0]) % tampered.size()] ^= changes[1];
+  const auto status =
+      fixture.receiver_aead.open(tampered, fixture.keys, recipient::for_node(receiver), fixture.plaintext);
+  expect((status == decrypt_status::accepted) == (tampered == original),
+         "a packet is accepted if and only if it is unmodified");
 }
 
-void read_ring(std::string_view text) {
-  const auto read = parse_ring(text);
-  if (!read) return;
-  const auto again = parse_ring(to_text(*read));
-  expect(again && *again == *read, "what is accepted can be said again");
-  expect(to_text(*read).size() <= keyring::text_bytes_max, "a ring fits into a packet");
+void check_keyring(std::string_view text) {
+  const auto parsed = parse_keyring(text);
+  if (!parsed) return;
+  const auto copy = parse_keyring(to_text(*parsed));
+  expect(copy && *copy == *parsed, "a valid keyring survives a round trip");
+  expect(to_text(*parsed).size() <= keyring::max_text_bytes, "a keyring fits into a packet");
   keyring merged;
   (void)merged.install(key_of(9));
-  merged.merge(*read);
-  expect(!merged.merge(*read), "merging twice is merging once");
+  merged.merge(*parsed);
+  expect(!merged.merge(*parsed), "merging a keyring is idempotent");
 }
 
 }  // namespace
@@ -79,13 +86,13 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const auto bytes = std::as_bytes(std::span(data + 1, size - 1));
   switch (data[0] % 3) {
     case 0:
-      open_as_it_is(bytes);
+      check_forged_packet(bytes);
       break;
     case 1:
-      open_altered(bytes);
+      check_tampered_packet(bytes);
       break;
     default:
-      read_ring({reinterpret_cast<const char*>(bytes.data()), bytes.size()});
+      check_keyring({reinterpret_cast<const char*>(bytes.data()), bytes.size()});
   }
   return 0;
 }

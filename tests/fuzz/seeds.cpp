@@ -1,6 +1,7 @@
-// Writes the seeds in tests/fuzz/corpus: real messages, for the fuzzers to start from.
+// Generates the seed corpus: valid messages that the fuzzers start from. Run it after changing the wire
+// format or a fuzzer's input format:
 //
-//   build/fuzz/bin/fuzz_seeds tests/fuzz/corpus      after a change of the wire format or of the pieces
+//   build/fuzz/bin/fuzz_seeds tests/fuzz/corpus
 #include <algorithm>
 #include <cstdio>
 #include <filesystem>
@@ -18,9 +19,9 @@
 #include <troupe/detail/wire/stream.hpp>
 #include <troupe/wire/frame.hpp>
 
-#include "gossip_stage.hpp"
+#include "gossip_fixture.hpp"
 #include "net/tls_transport_socket.hpp"
-#include "wire/chunk_offers.hpp"
+#include "wire/chunk_helpers.hpp"
 #include "wire/chunks.hpp"
 #include "wire/control_frames.hpp"
 #include "wire/hello.hpp"
@@ -30,20 +31,20 @@ namespace {
 using namespace troupe;
 using bytes = std::vector<std::byte>;
 
-struct seed_folder {
+struct seed_directory {
   std::filesystem::path path;
 
-  void write(const std::string& name, const bytes& what) const {
+  void write(const std::string& name, const bytes& content) const {
     std::filesystem::create_directories(path);
     std::ofstream file(path / name, std::ios::binary);
-    file.write(reinterpret_cast<const char*>(what.data()), static_cast<std::streamsize>(what.size()));
+    file.write(reinterpret_cast<const char*>(content.data()), static_cast<std::streamsize>(content.size()));
   }
 };
 
 // --- Frames --------------------------------------------------------------------------------------------
 
-/// What the fuzzer takes first: the rest arrives in pieces of one more than this.
-constexpr std::byte piece_byte{63};
+/// The first byte of every seed for the frame fuzzer. It makes each simulated socket read return 64 bytes.
+constexpr std::byte read_size_byte{63};
 
 bytes frame_of(capnp::MessageBuilder& message) {
   bytes out;
@@ -51,10 +52,10 @@ bytes frame_of(capnp::MessageBuilder& message) {
   return out;
 }
 
-/// Of anything that the codec can write.
-template <class What>
-bytes saying(const What& what) {
-  wire::control_frame_builder frame(what);
+/// Encodes a control frame.
+template <class Payload>
+bytes control_frame(const Payload& payload) {
+  wire::control_frame_builder frame(payload);
   return frame_of(frame);
 }
 
@@ -64,12 +65,12 @@ bytes request_frame() {
   const std::vector<std::pair<std::string, std::string>> metadata = {{"user", "ann"}, {"region", "ann"}};
   request.set_metadata(metadata);
   request.params().initAs<wire::idl::Hello>().setCluster("parameters");
-  request.stamp({.attempt = {7}, .call = {3}, .bounce_at = 5, .remaining = 250ms}, {.high = 1});
+  request.stamp({.attempt = {7}, .call = {3}, .redirect_threshold = 5, .remaining = 250ms}, {.high = 1});
   return frame_of(request.message());
 }
 
-/// Two requests, each in a chunk.
-bytes chunks() {
+/// Returns two requests, each encoded as one chunk.
+bytes chunked_requests() {
   wire::chunk_writer writer;
   const auto message = std::make_shared<capnp::MallocMessageBuilder>(8);
   message->initRoot<wire::idl::Frame>().initRequest().setService("shop.Cart");
@@ -83,7 +84,7 @@ bytes chunks() {
 
 bytes reply_frame() {
   wire::reply_envelope reply;
-  reply.answers({7});
+  reply.set_attempt_id({7});
   reply.set_load({.in_flight = 3});
   reply.results().initAs<wire::idl::Failure>().setMessage("results");
   return frame_of(reply.message());
@@ -91,20 +92,20 @@ bytes reply_frame() {
 
 bytes failure_frame() {
   wire::reply_envelope reply;
-  reply.fail({code::unavailable, wire::ending::refused, rpc::retry_advice::may_retry, "not now"});
+  reply.fail({code::unavailable, wire::execution_status::rejected, rpc::retry_advice::may_retry, "not now"});
   return frame_of(reply.message());
 }
 
 bytes item_frame(const char* text) {
   wire::item_envelope item({7});
   if (text == nullptr)
-    item.end();
+    item.set_last();
   else
     item.content().setAs<capnp::Text>(text);
-  return item.whole_frame();
+  return item.take_or_copy_frame();
 }
 
-/// Of a release that says nothing of features.
+/// Returns a hello (handshake frame) without a feature list, as older releases send it.
 bytes old_hello() {
   capnp::MallocMessageBuilder message;
   auto hello = message.initRoot<wire::idl::Frame>().initHello();
@@ -114,234 +115,246 @@ bytes old_hello() {
   return frame_of(message);
 }
 
-bytes exchange_bytes();
+bytes first_sync_message();
 
-void write_frames(const seed_folder& to) {
+void write_frames(const seed_directory& directory) {
   const auto write = [&](const std::string& name, const std::vector<bytes>& frames) {
-    bytes all{piece_byte};
-    for (const auto& one : frames) all.insert(all.end(), one.begin(), one.end());
-    to.write(name, all);
+    bytes input{read_size_byte};
+    for (const auto& frame : frames) input.insert(input.end(), frame.begin(), frame.end());
+    directory.write(name, input);
   };
-  const wire::hello introduced{.cluster = "fuzz", .from = {{2}, {10}}, .name = "node-2"};
-  const auto hello = saying(introduced);
+  const wire::hello hello_fields{.cluster = "fuzz", .from = {{2}, {10}}, .name = "node-2"};
+  const auto hello = control_frame(hello_fields);
   const auto request = request_frame();
   write("hello", {hello});
   write("old_hello", {old_hello()});
-  write("refusal", {saying(wire::refusal{{code::permission_denied, "another cluster"}})});
+  write("refusal", {control_frame(wire::rejection{{code::permission_denied, "another cluster"}})});
   write("request", {request});
-  write("conversation", {hello, request, saying(wire::ping{5}), request, saying(wire::cancel{{7}})});
-  write("replies", {saying(wire::welcome_of(introduced)), reply_frame(), failure_frame(),
-                    saying(wire::go_away{"it stops"})});
-  write("load",
-        {saying(wire::load_query{"shop.Cart"}), saying(wire::load_answer{"shop.Cart", {.in_flight = 3}})});
-  write("chunks", {hello, chunks(), request});
-  write("stream", {hello, request, saying(wire::credit{{7}, 1u << 18}), item_frame("an item"),
+  write("conversation",
+        {hello, request, control_frame(wire::ping{5}), request, control_frame(wire::cancel{{7}})});
+  write("replies", {control_frame(wire::make_welcome(hello_fields)), reply_frame(), failure_frame(),
+                    control_frame(wire::go_away{"it stops"})});
+  write("load", {control_frame(wire::load_query{"shop.Cart"}),
+                 control_frame(wire::load_response{"shop.Cart", {.in_flight = 3}})});
+  write("chunks", {hello, chunked_requests(), request});
+  write("stream", {hello, request, control_frame(wire::credit{{7}, 1u << 18}), item_frame("an item"),
                    item_frame("another"), item_frame(nullptr), reply_frame()});
-  const auto sync = exchange_bytes();
-  wire::sync_frame exchange(sync);
-  write("exchange", {frame_of(exchange)});
+  const auto sync = first_sync_message();
+  wire::sync_frame sync_request(sync);
+  write("exchange", {frame_of(sync_request)});
 }
 
 // --- Gossip --------------------------------------------------------------------------------------------
 
-membership::update about(std::uint8_t node, membership::state state = membership::state::alive) {
-  membership::update what;
-  what.subject = {{node}, {10}};
-  what.state = state;
-  what.mode = membership::mode::ready;
-  what.attributes = membership::make_attributes("node-" + std::to_string(node), fuzz::address_of(node));
-  if (state == membership::state::suspect || state == membership::state::dead) what.reporter = {2};
-  return what;
+membership::update update_for(std::uint8_t node, membership::state state = membership::state::alive) {
+  membership::update update;
+  update.subject = {{node}, {10}};
+  update.state = state;
+  update.mode = membership::mode::ready;
+  update.attributes = membership::make_attributes("node-" + std::to_string(node), fuzz::address_of(node));
+  if (state == membership::state::suspect || state == membership::state::dead) update.reporter = {2};
+  return update;
 }
 
-membership::update offering(std::uint8_t node) {
-  auto what = about(node);
-  what.registration_version = 1;
-  what.registration = std::make_shared<const membership::registration>(
+membership::update update_with_services(std::uint8_t node) {
+  auto update = update_for(node);
+  update.registration_version = 1;
+  update.registration = std::make_shared<const membership::registration>(
       membership::registration{1, "zone-b", {{"shop.Cart", 1, 100}, {"shop.Search", 9, 10}}});
-  return what;
+  return update;
 }
 
 membership::packet packet_of(membership::packet_kind kind, std::vector<membership::update> updates) {
-  membership::packet what;
-  what.kind = kind;
-  what.from = {{2}, {10}};
-  what.from_address = fuzz::address_of(2);
-  what.sequence = 77;
-  what.updates = std::move(updates);
-  return what;
+  membership::packet packet;
+  packet.kind = kind;
+  packet.from = {{2}, {10}};
+  packet.from_address = fuzz::address_of(2);
+  packet.sequence = 77;
+  packet.updates = std::move(updates);
+  return packet;
 }
 
-/// The pieces of one input: `first` at once, each further one 300 ms after the one before.
+/// Encodes `messages` as one fuzzer input, in the record format of gossip_fixture.hpp. The first message
+/// arrives immediately, and the others follow at intervals of 300 ms.
 template <class Message>
-bytes pieces_of(const std::vector<Message>& messages) {
-  bytes all;
-  for (const auto& one : messages) {
-    const auto encoded = membership::encode(one, fuzz::cluster());
-    const fuzz::piece header{static_cast<std::uint16_t>(encoded.size() / 8),
-                             static_cast<std::uint16_t>(all.empty() ? 0 : 300)};
-    const auto* first = reinterpret_cast<const std::byte*>(&header);
-    all.insert(all.end(), first, first + sizeof header);
-    all.insert(all.end(), encoded.begin(), encoded.end());
+bytes encode_records(const std::vector<Message>& messages) {
+  bytes input;
+  for (const auto& message : messages) {
+    const auto encoded = membership::encode(message, fuzz::cluster_id());
+    const fuzz::record_header header{static_cast<std::uint16_t>(encoded.size() / 8),
+                                     static_cast<std::uint16_t>(input.empty() ? 0 : 300)};
+    const auto* header_bytes = reinterpret_cast<const std::byte*>(&header);
+    input.insert(input.end(), header_bytes, header_bytes + sizeof header);
+    input.insert(input.end(), encoded.begin(), encoded.end());
   }
-  return all;
+  return input;
 }
 
-void write_packets(const seed_folder& to) {
+void write_packets(const seed_directory& directory) {
   using membership::packet_kind;
   using membership::state;
-  auto ping = packet_of(packet_kind::ping, {offering(2)});
+  auto ping = packet_of(packet_kind::ping, {update_with_services(2)});
   ping.target = {{1}, {10}};
-  auto ping_request = packet_of(packet_kind::ping_request, {about(3)});
+  auto ping_request = packet_of(packet_kind::ping_request, {update_for(3)});
   ping_request.target = {{3}, {10}};
   ping_request.target_address = fuzz::address_of(3);
   const auto gossip = [](std::vector<membership::update> updates) {
     return packet_of(packet_kind::gossip, std::move(updates));
   };
-  auto self_accused = about(1, state::suspect);
-  to.write("ping", pieces_of<membership::packet>({ping}));
-  to.write("ping_request", pieces_of<membership::packet>({ping, ping_request}));
-  to.write("answers", pieces_of<membership::packet>(
-                          {ping, packet_of(packet_kind::ack, {}), packet_of(packet_kind::nack, {})}));
-  to.write("life_and_death",
-           pieces_of<membership::packet>({gossip({offering(2), about(3)}), gossip({about(3, state::suspect)}),
-                                          gossip({about(3, state::dead)}), gossip({about(2, state::left)})}));
-  to.write("refutation", pieces_of<membership::packet>({ping, gossip({self_accused})}));
+  auto self_suspected = update_for(1, state::suspect);
+  directory.write("ping", encode_records<membership::packet>({ping}));
+  directory.write("ping_request", encode_records<membership::packet>({ping, ping_request}));
+  directory.write("answers", encode_records<membership::packet>(
+                                 {ping, packet_of(packet_kind::ack, {}), packet_of(packet_kind::nack, {})}));
+  directory.write(
+      "life_and_death",
+      encode_records<membership::packet>(
+          {gossip({update_with_services(2), update_for(3)}), gossip({update_for(3, state::suspect)}),
+           gossip({update_for(3, state::dead)}), gossip({update_for(2, state::left)})}));
+  directory.write("refutation", encode_records<membership::packet>({ping, gossip({self_suspected})}));
 }
 
-/// Node 2, which knows some of the others, as the one that syncs with the fuzzer's node.
-struct neighbour {
-  explicit neighbour(const std::vector<membership::update>& known) {
-    core.publish({{"shop.Search", 9, 10}}, "zone-b", now, out);
-    if (known.empty()) return;
-    core.receive(packet_of_node_3(known), fuzz::address_of(3), now, out);
+/// Node 2, the peer in a push-pull sync with the node under test. `updates` describes the other cluster
+/// members that node 2 knows.
+struct sync_peer {
+  explicit sync_peer(const std::vector<membership::update>& updates) {
+    core.publish({{"shop.Search", 9, 10}}, "zone-b", now, actions);
+    if (updates.empty()) return;
+    core.receive(packet_of_node_3(updates), fuzz::address_of(3), now, actions);
   }
-  static membership::packet packet_of_node_3(const std::vector<membership::update>& known) {
-    auto told = packet_of(membership::packet_kind::gossip, known);
-    told.from = {{3}, {10}};
-    told.from_address = fuzz::address_of(3);
-    return told;
+  static membership::packet packet_of_node_3(const std::vector<membership::update>& updates) {
+    auto packet = packet_of(membership::packet_kind::gossip, updates);
+    packet.from = {{3}, {10}};
+    packet.from_address = fuzz::address_of(3);
+    return packet;
   }
 
   time_point now{};
   membership::swim core{{}, {{2}, {10}}, "node-2", fuzz::address_of(2), 7, now};
-  membership::actions out;
+  membership::actions actions;
 };
 
-/// What node 2 says in a sync in which it dials, or is dialled, until one of them has no more to say.
-std::vector<membership::sync_message> spoken(neighbour& by, membership::sync_session::side which) {
-  fuzz::gossip_stage stage;
-  std::vector<membership::sync_message> said;
-  std::optional<membership::sync_message> heard;
-  auto session = by.core.serve_sync();
-  if (which == membership::sync_session::side::initiator) {
+/// Runs a complete push-pull sync between the node under test and `peer`, which takes the given role. Returns
+/// the messages that `peer` sent.
+std::vector<membership::sync_message> record_sync(sync_peer& peer, membership::sync_session::side role) {
+  fuzz::gossip_harness harness;
+  std::vector<membership::sync_message> sent;
+  std::optional<membership::sync_message> received;
+  auto session = peer.core.serve_sync();
+  if (role == membership::sync_session::side::initiator) {
     membership::sync_message opening;
-    session = by.core.begin_sync(fuzz::address_of(1), opening);
-    said.push_back(opening);
-    heard = stage.receive(opening);
+    session = peer.core.begin_sync(fuzz::address_of(1), opening);
+    sent.push_back(opening);
+    received = harness.receive(opening);
   } else {
-    heard = stage.dial();
+    received = harness.dial();
   }
-  while (heard && !session.done()) {
-    const auto answer = by.core.receive_sync(session, *heard, by.now, by.out);
-    if (!answer || !*answer) break;
-    said.push_back(**answer);
-    heard = stage.receive(**answer);
+  while (received && !session.is_done()) {
+    const auto response = peer.core.receive_sync(session, *received, peer.now, peer.actions);
+    if (!response || !*response) break;
+    sent.push_back(**response);
+    received = harness.receive(**response);
   }
-  by.core.end_sync(session);
-  return said;
+  peer.core.end_sync(session);
+  return sent;
 }
 
-bytes exchange_bytes() {
-  neighbour alone({});
-  return membership::encode(spoken(alone, membership::sync_session::side::initiator).front(),
-                            fuzz::cluster());
+bytes first_sync_message() {
+  sync_peer peer({});
+  return membership::encode(record_sync(peer, membership::sync_session::side::initiator).front(),
+                            fuzz::cluster_id());
 }
 
-void write_syncs(const seed_folder& to) {
+void write_syncs(const seed_directory& directory) {
   using membership::state;
   using side = membership::sync_session::side;
   std::vector<membership::update> crowd;
-  for (std::uint8_t node = 3; node < 15; ++node) crowd.push_back(about(node));
-  const std::vector<membership::update> few = {offering(3), about(4, state::suspect), about(5, state::left)};
-  for (const auto& [name, known] :
+  for (std::uint8_t node = 3; node < 15; ++node) crowd.push_back(update_for(node));
+  const std::vector<membership::update> few = {update_with_services(3), update_for(4, state::suspect),
+                                               update_for(5, state::left)};
+  for (const auto& [name, updates] :
        {std::pair{"alone", std::vector<membership::update>{}}, {"few", few}, {"crowd", crowd}}) {
-    neighbour dialling(known);
-    to.write(std::string(name) + "_dials", pieces_of(spoken(dialling, side::initiator)));
-    neighbour dialled(known);
-    auto pieces = pieces_of(spoken(dialled, side::responder));
-    // An odd time before the first piece: the fuzzer's node dials.
-    if (pieces.size() >= sizeof(fuzz::piece)) pieces[offsetof(fuzz::piece, millis)] = std::byte{1};
-    to.write(std::string(name) + "_dialled", pieces);
+    sync_peer initiator(updates);
+    directory.write(std::string(name) + "_dials", encode_records(record_sync(initiator, side::initiator)));
+    sync_peer responder(updates);
+    auto records = encode_records(record_sync(responder, side::responder));
+    // Set the first record's delay to an odd number. That tells sync_fuzz.cpp to make the node under test
+    // initiate the state exchange.
+    if (records.size() >= sizeof(fuzz::record_header))
+      records[offsetof(fuzz::record_header, millis)] = std::byte{1};
+    directory.write(std::string(name) + "_dialled", records);
   }
-  membership::sync_message presence;
-  presence.kind = membership::sync_kind::ping;
-  presence.from = {{2}, {10}};
-  presence.target = {{1}, {10}};
-  to.write("presence", pieces_of(std::vector{presence}));
+  membership::sync_message ping;
+  ping.kind = membership::sync_kind::ping;
+  ping.from = {{2}, {10}};
+  ping.target = {{1}, {10}};
+  directory.write("presence", encode_records(std::vector{ping}));
 }
 
 // --- Handshakes ----------------------------------------------------------------------------------------
 
-/// One end of a wire in memory.
-class wire_end final : public net::transport_socket {
+/// One end of an in-memory connection.
+class memory_socket final : public net::transport_socket {
  public:
-  explicit wire_end(std::shared_ptr<bytes> in, std::shared_ptr<bytes> out)
-      : in_(std::move(in)), out_(std::move(out)) {}
+  explicit memory_socket(std::shared_ptr<bytes> input, std::shared_ptr<bytes> output)
+      : input_(std::move(input)), output_(std::move(output)) {}
 
   net::io_result establish() override { return {}; }
-  net::io_result read(std::span<std::byte> into) override {
-    const auto count = std::min(into.size(), in_->size() - read_);
+  net::io_result read(std::span<std::byte> buffer) override {
+    const auto count = std::min(buffer.size(), input_->size() - read_offset_);
     if (count == 0) return {net::io_result::status::want_read};
-    std::copy_n(in_->begin() + static_cast<std::ptrdiff_t>(read_), count, into.begin());
-    read_ += count;
+    std::copy_n(input_->begin() + static_cast<std::ptrdiff_t>(read_offset_), count, buffer.begin());
+    read_offset_ += count;
     return {net::io_result::status::ok, count};
   }
   net::io_result write(std::span<const iovec> pieces) override {
-    std::size_t all = 0;
-    for (const auto& each : pieces) {
-      const auto* const first = static_cast<const std::byte*>(each.iov_base);
-      out_->insert(out_->end(), first, first + each.iov_len);
-      all += each.iov_len;
+    std::size_t total = 0;
+    for (const auto& piece : pieces) {
+      const auto* const first = static_cast<const std::byte*>(piece.iov_base);
+      output_->insert(output_->end(), first, first + piece.iov_len);
+      total += piece.iov_len;
     }
-    return {net::io_result::status::ok, all};
+    return {net::io_result::status::ok, total};
   }
-  std::string problem() const override { return "none"; }
+  std::string failure_reason() const override { return "none"; }
 
  private:
-  std::shared_ptr<bytes> in_, out_;
-  std::size_t read_ = 0;
+  std::shared_ptr<bytes> input_, output_;
+  std::size_t read_offset_ = 0;
 };
 
-void write_handshakes(const seed_folder& to) {
+void write_handshakes(const seed_directory& directory) {
   using net::side;
   security::keyring keys;
   if (!keys.install(security::key::generate())) return;
-  net::tls shared(keys);
-  const auto there = std::make_shared<bytes>();
-  const auto back = std::make_shared<bytes>();
-  net::tls_transport_socket dials(shared, std::make_unique<wire_end>(back, there), side::dialling, {});
-  net::tls_transport_socket accepts(shared, std::make_unique<wire_end>(there, back), side::accepting, {});
+  net::tls tls_context(keys);
+  const auto client_bytes = std::make_shared<bytes>();
+  const auto server_bytes = std::make_shared<bytes>();
+  net::tls_transport_socket client(tls_context, std::make_unique<memory_socket>(server_bytes, client_bytes),
+                                   side::dialing, {});
+  net::tls_transport_socket server(tls_context, std::make_unique<memory_socket>(client_bytes, server_bytes),
+                                   side::accepting, {});
   for (int i = 0; i < 4; ++i) {
-    (void)dials.establish();
-    (void)accepts.establish();
+    (void)client.establish();
+    (void)server.establish();
   }
-  // As the fuzzer takes them: whose they are for, and how many come at once.
-  const auto write = [&](const std::string& name, std::byte whose, const bytes& what) {
-    bytes all{whose, std::byte{255}};
-    all.insert(all.end(), what.begin(), what.end());
-    to.write(name, all);
+  // The fuzzer expects two leading bytes, which select the side under test and the read size.
+  const auto write = [&](const std::string& name, std::byte role, const bytes& content) {
+    bytes input{role, std::byte{255}};
+    input.insert(input.end(), content.begin(), content.end());
+    directory.write(name, input);
   };
-  write("dialling", std::byte{0}, *there);
-  write("accepting", std::byte{1}, *back);
-  write("plain", std::byte{0}, saying(wire::hello{.cluster = "fuzz", .from = {{2}, {10}}, .name = "node-2"}));
+  write("dialing", std::byte{0}, *client_bytes);
+  write("accepting", std::byte{1}, *server_bytes);
+  write("plain", std::byte{0},
+        control_frame(wire::hello{.cluster = "fuzz", .from = {{2}, {10}}, .name = "node-2"}));
 }
 
 }  // namespace
 
 int main(int count, char** arguments) {
   if (count != 2) {
-    std::fputs("usage: fuzz_seeds FOLDER\n", stderr);
+    std::fputs("usage: fuzz_seeds DIRECTORY\n", stderr);
     return 2;
   }
   const std::filesystem::path corpus(arguments[1]);

@@ -9,7 +9,7 @@ troupe_add_test(gateway
     limits_test.cpp
     metrics_test.cpp
     http/openapi_test.cpp
-    page_test.cpp
+    dashboard_test.cpp
     partial_messages_test.cpp
     http/reply_test.cpp
     http/request_test.cpp

@@ -1,4 +1,4 @@
-// Services of a real node, called over HTTP.
+// Tests that call the services of a real node through the HTTP gateway.
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
@@ -16,211 +16,219 @@ using namespace std::chrono_literals;
 
 namespace {
 
-node_options with_gateway(const std::string& name) {
+node_options gateway_node_options(const std::string& name) {
   auto options = lab::options_of(name);
   options.gateway.listen = "127.0.0.1:0";
   options.gateway.cors_origins = {"https://shop.example"};
   return options;
 }
 
-/// A node that serves the lab's bench, and answers HTTP.
-struct counter {
-  counter() {
-    lab::host_bench(served, told);
-    served.mark_ready();
+/// A node that hosts `lab.Bench` and runs an HTTP gateway.
+struct gateway_fixture {
+  gateway_fixture() {
+    lab::host_bench(server, handler_state);
+    server.mark_ready();
   }
-  http::answer post(const std::string& method, const std::string& json,
-                    std::initializer_list<std::string> headers = {}) const {
-    return http::post(*served.gateway_address(), "/lab.Bench/" + method, json, headers);
+  http::response post(const std::string& method, const std::string& json,
+                      std::initializer_list<std::string> headers = {}) const {
+    return http::post(*server.gateway_address(), "/lab.Bench/" + method, json, headers);
   }
 
-  std::shared_ptr<lab::notes> told = std::make_shared<lab::notes>();
-  node served{with_gateway("counter")};
+  std::shared_ptr<lab::bench_state> handler_state = std::make_shared<lab::bench_state>();
+  node server{gateway_node_options("counter")};
 };
 
 }  // namespace
 
-TEST_CASE_FIXTURE(counter, "a method is called by POST with JSON, and answers JSON") {
-  const auto said = post("echo", R"({"text": "h\u00e9llo \u20ac"})");
-  CHECK(said.status == 200);
-  CHECK(said.head.find("Content-Type: application/json") != std::string::npos);
-  CHECK(said.body == R"({"text": "héllo €", "node": "counter"})");
+TEST_CASE_FIXTURE(gateway_fixture, "a POST with JSON parameters calls a method and returns JSON results") {
+  const auto response = post("echo", R"({"text": "h\u00e9llo \u20ac"})");
+  CHECK(response.status == 200);
+  CHECK(response.head.find("Content-Type: application/json") != std::string::npos);
+  CHECK(response.body == R"({"text": "héllo €", "node": "counter"})");
   CHECK(post("echo", "").body == R"({"text": "", "node": "counter"})");
 }
 
-TEST_CASE_FIXTURE(counter, "curl calls a method as the documentation says") {
+TEST_CASE_FIXTURE(gateway_fixture, "the documented curl command calls a method") {
   if (std::system("command -v curl > /dev/null") != 0) {
-    MESSAGE("skipped: curl is not installed; ./tools/test --all does it");
+    MESSAGE("skipped: curl is not installed; run ./tools/test --all to include this test");
     return;
   }
-  const auto line = "curl -s -H 'Content-Type: application/json' -d '{\"text\": \"hi\"}' http://" +
-                    to_string(*served.gateway_address()) + "/lab.Bench/echo";
-  FILE* const curl = ::popen(line.c_str(), "r");
+  const auto command = "curl -s -H 'Content-Type: application/json' -d '{\"text\": \"hi\"}' http://" +
+                       to_string(*server.gateway_address()) + "/lab.Bench/echo";
+  FILE* const curl = ::popen(command.c_str(), "r");
   REQUIRE(curl != nullptr);
-  char said[256] = {};
-  (void)std::fread(said, 1, sizeof said - 1, curl);
+  char output[256] = {};
+  (void)std::fread(output, 1, sizeof output - 1, curl);
   REQUIRE(::pclose(curl) == 0);
-  CHECK(std::string(said) == R"({"text": "hi", "node": "counter"})");
+  CHECK(std::string(output) == R"({"text": "hi", "node": "counter"})");
 }
 
-TEST_CASE_FIXTURE(counter, "GET calls what only reads") {
-  const auto& at = *served.gateway_address();
-  CHECK(http::get(at, "/lab.Bench/echo?message=%7B%22text%22:%22x%22%7D").body ==
+TEST_CASE_FIXTURE(gateway_fixture, "GET can call only read-only methods") {
+  const auto& address = *server.gateway_address();
+  CHECK(http::get(address, "/lab.Bench/echo?message=%7B%22text%22:%22x%22%7D").body ==
         R"({"text": "x", "node": "counter"})");
-  CHECK(http::get(at, "/lab.Bench/charge").status == 405);
-  CHECK(told->executed == 1);
+  CHECK(http::get(address, "/lab.Bench/charge").status == 405);
+  CHECK(handler_state->executed == 1);
 }
 
-TEST_CASE_FIXTURE(counter, "no method is called without what the URL says; other paths take any query") {
-  const auto& at = *served.gateway_address();
-  CHECK(http::get(at, "/lab.Bench/echo?text=x").status == 400);
+TEST_CASE_FIXTURE(
+    gateway_fixture,
+    "a method call with an unexpected query parameter is rejected but other paths ignore the query") {
+  const auto& address = *server.gateway_address();
+  CHECK(http::get(address, "/lab.Bench/echo?text=x").status == 400);
   CHECK(post("echo?message=%7B%7D", "").status == 400);
-  CHECK(told->executed == 0);
-  CHECK(http::get(at, "/lab.Bench/echo?connect=v1&encoding=json&base64=1&message=eyJ0ZXh0IjoiPz8_In0")
+  CHECK(handler_state->executed == 0);
+  CHECK(http::get(address, "/lab.Bench/echo?connect=v1&encoding=json&base64=1&message=eyJ0ZXh0IjoiPz8_In0")
             .body.starts_with(R"({"text": "???")"));
   for (const std::string path : {"/", "/live", "/metrics", "/openapi.json", "/live/lab.Bench"})
-    CHECK_MESSAGE(http::get(at, path + "?v=1").status == 200, path);
+    CHECK_MESSAGE(http::get(address, path + "?v=1").status == 200, path);
 }
 
-TEST_CASE_FIXTURE(counter, "who waits with his body is told to go on, unless it would be refused") {
-  const auto head = [](const std::string& length) {
+TEST_CASE_FIXTURE(gateway_fixture,
+                  "Expect: 100-continue gets an interim response unless the request would be rejected") {
+  const auto make_head = [](const std::string& length) {
     return "POST /lab.Bench/echo HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nExpect: "
            "100-Continue\r\nContent-Length: " +
            length + "\r\n\r\n";
   };
-  http::connection with(*served.gateway_address());
-  with.send(head("2"));
-  CHECK(with.read_until("\r\n\r\n") == "HTTP/1.1 100 Continue\r\n\r\n");
-  with.send("{}");
-  CHECK(with.read_until("counter").find("200 OK") != std::string::npos);
-  CHECK(http::say(*served.gateway_address(), head("99999999")).status == 413);
+  http::connection connection(*server.gateway_address());
+  connection.send(make_head("2"));
+  CHECK(connection.read_until("\r\n\r\n") == "HTTP/1.1 100 Continue\r\n\r\n");
+  connection.send("{}");
+  CHECK(connection.read_until("counter").find("200 OK") != std::string::npos);
+  CHECK(http::send_raw(*server.gateway_address(), make_head("99999999")).status == 413);
 }
 
 TEST_CASE(
-    "a service whose last replica has gone is unavailable at once, and its successor's interface is known") {
-  node door(with_gateway("door"));
-  const auto& at = *door.gateway_address();
-  const auto is_ready = [&] { return http::get(at, "/ready/lab.Bench").status == 200; };
+    "a service is unavailable as soon as its last replica leaves and a new replica's schema is then loaded") {
+  node gateway_node(gateway_node_options("door"));
+  const auto& address = *gateway_node.gateway_address();
+  const auto is_ready = [&] { return http::get(address, "/ready/lab.Bench").status == 200; };
   {
-    node replica(lab::options_of("replica", {to_string(door.address())}));
-    lab::host_bench(replica, std::make_shared<lab::notes>());
+    node replica(lab::options_of("replica", {to_string(gateway_node.address())}));
+    lab::host_bench(replica, std::make_shared<lab::bench_state>());
     replica.mark_ready();
-    REQUIRE(lab::eventually([&] { return http::get(at, "/lab.Bench/echo").status == 200; }));
+    REQUIRE(lab::eventually([&] { return http::get(address, "/lab.Bench/echo").status == 200; }));
   }
   REQUIRE(lab::eventually([&] { return !is_ready(); }));
   for (int i = 0; i < 2; ++i)
-    CHECK(http::get(at, "/lab.Bench/echo", {"Connect-Timeout-Ms: 200"}).status == 503);
+    CHECK(http::get(address, "/lab.Bench/echo", {"Connect-Timeout-Ms: 200"}).status == 503);
   struct successor final : lab::AideService {};
-  door.host<successor>({.name = "lab.Bench"});
-  door.mark_ready();
-  CHECK(lab::eventually([&] { return http::get(at, "/lab.Bench/urgent").status == 501; }));
+  gateway_node.host<successor>({.name = "lab.Bench"});
+  gateway_node.mark_ready();
+  CHECK(lab::eventually([&] { return http::get(address, "/lab.Bench/urgent").status == 501; }));
 }
 
-TEST_CASE_FIXTURE(counter, "metadata, a trace and a deadline reach the handler") {
-  const auto said = post("about", R"({"key": "tenant"})",
-                         {"Troupe-Meta-Tenant: a", "Connect-Timeout-Ms: 5000",
-                          "traceparent: 00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"});
-  REQUIRE(said.status == 200);
-  CHECK(said.body.find(R"("metadata": "a")") != std::string::npos);
-  CHECK(said.body.find("00-4bf92f3577b34da6a3ce929d0e0e4736-") != std::string::npos);
-  const auto left = said.body.find(R"("remainingMicros": ")");
-  REQUIRE(left != std::string::npos);
-  CHECK(std::stoll(said.body.substr(left + 20)) <= 5'000'000);
+TEST_CASE_FIXTURE(gateway_fixture,
+                  "the handler of an HTTP call receives the request's metadata, trace context and deadline") {
+  const auto response = post("about", R"({"key": "tenant"})",
+                             {"Troupe-Meta-Tenant: a", "Connect-Timeout-Ms: 5000",
+                              "traceparent: 00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"});
+  REQUIRE(response.status == 200);
+  CHECK(response.body.find(R"("metadata": "a")") != std::string::npos);
+  CHECK(response.body.find("00-4bf92f3577b34da6a3ce929d0e0e4736-") != std::string::npos);
+  const auto remaining_offset = response.body.find(R"("remainingMicros": ")");
+  REQUIRE(remaining_offset != std::string::npos);
+  CHECK(std::stoll(response.body.substr(remaining_offset + 20)) <= 5'000'000);
 }
 
-TEST_CASE("a trace's state goes on with the calls of a handler") {
+TEST_CASE("tracestate propagates to the calls that a handler makes") {
   struct relay final : lab::AideService {
-    explicit relay(client<lab::Bench> to) : bench(std::move(to)) {}
+    explicit relay(client<lab::Bench> bench_client) : bench(std::move(bench_client)) {}
     task<> urgent(context& ctx, UrgentParams::Reader, UrgentResults::Builder results) override {
-      const auto told = co_await bench.about(ctx, "tracestate");
-      results.setFacts(told.value().getFacts());
+      const auto reply = co_await bench.about(ctx, "tracestate");
+      results.setFacts(reply.value().getFacts());
     }
     client<lab::Bench> bench;
   };
-  counter it;
-  it.served.host<relay>({.name = "lab.Relay"}, it.served.client<lab::Bench>());
-  const auto said =
-      http::get(*it.served.gateway_address(), "/lab.Relay/urgent",
+  gateway_fixture fixture;
+  fixture.server.host<relay>({.name = "lab.Relay"}, fixture.server.client<lab::Bench>());
+  const auto response =
+      http::get(*fixture.server.gateway_address(), "/lab.Relay/urgent",
                 {"traceparent: 00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01", "tracestate: a=1"});
-  CHECK_MESSAGE(said.body.find(R"("metadata": "a=1")") != std::string::npos, said.body);
+  CHECK_MESSAGE(response.body.find(R"("metadata": "a=1")") != std::string::npos, response.body);
 }
 
-TEST_CASE_FIXTURE(counter, "errors say what to do, with the Connect protocol's codes") {
-  const auto& at = *served.gateway_address();
-  struct wrong {
-    http::answer said;
+TEST_CASE_FIXTURE(gateway_fixture, "error responses have an actionable message and a Connect protocol code") {
+  const auto& address = *server.gateway_address();
+  struct error_case {
+    http::response response;
     int status;
-    std::string part;
+    std::string expected_text;
   };
-  for (const auto& each : std::initializer_list<wrong>{
+  for (const auto& test_case : std::initializer_list<error_case>{
            {post("ecko", "{}"), 404, "did you mean 'echo'?"},
-           {http::post(at, "/lab.Bnech/echo", "{}"), 404,
-            "nobody serves 'lab.Bnech'; did you mean 'lab.Bench'?"},
-           {http::post(at, "/x/y", "{}"), 404, "there are lab.Bench"},
+           {http::post(address, "/lab.Bnech/echo", "{}"), 404,
+            "unknown service 'lab.Bnech'; did you mean 'lab.Bench'?"},
+           {http::post(address, "/x/y", "{}"), 404, "the known services are lab.Bench"},
            {post("echo", R"({"txet": 1})"), 400, "txet"},
            {post("echo", R"({"text": )"), 400, "invalid_argument"},
            {post("fail", R"({"how": "application"})"), 404, "no such cart"},
            {post("fail", R"({"how": "exception"})"), 500, R"("code":"internal")"},
            {post("hold", "{}", {"Connect-Timeout-Ms: 50"}), 504, R"("code":"deadline_exceeded")"},
-           {http::post(at, "/troupe.Admin/drain", "{}"), 403, "permission_denied"}}) {
-    CHECK_MESSAGE(each.said.status == each.status, each.said.body);
-    CHECK_MESSAGE(each.said.body.find(each.part) != std::string::npos, each.said.body);
+           {http::post(address, "/troupe.Admin/drain", "{}"), 403, "permission_denied"}}) {
+    CHECK_MESSAGE(test_case.response.status == test_case.status, test_case.response.body);
+    CHECK_MESSAGE(test_case.response.body.find(test_case.expected_text) != std::string::npos,
+                  test_case.response.body);
   }
 }
 
-TEST_CASE_FIXTURE(counter, "a page of another site can call nothing, unless its origin is named") {
-  const auto& at = *served.gateway_address();
+TEST_CASE_FIXTURE(gateway_fixture,
+                  "a web page from another origin cannot call methods unless its origin is allowed") {
+  const auto& address = *server.gateway_address();
   const std::string form =
       "POST /lab.Bench/charge HTTP/1.1\r\nHost: localhost\r\nContent-Type: text/plain\r\nContent-Length: "
       "2\r\n\r\n{}";
-  CHECK(http::say(at, form).status == 415);
-  const auto renamed = http::say(at, "GET /lab.Bench/echo HTTP/1.1\r\nHost: evil.example\r\n\r\n");
-  CHECK(renamed.status == 421);
-  CHECK(told->executed == 0);
-  const auto asks = [&](const std::string& origin) {
-    return http::say(at, "OPTIONS /lab.Bench/echo HTTP/1.1\r\nHost: localhost\r\nOrigin: " + origin +
-                             "\r\nAccess-Control-Request-Method: POST\r\n\r\n")
+  CHECK(http::send_raw(address, form).status == 415);
+  const auto foreign_host =
+      http::send_raw(address, "GET /lab.Bench/echo HTTP/1.1\r\nHost: evil.example\r\n\r\n");
+  CHECK(foreign_host.status == 421);
+  CHECK(handler_state->executed == 0);
+  const auto is_origin_allowed = [&](const std::string& origin) {
+    return http::send_raw(address, "OPTIONS /lab.Bench/echo HTTP/1.1\r\nHost: localhost\r\nOrigin: " +
+                                       origin + "\r\nAccess-Control-Request-Method: POST\r\n\r\n")
                .head.find("Access-Control-Allow-Origin: " + origin) != std::string::npos;
   };
-  CHECK(asks("https://shop.example"));
-  CHECK(!asks("https://evil.example"));
+  CHECK(is_origin_allowed("https://shop.example"));
+  CHECK(!is_origin_allowed("https://evil.example"));
 }
 
-TEST_CASE_FIXTURE(counter, "the gateway tells whether the node lives, is ready, and who serves what") {
-  const auto& at = *served.gateway_address();
-  CHECK(http::get(at, "/live").status == 200);
-  CHECK(lab::eventually([&] { return http::get(at, "/ready").status == 200; }));
-  CHECK(http::get(at, "/ready/lab.Bench").status == 200);
-  CHECK(http::get(at, "/ready/lab.Other").status == 503);
+TEST_CASE_FIXTURE(gateway_fixture,
+                  "the gateway reports node liveness and the readiness of the node and of each service") {
+  const auto& address = *server.gateway_address();
+  CHECK(http::get(address, "/live").status == 200);
+  CHECK(lab::eventually([&] { return http::get(address, "/ready").status == 200; }));
+  CHECK(http::get(address, "/ready/lab.Bench").status == 200);
+  CHECK(http::get(address, "/ready/lab.Other").status == 503);
 }
 
-TEST_CASE_FIXTURE(counter, "a call under way is answered before the node stops") {
-  http::connection asks(*served.gateway_address());
-  asks.send(
+TEST_CASE_FIXTURE(gateway_fixture, "an HTTP call in flight completes before the node stops") {
+  http::connection connection(*server.gateway_address());
+  connection.send(
       "POST /lab.Bench/hold HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: "
       "2\r\n\r\n{}");
-  REQUIRE(lab::eventually([&] { return told->executed == 1; }));
-  std::thread stops([this] { served.stop(); });
-  told->release = true;
-  CHECK(http::parsed(asks.read_all()).status == 200);
-  stops.join();
+  REQUIRE(lab::eventually([&] { return handler_state->executed == 1; }));
+  std::thread stop_thread([this] { server.stop(); });
+  handler_state->release = true;
+  CHECK(http::parse_response(connection.read_all()).status == 200);
+  stop_thread.join();
 }
 
-TEST_CASE("a gateway that cannot be is said when the node starts") {
-  const auto start = [](const std::string& listen) {
+TEST_CASE("a node fails to start if the gateway address is invalid or in use") {
+  const auto start_error_for = [](const std::string& listen) {
     auto options = lab::options_of("counter");
     options.gateway.listen = listen;
     try {
-      const node made(options);
+      const node server(options);
       return std::string();
-    } catch (const start_error& problem) {
-      return std::string(problem.what());
+    } catch (const start_error& failure) {
+      return std::string(failure.what());
     }
   };
-  CHECK(start("0.0.0.0:8080").find("gateway.listen") != std::string::npos);
-  CHECK(start("localhost").find("gateway.listen") != std::string::npos);
-  const node first(with_gateway("first"));
-  const auto taken = start(to_string(*first.gateway_address()));
-  CHECK_MESSAGE(taken.find("is in use by another program") != std::string::npos, taken);
+  CHECK(start_error_for("0.0.0.0:8080").find("gateway.listen") != std::string::npos);
+  CHECK(start_error_for("localhost").find("gateway.listen") != std::string::npos);
+  const node first(gateway_node_options("first"));
+  const auto port_in_use = start_error_for(to_string(*first.gateway_address()));
+  CHECK_MESSAGE(port_in_use.find("is in use by another program") != std::string::npos, port_in_use);
   CHECK(node(lab::options_of("without")).gateway_address() == nullptr);
 }

@@ -1,4 +1,5 @@
-// Readiness probes and the member list report services that are stuck, and only those.
+// Tests that readiness probes and the member list report a service as stuck if its handlers block for longer
+// than `stuck_timeout`, and not if it is merely idle or busy.
 #include <atomic>
 #include <list>
 #include <memory>
@@ -22,10 +23,10 @@ namespace {
 struct probed_node {
   explicit probed_node(const service_config& config, duration stuck_timeout = 1s)
       : server(options(stuck_timeout)) {
-    lab::host_bench(server, notes, config);
+    lab::host_bench(server, handler_state, config);
     server.mark_ready();
   }
-  ~probed_node() { notes->release = true; }
+  ~probed_node() { handler_state->release = true; }
 
   static node_options options(duration stuck_timeout) {
     auto config = lab::options_of("probed");
@@ -33,7 +34,7 @@ struct probed_node {
     config.server.stuck_timeout = stuck_timeout;
     return config;
   }
-  http::answer get(const std::string& path) const { return http::get(*server.metrics_address(), path); }
+  http::response get(const std::string& path) const { return http::get(*server.metrics_address(), path); }
   bool is_ready() const { return get("/ready").status == 200 && get("/ready/lab.Bench").status == 200; }
   bool is_reported_stuck() const {
     for (const auto* path : {"/ready", "/ready/lab.Bench"})
@@ -46,12 +47,13 @@ struct probed_node {
     bench.block(lab::bench::until_released).then([](auto) {});
   }
 
-  std::shared_ptr<lab::notes> notes = std::make_shared<lab::notes>();
+  std::shared_ptr<lab::bench_state> handler_state = std::make_shared<lab::bench_state>();
   node server;
   client<lab::Bench> bench = server.client<lab::Bench>();
 };
 
-/// The stuck services of all members, as `troupe members` gets them from `observer`.
+/// Asks the node `observer` for the cluster's member list, and returns the concatenated names of all services
+/// that the list marks as stuck.
 std::string stuck_services_seen_by(const node& observer) {
   const auto reply = observer.client<admin::Admin>().members().to_node(observer.self().node).wait();
   std::string names;
@@ -62,25 +64,29 @@ std::string stuck_services_seen_by(const node& observer) {
 
 }  // namespace
 
-TEST_CASE("a stuck service is not ready on any placement, and recovers when its handler returns") {
+TEST_CASE("a stuck service is not ready under any placement and recovers when its handler returns") {
   std::list<probed_node> nodes;
-  for (const auto where : {placement::pool, placement::thread, placement::event_loop})
-    nodes.emplace_back(service_config{.runs_on = where});
+  for (const auto runs_on : {placement::pool, placement::thread, placement::event_loop})
+    nodes.emplace_back(service_config{.runs_on = runs_on});
   const node peer(lab::options_of("peer", {lab::address_of(nodes.front().server)}));
-  for (const auto& each : nodes) each.block_one_handler();
-  for (const auto& each : nodes) {
-    CHECK(eventually([&] { return each.is_reported_stuck(); }));
-    CHECK(each.get("/live").status == 200);
+  for (const auto& probed : nodes) probed.block_one_handler();
+  for (const auto& probed : nodes) {
+    CHECK(eventually([&] { return probed.is_reported_stuck(); }));
+    CHECK(probed.get("/live").status == 200);
   }
   CHECK(eventually([&] { return stuck_services_seen_by(peer) == "lab.Bench"; }));
-  nodes.front().server.host<lab::aide>({}, std::string("probed"));  // this publishes the services again
+  // Hosting another service makes the node publish its service list again, which must not clear the stuck
+  // state.
+  nodes.front().server.host<lab::aide>({}, std::string("probed"));
   CHECK(nodes.front().is_reported_stuck());
-  for (const auto& each : nodes) each.notes->release = true;
-  for (const auto& each : nodes) CHECK(eventually([&] { return each.is_ready(); }));
+  for (const auto& probed : nodes) probed.handler_state->release = true;
+  for (const auto& probed : nodes) CHECK(eventually([&] { return probed.is_ready(); }));
   CHECK(eventually([&] { return stuck_services_seen_by(peer).empty(); }));
 }
 
-TEST_CASE("a service that is idle, busy, awaiting, or has a working instance left stays ready") {
+TEST_CASE(
+    "a service is not reported as stuck if it is merely idle, busy or suspended, or has a working instance "
+    "left") {
   constexpr auto stuck_timeout = 2s;
   const probed_node idle({}, stuck_timeout), busy({}, stuck_timeout), awaiting({}, stuck_timeout);
   const probed_node partly_stuck({.runs_on = placement::thread, .instances = 2}, stuck_timeout);
@@ -89,7 +95,7 @@ TEST_CASE("a service that is idle, busy, awaiting, or has a working instance lef
   const auto end = std::chrono::steady_clock::now() + stuck_timeout + 1500ms;
   while (std::chrono::steady_clock::now() < end) {
     busy.bench.block(100).then([](auto) {});
-    for (const auto* each : {&idle, &busy, &awaiting, &partly_stuck}) REQUIRE(each->is_ready());
+    for (const auto* probed : {&idle, &busy, &awaiting, &partly_stuck}) REQUIRE(probed->is_ready());
     std::this_thread::sleep_for(90ms);
   }
   CHECK(partly_stuck.bench.echo("").wait());

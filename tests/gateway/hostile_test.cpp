@@ -1,4 +1,5 @@
-// What strangers send to the gateway's port: it refuses, stays within its bounds, and others are served.
+// Tests that the gateway rejects malformed and abusive requests, stays within its limits, and keeps serving
+// other clients.
 #include <memory>
 #include <string>
 #include <thread>
@@ -14,12 +15,14 @@ using namespace troupe;
 
 namespace {
 
-struct besieged {
-  besieged() { lab::host_bench(served, told); }
-  const endpoint& at() const { return *served.gateway_address(); }
-  bool serves() const { return http::post(at(), "/lab.Bench/echo", R"({"text":"x"})").status == 200; }
+struct strict_limits_fixture {
+  strict_limits_fixture() { lab::host_bench(server, handler_state); }
+  const endpoint& address() const { return *server.gateway_address(); }
+  bool is_serving() const {
+    return http::post(address(), "/lab.Bench/echo", R"({"text":"x"})").status == 200;
+  }
 
-  static node_options bounded() {
+  static node_options strict_options() {
     auto options = lab::options_of("besieged");
     options.gateway.listen = options.gateway.rpc_listen = options.gateway.metrics_listen = "127.0.0.1:0";
     options.gateway.max_body_bytes = 10'000;
@@ -30,149 +33,166 @@ struct besieged {
     options.gateway.header_timeout = std::chrono::seconds(2);
     return options;
   }
-  std::shared_ptr<lab::notes> told = std::make_shared<lab::notes>();
-  node served{bounded()};
+  std::shared_ptr<lab::bench_state> handler_state = std::make_shared<lab::bench_state>();
+  node server{strict_options()};
 };
 
-const std::string beginning =
+const std::string echo_request_head =
     "POST /lab.Bench/echo HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n";
 
 }  // namespace
 
-TEST_CASE_FIXTURE(besieged, "requests that are none are refused") {
+TEST_CASE_FIXTURE(strict_limits_fixture, "malformed HTTP requests are rejected") {
   const std::string long_header =
       "GET /live HTTP/1.1\r\nHost: localhost\r\nX: " + std::string(1 << 20, 'x') + "\r\n\r\n";
   for (const std::string& bytes : std::vector<std::string>{
            "", "\r\n\r\n", "hello", "GET\r\n\r\n", std::string(1000, '\0'), long_header,
-           beginning + "Content-Length: 2\r\nContent-Length: 3\r\n\r\n{}x",
-           beginning + "Content-Length: 2\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
-           beginning + "Content-Length: -1\r\n\r\n", beginning + "Transfer-Encoding: chunked\r\n\r\nzz\r\n",
-           beginning + "Content-Length: 10\r\n\r\n{}"}) {
-    const auto said = http::say(at(), bytes);
-    CHECK_MESSAGE((said.status == 0 || (said.status >= 400 && said.status < 600)), bytes.substr(0, 300),
-                  said.status);
-    CHECK(serves());
+           echo_request_head + "Content-Length: 2\r\nContent-Length: 3\r\n\r\n{}x",
+           echo_request_head + "Content-Length: 2\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
+           echo_request_head + "Content-Length: -1\r\n\r\n",
+           echo_request_head + "Transfer-Encoding: chunked\r\n\r\nzz\r\n",
+           echo_request_head + "Content-Length: 10\r\n\r\n{}"}) {
+    const auto response = http::send_raw(address(), bytes);
+    CHECK_MESSAGE((response.status == 0 || (response.status >= 400 && response.status < 600)),
+                  bytes.substr(0, 300), response.status);
+    CHECK(is_serving());
   }
 }
 
-TEST_CASE_FIXTURE(besieged, "who sends a request of two lengths hears why before the connection ends") {
-  http::connection with(at());
-  with.send(beginning + "Content-Length: 2\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n");
-  const auto said = http::parsed(with.read_all());
-  CHECK(said.status == 400);
-  CHECK(said.body.find("not both") != std::string::npos);
+TEST_CASE_FIXTURE(strict_limits_fixture,
+                  "a request with conflicting length headers gets an error before the connection closes") {
+  http::connection connection(address());
+  connection.send(echo_request_head + "Content-Length: 2\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n");
+  const auto response = http::parse_response(connection.read_all());
+  CHECK(response.status == 400);
+  CHECK(response.body.find("has both Content-Length and Transfer-Encoding") != std::string::npos);
 }
 
-TEST_CASE_FIXTURE(besieged, "JSON that is too deep, too large or none is refused") {
-  const auto post = [&](const std::string& json) { return http::post(at(), "/lab.Bench/walk", json).status; };
+TEST_CASE_FIXTURE(strict_limits_fixture,
+                  "a JSON request body is rejected if it is nested too deeply, too large or invalid") {
+  const auto post = [&](const std::string& json) {
+    return http::post(address(), "/lab.Bench/walk", json).status;
+  };
   std::string deep;
   for (int i = 0; i < 900; ++i) deep += R"({"tree":)";
   CHECK(post(deep) == 400);
   CHECK(post(deep + "{}" + std::string(900, '}')) == 400);
   CHECK(post(std::string(9'000, '[')) == 400);
-  CHECK(http::post(at(), "/lab.Bench/echo", "{\"text\": \"\xff\xfe\"}").status == 400);
-  CHECK(http::post(at(), "/lab.Bench/bulk", R"({"bytes": 1e400})").status == 400);
+  CHECK(http::post(address(), "/lab.Bench/echo", "{\"text\": \"\xff\xfe\"}").status == 400);
+  CHECK(http::post(address(), "/lab.Bench/bulk", R"({"bytes": 1e400})").status == 400);
   CHECK(post(std::string(20'000, ' ')) == 413);
-  CHECK(serves());
+  CHECK(is_serving());
 }
 
-TEST_CASE_FIXTURE(besieged, "a body that is too long or never ends is refused, also without a length") {
-  const std::string piece = "1000\r\n" + std::string(0x1000, ' ') + "\r\n";
-  CHECK(http::say(at(), beginning + "Transfer-Encoding: chunked\r\n\r\n" + piece + piece + piece).status ==
-        413);
-  http::connection slow(at());
-  slow.send(beginning + "Content-Length: 100\r\n\r\n{");
-  CHECK(http::parsed(slow.read_until("\r\n\r\n")).status == 408);
-  CHECK(serves());
+TEST_CASE_FIXTURE(strict_limits_fixture,
+                  "an oversized chunked body and a body that never completes are rejected") {
+  const std::string chunk = "1000\r\n" + std::string(0x1000, ' ') + "\r\n";
+  CHECK(http::send_raw(address(),
+                       echo_request_head + "Transfer-Encoding: chunked\r\n\r\n" + chunk + chunk + chunk)
+            .status == 413);
+  http::connection slow(address());
+  slow.send(echo_request_head + "Content-Length: 100\r\n\r\n{");
+  CHECK(http::parse_response(slow.read_until("\r\n\r\n")).status == 408);
+  CHECK(is_serving());
 }
 
-TEST_CASE_FIXTURE(besieged, "connections beyond the bound are closed, and room comes back") {
+TEST_CASE_FIXTURE(strict_limits_fixture, "connections beyond the limit are closed and the gateway recovers") {
   {
     std::vector<std::unique_ptr<http::connection>> idle;
-    for (int i = 0; i < 40; ++i) idle.push_back(std::make_unique<http::connection>(at()));
+    for (int i = 0; i < 40; ++i) idle.push_back(std::make_unique<http::connection>(address()));
     CHECK(idle.front()->read_all().empty());
   }
-  CHECK(lab::eventually([&] { return serves(); }));
+  CHECK(lab::eventually([&] { return is_serving(); }));
 }
 
-TEST_CASE_FIXTURE(besieged, "silent connections at any port lock out neither calls nor probes") {
-  http::connection in_flight(at());
+TEST_CASE_FIXTURE(strict_limits_fixture,
+                  "idle connections on any port block neither calls nor health probes") {
+  http::connection in_flight(address());
   in_flight.send("GET /lab.Bench/hold HTTP/1.1\r\nHost: localhost\r\n\r\n");
-  REQUIRE(lab::eventually([&] { return told->executed == 1; }));
-  for (const auto* port : {served.rpc_address(), served.metrics_address(), &at()}) {
-    std::vector<std::unique_ptr<http::connection>> silent(40);
-    for (auto& connection : silent) connection = std::make_unique<http::connection>(*port);
-    CHECK(silent[19]->read_all().empty());  // evicted, even at the RPC port, which has no idle timeout
-    CHECK(serves());
-    CHECK(http::get(*served.metrics_address(), "/live").status == 200);
+  REQUIRE(lab::eventually([&] { return handler_state->executed == 1; }));
+  for (const auto* port : {server.rpc_address(), server.metrics_address(), &address()}) {
+    std::vector<std::unique_ptr<http::connection>> idle(40);
+    for (auto& connection : idle) connection = std::make_unique<http::connection>(*port);
+    // The gateway must have closed this idle connection to admit newer ones. On the RPC port, which has no
+    // idle timeout, nothing else could have closed it.
+    CHECK(idle[19]->read_all().empty());
+    CHECK(is_serving());
+    CHECK(http::get(*server.metrics_address(), "/live").status == 200);
   }
-  told->release = true;
-  CHECK(http::parsed(in_flight.read_until("\r\n\r\n")).status == 200);
+  handler_state->release = true;
+  CHECK(http::parse_response(in_flight.read_until("\r\n\r\n")).status == 200);
 }
 
-TEST_CASE_FIXTURE(besieged,
-                  "headers that are too long or drip for ever are refused, and others are served meanwhile") {
-  CHECK(http::get(at(), "/live", {"X: " + std::string(2000, 'x')}).status == 431);
-  http::connection slow(at());
-  slow.send(beginning);
-  const std::jthread dripping([&](const std::stop_token& over) {
-    for (; !over.stop_requested(); std::this_thread::sleep_for(std::chrono::milliseconds(50))) slow.send("x");
+TEST_CASE_FIXTURE(
+    strict_limits_fixture,
+    "headers that are too large or arrive too slowly are rejected while other clients are served") {
+  CHECK(http::get(address(), "/live", {"X: " + std::string(2000, 'x')}).status == 431);
+  http::connection slow(address());
+  slow.send(echo_request_head);
+  const std::jthread slow_sender([&](const std::stop_token& stop) {
+    for (; !stop.stop_requested(); std::this_thread::sleep_for(std::chrono::milliseconds(50))) slow.send("x");
   });
-  CHECK(serves());
-  const auto began = std::chrono::steady_clock::now();
+  CHECK(is_serving());
+  const auto started = std::chrono::steady_clock::now();
   CHECK(slow.read_all().empty());
-  CHECK(std::chrono::steady_clock::now() - began < std::chrono::seconds(14));  // it was closed, by this limit
+  // The 2 s `header_timeout` must have closed the connection, although header bytes kept arriving.
+  CHECK(std::chrono::steady_clock::now() - started < std::chrono::seconds(14));
 }
 
-TEST_CASE_FIXTURE(besieged,
-                  "calls beyond the bound are refused unexecuted, and health is told all the same") {
-  http::connection one(at()), other(at());
-  for (auto* each : {&one, &other}) each->send("GET /lab.Bench/hold HTTP/1.1\r\nHost: localhost\r\n\r\n");
-  REQUIRE(lab::eventually([&] { return told->executed == 2; }));
-  CHECK(http::get(at(), "/lab.Bench/echo").status == 429);
-  CHECK(http::get(at(), "/live").status == 200);
-  told->release = true;
-  CHECK(lab::eventually([&] { return serves(); }));
+TEST_CASE_FIXTURE(strict_limits_fixture,
+                  "calls beyond the limit are rejected unexecuted while health probes still succeed") {
+  http::connection first(address()), second(address());
+  for (auto* connection : {&first, &second})
+    connection->send("GET /lab.Bench/hold HTTP/1.1\r\nHost: localhost\r\n\r\n");
+  REQUIRE(lab::eventually([&] { return handler_state->executed == 2; }));
+  CHECK(http::get(address(), "/lab.Bench/echo").status == 429);
+  CHECK(http::get(address(), "/live").status == 200);
+  handler_state->release = true;
+  CHECK(lab::eventually([&] { return is_serving(); }));
 }
 
-TEST_CASE_FIXTURE(besieged, "short headers that take much memory to parse are rejected, also if pipelined") {
+TEST_CASE_FIXTURE(strict_limits_fixture,
+                  "many short headers that are expensive to parse are rejected even if pipelined") {
   const std::string probe = "GET /live HTTP/1.1\r\nHost: localhost\r\n";
   for (const auto& [line, count] :
        {std::pair("a:\n", 100), std::pair("a:\r", 100), std::pair("Accept: a\r\n", 20)}) {
-    const std::string header = line;  // clang 14 cannot capture a structured binding
+    const std::string header = line;  // Clang 14 cannot capture a structured binding.
     CAPTURE(header);
     auto requests = probe + "Accept: a\r\nAccept: b\r\n\r\n" + probe;
     for (int i = 0; i < count; ++i) requests += header;
-    http::connection client(*served.metrics_address());
+    http::connection client(*server.metrics_address());
     client.send(requests + "a:\r\n\r\n");
-    const auto responses = http::parsed(client.read_all());
+    const auto responses = http::parse_response(client.read_all());
     CHECK(responses.status == 200);
     CHECK(responses.body.find("HTTP/1.1 431") != std::string::npos);
     CHECK(responses.body.find("gateway.max_header_bytes") != std::string::npos);
   }
 }
 
-TEST_CASE_FIXTURE(besieged, "the lines of a body do not count as headers, whether it is read or skipped") {
+TEST_CASE_FIXTURE(strict_limits_fixture,
+                  "body lines do not count as headers whether the body is read or skipped") {
   std::string body = "{";
   for (int i = 0; i < 3000; ++i) body += " \n";
-  const auto rest = "Content-Length: " + std::to_string(body.size() + 1) + "\r\n\r\n" + body + "}";
-  const auto responses = http::say(at(), beginning + rest + "POST /nothing HTTP/1.1\r\nHost: localhost\r\n" +
-                                             rest + "GET /live HTTP/1.1\r\nHost: localhost\r\n\r\n");
+  const auto length_and_body = "Content-Length: " + std::to_string(body.size() + 1) + "\r\n\r\n" + body + "}";
+  const auto responses = http::send_raw(
+      address(), echo_request_head + length_and_body + "POST /nothing HTTP/1.1\r\nHost: localhost\r\n" +
+                     length_and_body + "GET /live HTTP/1.1\r\nHost: localhost\r\n\r\n");
   CHECK(responses.status == 200);
   CHECK(responses.body.ends_with(R"({"status":"live"})"));
 }
 
-TEST_CASE_FIXTURE(besieged, "a client that pipelines requests without pause does not starve others") {
+TEST_CASE_FIXTURE(strict_limits_fixture,
+                  "a client that pipelines requests without pause does not starve others") {
   std::string requests;
   for (int i = 0; i < 5000; ++i) requests += "GET /live HTTP/1.1\r\nHost: localhost\r\n\r\n";
-  http::connection flood(at());
+  http::connection flood(address());
   flood.send(requests);
   flood.read_until("live");
   const std::jthread reader([&] { flood.read_all(); });
   std::jthread writer([&](const std::stop_token& stop) {
     while (!stop.stop_requested()) flood.send(requests);
   });
-  CHECK(serves());
+  CHECK(is_serving());
   writer.request_stop();
   flood.abort();
 }

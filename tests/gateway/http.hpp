@@ -1,4 +1,5 @@
-// HTTP as bytes: what a test sends, and what comes back, whatever a well-behaved client would do.
+// A raw HTTP client for tests. It sends arbitrary bytes, including requests that a real client would never
+// send.
 #pragma once
 
 #include <chrono>
@@ -19,83 +20,87 @@ namespace http {
 
 class connection {
  public:
-  /// `source` is a loopback address to connect from. Empty: the kernel chooses.
-  explicit connection(const troupe::endpoint& to, const std::string& source = "")
+  /// Connects to `server` from the loopback IP address `source`, or from one that the kernel chooses if
+  /// `source` is empty.
+  explicit connection(const troupe::endpoint& server, const std::string& source = "")
       : fd_(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
     if (!source.empty()) {
-      const auto own = troupe::net::to_kernel(troupe::parse_endpoint(source + ":0").value());
-      REQUIRE(::bind(fd_.get(), own.get(), own.size) == 0);
+      const auto local_address =
+          troupe::net::to_socket_address(troupe::parse_endpoint(source + ":0").value());
+      REQUIRE(::bind(fd_.get(), local_address.get(), local_address.size) == 0);
     }
-    const auto address = troupe::net::to_kernel(to);
+    const auto address = troupe::net::to_socket_address(server);
     REQUIRE(::connect(fd_.get(), address.get(), address.size) == 0);
-    const timeval patience{.tv_sec = 20, .tv_usec = 0};
-    ::setsockopt(fd_.get(), SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
+    const timeval read_timeout{.tv_sec = 20, .tv_usec = 0};
+    ::setsockopt(fd_.get(), SOL_SOCKET, SO_RCVTIMEO, &read_timeout, sizeof read_timeout);
   }
 
   void send(std::string_view bytes) {
     while (!bytes.empty()) {
       const auto sent = ::send(fd_.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
-      if (sent <= 0) return;  // it has been closed
+      if (sent <= 0) return;  // The peer has closed the connection.
       bytes.remove_prefix(static_cast<std::size_t>(sent));
     }
   }
-  void end() { ::shutdown(fd_.get(), SHUT_WR); }
-  /// Also wakes threads that are blocked on this connection.
+  void close_write() { ::shutdown(fd_.get(), SHUT_WR); }
+  /// Shuts down both directions, which also wakes threads that are blocked on this connection.
   void abort() { ::shutdown(fd_.get(), SHUT_RDWR); }
-  /// What comes until `text` is in it, or nothing comes any more.
+  /// Reads until `text` has arrived, the peer closes the connection, or a read times out. Returns all bytes
+  /// received since the connection was opened.
   std::string read_until(std::string_view text) {
-    while (seen_.find(text) == std::string::npos && read()) continue;
-    return seen_;
+    while (received_.find(text) == std::string::npos && read_some()) continue;
+    return received_;
   }
   std::string read_all() {
-    while (read()) continue;
-    return seen_;
+    while (read_some()) continue;
+    return received_;
   }
 
  private:
-  bool read() {
-    char some[4096];
-    const auto got = ::recv(fd_.get(), some, sizeof some, 0);
-    if (got > 0) seen_.append(some, static_cast<std::size_t>(got));
-    return got > 0;
+  bool read_some() {
+    char buffer[4096];
+    const auto count = ::recv(fd_.get(), buffer, sizeof buffer, 0);
+    if (count > 0) received_.append(buffer, static_cast<std::size_t>(count));
+    return count > 0;
   }
 
   troupe::net::owned_fd fd_;
-  std::string seen_;
+  std::string received_;
 };
 
-struct answer {
-  int status = 0;  // 0: none came
+struct response {
+  int status = 0;  // 0 if no response arrived
   std::string head, body;
 };
 
-inline answer parsed(const std::string& all) {
-  const auto end = all.find("\r\n\r\n");
-  if (!all.starts_with("HTTP/1.1 ") || end == std::string::npos) return {};
-  return {std::atoi(all.c_str() + 9), all.substr(0, end), all.substr(end + 4)};
+inline response parse_response(const std::string& bytes) {
+  const auto head_end = bytes.find("\r\n\r\n");
+  if (!bytes.starts_with("HTTP/1.1 ") || head_end == std::string::npos) return {};
+  return {std::atoi(bytes.c_str() + 9), bytes.substr(0, head_end), bytes.substr(head_end + 4)};
 }
 
-inline answer say(const troupe::endpoint& to, std::string_view bytes) {
-  connection with(to);
-  with.send(bytes);
-  with.end();
-  return parsed(with.read_all());
+/// Sends `bytes` on a new connection, half-closes it, and returns the response.
+inline response send_raw(const troupe::endpoint& server, std::string_view bytes) {
+  connection client(server);
+  client.send(bytes);
+  client.close_write();
+  return parse_response(client.read_all());
 }
 
-/// Of a request that is all right; `headers` are whole lines without their ends.
-inline answer get(const troupe::endpoint& to, const std::string& path,
-                  std::initializer_list<std::string> headers = {}) {
+/// Sends a well-formed GET request. Each of `headers` is a complete header line without the trailing CRLF.
+inline response get(const troupe::endpoint& server, const std::string& path,
+                    std::initializer_list<std::string> headers = {}) {
   std::string bytes = "GET " + path + " HTTP/1.1\r\nHost: localhost\r\n";
-  for (const auto& each : headers) bytes += each + "\r\n";
-  return say(to, bytes + "\r\n");
+  for (const auto& header : headers) bytes += header + "\r\n";
+  return send_raw(server, bytes + "\r\n");
 }
-inline answer post(const troupe::endpoint& to, const std::string& path, const std::string& json,
-                   std::initializer_list<std::string> headers = {}) {
+inline response post(const troupe::endpoint& server, const std::string& path, const std::string& json,
+                     std::initializer_list<std::string> headers = {}) {
   std::string bytes = "POST " + path +
                       " HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: " +
                       std::to_string(json.size()) + "\r\n";
-  for (const auto& each : headers) bytes += each + "\r\n";
-  return say(to, bytes + "\r\n" + json);
+  for (const auto& header : headers) bytes += header + "\r\n";
+  return send_raw(server, bytes + "\r\n" + json);
 }
 
 }  // namespace http

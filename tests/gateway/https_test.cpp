@@ -1,4 +1,5 @@
-// HTTPS at the gateway: client certificates, protocol versions, and reloading the server's certificate.
+// Tests for HTTPS at the gateway: client certificates, protocol versions, and reloading the server's
+// certificate.
 #include <csignal>
 #include <filesystem>
 #include <memory>
@@ -20,10 +21,11 @@ using test::test_certificate;
 
 namespace {
 
-/// One connection. It does not verify the server.
+/// A client for one HTTPS connection. It does not verify the server's certificate.
 class https_client {
  public:
-  /// `chain` is the client's certificate followed by its issuers, or empty.
+  /// Connects to the gateway of `server`. `chain` is the client's certificate followed by its issuers, or
+  /// empty to connect without a certificate.
   https_client(const node& server, const std::vector<test_certificate>& chain, int version = TLS1_3_VERSION) {
     const std::unique_ptr<SSL_CTX, decltype(&SSL_CTX_free)> context(SSL_CTX_new(TLS_client_method()),
                                                                     &SSL_CTX_free);
@@ -48,7 +50,7 @@ class https_client {
     std::signal(SIGPIPE, on_broken_pipe_);
   }
 
-  /// Returns the status of the response, or 0 if the connection has ended.
+  /// Sends a POST request, and returns the HTTP status of the response, or 0 if the connection is closed.
   int post(const std::string& path, const std::string& body = "") {
     const auto request = "POST " + path +
                          " HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n" +
@@ -63,7 +65,7 @@ class https_client {
     return std::stoi(head.substr(9));
   }
   int echo(const std::string& text = "hi") { return post("/lab.Bench/echo", R"({"text": ")" + text + "\"}"); }
-  bool sees(const test_certificate& server) const {
+  bool is_server_certificate(const test_certificate& server) const {
     const auto* const presented = SSL_get0_peer_certificate(session_.get());
     return presented != nullptr && X509_cmp(presented, server.x509.get()) == 0;
   }
@@ -77,7 +79,7 @@ class https_client {
 
 struct https_gateway {
   https_gateway() {
-    secret.update(own.key_pem, own.pem, ca.pem);
+    secret.update(server_cert.key_pem, server_cert.pem, ca.pem);
     options.gateway.listen = "127.0.0.1:0";
     options.gateway.certificate = secret.files().certificate;
     options.gateway.certificate_key = secret.files().key;
@@ -85,7 +87,7 @@ struct https_gateway {
     options.log = {.level = "warn", .sink = log};
   }
   const node& start() {
-    lab::host_bench(server.emplace(options), std::make_shared<lab::notes>());
+    lab::host_bench(server.emplace(options), std::make_shared<lab::bench_state>());
     server->mark_ready();
     return *server;
   }
@@ -97,8 +99,8 @@ struct https_gateway {
 
   const std::string ann_uri = "URI:spiffe://lab/client/ann";
   const test_certificate ca = test_certificate::root();
-  const test_certificate own = ca.issue({"DNS:localhost"});
-  const test_certificate ann = ca.issue({ann_uri});
+  const test_certificate server_cert = ca.issue({"DNS:localhost"});
+  const test_certificate ann_cert = ca.issue({ann_uri});
   test::secret_volume secret;
   std::shared_ptr<spdlog::sinks::ringbuffer_sink_mt> log =
       std::make_shared<spdlog::sinks::ringbuffer_sink_mt>(100);
@@ -108,83 +110,85 @@ struct https_gateway {
 
 }  // namespace
 
-TEST_CASE_FIXTURE(https_gateway, "HTTPS identifies a client by the one SPIFFE ID of its certificate") {
+TEST_CASE_FIXTURE(https_gateway, "HTTPS identifies a client by the single SPIFFE ID in its certificate") {
   const auto& gateway = start();
   const auto status_for = [&](const std::vector<test_certificate>& chain) {
     return https_client(gateway, chain).echo();
   };
-  CHECK(status_for({ann}) == 200);
+  CHECK(status_for({ann_cert}) == 200);
   CHECK(count_warnings("certificate") == 0);
   CHECK(status_for({}) == 0);
   CHECK(status_for({ca.issue({"", "client:ann"})}) == 0);
   CHECK(status_for({ca.issue({"URI:spiffe://staging/client/ann", "client:ann"})}) == 0);
   CHECK(status_for({ca.issue({ann_uri + ",URI:spiffe://lab/operator/ann", "client:ann"})}) == 0);
-  CHECK(status_for({ca.issue({.alt_names = ann_uri, .seconds = -10})}) == 0);
+  CHECK(status_for({ca.issue({.alt_names = ann_uri, .validity_seconds = -10})}) == 0);
   CHECK(status_for({test_certificate::root().issue({ann_uri})}) == 0);
-  CHECK(status_for({ann.issue({ann_uri, "forged"}), ann}) == 0);
+  CHECK(status_for({ann_cert.issue({ann_uri, "forged"}), ann_cert}) == 0);
   CHECK(lab::eventually([&] { return count_warnings("rejected a client certificate") > 0; }));
   CHECK(https_client(gateway, {ca.issue({ann_uri, "operator:ann"})}).post("/api/drain") == 403);
   CHECK(https_client(gateway, {ca.issue({"URI:spiffe://lab/operator/ann", "Ann"})}).post("/api/drain") ==
         200);
 }
 
-TEST_CASE_FIXTURE(https_gateway, "HTTPS needs TLS 1.2 or later, and carries large messages whole") {
+TEST_CASE_FIXTURE(https_gateway, "HTTPS requires TLS 1.2 or later and transfers large messages intact") {
   const auto& gateway = start();
-  CHECK(https_client(gateway, {ann}, TLS1_1_VERSION).echo() == 0);
+  CHECK(https_client(gateway, {ann_cert}, TLS1_1_VERSION).echo() == 0);
   std::string text;
   for (int i = 0; text.size() < (300u << 10); ++i) text += std::to_string(i) + " ";
   for (const int version : {TLS1_2_VERSION, TLS1_3_VERSION}) {
-    https_client client(gateway, {ann}, version);
+    https_client client(gateway, {ann_cert}, version);
     CHECK(client.echo(text) == 200);
     CHECK(client.response.find(text) != std::string::npos);
     CHECK(client.echo() == 200);
   }
 }
 
-TEST_CASE_FIXTURE(https_gateway, "an HTTPS connection ends when an intermediate certificate expires") {
+TEST_CASE_FIXTURE(https_gateway, "an HTTPS connection is closed when an intermediate certificate expires") {
   const auto& gateway = start();
-  https_client lasting(gateway, {ann});
-  const auto issuer = ca.issue({.common_name = "issuer", .seconds = 4, .is_ca = true});
+  https_client long_lived(gateway, {ann_cert});
+  const auto issuer = ca.issue({.common_name = "issuer", .validity_seconds = 4, .is_ca = true});
   https_client expiring(gateway, {issuer.issue({ann_uri}), issuer});
   CHECK(expiring.echo() == 200);
-  CHECK(lab::eventually([&] { return lasting.echo() == 200 && expiring.echo() == 0; }));
-  CHECK(lasting.echo() == 200);
+  CHECK(lab::eventually([&] { return long_lived.echo() == 200 && expiring.echo() == 0; }));
+  CHECK(long_lived.echo() == 200);
 }
 
-TEST_CASE_FIXTURE(https_gateway, "an HTTPS connection ends when its CA is removed, and others stay open") {
+TEST_CASE_FIXTURE(https_gateway, "removing a CA closes only the HTTPS connections that depend on it") {
   const auto other_ca = test_certificate::root();
   const auto removed_ca = ca.issue({.common_name = "issuer", .is_ca = true});
-  secret.update(own.key_pem, own.pem, removed_ca.pem + other_ca.pem);
+  secret.update(server_cert.key_pem, server_cert.pem, removed_ca.pem + other_ca.pem);
   const auto& gateway = start();
   https_client revoked(gateway, {removed_ca.issue({ann_uri})});
   https_client trusted(gateway, {other_ca.issue({ann_uri})});
   CHECK(revoked.echo() == 200);
-  secret.update(own.key_pem, own.pem, other_ca.pem);
+  secret.update(server_cert.key_pem, server_cert.pem, other_ca.pem);
   CHECK(lab::eventually([&] { return trusted.echo() == 200 && revoked.echo() == 0; }));
   CHECK(trusted.echo() == 200);
 }
 
-TEST_CASE_FIXTURE(https_gateway, "the gateway does not use an expired certificate") {
-  const auto expired = ca.issue({.alt_names = "DNS:localhost", .seconds = -10});
+TEST_CASE_FIXTURE(https_gateway, "the gateway does not start with an expired certificate") {
+  const auto expired = ca.issue({.alt_names = "DNS:localhost", .validity_seconds = -10});
   secret.update(expired.key_pem, expired.pem, ca.pem);
   CHECK_THROWS_WITH_AS(node{options}, doctest::Contains("has expired; renew it"), start_error);
 }
 
-TEST_CASE_FIXTURE(https_gateway, "the gateway rejects a mismatched or exposed key, and reloads a good one") {
+TEST_CASE_FIXTURE(https_gateway,
+                  "the gateway rejects a mismatched or world-readable key and reloads a valid one") {
   const auto renewed = ca.issue({"DNS:localhost"});
   std::filesystem::permissions(secret.files().key, std::filesystem::perms::all);
   CHECK_THROWS_WITH_AS(node{options}, doctest::Contains("tls.key has mode 0777"), start_error);
-  secret.update(own.key_pem, renewed.pem, ca.pem);
-  CHECK_THROWS_WITH_AS(node{options}, doctest::Contains("no certificate of its private key"), start_error);
+  secret.update(server_cert.key_pem, renewed.pem, ca.pem);
+  CHECK_THROWS_WITH_AS(node{options}, doctest::Contains("no certificate matches the private key"),
+                       start_error);
 
-  secret.update(own.key_pem, own.pem, ca.pem);
+  secret.update(server_cert.key_pem, server_cert.pem, ca.pem);
   const auto& gateway = start();
-  secret.update(own.key_pem, renewed.pem, ca.pem);
-  https_client client(gateway, {ann});
-  CHECK(client.sees(own));
+  secret.update(server_cert.key_pem, renewed.pem, ca.pem);
+  https_client client(gateway, {ann_cert});
+  CHECK(client.is_server_certificate(server_cert));
   CHECK(client.echo() == 200);
-  CHECK(lab::eventually([&] { return count_warnings("keeps its previous certificate") == 1; }));
+  CHECK(lab::eventually([&] { return count_warnings("so the previous one stays in use") == 1; }));
   secret.update(renewed.key_pem, renewed.pem, ca.pem);
-  CHECK(lab::eventually([&] { return https_client(gateway, {ann}).sees(renewed); }));
+  CHECK(lab::eventually([&] { return https_client(gateway, {ann_cert}).is_server_certificate(renewed); }));
   CHECK(client.echo() == 200);
 }

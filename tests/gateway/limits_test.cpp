@@ -1,4 +1,4 @@
-// The connection table and the memory budget, in virtual time.
+// Tests for the gateway's connection table, memory budget and limit on calls in flight, in virtual time.
 #include <chrono>
 #include <memory>
 #include <string>
@@ -19,14 +19,14 @@ namespace {
 
 constexpr std::size_t mebibyte = 1u << 20;
 
-client_address host_number(int number) {
+client_address address_of_host(int number) {
   return client_address_of(parse_endpoint("10.0.0." + std::to_string(number) + ":1").value());
 }
 
-struct table_of_four {
+struct connection_table_fixture {
   connection_table::admission connect(int host, route_set port = route_set::calls) {
     now += 1ms;
-    return table.add({host_number(host), port}, now);
+    return table.add({address_of_host(host), port}, now);
   }
   connection_id connect_busy(int host) {
     const auto id = connect(host).accepted.value_or(0);
@@ -38,11 +38,11 @@ struct table_of_four {
   time_point now{};
 };
 
-struct budget_of_16_mib {
+struct memory_budget_fixture {
   std::unique_ptr<reservation> reserve(int host, std::size_t bytes = 0) const {
-    auto made = std::make_unique<reservation>(budget, host_number(host));
-    REQUIRE(made->try_resize(bytes));
-    return made;
+    auto memory = std::make_unique<reservation>(budget, address_of_host(host));
+    REQUIRE(memory->try_resize(bytes));
+    return memory;
   }
 
   std::shared_ptr<memory_budget> budget = std::make_shared<memory_budget>(16 * mebibyte, 48 * mebibyte);
@@ -57,8 +57,8 @@ TEST_CASE("IPv6 clients are grouped by their /64 prefix") {
   CHECK(address("10.0.0.1:1") != address("10.0.0.2:1"));
 }
 
-TEST_CASE_FIXTURE(table_of_four,
-                  "one address may use every connection, and nothing is evicted below the limit") {
+TEST_CASE_FIXTURE(connection_table_fixture,
+                  "one address may use every connection and nothing is evicted below the limit") {
   for (int i = 0; i < 4; ++i) {
     now += 1h;
     const auto outcome = connect(1);
@@ -69,7 +69,8 @@ TEST_CASE_FIXTURE(table_of_four,
   CHECK(!connect(1).evicted);
 }
 
-TEST_CASE_FIXTURE(table_of_four, "busy connections are evicted only until the clients have equal shares") {
+TEST_CASE_FIXTURE(connection_table_fixture,
+                  "busy connections are evicted only until the clients have equal shares") {
   for (int i = 0; i < 4; ++i) connect_busy(1);
   CHECK(!connect(1).accepted);
   CHECK(connect_busy(2) != 0);
@@ -79,43 +80,48 @@ TEST_CASE_FIXTURE(table_of_four, "busy connections are evicted only until the cl
   CHECK(connect(1, route_set::monitoring).accepted);
 }
 
-TEST_CASE_FIXTURE(table_of_four, "a flood of connections evicts only the flooder's own") {
+TEST_CASE_FIXTURE(connection_table_fixture,
+                  "a flood of connections evicts only connections from the same address") {
   const auto other = connect(2).accepted;
   for (int i = 0; i < 100; ++i) CHECK(connect(1).evicted != other);
 }
 
-TEST_CASE_FIXTURE(table_of_four,
-                  "silent connections are evicted before idle ones, and idle ones before busy ones") {
+TEST_CASE_FIXTURE(
+    connection_table_fixture,
+    "connections that never sent a request are evicted first and then idle ones before busy ones") {
   connect_busy(1);
   const auto idle = connect_busy(1);
   table.end_request(idle, now);
   connect_busy(1);
-  const auto silent = connect(2).accepted.value_or(0);
-  CHECK(table.silent(now).empty());
+  const auto unused = connect(2).accepted.value_or(0);
+  CHECK(table.unused_connections(now).empty());
   now += 1s;
-  CHECK(table.silent(now) == std::vector{silent});
-  CHECK(connect(3).evicted == silent);
+  CHECK(table.unused_connections(now) == std::vector{unused});
+  CHECK(connect(3).evicted == unused);
   CHECK(connect(3).evicted == idle);
 }
 
-TEST_CASE_FIXTURE(budget_of_16_mib, "a full budget rejects only large reservations of the same address") {
-  const auto hog = reserve(1, 16 * mebibyte);
+TEST_CASE_FIXTURE(memory_budget_fixture,
+                  "a full budget rejects only large reservations of the same address") {
+  const auto full_budget = reserve(1, 16 * mebibyte);
   CHECK(!reserve(1)->try_resize(mebibyte));
   CHECK(reserve(1)->try_resize(memory_budget::small_bytes));
   CHECK(reserve(2)->try_resize(16 * mebibyte));
   const auto second = reserve(2, 16 * mebibyte), third = reserve(3, 16 * mebibyte);
   CHECK(!reserve(4)->try_resize(mebibyte));
-  CHECK(hog->try_resize(15 * mebibyte));
+  CHECK(full_budget->try_resize(15 * mebibyte));
   CHECK(reserve(4)->try_resize(mebibyte));
 }
 
-TEST_CASE_FIXTURE(budget_of_16_mib, "one message may be larger than the budget, but two may not") {
+TEST_CASE_FIXTURE(memory_budget_fixture,
+                  "a single message may exceed the memory budget but a second one may not") {
   const auto modest = reserve(1, mebibyte);
   const auto huge = reserve(1, 100 * mebibyte);
   CHECK(!reserve(1)->try_resize(100 * mebibyte));
 }
 
-TEST_CASE_FIXTURE(budget_of_16_mib, "waiters are served in order, and do not delay other addresses") {
+TEST_CASE_FIXTURE(memory_budget_fixture,
+                  "waiting reservations are granted in order and do not delay other addresses") {
   std::string granted;
   {
     auto holder = reserve(1, 7 * mebibyte);
@@ -128,7 +134,9 @@ TEST_CASE_FIXTURE(budget_of_16_mib, "waiters are served in order, and do not del
     small->resize_when_available(100, [&] { granted += "small "; });
     cancelled = nullptr;
     CHECK(granted == "other small ");
-    CHECK(reserve(1)->try_resize(8 * mebibyte));  // the headroom for responses
+    // Reservations made with `resize_when_available` may fill only half of the client's 16 MiB limit, but
+    // `try_resize` may use all of it.
+    CHECK(reserve(1)->try_resize(8 * mebibyte));
     holder = nullptr;
     CHECK(granted == "other small first second ");
     CHECK(budget->used() == 9 * mebibyte);
@@ -136,15 +144,15 @@ TEST_CASE_FIXTURE(budget_of_16_mib, "waiters are served in order, and do not del
   CHECK(budget->used() == 0);
 }
 
-TEST_CASE_FIXTURE(budget_of_16_mib,
-                  "stream items are charged when they arrive, and only large ones are rejected") {
+TEST_CASE_FIXTURE(memory_budget_fixture,
+                  "stream items are charged on arrival and only large ones are rejected") {
   auto stream = std::make_shared<stream_memory>(reserve(1), false);
   const auto admit = stream->admission();
   CHECK(admit(8 * mebibyte));
   CHECK(budget->used() >= 8 * mebibyte);
   stream->release_item(8 * mebibyte);
   CHECK(budget->used() == 0);
-  const auto hog = reserve(1, 16 * mebibyte);
+  const auto full_budget = reserve(1, 16 * mebibyte);
   CHECK(!admit(mebibyte));
   for (int i = 0; i < 100; ++i) CHECK(admit(1000));
   CHECK(stream->try_resize_output(2000));
@@ -153,11 +161,12 @@ TEST_CASE_FIXTURE(budget_of_16_mib,
   CHECK(!admit(1000));
 }
 
-TEST_CASE("one address cannot take the last tenth of the calls") {
+TEST_CASE("one address may use at most 90% of the limit on calls in flight") {
   inflight_tracker calls(20, 0);
-  std::vector<decltype(calls.count(host_number(1)))> in_flight;
+  std::vector<decltype(calls.track_call(address_of_host(1)))> in_flight;
   const auto fill = [&](int host) {
-    while (!calls.refusal(host_number(host))) in_flight.push_back(calls.count(host_number(host)));
+    while (!calls.check_call(address_of_host(host)))
+      in_flight.push_back(calls.track_call(address_of_host(host)));
     return in_flight.size();
   };
   CHECK(fill(1) == 18);

@@ -1,4 +1,4 @@
-// What a node tells Prometheus: at the gateway, and at a port for monitors alone.
+// Tests for the Prometheus metrics and the dedicated metrics port.
 #include <cstdio>
 #include <cstdlib>
 #include <memory>
@@ -13,69 +13,72 @@ using namespace troupe;
 
 namespace {
 
-struct measured {
-  measured() {
-    lab::host_bench(served, std::make_shared<lab::notes>());
-    served.mark_ready();
+struct metrics_fixture {
+  metrics_fixture() {
+    lab::host_bench(server, std::make_shared<lab::bench_state>());
+    server.mark_ready();
   }
-  static node_options with_metrics() {
+  static node_options metrics_options() {
     auto options = lab::options_of("measured");
     options.gateway.metrics_listen = "127.0.0.1:0";
     return options;
   }
-  std::string scrape() const { return http::get(*served.metrics_address(), "/metrics").body; }
+  std::string scrape() const { return http::get(*server.metrics_address(), "/metrics").body; }
 
-  node served{with_metrics()};
+  node server{metrics_options()};
 };
 
-/// What stands behind `series` in a scrape, which has it as a line; "" where it is not there.
-std::string value_of(const std::string& scrape, const std::string& series) {
-  const auto at = scrape.find("\n" + series + " ");
-  if (at == std::string::npos) return "";
-  const auto begin = at + series.size() + 2;
-  return scrape.substr(begin, scrape.find('\n', begin) - begin);
+/// Returns the value of `series` in the scraped text `metrics`, or an empty string if the series is missing.
+std::string metric_value(const std::string& metrics, const std::string& series) {
+  const auto offset = metrics.find("\n" + series + " ");
+  if (offset == std::string::npos) return "";
+  const auto begin = offset + series.size() + 2;
+  return metrics.substr(begin, metrics.find('\n', begin) - begin);
 }
 
 }  // namespace
 
-TEST_CASE_FIXTURE(measured, "calls are counted at both their ends, by method and by how they ended") {
-  const auto bench = served.client<lab::Bench>();
+TEST_CASE_FIXTURE(metrics_fixture,
+                  "calls are counted on the client and the server by method and status code") {
+  const auto bench = server.client<lab::Bench>();
   for (int i = 0; i < 3; ++i) CHECK(bench.echo("x").wait());
   CHECK(!bench.fail("application").wait());
-  const auto told = scrape();
-  for (const std::string end : {"client_calls", "server_requests"}) {
-    CHECK(value_of(told, "troupe_" + end + R"(_total{service="lab.Bench",method="echo",code="OK"})") == "3");
-    CHECK(value_of(told, "troupe_" + end + R"(_total{service="lab.Bench",method="fail",code="NOT_FOUND"})") ==
-          "1");
+  const auto metrics = scrape();
+  for (const std::string family : {"client_calls", "server_requests"}) {
+    CHECK(metric_value(metrics,
+                       "troupe_" + family + R"(_total{service="lab.Bench",method="echo",code="OK"})") == "3");
+    CHECK(metric_value(metrics, "troupe_" + family +
+                                    R"(_total{service="lab.Bench",method="fail",code="NOT_FOUND"})") == "1");
   }
-  for (const std::string end : {"client_call", "server_request"})
-    CHECK(value_of(told, "troupe_" + end + R"(_duration_seconds_count{service="lab.Bench",method="echo"})") ==
-          "3");
-  CHECK(value_of(
-            told,
+  for (const std::string family : {"client_call", "server_request"})
+    CHECK(metric_value(metrics, "troupe_" + family +
+                                    R"(_duration_seconds_count{service="lab.Bench",method="echo"})") == "3");
+  CHECK(metric_value(
+            metrics,
             R"(troupe_client_attempts_total{service="lab.Bench",replica="measured",outcome="responded"})") ==
         "4");
-  CHECK(value_of(told, R"(troupe_members{state="alive"})") == "1");
+  CHECK(metric_value(metrics, R"(troupe_members{state="alive"})") == "1");
 }
 
-TEST_CASE_FIXTURE(measured, "the port of monitors answers nothing else, whoever asks") {
-  const auto& at = *served.metrics_address();
-  CHECK(served.gateway_address() == nullptr);
-  CHECK(http::say(at, "GET /metrics HTTP/1.1\r\nHost: node-7.example:9100\r\n\r\n").status == 200);
-  CHECK(http::get(at, "/ready").status == 200);
-  CHECK(http::get(at, "/ready/lab.Nothing").status == 503);
-  CHECK(http::post(at, "/lab.Bench/echo", "{}").status == 404);
+TEST_CASE_FIXTURE(metrics_fixture,
+                  "the metrics port accepts any host name but serves only metrics and health probes") {
+  const auto& address = *server.metrics_address();
+  CHECK(server.gateway_address() == nullptr);
+  CHECK(http::send_raw(address, "GET /metrics HTTP/1.1\r\nHost: node-7.example:9100\r\n\r\n").status == 200);
+  CHECK(http::get(address, "/ready").status == 200);
+  CHECK(http::get(address, "/ready/lab.Nothing").status == 503);
+  CHECK(http::post(address, "/lab.Bench/echo", "{}").status == 404);
 }
 
-TEST_CASE_FIXTURE(measured, "promtool finds nothing to say about the metrics") {
+TEST_CASE_FIXTURE(metrics_fixture, "promtool reports no problems with the metrics") {
   if (std::system("command -v promtool > /dev/null") != 0) {
-    MESSAGE("skipped: promtool is not installed; ./tools/test --all does it");
+    MESSAGE("skipped: promtool is not installed; run ./tools/test --all to include this test");
     return;
   }
-  CHECK(served.client<lab::Bench>().echo("x").wait());
+  CHECK(server.client<lab::Bench>().echo("x").wait());
   FILE* const promtool = ::popen("promtool check metrics 2>&1", "w");
   REQUIRE(promtool != nullptr);
-  const auto told = scrape();
-  CHECK(std::fwrite(told.data(), 1, told.size(), promtool) == told.size());
+  const auto metrics = scrape();
+  CHECK(std::fwrite(metrics.data(), 1, metrics.size(), promtool) == metrics.size());
   CHECK(::pclose(promtool) == 0);
 }

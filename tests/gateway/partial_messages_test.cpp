@@ -1,5 +1,5 @@
-// Large responses and stream items that are still arriving from another node count against the client's
-// budget.
+// Tests that large responses and stream items count against the client's memory budget while they are still
+// arriving from another node.
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -17,10 +17,10 @@ using namespace troupe;
 
 namespace {
 
-/// Much more than the socket buffers of a link hold.
+/// Much larger than the socket buffers of a connection between nodes.
 constexpr unsigned huge_bytes = 32'000'000;
 
-/// Sends one item whose size is given by `after`.
+/// A service that streams one item. The request parameter `after` gives the item's size in bytes.
 class sized_items final : public desk::PostService {
   task<> parcels(context&, ParcelsParams::Reader params, ParcelsResults::Builder,
                  sink<desk::Crate> parcels) override {
@@ -29,7 +29,8 @@ class sized_items final : public desk::PostService {
   }
 };
 
-/// Responds to an upload with a name whose size is given by `name`.
+/// A service that responds to an upload with a long string. The request parameter `name` gives the string's
+/// size in bytes.
 class sized_receipts final : public store::StoreService {
   task<> put(context&, PutParams::Reader params, PutResults::Builder results,
              source<capnp::Data> parts) override {
@@ -40,7 +41,7 @@ class sized_receipts final : public store::StoreService {
 
 struct remote_replica {
   remote_replica() : replica(lab::options_of("replica")), proxy(proxy_options(replica)) {
-    lab::host_bench(replica, notes);
+    lab::host_bench(replica, handler_state);
     replica.host<sized_items>();
     replica.host<sized_receipts>();
     replica.mark_ready();
@@ -54,13 +55,13 @@ struct remote_replica {
     config.gateway.max_buffer_bytes_per_address = 1u << 20;
     return config;
   }
-  /// Sends a POST from `source`, and returns the whole response.
+  /// Sends a POST to the gateway from the client IP address `source`, and returns the raw response.
   std::string post(const std::string& source, const std::string& path, const std::string& type,
                    const std::string& body) const {
     http::connection client(*proxy.gateway_address(), source);
     client.send("POST " + path + " HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/" + type +
                 "\r\nContent-Length: " + std::to_string(body.size()) + "\r\n\r\n" + body);
-    client.end();
+    client.close_write();
     return client.read_all();
   }
   std::uint64_t received_bytes() const {
@@ -71,14 +72,15 @@ struct remote_replica {
     return bytes;
   }
 
-  std::shared_ptr<lab::notes> notes = std::make_shared<lab::notes>();
+  std::shared_ptr<lab::bench_state> handler_state = std::make_shared<lab::bench_state>();
   node replica;
   node proxy;
 };
 
 }  // namespace
 
-TEST_CASE_FIXTURE(remote_replica, "a message that does not fit is dropped before most of it has arrived") {
+TEST_CASE_FIXTURE(remote_replica,
+                  "a message that exceeds the budget is dropped before most of it has arrived") {
   const auto bulk = [&](const std::string& source, unsigned bytes) {
     return post(source, "/lab.Bench/bulk", "json", R"({"bytes": )" + std::to_string(bytes) + "}");
   };
@@ -94,27 +96,28 @@ TEST_CASE_FIXTURE(remote_replica, "a message that does not fit is dropped before
   };
   http::connection stalled(*proxy.gateway_address(), "127.0.0.2");
   stalled.send("GET /lab.Bench/bulk?message=%7B%22bytes%22:8000000%7D HTTP/1.1\r\nHost: localhost\r\n\r\n");
-  REQUIRE(http::parsed(stalled.read_until("\r\n\r\n")).status == 200);
+  REQUIRE(http::parse_response(stalled.read_until("\r\n\r\n")).status == 200);
   const auto before = received_bytes();
 
   http::connection waiting(*proxy.gateway_address(), "127.0.0.2");
   waiting.send("GET /lab.Bench/bulk?message=%7B%22bytes%22:" + std::to_string(huge_bytes) +
                "%7D HTTP/1.1\r\nHost: localhost\r\nConnect-Timeout-Ms: 2000\r\n\r\n");
-  // On a slow machine, the call may time out before its response starts.
-  CHECK(http::parsed(waiting.read_until("\r\n\r\n")).status >= 429);
+  // The status is normally 429, but on a slow machine the call may time out first (504).
+  CHECK(http::parse_response(waiting.read_until("\r\n\r\n")).status >= 429);
   CHECK(is_dropped(stream("127.0.0.2", huge_bytes)));
   CHECK(is_dropped(upload("127.0.0.2", huge_bytes)));
-  CHECK(http::parsed(bulk("127.0.0.2", 10)).status == 200);
+  CHECK(http::parse_response(bulk("127.0.0.2", 10)).status == 200);
   CHECK(received_bytes() - before < huge_bytes);
 
-  // The same link still carries large messages for another address.
+  // Exceeding one client's memory budget does not affect clients with other IP addresses. They still get
+  // large messages, although these cross the same connection between the nodes.
   CHECK(bulk("127.0.0.3", 2'000'000).size() > 2'000'000);
   CHECK(stream("127.0.0.4", 2'000'000).size() > 2'000'000);
   CHECK(upload("127.0.0.5", 2'000'000).size() > 2'000'000);
 }
 
 TEST_CASE_FIXTURE(remote_replica,
-                  "a call fails with the error of its memory limit, and small responses skip it") {
+                  "a call fails with the error from its memory limit callback unless the response is small") {
   const auto call = [&](unsigned bytes) {
     return proxy.client<lab::Bench>()
         .bulk([bytes](auto params) { params.setBytes(bytes); })

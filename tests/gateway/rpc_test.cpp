@@ -1,4 +1,4 @@
-// Services of a real node, called by the standard client of Cap'n Proto's own RPC.
+// Tests that call the services of a real node with the standard Cap'n Proto RPC client.
 #include <cstdio>
 #include <cstdlib>
 #include <memory>
@@ -22,51 +22,52 @@ using namespace troupe;
 
 namespace {
 
-struct rpc_caller {
-  static node_options with_rpc() {
+struct rpc_client_fixture {
+  static node_options rpc_node_options() {
     auto options = lab::options_of("counter");
     options.gateway.rpc_listen = "127.0.0.1:0";
     return options;
   }
-  rpc_caller() {
-    lab::host_bench(served, told);
-    served.mark_ready();
+  rpc_client_fixture() {
+    lab::host_bench(server, handler_state);
+    server.mark_ready();
   }
   capnp::Capability::Client service(const char* name) {
-    auto asked = gateway.serviceRequest();
-    asked.setName(name);
-    return asked.send().getService();
+    auto lookup = gateway.serviceRequest();
+    lookup.setName(name);
+    return lookup.send().getService();
   }
 
-  std::shared_ptr<lab::notes> told = std::make_shared<lab::notes>();
-  node served{with_rpc()};
-  capnp::EzRpcClient client{to_string(*served.rpc_address())};
+  std::shared_ptr<lab::bench_state> handler_state = std::make_shared<lab::bench_state>();
+  node server{rpc_node_options()};
+  capnp::EzRpcClient client{to_string(*server.rpc_address())};
   gateway::idl::Gateway::Client gateway = client.getMain<gateway::idl::Gateway>();
 };
 
 template <class Work>
-kj::Exception::Type problem_of(Work work) {
-  KJ_IF_MAYBE (problem, kj::runCatchingExceptions(work)) return problem->getType();
-  FAIL("nothing is wrong");
+kj::Exception::Type exception_type_of(Work work) {
+  KJ_IF_MAYBE (failure, kj::runCatchingExceptions(work)) return failure->getType();
+  FAIL("expected an exception, but none was thrown");
   return {};
 }
 
 }  // namespace
 
-TEST_CASE_FIXTURE(rpc_caller, "a service is called as its own interface, before its capability has come") {
+TEST_CASE_FIXTURE(rpc_client_fixture,
+                  "a service can be called through a pipelined capability of its own interface") {
   auto bench = service("lab.Bench").castAs<lab::Bench>();
   auto echo = bench.echoRequest();
   echo.setText("hi");
-  const auto said = echo.send().wait(client.getWaitScope());
-  CHECK(said.getText() == "hi");
-  CHECK(said.getNode() == "counter");
+  const auto response = echo.send().wait(client.getWaitScope());
+  CHECK(response.getText() == "hi");
+  CHECK(response.getNode() == "counter");
   const auto names = gateway.namesRequest().send().wait(client.getWaitScope());
   REQUIRE(names.getNames().size() == 1);
   CHECK(names.getNames()[0] == "lab.Bench");
 }
 
-TEST_CASE_FIXTURE(rpc_caller, "gateway.max_body_bytes limits requests, but not responses") {
-  const auto too_large = static_cast<capnp::uint>(with_rpc().gateway.max_body_bytes + 1000);
+TEST_CASE_FIXTURE(rpc_client_fixture, "gateway.max_body_bytes limits requests but not responses") {
+  const auto too_large = static_cast<capnp::uint>(rpc_node_options().gateway.max_body_bytes + 1000);
   auto bench = service("lab.Bench").castAs<lab::Bench>();
   auto download = bench.bulkRequest();
   download.setBytes(too_large);
@@ -76,20 +77,22 @@ TEST_CASE_FIXTURE(rpc_caller, "gateway.max_body_bytes limits requests, but not r
   CHECK_THROWS(upload.send().wait(client.getWaitScope()));
 }
 
-TEST_CASE_FIXTURE(rpc_caller, "errors have the type by which clients know whether to try again") {
+TEST_CASE_FIXTURE(rpc_client_fixture,
+                  "errors have the exception type that tells RPC clients whether to retry") {
   using type = kj::Exception::Type;
-  auto& wait = client.getWaitScope();
-  CHECK(problem_of([&] { service("lab.Bnech").whenResolved().wait(wait); }) == type::FAILED);
-  CHECK(problem_of([&] { service("troupe.Admin").whenResolved().wait(wait); }) == type::FAILED);
+  auto& wait_scope = client.getWaitScope();
+  CHECK(exception_type_of([&] { service("lab.Bnech").whenResolved().wait(wait_scope); }) == type::FAILED);
+  CHECK(exception_type_of([&] { service("troupe.Admin").whenResolved().wait(wait_scope); }) == type::FAILED);
   auto bench = service("lab.Bench").castAs<lab::Bench>();
-  CHECK(problem_of([&] { bench.missingRequest().send().wait(wait); }) == type::UNIMPLEMENTED);
+  CHECK(exception_type_of([&] { bench.missingRequest().send().wait(wait_scope); }) == type::UNIMPLEMENTED);
   auto fail = bench.failRequest();
   fail.setHow("application");
-  CHECK(problem_of([&] { fail.send().wait(wait); }) == type::FAILED);
+  CHECK(exception_type_of([&] { fail.send().wait(wait_scope); }) == type::FAILED);
 }
 
-TEST_CASE_FIXTURE(rpc_caller, "parameters with aliased pointers are not copied") {
-  // For a pipelined capability, the client would copy the parameters and so remove the aliasing.
+TEST_CASE_FIXTURE(rpc_client_fixture, "parameters with aliased pointers are not copied") {
+  // Wait for the service lookup to complete. If the call were pipelined on the lookup, the RPC client would
+  // copy the parameters, and the copy would no longer have several pointers to the same object.
   auto lookup = gateway.serviceRequest();
   lookup.setName("lab.Bench");
   auto bench = lookup.send().wait(client.getWaitScope()).getService();
@@ -97,15 +100,15 @@ TEST_CASE_FIXTURE(rpc_caller, "parameters with aliased pointers are not copied")
       troupe::test::typeless_request(bench, capnp::typeId<lab::Bench>(), 0, capnp::MessageSize{4096, 0});
   wire::test::fill_aliased(request.initAsAnyStruct(0, 2).getPointerSection()[1], 10);
   CHECK_THROWS(request.send().wait(client.getWaitScope()));
-  CHECK(told->executed == 0);
+  CHECK(handler_state->executed == 0);
 }
 
-TEST_CASE_FIXTURE(rpc_caller, "protocol features that clients do not need close the connection") {
+TEST_CASE_FIXTURE(rpc_client_fixture, "unsupported RPC protocol features close the connection") {
   const auto response_to = [&](const auto& build) {
     capnp::MallocMessageBuilder message;
     build(message.initRoot<capnp::rpc::Message>());
     const auto words = capnp::messageToFlatArray(message);
-    http::connection peer(*served.rpc_address());
+    http::connection peer(*server.rpc_address());
     peer.send({words.asChars().begin(), words.asChars().size()});
     return peer.read_all();
   };
@@ -117,34 +120,35 @@ TEST_CASE_FIXTURE(rpc_caller, "protocol features that clients do not need close 
         }).find("too long") != std::string::npos);
   CHECK(response_to([](auto root) {
           root.initCall().initParams().initCapTable(1);
-        }).find("no capabilities") != std::string::npos);
+        }).find("capabilities cannot be passed") != std::string::npos);
   CHECK(response_to([](auto root) { root.initResolve(); }).find("accepts only") != std::string::npos);
 }
 
-TEST_CASE_FIXTURE(rpc_caller, "a call that is under way when the node stops is answered") {
+TEST_CASE_FIXTURE(rpc_client_fixture, "an RPC call in flight completes before the node stops") {
   auto bench = service("lab.Bench").castAs<lab::Bench>();
   auto block = bench.blockRequest();
   block.setMillis(300);
-  auto under_way = block.send();
-  while (told->inside == 0)
+  auto in_flight = block.send();
+  while (handler_state->running == 0)
     client.getIoProvider().getTimer().afterDelay(kj::MILLISECONDS).wait(client.getWaitScope());
-  std::thread stopping([&] { served.stop(); });
-  CHECK_NOTHROW(under_way.wait(client.getWaitScope()));
-  stopping.join();
+  std::thread stop_thread([&] { server.stop(); });
+  CHECK_NOTHROW(in_flight.wait(client.getWaitScope()));
+  stop_thread.join();
 }
 
-TEST_CASE_FIXTURE(rpc_caller, "a client in another language calls by its own library") {
+TEST_CASE_FIXTURE(rpc_client_fixture, "a Python client can call a service with pycapnp") {
   if (std::system("python3 -c 'import capnp' 2> /dev/null") != 0) {
-    MESSAGE("skipped: this python3 has no pycapnp");
+    MESSAGE("skipped: the Python package pycapnp is not installed");
     return;
   }
-  const std::string sources = std::getenv("TROUPE_SOURCE_DIR");
-  const auto line = "python3 " + sources + "/tests/gateway/call_by_python.py " +
-                    to_string(*served.rpc_address()) + " " + sources + "/tests/api " + sources + "/idl";
-  FILE* const python = ::popen(line.c_str(), "r");
+  const std::string source_dir = std::getenv("TROUPE_SOURCE_DIR");
+  const auto command = "python3 " + source_dir + "/tests/gateway/pycapnp_client.py " +
+                       to_string(*server.rpc_address()) + " " + source_dir + "/tests/api " + source_dir +
+                       "/idl";
+  FILE* const python = ::popen(command.c_str(), "r");
   REQUIRE(python != nullptr);
-  char said[100] = {};
-  (void)std::fread(said, 1, sizeof said - 1, python);
+  char output[100] = {};
+  (void)std::fread(output, 1, sizeof output - 1, python);
   CHECK(::pclose(python) == 0);
-  CHECK(std::string(said) == "hello from Python\n");
+  CHECK(std::string(output) == "hello from Python\n");
 }

@@ -1,4 +1,5 @@
-// Streams of a service on their way to a browser, or to a command line.
+// Tests for streaming over HTTP: result streams as NDJSON or server-sent events, and request bodies as
+// parameter streams.
 #include <chrono>
 #include <memory>
 #include <string>
@@ -17,9 +18,13 @@ using namespace std::chrono_literals;
 
 namespace {
 
-/// Sends parcels a to z; behind "m" it waits until it is told, and "!" breaks its stream at once.
-/// After "x" it fails following the first item. After "large" it sends one large item and waits.
-class depot final : public desk::PostService {
+/// Streams parcels with the labels "a" to "z", resuming after the label in the parameter `after`. Some values
+/// of `after` trigger special behavior:
+/// - "!" fails before the first item.
+/// - "x" fails after the first item.
+/// - "m" sends one item, then waits until the call is cancelled.
+/// - "large" sends one large item, then waits until the call is cancelled.
+class parcel_service final : public desk::PostService {
  public:
   task<> parcels(context& ctx, ParcelsParams::Reader params, ParcelsResults::Builder,
                  sink<desk::Crate> parcels) override {
@@ -39,8 +44,9 @@ class depot final : public desk::PostService {
   }
 };
 
-/// Counts what it gets. Of a name "first" it reads one part alone.
-class counting final : public store::StoreService {
+/// A service that totals the bytes (`put`) or values (`add`) that a client streams to it. If the parameter
+/// `name` is "first", `put` reads only the first stream item.
+class counting_store final : public store::StoreService {
   task<> put(context&, PutParams::Reader params, PutResults::Builder results,
              source<capnp::Data> parts) override {
     const std::string name(params.getName().cStr());
@@ -59,140 +65,145 @@ class counting final : public store::StoreService {
   }
 };
 
-struct delivery {
-  explicit delivery(const node_options& config = options()) : served(config) {
-    served.host<depot>();
-    served.host<counting>();
+struct streaming_fixture {
+  explicit streaming_fixture(const node_options& config = options()) : server(config) {
+    server.host<parcel_service>();
+    server.host<counting_store>();
   }
-  http::answer upload(const std::string& path, const std::string& type, const std::string& body) const {
-    return http::say(*served.gateway_address(),
-                     "POST /store.Store/" + path + " HTTP/1.1\r\nHost: localhost\r\nContent-Type: " + type +
-                         "\r\nContent-Length: " + std::to_string(body.size()) + "\r\n\r\n" + body);
+  http::response upload(const std::string& path, const std::string& type, const std::string& body) const {
+    return http::send_raw(*server.gateway_address(),
+                          "POST /store.Store/" + path +
+                              " HTTP/1.1\r\nHost: localhost\r\nContent-Type: " + type +
+                              "\r\nContent-Length: " + std::to_string(body.size()) + "\r\n\r\n" + body);
   }
-  http::answer get(const std::string& path, std::initializer_list<std::string> headers = {}) const {
-    return http::get(*served.gateway_address(), path, headers);
+  http::response get(const std::string& path, std::initializer_list<std::string> headers = {}) const {
+    return http::get(*server.gateway_address(), path, headers);
   }
   static node_options options() {
-    auto made = lab::options_of("depot");
-    made.gateway.listen = "127.0.0.1:0";
-    return made;
+    auto config = lab::options_of("depot");
+    config.gateway.listen = "127.0.0.1:0";
+    return config;
   }
-  node served;
+  node server;
 };
 
-std::size_t count(const std::string& in, const std::string& what) {
-  std::size_t found = 0;
-  for (auto at = in.find(what); at != std::string::npos; at = in.find(what, at + 1)) ++found;
-  return found;
+std::size_t count_occurrences(const std::string& text, const std::string& pattern) {
+  std::size_t occurrences = 0;
+  for (auto offset = text.find(pattern); offset != std::string::npos; offset = text.find(pattern, offset + 1))
+    ++occurrences;
+  return occurrences;
 }
 
 }  // namespace
 
-TEST_CASE_FIXTURE(delivery, "a stream comes as lines of JSON") {
-  const auto said = get("/test.Post/parcels");
-  CHECK(said.status == 200);
-  CHECK(count(said.body, "\"label\":\"") == 26);
-  CHECK(said.body.find(R"("label":"z"})") != std::string::npos);
+TEST_CASE_FIXTURE(streaming_fixture, "a result stream is sent as NDJSON by default") {
+  const auto response = get("/test.Post/parcels");
+  CHECK(response.status == 200);
+  CHECK(count_occurrences(response.body, "\"label\":\"") == 26);
+  CHECK(response.body.find(R"("label":"z"})") != std::string::npos);
 }
 
-TEST_CASE_FIXTURE(delivery, "a browser gets events, and goes on behind the last that it had") {
-  const auto said = get("/test.Post/parcels", {"Accept: text/event-stream"});
-  CHECK(said.head.find("text/event-stream") != std::string::npos);
-  CHECK(said.body.find("id: b\ndata: {") != std::string::npos);
-  CHECK(said.body.find("event: end\n") != std::string::npos);
-  const auto rest = get("/test.Post/parcels", {"Accept: text/event-stream", "Last-Event-ID: w"});
-  CHECK(count(rest.body, "data: {\"") == 3);
-  CHECK(rest.body.find("id: x\n") != std::string::npos);
+TEST_CASE_FIXTURE(streaming_fixture,
+                  "a result stream is sent as server-sent events and resumes after Last-Event-ID") {
+  const auto response = get("/test.Post/parcels", {"Accept: text/event-stream"});
+  CHECK(response.head.find("text/event-stream") != std::string::npos);
+  CHECK(response.body.find("id: b\ndata: {") != std::string::npos);
+  CHECK(response.body.find("event: end\n") != std::string::npos);
+  const auto resumed = get("/test.Post/parcels", {"Accept: text/event-stream", "Last-Event-ID: w"});
+  CHECK(count_occurrences(resumed.body, "data: {\"") == 3);
+  CHECK(resumed.body.find("id: x\n") != std::string::npos);
 }
 
-TEST_CASE_FIXTURE(delivery, "a stream that fails before its first item is an error like any other") {
-  const auto said = http::post(*served.gateway_address(), "/test.Post/parcels", R"({"after": "!"})");
-  CHECK_MESSAGE(said.body.find("the depot burns") != std::string::npos, said.status, said.body);
+TEST_CASE_FIXTURE(streaming_fixture,
+                  "a stream that fails before its first item returns an ordinary error response") {
+  const auto response = http::post(*server.gateway_address(), "/test.Post/parcels", R"({"after": "!"})");
+  CHECK_MESSAGE(response.body.find("the depot burns") != std::string::npos, response.status, response.body);
 }
 
-TEST_CASE_FIXTURE(delivery, "an open stream does not keep a node from stopping") {
-  http::connection reads(*served.gateway_address());
-  reads.send("GET /test.Post/parcels?message=%7B%22after%22:%22m%22%7D HTTP/1.1\r\nHost: localhost\r\n\r\n");
-  REQUIRE(reads.read_until("\"label\":\"n\"").find("\"label\":\"n\"") != std::string::npos);
-  const auto began = std::chrono::steady_clock::now();
-  served.stop();
-  CHECK(std::chrono::steady_clock::now() - began < 10s);
+TEST_CASE_FIXTURE(streaming_fixture, "an open stream does not prevent a node from stopping") {
+  http::connection reader(*server.gateway_address());
+  reader.send("GET /test.Post/parcels?message=%7B%22after%22:%22m%22%7D HTTP/1.1\r\nHost: localhost\r\n\r\n");
+  REQUIRE(reader.read_until("\"label\":\"n\"").find("\"label\":\"n\"") != std::string::npos);
+  const auto started = std::chrono::steady_clock::now();
+  server.stop();
+  CHECK(std::chrono::steady_clock::now() - started < 10s);
 }
 
-TEST_CASE("a stream that ends early has an error and no final chunk, in every format") {
+TEST_CASE("a stream that ends early has an error and no final chunk in every format") {
   constexpr const char* final_chunk = "\r\n0\r\n\r\n";
   for (const auto& [type, marker] :
        {std::pair("application/x-ndjson", "{\"error\":"), std::pair("text/event-stream", "event: error\n")}) {
-    delivery fixture;
+    streaming_fixture fixture;
     const auto accept = std::string("Accept: ") + type;
     CHECK(fixture.get("/test.Post/parcels", {accept}).body.ends_with(final_chunk));
     const auto failed = fixture.get("/test.Post/parcels?message=%7B%22after%22:%22x%22%7D", {accept}).body;
-    http::connection reader(*fixture.served.gateway_address());
+    http::connection reader(*fixture.server.gateway_address());
     reader.send("GET /test.Post/parcels?message=%7B%22after%22:%22m%22%7D HTTP/1.1\r\nHost: localhost\r\n" +
                 accept + "\r\n\r\n");
     reader.read_until(R"("label":"n")");
-    fixture.served.stop();
+    fixture.server.stop();
     for (const auto& body : {failed, reader.read_all()}) {
       CAPTURE(body);
-      CHECK(count(body, "\"label\":") == 1);
-      CHECK(count(body, marker) == 1);
-      CHECK(count(body, final_chunk) == 0);
+      CHECK(count_occurrences(body, "\"label\":") == 1);
+      CHECK(count_occurrences(body, marker) == 1);
+      CHECK(count_occurrences(body, final_chunk) == 0);
     }
   }
 }
 
-TEST_CASE_FIXTURE(delivery, "bytes of a body are a stream of parameters, as many as there are") {
-  const std::string photo = "put?message=%7B%22name%22:%22photo%22%7D";
-  const std::string bytes = "application/octet-stream";
-  std::string pixels;
-  pixels.resize(10'000'000, 'x');  // more than gateway.max_body_bytes
-  const auto taken = upload(photo, bytes, pixels);
-  CHECK(taken.status == 200);
-  CHECK_MESSAGE(taken.body.find(R"("name": "photo")") != std::string::npos, taken.body);
-  CHECK(taken.body.find(R"("bytes": "10000000")") != std::string::npos);
-  CHECK(upload(photo, bytes, "").body.find(R"("bytes": "0")") != std::string::npos);
-  CHECK(upload("put?message=%7B%22name%22:%22first%22%7D", bytes, pixels).status == 200);
-  CHECK(upload(photo, "application/json", "{}").status == 415);
+TEST_CASE_FIXTURE(streaming_fixture,
+                  "a binary request body of any size is passed as a stream of data items") {
+  const std::string photo_path = "put?message=%7B%22name%22:%22photo%22%7D";
+  const std::string octet_stream = "application/octet-stream";
+  std::string payload;
+  payload.resize(10'000'000, 'x');  // larger than gateway.max_body_bytes
+  const auto response = upload(photo_path, octet_stream, payload);
+  CHECK(response.status == 200);
+  CHECK_MESSAGE(response.body.find(R"("name": "photo")") != std::string::npos, response.body);
+  CHECK(response.body.find(R"("bytes": "10000000")") != std::string::npos);
+  CHECK(upload(photo_path, octet_stream, "").body.find(R"("bytes": "0")") != std::string::npos);
+  CHECK(upload("put?message=%7B%22name%22:%22first%22%7D", octet_stream, payload).status == 200);
+  CHECK(upload(photo_path, "application/json", "{}").status == 415);
 }
 
-TEST_CASE_FIXTURE(delivery, "lines of a body are items as JSON") {
-  const std::string lines = "application/x-ndjson";
+TEST_CASE_FIXTURE(streaming_fixture, "each line of an NDJSON request body is passed as one stream item") {
+  const std::string ndjson = "application/x-ndjson";
   std::string marks = "\n \n";
   for (int i = 0; i < 20'000; ++i) marks += "{\"value\": 2}\r\n";
-  CHECK(upload("add", lines, marks + "{\"value\": 1}").body == R"({"sum": "40001"})");
-  const auto wrong = upload("add", lines, "{\"value\": 1}\n{\"valve\": 1}\n");
-  CHECK(wrong.status == 400);
-  CHECK(wrong.body.find("valve") != std::string::npos);
-  CHECK(upload("talk", lines, "").status == 501);
-  CHECK(http::get(*served.gateway_address(), "/store.Store/add").status == 415);
+  CHECK(upload("add", ndjson, marks + "{\"value\": 1}").body == R"({"sum": "40001"})");
+  const auto invalid = upload("add", ndjson, "{\"value\": 1}\n{\"valve\": 1}\n");
+  CHECK(invalid.status == 400);
+  CHECK(invalid.body.find("valve") != std::string::npos);
+  CHECK(upload("talk", ndjson, "").status == 501);
+  CHECK(http::get(*server.gateway_address(), "/store.Store/add").status == 415);
 }
 
-TEST_CASE_FIXTURE(delivery, "a body that breaks off is no whole one") {
-  const auto said =
-      http::say(*served.gateway_address(),
-                "POST /store.Store/put?message=%7B%22name%22:%22half%22%7D HTTP/1.1\r\nHost: localhost\r\n"
-                "Content-Type: application/octet-stream\r\nContent-Length: 100\r\n\r\nten bytes.");
-  CHECK(said.status != 200);
+TEST_CASE_FIXTURE(streaming_fixture, "a truncated upload does not succeed") {
+  const auto response = http::send_raw(
+      *server.gateway_address(),
+      "POST /store.Store/put?message=%7B%22name%22:%22half%22%7D HTTP/1.1\r\nHost: localhost\r\n"
+      "Content-Type: application/octet-stream\r\nContent-Length: 100\r\n\r\nten bytes.");
+  CHECK(response.status != 200);
 }
 
-TEST_CASE("what open streams keep in memory is limited for each address") {
+TEST_CASE("the memory that open streams retain is limited per client address") {
   std::string request = "GET /test.Post/parcels?message=%7B%22after%22:%22";
   std::string first_item;
-  SUBCASE("metadata") {
+  SUBCASE("request metadata counts against the limit") {
     request += "m%22%7D HTTP/1.1\r\nTroupe-Meta-Padding: " + std::string(20'000, 'x');
     first_item = "\"n\"}";
   }
-  SUBCASE("the last item of a resumable stream") {
+  SUBCASE("the last item of a resumable stream counts against the limit") {
     request += "large%22%7D HTTP/1.1";
     first_item = "!\"}";
   }
-  auto config = delivery::options();
+  auto config = streaming_fixture::options();
   config.gateway.max_buffer_bytes_per_address = 1u << 20;
-  const delivery fixture(config);
+  const streaming_fixture fixture(config);
   std::vector<std::unique_ptr<http::connection>> streams;
   const auto open = [&](const char* source) {
     auto& client =
-        *streams.emplace_back(std::make_unique<http::connection>(*fixture.served.gateway_address(), source));
+        *streams.emplace_back(std::make_unique<http::connection>(*fixture.server.gateway_address(), source));
     client.send(request + "\r\nHost: localhost\r\n\r\n");
     return client.read_until("\"}");
   };

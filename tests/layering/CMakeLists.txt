@@ -1,4 +1,4 @@
-# Holds the sources to framework/layers.txt.
+# Checks that the sources follow the module dependencies declared in framework/layers.txt.
 find_program(TROUPE_PYTHON python3 REQUIRED)
 add_test(NAME layering COMMAND "${TROUPE_PYTHON}" -B "${PROJECT_SOURCE_DIR}/tools/checks/layers.py")
 troupe_limit_test(layering LABEL style)

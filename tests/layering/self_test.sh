@@ -1,25 +1,25 @@
 #!/bin/sh
-# With the real table of modules, the check must report exactly the expected violations in offences/. It must also
-# reject an invalid table.
+# Tests tools/checks/layers.py. With the real module table, it must report exactly the expected violations in
+# offences/. It must also reject an invalid table.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 cp -r "$here/offences" "$scratch"
 
-fails_with() {  # the expected exit status, a description, the table
+fails_with() {  # arguments: the expected exit status, a description, the module table
   status=0
-  found=$(python3 -B "$here/../../tools/checks/layers.py" --root "$scratch/offences" --table "$3" 2>&1) || status=$?
-  [ "$status" -eq "$1" ] || { echo "layers.py exited with $status on $2, not with $1"; exit 1; }
+  output=$(python3 -B "$here/../../tools/checks/layers.py" --root "$scratch/offences" --table "$3" 2>&1) || status=$?
+  [ "$status" -eq "$1" ] || { echo "layers.py exited with $status on $2, expected $1"; exit 1; }
 }
 
 fails_with 1 "a tree with violations" "$here/../../framework/layers.txt"
-echo "$found" | diff "$here/offences/expected.txt" -
+echo "$output" | diff "$here/offences/expected.txt" -
 
 printf 'base | pure | | | ids\nrouter | pure | retry | | calls\nretry | pure | base | | retries\n' >"$scratch/layers.txt"
 fails_with 2 "a table with a cycle" "$scratch/layers.txt"
-case $found in *"router may include retry, which is not above it"*) ;; *) echo "$found"; exit 1 ;; esac
+case $output in *"router may include retry, which is not above it"*) ;; *) echo "$output"; exit 1 ;; esac
 
 printf 'base | | | | ids\nrouter | pure | base | | calls\n' >"$scratch/layers.txt"
 fails_with 2 "a pure module that depends on an impure one" "$scratch/layers.txt"
-case $found in *"router is pure and may include base, which is not"*) ;; *) echo "$found"; exit 1 ;; esac
+case $output in *"router is pure and may include base, which is not"*) ;; *) echo "$output"; exit 1 ;; esac

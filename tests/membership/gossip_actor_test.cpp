@@ -1,4 +1,5 @@
-// The gossip actor alone: where it looks for its seeds, and what becomes of it while it looks.
+// Tests how the gossip actor resolves the host names of seed nodes, and how it behaves while a DNS lookup is
+// in flight.
 #include "membership/gossip_actor.hpp"
 
 #include <atomic>
@@ -25,102 +26,104 @@ using namespace troupe::runtime;
 using namespace troupe::membership;
 using test::eventually;
 
-/// What a name stands for, and how often it was looked up.
-struct directory {
+/// A fake DNS resolver that returns the configured addresses for any name and counts lookups.
+struct fake_resolver {
   std::mutex mutex;
   std::vector<endpoint> addresses;
   std::atomic<int> lookups{0};
   std::atomic<bool> hangs{false};
 
-  void set(std::vector<endpoint> to) {
+  void set(std::vector<endpoint> new_addresses) {
     const std::lock_guard lock(mutex);
-    addresses = std::move(to);
+    addresses = std::move(new_addresses);
   }
   result<std::vector<endpoint>> operator()(const std::string& name) {
     ++lookups;
     while (hangs) std::this_thread::sleep_for(1ms);
     const std::lock_guard lock(mutex);
-    if (addresses.empty()) return error{code::not_found, "there is no host of the name " + name};
+    if (addresses.empty()) return error{code::not_found, "unknown host " + name};
     return addresses;
   }
 };
 
-/// A gossip actor whose names are looked up in `names`, on an engine of its own. No streams are served, so
-/// nobody ever joins.
-class seeker {
+/// Runs a gossip actor that looks up the address of its seed node with `resolver`. No seed node ever responds
+/// in these tests, so the actor never joins a cluster.
+class joining_node {
  public:
-  explicit seeker(const std::shared_ptr<directory>& names) : engine_(1), shared_(environment_of(engine_)) {
+  explicit joining_node(const std::shared_ptr<fake_resolver>& resolver)
+      : engine_(1), context_(make_context(engine_)) {
     gossip_options options;
-    options.core = membership::options::local();
-    options.core.join_retry_interval = 20ms;
-    options.periods.resolve_interval = 20ms;
+    options.protocol = membership::options::local();
+    options.protocol.join_retry_interval = 20ms;
+    options.discovery.resolve_interval = 20ms;
     options.seeds = {"seeds.example:7000"};
-    options.resolve = [names](const std::string& name) { return (*names)(name); };
+    options.resolve = [resolver](const std::string& name) { return (*resolver)(name); };
     auto sockets = net::listen_on(*parse_endpoint("127.0.0.1:0"));
-    shared_.address = sockets->bound;
-    actor_ = spawn_pinned<gossip_actor>(
-        engine_.system(), engine_.loop_unit(), shared_, options, std::move(sockets->udp),
-        gossip_actor::collaborators{
-            .members_changed = [](auto) {}, .renewed = [](auto) {}, .barred = [](const auto&) {}});
+    context_.address = sockets->bound;
+    actor_ = spawn_pinned<gossip_actor>(engine_.system(), engine_.loop_unit(), context_, options,
+                                        std::move(sockets->udp),
+                                        gossip_actor::collaborators{.on_members_changed = [](auto) {},
+                                                                    .on_new_epoch = [](auto) {},
+                                                                    .on_fatal_error = [](const auto&) {}});
   }
-  ~seeker() { stop(); }
+  ~joining_node() { stop(); }
 
-  bool joined() {
-    std::promise<bool> told;
+  bool has_joined() {
+    std::promise<bool> joined_promise;
     object_of<gossip_actor>(actor_).inspect(
-        [&](const gossip_actor::report& now) { told.set_value(now.joined); });
-    return told.get_future().get();
+        [&](const gossip_actor::report& report) { joined_promise.set_value(report.joined); });
+    return joined_promise.get_future().get();
   }
   void stop() {
     if (!actor_) return;
-    std::promise<void> ended;
-    object_of<gossip_actor>(actor_).stop([&] { ended.set_value(); });
-    ended.get_future().get();
-    engine_.wait_for_end({actor_});
+    std::promise<void> stopped;
+    object_of<gossip_actor>(actor_).stop([&] { stopped.set_value(); });
+    stopped.get_future().get();
+    engine_.wait_for_exit({actor_});
     actor_ = nullptr;
   }
 
  private:
-  static node_context environment_of(actor_runtime& on) {
-    return {.engine = on,
+  static node_context make_context(actor_runtime& engine) {
+    return {.engine = engine,
             .log = std::make_shared<spdlog::logger>("seeker"),
             .cluster = "lab",
             .name = "seeker",
             .zone = "",
             .self = identity{node_id_of("lab", "seeker"), epoch{1}},
             .address = {},
-            .links = {},
-            .connector = net::connector(on.loop(), {}),
-            .keep_alive = {}};
+            .connection_limits = {},
+            .connector = net::connector(engine.loop(), {}),
+            .keepalive = {}};
   }
 
   actor_runtime engine_;
-  node_context shared_;
+  node_context context_;
   caf::actor actor_;
 };
 
 }  // namespace
 
-TEST_CASE("a seed's name is looked up until somebody is there, and again afterwards") {
-  auto names = std::make_shared<directory>();
-  seeker alone(names);
-  REQUIRE(eventually([&] { return names->lookups >= 3; }));
-  CHECK_FALSE(alone.joined());  // although it has asked nobody yet
+TEST_CASE("a seed name is resolved repeatedly both before and after it has an address") {
+  auto resolver = std::make_shared<fake_resolver>();
+  joining_node node(resolver);
+  REQUIRE(eventually([&] { return resolver->lookups >= 3; }));
+  CHECK_FALSE(node.has_joined());  // the seed node's name has no address yet
 
-  auto at = net::listen_on(*parse_endpoint("127.0.0.1:0"));
-  names->set({at->bound});
-  const auto before = names->lookups.load();
-  REQUIRE(eventually([&] { return names->lookups >= before + 3; }));
-  CHECK_FALSE(alone.joined());  // somebody is there, who does not answer
+  auto seed_sockets = net::listen_on(*parse_endpoint("127.0.0.1:0"));
+  resolver->set({seed_sockets->bound});
+  const auto previous_lookups = resolver->lookups.load();
+  REQUIRE(eventually([&] { return resolver->lookups >= previous_lookups + 3; }));
+  CHECK_FALSE(node.has_joined());  // the name resolves, but the seed node does not respond
 }
 
-TEST_CASE("a lookup that hangs holds up neither its actor nor the end, and is the only one") {
-  auto names = std::make_shared<directory>();
-  names->hangs = true;
-  auto alone = std::make_unique<seeker>(names);
-  REQUIRE(eventually([&] { return names->lookups == 1; }));
-  for (int i = 0; i < 10; ++i) CHECK_FALSE(alone->joined());
-  CHECK(names->lookups == 1);
-  alone.reset();
-  names->hangs = false;  // its answer is nobody's now
+TEST_CASE("a hanging DNS lookup blocks neither the actor nor its shutdown and is not duplicated") {
+  auto resolver = std::make_shared<fake_resolver>();
+  resolver->hangs = true;
+  auto node = std::make_unique<joining_node>(resolver);
+  REQUIRE(eventually([&] { return resolver->lookups == 1; }));
+  for (int i = 0; i < 10; ++i) CHECK_FALSE(node->has_joined());
+  CHECK(resolver->lookups == 1);
+  node.reset();
+  resolver->hangs = false;  // the lookup now finishes after the actor is gone
 }

@@ -22,7 +22,7 @@ namespace {
 
 const std::string cluster = "sealed";
 
-runtime::node_context environment_of(runtime::actor_runtime& engine) {
+runtime::node_context make_context(runtime::actor_runtime& engine) {
   return {.engine = engine,
           .log = std::make_shared<spdlog::logger>("", std::make_shared<spdlog::sinks::null_sink_mt>()),
           .cluster = cluster,
@@ -33,50 +33,51 @@ runtime::node_context environment_of(runtime::actor_runtime& engine) {
 
 }  // namespace
 
-TEST_CASE("a member writes its ring to its file when it changes, an observer does not") {
-  std::string folder = "/tmp/troupe-seal-XXXXXX";
-  REQUIRE(::mkdtemp(folder.data()) != nullptr);
-  const auto file = folder + "/keys";
-  const auto keys = ring_of({1});
-  REQUIRE(security::write_ring_file(file, keys));
+TEST_CASE("a member persists keyring changes to its file but an observer does not") {
+  std::string directory = "/tmp/troupe-seal-XXXXXX";
+  REQUIRE(::mkdtemp(directory.data()) != nullptr);
+  const auto file = directory + "/keys";
+  const auto keys = keyring_of({1});
+  REQUIRE(security::write_keyring_file(file, keys));
   for (const auto role : {membership::role::observer, membership::role::member}) {
     std::mutex mutex;
     std::vector<std::function<void()>> posted;
     runtime::actor_runtime engine(1);
-    const auto shared = environment_of(engine);
+    const auto context = make_context(engine);
     membership::gossip_options options;
     options.keys = keys;
-    options.keyring = file;
+    options.keyring_path = file;
     options.role = role;
     {
-      membership::keyring_manager desk(shared, options, [&](auto command) {
+      membership::keyring_manager manager(context, options, [&](auto command) {
         const std::lock_guard lock(mutex);
         posted.push_back(std::move(command));
       });
-      const auto order = [&](const std::string& text) {
-        security::packet_aead from(cluster, security::draw_salt(), 1);
-        REQUIRE(desk.obey(from.seal(*keys.primary(), security::content::order,
-                                    security::recipient::of(shared.self), 0,
-                                    {reinterpret_cast<const std::byte*>(text.data()), text.size()})));
+      const auto send_command = [&](const std::string& text) {
+        security::packet_aead sender_aead(cluster, security::generate_salt(), 1);
+        REQUIRE(manager.run_command(sender_aead.seal(
+            *keys.primary(), security::content_type::command, security::recipient::for_node(context.self), 0,
+            {reinterpret_cast<const std::byte*>(text.data()), text.size()})));
       };
-      order("install " + key_of(2).to_text());
-      order("use " + id_of(2));  // while the first change is being written
-      // Each thread posts its outcome, which starts the next.
-      for (int waited = 0; role == membership::role::member && waited < 1000; ++waited) {
+      send_command("install " + key_of(2).to_text());
+      send_command("use " + id_of(2));  // arrives while the first change is being written
+      // Run the posted callbacks until the file has the new primary key. Each file write runs on a background
+      // thread and then posts a callback, which starts the next write.
+      for (int attempt = 0; role == membership::role::member && attempt < 1000; ++attempt) {
         std::vector<std::function<void()>> ready;
         {
           const std::lock_guard lock(mutex);
           ready.swap(posted);
         }
         for (const auto& command : ready) command();
-        if (security::read_ring_file(file)->primary()->id == key_of(2).id()) break;
+        if (security::read_keyring_file(file)->primary()->id == key_of(2).id()) break;
         ::usleep(5000);
       }
-      CHECK(desk.inspect().problem.empty());
+      CHECK(manager.inspect().write_error.empty());
     }
-    CHECK(security::read_ring_file(file)->primary()->id ==
+    CHECK(security::read_keyring_file(file)->primary()->id ==
           key_of(role == membership::role::member ? std::uint8_t{2} : std::uint8_t{1}).id());
   }
   std::remove(file.c_str());
-  ::rmdir(folder.c_str());
+  ::rmdir(directory.c_str());
 }

@@ -15,16 +15,17 @@ using membership::seed_list;
 
 namespace {
 
-/// The owner's turns, on the test's thread.
-struct turns {
+/// Stands in for the actor that owns the seed list. It queues posted functions so that the test can run them
+/// on its own thread.
+struct fake_owner {
   runtime::poster post() {
-    return [this](std::function<void()> what) {
+    return [this](std::function<void()> callback) {
       const std::lock_guard lock(mutex);
-      posted.push_back(std::move(what));
+      posted.push_back(std::move(callback));
     };
   }
-  /// False: nothing was posted.
-  bool take_one() {
+  /// Runs the oldest posted function. Returns false if there is none.
+  bool run_next() {
     std::function<void()> next;
     {
       const std::lock_guard lock(mutex);
@@ -40,109 +41,113 @@ struct turns {
   std::deque<std::function<void()>> posted;
 };
 
-endpoint at(const std::string& text) { return *parse_endpoint(text); }
+endpoint endpoint_of(const std::string& text) { return *parse_endpoint(text); }
 
 }  // namespace
 
-TEST_CASE("seeds that are addresses are found at once, without a look-up") {
-  turns owner;
+TEST_CASE("seeds that are IP addresses resolve immediately without a DNS lookup") {
+  fake_owner owner;
   std::vector<endpoint> found;
   seed_list seeds(
       {"10.0.0.1:7000", "10.0.0.2:7000"},
       [](const std::string&) -> result<std::vector<endpoint>> {
-        FAIL("nothing is to be looked up");
+        FAIL("an IP address must not trigger a DNS lookup");
         return error{};
       },
-      owner.post(), [&](const seed_list::resolution& came) { found = came.found; });
+      owner.post(), [&](const seed_list::resolution& resolved) { found = resolved.addresses; });
   seeds.resolve();
-  CHECK(found == std::vector{at("10.0.0.1:7000"), at("10.0.0.2:7000")});
+  CHECK(found == std::vector{endpoint_of("10.0.0.1:7000"), endpoint_of("10.0.0.2:7000")});
   CHECK(seeds.addresses() == found);
   CHECK_FALSE(seeds.has_names());
 }
 
-TEST_CASE("names are looked up off the owner's thread, and what fails is told beside what was found") {
-  turns owner;
-  std::vector<seed_list::resolution> came;
+TEST_CASE("seed names resolve on another thread and failures are reported along with the addresses") {
+  fake_owner owner;
+  std::vector<seed_list::resolution> resolutions;
   seed_list seeds(
       {"here:7000", "10.0.0.2:7000", "nowhere:7000"},
       [](const std::string& name) -> result<std::vector<endpoint>> {
-        if (name == "here:7000") return std::vector{at("10.0.0.9:7000")};
+        if (name == "here:7000") return std::vector{endpoint_of("10.0.0.9:7000")};
         return error{code::not_found, name + " does not resolve"};
       },
-      owner.post(), [&](const seed_list::resolution& what) { came.push_back(what); });
+      owner.post(), [&](const seed_list::resolution& resolved) { resolutions.push_back(resolved); });
   CHECK(seeds.has_names());
   seeds.resolve();
-  seeds.resolve();  // one look-up at a time
-  CHECK(came.empty());
-  REQUIRE(test::eventually([&] { return owner.take_one(); }));
-  REQUIRE(came.size() == 1);
-  CHECK(came[0].found == std::vector{at("10.0.0.2:7000"), at("10.0.0.9:7000")});
-  CHECK(came[0].problems == std::vector<std::string>{"nowhere:7000 does not resolve"});
-  CHECK_FALSE(owner.take_one());
+  seeds.resolve();  // ignored, because a lookup is in flight
+  CHECK(resolutions.empty());
+  REQUIRE(test::eventually([&] { return owner.run_next(); }));
+  REQUIRE(resolutions.size() == 1);
+  CHECK(resolutions[0].addresses == std::vector{endpoint_of("10.0.0.2:7000"), endpoint_of("10.0.0.9:7000")});
+  CHECK(resolutions[0].errors == std::vector<std::string>{"nowhere:7000 does not resolve"});
+  CHECK_FALSE(owner.run_next());
 }
 
-TEST_CASE("a look-up that finds nothing leaves the addresses of before") {
-  turns owner;
-  bool there = true;
+TEST_CASE("a failed lookup keeps the previous addresses") {
+  fake_owner owner;
+  bool is_resolvable = true;
   seed_list seeds(
       {"here:7000"},
       [&](const std::string&) -> result<std::vector<endpoint>> {
-        if (there) return std::vector{at("10.0.0.9:7000")};
+        if (is_resolvable) return std::vector{endpoint_of("10.0.0.9:7000")};
         return error{code::not_found, "gone"};
       },
       owner.post(), [](const seed_list::resolution&) {});
   seeds.resolve();
-  REQUIRE(test::eventually([&] { return owner.take_one(); }));
-  there = false;
+  REQUIRE(test::eventually([&] { return owner.run_next(); }));
+  is_resolvable = false;
   seeds.resolve();
-  REQUIRE(test::eventually([&] { return owner.take_one(); }));
-  CHECK(seeds.addresses() == std::vector{at("10.0.0.9:7000")});
+  REQUIRE(test::eventually([&] { return owner.run_next(); }));
+  CHECK(seeds.addresses() == std::vector{endpoint_of("10.0.0.9:7000")});
 }
 
-TEST_CASE("there is no hope once each node has failed, however many ways to say it there are") {
-  turns owner;
+TEST_CASE("the join fails once every distinct seed address has failed") {
+  fake_owner owner;
   seed_list seeds(
       {"here:7000", "10.0.0.9:7000", "10.0.0.9:7000"},
-      [](const std::string&) -> result<std::vector<endpoint>> { return std::vector{at("10.0.0.9:7000")}; },
+      [](const std::string&) -> result<std::vector<endpoint>> {
+        return std::vector{endpoint_of("10.0.0.9:7000")};
+      },
       owner.post(), [](const seed_list::resolution&) {});
   seeds.resolve();
-  REQUIRE(test::eventually([&] { return owner.take_one(); }));
-  CHECK_FALSE(seeds.problem());
-  seeds.failed(at("10.0.0.9:7000"), {code::unauthenticated, "it has another key"});
-  REQUIRE(seeds.problem());
-  CHECK(seeds.problem()->message == "10.0.0.9:7000 refuses this node: it has another key");
+  REQUIRE(test::eventually([&] { return owner.run_next(); }));
+  CHECK_FALSE(seeds.join_error());
+  seeds.record_failure(endpoint_of("10.0.0.9:7000"), {code::unauthenticated, "wrong cluster key"});
+  REQUIRE(seeds.join_error());
+  CHECK(seeds.join_error()->message == "10.0.0.9:7000 rejected this node: wrong cluster key");
 }
 
-TEST_CASE("a refusal by one is none while another one is silent, who may take this node in") {
-  turns owner;
+TEST_CASE("the join error is unavailable until every seed has rejected this node") {
+  fake_owner owner;
   seed_list seeds({"10.0.0.8:7000", "10.0.0.9:7000"}, {}, owner.post(), [](const seed_list::resolution&) {});
   seeds.resolve();
-  seeds.failed(at("10.0.0.8:7000"), {code::unauthenticated, "it speaks no TLS"});
-  seeds.failed(at("10.0.0.9:7000"), {code::unavailable, "refused"});
-  REQUIRE(seeds.problem());
-  CHECK(seeds.problem()->code == code::unavailable);
-  seeds.failed(at("10.0.0.9:7000"), {code::unauthenticated, "it speaks no TLS"});
-  CHECK(seeds.problem()->code == code::unauthenticated);
+  seeds.record_failure(endpoint_of("10.0.0.8:7000"), {code::unauthenticated, "the peer does not use TLS"});
+  seeds.record_failure(endpoint_of("10.0.0.9:7000"), {code::unavailable, "connection refused"});
+  REQUIRE(seeds.join_error());
+  CHECK(seeds.join_error()->code == code::unavailable);
+  seeds.record_failure(endpoint_of("10.0.0.9:7000"), {code::unauthenticated, "the peer does not use TLS"});
+  CHECK(seeds.join_error()->code == code::unauthenticated);
 }
 
-TEST_CASE("of too many seeds the last ones said are kept, and none twice") {
-  turns owner;
+TEST_CASE("the seed list drops duplicates and keeps the newest seeds if it is full") {
+  fake_owner owner;
   std::vector<endpoint> found;
   seed_list seeds({"10.0.0.1:1"}, nullptr, owner.post(),
-                  [&](const seed_list::resolution& came) { found = came.found; });
-  std::vector<std::string> many;
-  for (std::size_t i = 0; i < seed_list::seeds_max; ++i) many.push_back("10.0.0.2:" + std::to_string(i + 1));
-  seeds.add(many);
-  seeds.add({many[5]});
+                  [&](const seed_list::resolution& resolved) { found = resolved.addresses; });
+  std::vector<std::string> many_seeds;
+  for (std::size_t i = 0; i < seed_list::max_seeds; ++i)
+    many_seeds.push_back("10.0.0.2:" + std::to_string(i + 1));
+  seeds.add(many_seeds);
+  seeds.add({many_seeds[5]});
   seeds.resolve();
-  REQUIRE(found.size() == seed_list::seeds_max);
-  CHECK(found.front() == at(many[0]));
-  CHECK(found.back() == at(many[5]));
+  REQUIRE(found.size() == seed_list::max_seeds);
+  CHECK(found.front() == endpoint_of(many_seeds[0]));
+  CHECK(found.back() == endpoint_of(many_seeds[5]));
 }
 
-TEST_CASE("seed names are resolved at the normal period while nothing is lost") {
+TEST_CASE("seed names are resolved at the normal period unless contact with the cluster is lost") {
   const time_point start{};
-  for (const bool has_contact : {true, false}) {  // false: a cluster of one node
+  // Never having had contact with another member, as in a single-node cluster, does not count as losing it.
+  for (const bool has_contact : {true, false}) {
     membership::resolve_schedule schedule;
     CHECK(schedule.next(1s, 30s) == never);
     schedule.lookup_finished(false, start);
@@ -155,7 +160,7 @@ TEST_CASE("seed names are resolved at the normal period while nothing is lost") 
   }
 }
 
-TEST_CASE("seed names are resolved at once when all members are lost, and then less and less often") {
+TEST_CASE("seed names are resolved immediately after contact with all members is lost") {
   membership::resolve_schedule schedule;
   const time_point start{};
   schedule.set_contact(true, start);
@@ -166,7 +171,7 @@ TEST_CASE("seed names are resolved at once when all members are lost, and then l
   schedule.lookup_finished(true, now);
   CHECK(schedule.next(1s, 30s) == now + 1s);
 
-  SUBCASE("until the normal period is reached") {
+  SUBCASE("the interval then backs off to the normal period") {
     for (int lookup = 0; lookup < 25; ++lookup) {
       now = schedule.next(1s, 30s);
       schedule.set_contact(false, now);
@@ -174,7 +179,7 @@ TEST_CASE("seed names are resolved at once when all members are lost, and then l
     }
     CHECK(schedule.next(1s, 30s) == now + 30s);
   }
-  SUBCASE("until a member is found") {
+  SUBCASE("the normal period applies again once a member is reached") {
     schedule.set_contact(true, now);
     CHECK(schedule.next(1s, 30s) == now + 30s);
   }

@@ -1,10 +1,10 @@
-# The event loop that the tests run on is the room actor's.
+# The tests link troupe_runtime because it provides the event loop that they run on.
 troupe_add_test(net
   SOURCES
     transport_socket_test.cpp
     connector_test.cpp
     datagram_socket_test.cpp
-    keep_alive_test.cpp
+    keepalive_test.cpp
     connection_test.cpp
     listener_test.cpp
     unix_socket_test.cpp

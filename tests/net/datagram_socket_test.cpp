@@ -11,108 +11,111 @@ namespace troupe::net {
 
 namespace {
 
-std::vector<std::byte> bytes_of(const std::string& what) {
-  const auto bytes = std::as_bytes(std::span(what));
+std::vector<std::byte> bytes_of(const std::string& text) {
+  const auto bytes = std::as_bytes(std::span(text));
   return {bytes.begin(), bytes.end()};
 }
 
-/// Two sockets on one loop: what `other` says to `one` is heard.
-struct pair_of_sockets {
-  pair_of_sockets() {
-    where.on_loop([&] {
-      one.start();
-      other.start();
+/// Two UDP sockets on one event loop. Packets that arrive at `receiver` are collected in `received`.
+struct udp_fixture {
+  udp_fixture() {
+    io.on_loop([&] {
+      receiver.start();
+      sender.start();
     });
   }
-  ~pair_of_sockets() {
-    where.on_loop([&] {
-      one.stop();
-      other.stop();
+  ~udp_fixture() {
+    io.on_loop([&] {
+      receiver.stop();
+      sender.stop();
     });
-    where.on_loop([] {});
+    io.on_loop([] {});
   }
-  static listening_sockets open() { return std::move(listen_on(*parse_endpoint("127.0.0.1:0")).value()); }
-  void say(const std::string& what) {
-    where.on_loop([&] {
-      other.send(bytes_of(what), here.bound);
-      other.flush();
+  static listening_sockets bind_port() {
+    return std::move(listen_on(*parse_endpoint("127.0.0.1:0")).value());
+  }
+  void send(const std::string& payload) {
+    io.on_loop([&] {
+      sender.send(bytes_of(payload), receiver_port.bound);
+      sender.flush();
     });
   }
-  bool hears(std::size_t packets) {
-    return where.eventually([&] { return heard.size() == packets; });
+  bool wait_for_packets(std::size_t count) {
+    return io.eventually([&] { return received.size() == count; });
   }
 
-  loop_fixture where;
-  listening_sockets here = open(), there = open();
-  std::vector<std::string> heard;
-  datagram_socket one{where.loop(), std::move(here.udp),
-                      [this](std::span<const std::byte> packet, const endpoint& from) {
-                        CHECK(from.port != 0);
-                        heard.emplace_back(reinterpret_cast<const char*>(packet.data()), packet.size());
-                      }};
-  datagram_socket other{where.loop(), std::move(there.udp),
-                        [](std::span<const std::byte>, const endpoint&) {}};
+  loop_fixture io;
+  listening_sockets receiver_port = bind_port(), sender_port = bind_port();
+  std::vector<std::string> received;
+  datagram_socket receiver{io.loop(), std::move(receiver_port.udp),
+                           [this](std::span<const std::byte> packet, const endpoint& source) {
+                             CHECK(source.port != 0);
+                             received.emplace_back(reinterpret_cast<const char*>(packet.data()),
+                                                   packet.size());
+                           }};
+  datagram_socket sender{io.loop(), std::move(sender_port.udp),
+                         [](std::span<const std::byte>, const endpoint&) {}};
 };
 
 }  // namespace
 
-TEST_CASE("a UDP socket carries packets, and drops oversized ones") {
-  pair_of_sockets it;
-  it.say("hello");
-  REQUIRE(it.hears(1));
-  CHECK(it.heard[0] == "hello");
-  it.say(std::string(3000, 'x'));
-  it.say("still there?");
-  REQUIRE(it.hears(2));
-  CHECK(it.heard[1] == "still there?");
-  it.where.on_loop([&] {
-    CHECK(it.one.counted().oversized == 1);
-    CHECK(it.one.counted().received == 2);
-    CHECK(it.other.counted().unsent == 0);
-    CHECK(it.other.counted().sent == 3);
+TEST_CASE("a UDP socket delivers packets and drops oversized ones") {
+  udp_fixture fixture;
+  fixture.send("hello");
+  REQUIRE(fixture.wait_for_packets(1));
+  CHECK(fixture.received[0] == "hello");
+  fixture.send(std::string(3000, 'x'));
+  fixture.send("still there?");
+  REQUIRE(fixture.wait_for_packets(2));
+  CHECK(fixture.received[1] == "still there?");
+  fixture.io.on_loop([&] {
+    CHECK(fixture.receiver.stats().oversized == 1);
+    CHECK(fixture.receiver.stats().received == 2);
+    CHECK(fixture.sender.stats().unsent == 0);
+    CHECK(fixture.sender.stats().sent == 3);
   });
 }
 
-TEST_CASE("whatever happens to one packet, the rest leaves in order") {
-  pair_of_sockets it;
-  // Nobody listens there: an ICMP error comes back.
-  it.where.on_loop([&] {
-    it.one.send({}, *parse_endpoint("127.0.0.1:1"));
-    it.one.flush();
+TEST_CASE("a packet that cannot be sent does not affect the rest of its batch") {
+  udp_fixture fixture;
+  // Send to a port without a listener, so that the kernel returns an ICMP error to the `receiver` socket.
+  fixture.io.on_loop([&] {
+    fixture.receiver.send({}, *parse_endpoint("127.0.0.1:1"));
+    fixture.receiver.flush();
   });
-  // In one go, with what no kernel would send.
-  it.where.on_loop([&] {
+  // Send one batch that includes two packets that the kernel rejects: an oversized one and a broadcast.
+  fixture.io.on_loop([&] {
     for (int i = 0; i < 100; ++i) {
-      if (i == 7) it.other.send(bytes_of(std::string(70'000, 'x')), it.here.bound);
-      if (i == 40) it.other.send(bytes_of("to all"), *parse_endpoint("255.255.255.255:9"));
-      it.other.send(bytes_of(std::to_string(i)), it.here.bound);
+      if (i == 7) fixture.sender.send(bytes_of(std::string(70'000, 'x')), fixture.receiver_port.bound);
+      if (i == 40) fixture.sender.send(bytes_of("to all"), *parse_endpoint("255.255.255.255:9"));
+      fixture.sender.send(bytes_of(std::to_string(i)), fixture.receiver_port.bound);
     }
-    it.other.flush();
+    fixture.sender.flush();
   });
-  REQUIRE(it.hears(100));
-  for (int i = 0; i < 100; ++i) CHECK(it.heard[static_cast<std::size_t>(i)] == std::to_string(i));
-  it.where.on_loop([&] {
-    CHECK(it.one.counted().received == 100);
-    CHECK(it.other.counted().unsent == 2);
-    CHECK(it.other.counted().sent == 100);
+  REQUIRE(fixture.wait_for_packets(100));
+  for (int i = 0; i < 100; ++i) CHECK(fixture.received[static_cast<std::size_t>(i)] == std::to_string(i));
+  fixture.io.on_loop([&] {
+    CHECK(fixture.receiver.stats().received == 100);
+    CHECK(fixture.sender.stats().unsent == 2);
+    CHECK(fixture.sender.stats().sent == 100);
   });
 }
 
-TEST_CASE("an error event, as epoll reports it, is cleared and forgotten") {
-  pair_of_sockets it;
-  it.where.on_loop([&] { it.one.handle_event(caf::io::network::operation::propagate_error); });
-  it.say("still there?");
-  CHECK(it.hears(1));
+TEST_CASE("a UDP socket keeps working after an epoll error event") {
+  udp_fixture fixture;
+  fixture.io.on_loop([&] { fixture.receiver.handle_event(caf::io::network::operation::propagate_error); });
+  fixture.send("still there?");
+  CHECK(fixture.wait_for_packets(1));
 }
 
-TEST_CASE("a socket that has stopped may still be handed packets") {
-  pair_of_sockets it;
-  it.where.on_loop([&] {
-    it.one.stop();
-    it.one.send({}, it.there.bound);
-    it.one.flush();
+TEST_CASE("a stopped UDP socket silently drops outgoing packets") {
+  udp_fixture fixture;
+  fixture.io.on_loop([&] {
+    fixture.receiver.stop();
+    fixture.receiver.send({}, fixture.sender_port.bound);
+    fixture.receiver.flush();
   });
-  it.where.on_loop([&] { CHECK(it.other.counted().received == 0); });
+  fixture.io.on_loop([&] { CHECK(fixture.sender.stats().received == 0); });
 }
 
 }  // namespace troupe::net

@@ -1,4 +1,5 @@
-// An event loop to run links on, witnesses of what they tell, and pairs of links over one connection.
+// Fixtures for network tests: an event loop, a recorder of connection events, and a pair of connected
+// connections.
 #pragma once
 
 #include <array>
@@ -22,38 +23,39 @@
 #include "net/socket.hpp"
 #include "runtime/actor_runtime.hpp"
 
-// In the room's namespace, as unistd.h has a function `link`.
 namespace troupe::net {
 
-constexpr auto patience = std::chrono::seconds(20);
+constexpr auto wait_timeout = std::chrono::seconds(20);
 
-/// An event loop, and a way to do things on its thread.
+/// Runs an event loop on a separate thread.
 class loop_fixture {
  public:
   loop_fixture() : engine_(1) {}
   runtime::actor_runtime& engine() { return engine_; }
   event_loop& loop() { return engine_.loop(); }
-  template <class What>
-  auto on_loop(What what) {
-    std::promise<decltype(what())> done;
+  /// Runs `function` on the event loop thread, flushes pending output, and returns the function's result.
+  template <class Function>
+  auto on_loop(Function function) {
+    std::promise<decltype(function())> done;
     loop().post([&] {
-      if constexpr (std::is_void_v<decltype(what())>) {
-        what();
+      if constexpr (std::is_void_v<decltype(function())>) {
+        function();
         loop().flush();
         done.set_value();
       } else {
-        auto value = what();
+        auto value = function();
         loop().flush();
         done.set_value(std::move(value));
       }
     });
     return done.get_future().get();
   }
+  /// Polls `condition` on the event loop thread. Returns false if it is still false after `wait_timeout`.
   template <class Condition>
-  bool eventually(Condition holds) {
-    const auto limit = std::chrono::steady_clock::now() + patience;
-    while (!on_loop(holds)) {
-      if (std::chrono::steady_clock::now() > limit) return false;
+  bool eventually(Condition condition) {
+    const auto deadline = std::chrono::steady_clock::now() + wait_timeout;
+    while (!on_loop(condition)) {
+      if (std::chrono::steady_clock::now() > deadline) return false;
       std::this_thread::sleep_for(std::chrono::milliseconds(1));
     }
     return true;
@@ -63,33 +65,33 @@ class loop_fixture {
   runtime::actor_runtime engine_;
 };
 
-/// The owner of one link, which remembers what it was told.
-struct link_witness : connection::owner {
+/// Records the callbacks of one `connection`: opening, received frames, congestion changes and closing.
+struct connection_recorder : connection::owner {
   void on_open(connection&) override { ++opened; }
-  void on_frames(connection& which, std::vector<wire::frame>& frames) override {
+  void on_frames(connection& conn, std::vector<wire::frame>& frames) override {
     for (auto& frame : frames) {
-      if (closed) ++after_close;
+      if (closed) ++events_after_close;
       received.push_back(std::move(frame));
-      if (on_each) on_each(which);
+      if (on_frame) on_frame(conn);
     }
   }
   void on_closed(connection&, const std::string& reason) override {
-    if (closed) ++after_close;
+    if (closed) ++events_after_close;
     closed = true;
-    why = reason;
+    close_reason = reason;
   }
-  void on_congestion(connection&, congestion what) override {
-    if (closed) ++after_close;
-    congested.push_back(what == congestion::begins);
+  void on_congestion(connection&, congestion change) override {
+    if (closed) ++events_after_close;
+    congestion_changes.push_back(change == congestion::started);
   }
 
   int opened = 0;
-  int after_close = 0;
+  int events_after_close = 0;
   bool closed = false;
-  std::string why;
+  std::string close_reason;
   std::vector<wire::frame> received;
-  std::vector<bool> congested;
-  std::function<void(connection&)> on_each;
+  std::vector<bool> congestion_changes;
+  std::function<void(connection&)> on_frame;
 };
 
 inline std::pair<owned_fd, owned_fd> connected_pair() {
@@ -98,58 +100,60 @@ inline std::pair<owned_fd, owned_fd> connected_pair() {
   return {owned_fd(fds[0]), owned_fd(fds[1])};
 }
 
-inline void make_item(capnp::MessageBuilder& message, std::size_t bytes, std::uint8_t mark) {
+/// Builds a stream item frame in `message`. Its content is `bytes` copies of `fill_byte`.
+inline void make_item(capnp::MessageBuilder& message, std::size_t bytes, std::uint8_t fill_byte) {
   auto content = message.initRoot<wire::idl::Frame>().initItem().getContent();
   auto data = content.initAs<capnp::Data>(static_cast<capnp::uint>(bytes));
-  std::memset(data.begin(), mark, data.size());
+  std::memset(data.begin(), fill_byte, data.size());
 }
 
-inline connection::sent send_bytes(connection& to, std::size_t bytes, std::uint8_t mark,
-                                   connection::when_full policy = connection::when_full::refuse) {
+inline connection::send_result send_bytes(connection& conn, std::size_t bytes, std::uint8_t fill_byte,
+                                          connection::when_full policy = connection::when_full::reject) {
   capnp::MallocMessageBuilder message(static_cast<capnp::uint>(bytes / 8 + 16));
-  make_item(message, bytes, mark);
-  return to.send(message, policy);
+  make_item(message, bytes, fill_byte);
+  return conn.send(message, policy);
 }
 
-/// The size of an item's Data whose bytes are all `mark`; -1 for anything else.
-inline long item_size(const wire::frame& what, std::uint8_t mark) {
-  capnp::FlatArrayMessageReader reader(kj::arrayPtr(what.words.data(), what.words.size()));
+/// Returns the content size of an item frame, or -1 if `frame` is not an item or contains a byte other than
+/// `fill_byte`.
+inline long item_size(const wire::frame& frame, std::uint8_t fill_byte) {
+  capnp::FlatArrayMessageReader reader(kj::arrayPtr(frame.words.data(), frame.words.size()));
   const auto root = reader.getRoot<wire::idl::Frame>();
   if (!root.isItem()) return -1;
   const auto data = root.getItem().getContent().getAs<capnp::Data>();
   for (const auto byte : data)
-    if (byte != mark) return -1;
+    if (byte != fill_byte) return -1;
   return static_cast<long>(data.size());
 }
 
-/// Two links over one connection, on one loop.
-struct pair_of_links {
-  explicit pair_of_links(loop_fixture& on, const connection_limits& limits = {},
-                         connector::connection_factory make = connector::make_tcp_connection)
-      : where(on) {
-    const connector both(where.loop(), limits, std::move(make));
-    auto [one, other] = connected_pair();
-    a = both.adopt(std::move(one), {}, at_a);
-    b = both.adopt(std::move(other), {}, at_b);
-    where.on_loop([&] {
-      for (auto* each : {a.get(), b.get()}) {
-        each->introduced(wire::feature_set::all());
-        each->start();
+/// The two ends of one socket pair as started connections, both on the same event loop.
+struct connection_pair {
+  explicit connection_pair(loop_fixture& fixture, const connection_limits& limits = {},
+                           connector::transport_factory make_transport = connector::make_tcp_transport)
+      : io(fixture) {
+    const connector factory(io.loop(), limits, std::move(make_transport));
+    auto [fd_a, fd_b] = connected_pair();
+    a = factory.adopt(std::move(fd_a), {}, a_events);
+    b = factory.adopt(std::move(fd_b), {}, b_events);
+    io.on_loop([&] {
+      for (auto* conn : {a.get(), b.get()}) {
+        conn->complete_handshake(wire::feature_set::all());
+        conn->start();
       }
     });
   }
-  ~pair_of_links() {
-    where.on_loop([&] {
+  ~connection_pair() {
+    io.on_loop([&] {
       if (a) a->close("the test is over");
       if (b) b->close("the test is over");
-      where.loop().dispose(std::move(a));
-      where.loop().dispose(std::move(b));
+      io.loop().dispose(std::move(a));
+      io.loop().dispose(std::move(b));
     });
-    where.on_loop([] {});  // disposed of by now
+    io.on_loop([] {});  // Wait until the loop has deleted both connections.
   }
 
-  loop_fixture& where;
-  link_witness at_a, at_b;
+  loop_fixture& io;
+  connection_recorder a_events, b_events;
   std::unique_ptr<connection> a, b;
 };
 

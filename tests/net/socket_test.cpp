@@ -6,7 +6,7 @@
 
 namespace troupe::net {
 
-TEST_CASE("a port in use and a foreign address are refused by name") {
+TEST_CASE("listening and name resolution report a specific error code for each failure") {
   auto first = listen_on(*parse_endpoint("127.0.0.1:0"));
   REQUIRE(first);
   const auto second = listen_on(first->bound);

@@ -7,28 +7,28 @@
 
 namespace troupe::net {
 
-TEST_CASE("a timer rings once, in time, and by the earliest of what it was armed for") {
-  loop_fixture where;
-  std::vector<time_point> rung;
-  timer alarm(where.loop(), [&] { rung.push_back(runtime::now()); });
-  const auto began = runtime::now();
-  where.on_loop([&] {
+TEST_CASE("a timer fires once at the earliest of its deadlines") {
+  loop_fixture fixture;
+  std::vector<time_point> fire_times;
+  timer alarm(fixture.loop(), [&] { fire_times.push_back(runtime::now()); });
+  const auto start_time = runtime::now();
+  fixture.on_loop([&] {
     alarm.start();
-    alarm.ring_by(never);
-    alarm.ring_by(began + 1h);
-    alarm.ring_by(began + 30ms);
-    alarm.ring_by(began + 40ms);
+    alarm.fire_by(never);
+    alarm.fire_by(start_time + 1h);
+    alarm.fire_by(start_time + 30ms);
+    alarm.fire_by(start_time + 40ms);
   });
-  REQUIRE(where.eventually([&] { return rung.size() == 1; }));
-  CHECK(rung[0] - began >= 30ms);
-  where.on_loop([&] { alarm.ring_by(time_point{} - 5s); });
-  REQUIRE(where.eventually([&] { return rung.size() == 2; }));
-  where.on_loop([&] {
+  REQUIRE(fixture.eventually([&] { return fire_times.size() == 1; }));
+  CHECK(fire_times[0] - start_time >= 30ms);
+  fixture.on_loop([&] { alarm.fire_by(time_point{} - 5s); });
+  REQUIRE(fixture.eventually([&] { return fire_times.size() == 2; }));
+  fixture.on_loop([&] {
     alarm.stop();
-    alarm.ring_by(began);
+    alarm.fire_by(start_time);
   });
-  where.on_loop([] {});
-  CHECK(rung.size() == 2);
+  fixture.on_loop([] {});
+  CHECK(fire_times.size() == 2);
 }
 
 }  // namespace troupe::net

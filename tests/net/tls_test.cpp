@@ -1,4 +1,5 @@
-// Links between nodes that have a key in common, and what those hear that have none.
+// Tests of TLS between nodes: authentication by cluster key or by certificate, and the errors that each side
+// reports if authentication fails.
 #include "net/tls.hpp"
 
 #include <ctime>
@@ -21,265 +22,293 @@ namespace troupe::net {
 namespace {
 
 using test::id_of;
-using test::ring_of;
+using test::keyring_of;
 
-/// The first link that is made with it dials, the second one accepts.
-connector::connection_factory between(tls& dials, tls& accepts) {
-  return [&dials, &accepts, first = true](int fd, side, const endpoint& peer) mutable {
-    return std::exchange(first, false) ? dials.connect(fd, side::dialling, peer)
-                                       : accepts.connect(fd, side::accepting, peer);
+/// Returns a transport factory that creates the TLS client on its first call, and the TLS server on its
+/// second.
+connector::transport_factory make_tls_factory(tls& client_tls, tls& server_tls) {
+  return [&client_tls, &server_tls, is_first = true](int fd, side, const endpoint& peer) mutable {
+    return std::exchange(is_first, false) ? client_tls.connect(fd, side::dialing, peer)
+                                          : server_tls.connect(fd, side::accepting, peer);
   };
 }
 
-struct meeting {
-  meeting(const security::keyring& dialling, const security::keyring& accepting)
-      : dials(dialling), accepts(accepting), pair(where, {}, between(dials, accepts)) {}
-  /// `also`: of both.
-  meeting(std::optional<security::credentials> dialling, std::optional<security::credentials> accepting,
-          tls_mode also = tls_mode::strict)
-      : dials(ring_of({1}), std::move(dialling), also),
-        accepts(ring_of({1}), std::move(accepting), also),
-        pair(where, {}, between(dials, accepts)) {}
+struct tls_fixture {
+  tls_fixture(const security::keyring& client_keys, const security::keyring& server_keys)
+      : client_tls(client_keys),
+        server_tls(server_keys),
+        pair(io, {}, make_tls_factory(client_tls, server_tls)) {}
+  /// Connects a client and a server that have the given certificates, if any. Both have the same cluster key
+  /// and use the TLS mode `mode`.
+  tls_fixture(std::optional<security::credentials> client_credentials,
+              std::optional<security::credentials> server_credentials, tls_mode mode = tls_mode::strict)
+      : client_tls(keyring_of({1}), std::move(client_credentials), mode),
+        server_tls(keyring_of({1}), std::move(server_credentials), mode),
+        pair(io, {}, make_tls_factory(client_tls, server_tls)) {}
 
-  bool opens() {
-    return where.eventually([&] {
-      // Who accepts waits for a first byte, which a plain connection does not send by itself.
-      if (pair.at_a.opened == 1 && pair.at_b.opened == 0 && pair.at_a.received.empty())
+  bool wait_until_open() {
+    return io.eventually([&] {
+      // The server does not open the connection until the first byte arrives. A plaintext client sends no TLS
+      // handshake, so make it send a frame.
+      if (pair.a_events.opened == 1 && pair.b_events.opened == 0 && pair.a_events.received.empty())
         (void)send_bytes(*pair.a, 1, 1);
-      return pair.at_a.opened == 1 && pair.at_b.opened == 1;
+      return pair.a_events.opened == 1 && pair.b_events.opened == 1;
     });
   }
-  bool fails() {
-    return where.eventually([&] { return pair.at_a.closed && pair.at_b.closed; });
+  bool wait_until_closed() {
+    return io.eventually([&] { return pair.a_events.closed && pair.b_events.closed; });
   }
 
-  loop_fixture where;
-  tls dials, accepts;
-  pair_of_links pair;
+  loop_fixture io;
+  tls client_tls, server_tls;
+  connection_pair pair;
 };
 
-bool has(const std::string& text, const std::string& part) { return text.find(part) != std::string::npos; }
+bool has_substring(const std::string& text, const std::string& part) {
+  return text.find(part) != std::string::npos;
+}
 
 constexpr duration hour = std::chrono::hours(1);
 
-/// `begins_in`: seconds from now, and the usual five minutes before that.
-security::credentials issued(const std::string& root, const char* name, duration valid = hour,
-                             std::int64_t begins_in = 0) {
-  return security::parse_credentials(
-             security::issue(root, {"shop", "node", name}, valid, std::time(nullptr) + begins_in).value())
+/// Issues a node certificate as if the current time were `clock_offset` seconds later. Like every
+/// certificate, it is backdated by five minutes.
+security::credentials issue_credentials(const std::string& root, const char* name, duration validity = hour,
+                                        std::int64_t clock_offset = 0) {
+  return security::parse_credentials(security::issue_certificate(root, {"shop", "node", name}, validity,
+                                                                 std::time(nullptr) + clock_offset)
+                                         .value())
       .value();
 }
 
 }  // namespace
 
-TEST_CASE("frames of all sizes arrive whole between two that have a key in common, both ways") {
-  meeting of(ring_of({1}), ring_of({1}));
-  REQUIRE(of.opens());
-  CHECK(of.where.on_loop([&] { return of.pair.a->proven(); }) == proof::key);
-  CHECK(of.where.on_loop([&] { return of.pair.b->proven(); }) == proof::key);
-  of.where.on_loop([&] { of.pair.at_b.received.clear(); });
+TEST_CASE("frames of all sizes arrive intact in both directions between nodes that share a key") {
+  tls_fixture fixture(keyring_of({1}), keyring_of({1}));
+  REQUIRE(fixture.wait_until_open());
+  CHECK(fixture.io.on_loop([&] { return fixture.pair.a->authentication(); }) == peer_auth::key);
+  CHECK(fixture.io.on_loop([&] { return fixture.pair.b->authentication(); }) == peer_auth::key);
+  fixture.io.on_loop([&] { fixture.pair.b_events.received.clear(); });
   const std::vector<std::size_t> sizes = {1, 100, 40'000, 7, 300'000, 3, 2'000'000, 16'300, 9, 70'000};
-  of.where.on_loop([&] {
-    for (auto* from : {of.pair.a.get(), of.pair.b.get()})
+  fixture.io.on_loop([&] {
+    for (auto* sender : {fixture.pair.a.get(), fixture.pair.b.get()})
       for (std::size_t i = 0; i < sizes.size(); ++i)
-        CHECK(send_bytes(*from, sizes[i], static_cast<std::uint8_t>(i + 1)) == connection::sent::yes);
+        CHECK(send_bytes(*sender, sizes[i], static_cast<std::uint8_t>(i + 1)) ==
+              connection::send_result::queued);
   });
-  for (const auto* at : {&of.pair.at_b, &of.pair.at_a}) {
-    REQUIRE(of.where.eventually([&] { return at->received.size() >= sizes.size(); }));
+  for (const auto* events : {&fixture.pair.b_events, &fixture.pair.a_events}) {
+    REQUIRE(fixture.io.eventually([&] { return events->received.size() >= sizes.size(); }));
     for (std::size_t i = 0; i < sizes.size(); ++i)
-      CHECK(item_size(at->received[i], static_cast<std::uint8_t>(i + 1)) == static_cast<long>(sizes[i]));
+      CHECK(item_size(events->received[i], static_cast<std::uint8_t>(i + 1)) == static_cast<long>(sizes[i]));
   }
 }
 
-TEST_CASE("long messages arrive whole where short ones come between them while the peer does not read") {
+TEST_CASE("a large message arrives intact if a small one is interleaved while the peer is not reading") {
   for (const bool has_keys : {true, false}) {
     CAPTURE(has_keys);
-    const auto keys = has_keys ? ring_of({1}) : security::keyring{};
-    meeting of(keys, keys);
-    REQUIRE(of.opens());
-    const auto long_one = std::make_shared<capnp::MallocMessageBuilder>(64);
-    make_item(*long_one, 6'000'000, 7);
-    auto& arrived = of.pair.at_b.received;
+    const auto keys = has_keys ? keyring_of({1}) : security::keyring{};
+    tls_fixture fixture(keys, keys);
+    REQUIRE(fixture.wait_until_open());
+    const auto large_message = std::make_shared<capnp::MallocMessageBuilder>(64);
+    make_item(*large_message, 6'000'000, 7);
+    auto& received = fixture.pair.b_events.received;
     for (int round = 0; round < 3; ++round) {
-      // The first one makes the link a quiet one.
-      of.where.on_loop([&] { (void)of.pair.a->send_long(*long_one, long_one, 1); });
-      REQUIRE(of.where.eventually([&] { return !arrived.empty() && item_size(arrived.back(), 7) > 1; }));
-      const auto sent = of.where.on_loop([&] {
-        arrived.clear();
-        of.pair.b->pause_reading();
-        (void)of.pair.a->send_long(*long_one, long_one, 2);
-        for (int i = 0; i < 100; ++i) of.pair.a->flush();
-        (void)send_bytes(*of.pair.a, 10, 1);
-        of.pair.b->resume_reading();
-        return of.pair.a->sent_bytes();
+      // Send one large message first. After many consecutive chunks, the connection starts to write several
+      // chunks per system call, which is the case under test.
+      fixture.io.on_loop([&] { (void)fixture.pair.a->send_chunked(*large_message, large_message, 1); });
+      REQUIRE(fixture.io.eventually([&] { return !received.empty() && item_size(received.back(), 7) > 1; }));
+      const auto sent = fixture.io.on_loop([&] {
+        received.clear();
+        fixture.pair.b->pause_reading();
+        (void)fixture.pair.a->send_chunked(*large_message, large_message, 2);
+        for (int i = 0; i < 100; ++i) fixture.pair.a->flush();
+        (void)send_bytes(*fixture.pair.a, 10, 1);
+        fixture.pair.b->resume_reading();
+        return fixture.pair.a->sent_bytes();
       });
-      REQUIRE(of.where.eventually([&] { return arrived.size() == 2; }));
-      CHECK(of.where.on_loop([&] { return of.pair.a->sent_bytes(); }) > sent + 1'000'000);
-      CHECK(item_size(arrived[0], 1) == 10);
-      CHECK(item_size(arrived[1], 7) == 6'000'000);
-      of.where.on_loop([&] { arrived.clear(); });
+      REQUIRE(fixture.io.eventually([&] { return received.size() == 2; }));
+      CHECK(fixture.io.on_loop([&] { return fixture.pair.a->sent_bytes(); }) > sent + 1'000'000);
+      CHECK(item_size(received[0], 1) == 10);
+      CHECK(item_size(received[1], 7) == 6'000'000);
+      fixture.io.on_loop([&] { received.clear(); });
     }
   }
 }
 
-TEST_CASE("who has another key does not get in, and both sides hear which") {
-  meeting of(ring_of({1}), ring_of({2}));
-  REQUIRE(of.fails());
-  CHECK(of.pair.at_a.opened + of.pair.at_b.opened == 0);
-  CHECK(has(of.pair.at_a.why, "it does not take this node's key " + id_of(1)));
-  CHECK(of.where.on_loop([&] { return of.pair.a->refused(); }) == refusal::of_all);
-  CHECK(has(of.pair.at_b.why, "it has no key of this cluster"));
+TEST_CASE("a peer with a different key is rejected and both sides report the reason") {
+  tls_fixture fixture(keyring_of({1}), keyring_of({2}));
+  REQUIRE(fixture.wait_until_closed());
+  CHECK(fixture.pair.a_events.opened + fixture.pair.b_events.opened == 0);
+  CHECK(has_substring(fixture.pair.a_events.close_reason,
+                      "the peer rejected this node's cluster key " + id_of(1)));
+  CHECK(fixture.io.on_loop([&] { return fixture.pair.a->rejection(); }) == auth_rejection::all_credentials);
+  CHECK(has_substring(fixture.pair.b_events.close_reason, "the peer does not have a key of this cluster"));
 }
 
-TEST_CASE("who has no key gets in with nothing proven, so that it can be told what is missing") {
-  meeting of({}, ring_of({1}));
-  REQUIRE(of.opens());
-  CHECK(of.where.on_loop([&] { return of.pair.b->proven(); }) == proof::none);
-  CHECK(of.where.eventually([&] { return of.pair.at_b.received.size() == 1; }));
-  CHECK(item_size(of.pair.at_b.received[0], 1) == 1);
+TEST_CASE("a peer without a key connects unauthenticated so that it can be sent an error") {
+  tls_fixture fixture({}, keyring_of({1}));
+  REQUIRE(fixture.wait_until_open());
+  CHECK(fixture.io.on_loop([&] { return fixture.pair.b->authentication(); }) == peer_auth::none);
+  CHECK(fixture.io.eventually([&] { return fixture.pair.b_events.received.size() == 1; }));
+  CHECK(item_size(fixture.pair.b_events.received[0], 1) == 1);
 }
 
-TEST_CASE("who has a key does not speak to a node without one") {
-  meeting of(ring_of({1}), {});
-  REQUIRE(of.fails());
-  CHECK(has(of.pair.at_a.why, "it has no key: give it this node's"));
-  CHECK(has(of.pair.at_b.why, "this node has no key: give it the cluster's"));
+TEST_CASE("a node with a key does not connect to a node without one") {
+  tls_fixture fixture(keyring_of({1}), {});
+  REQUIRE(fixture.wait_until_closed());
+  CHECK(
+      has_substring(fixture.pair.a_events.close_reason,
+                    "the peer has no cluster key; set the peer's 'keyring' option to a copy of this node's"));
+  CHECK(has_substring(fixture.pair.b_events.close_reason,
+                      "this node has no cluster key; set this node's 'keyring' option"));
 }
 
-TEST_CASE("a key that was retired is known as such, and one that was stolen opens nothing") {
-  auto now = ring_of({1, 2});
-  REQUIRE(now.use(test::key_of(2).id()));
-  SUBCASE("retired") {
-    REQUIRE(now.retire(test::key_of(1).id(), security::retirement::routine, test::today));
-    meeting of(ring_of({1}), now);
-    REQUIRE(of.opens());
-    CHECK(of.where.on_loop([&] { return of.pair.b->proven(); }) == proof::retired_key);
+TEST_CASE("a retired key is accepted only if it was not compromised") {
+  auto rotated = keyring_of({1, 2});
+  REQUIRE(rotated.use(test::key_of(2).id()));
+  SUBCASE("a routinely retired key is reported as retired") {
+    REQUIRE(rotated.retire(test::key_of(1).id(), security::retirement::routine, test::today));
+    tls_fixture fixture(keyring_of({1}), rotated);
+    REQUIRE(fixture.wait_until_open());
+    CHECK(fixture.io.on_loop([&] { return fixture.pair.b->authentication(); }) == peer_auth::retired_key);
   }
-  SUBCASE("stolen") {
-    REQUIRE(now.retire(test::key_of(1).id(), security::retirement::compromised, test::today));
-    meeting of(ring_of({1}), now);
-    REQUIRE(of.fails());
+  SUBCASE("a compromised key fails the handshake") {
+    REQUIRE(rotated.retire(test::key_of(1).id(), security::retirement::compromised, test::today));
+    tls_fixture fixture(keyring_of({1}), rotated);
+    REQUIRE(fixture.wait_until_closed());
   }
 }
 
-TEST_CASE("who does not take the first key is dialled with the next one, and after a change with the first") {
-  auto both = ring_of({1, 2});
-  REQUIRE(both.use(test::key_of(2).id()));
-  tls dials(both), accepts(ring_of({1}));
-  loop_fixture where;
-  const auto meet = [&] {
-    pair_of_links pair(where, {}, between(dials, accepts));
-    REQUIRE(where.eventually([&] {
-      return (pair.at_a.opened == 1 && pair.at_b.opened == 1) || (pair.at_a.closed && pair.at_b.closed);
+TEST_CASE("the dialing side tries its next key after the peer rejects the primary key") {
+  auto both_keys = keyring_of({1, 2});
+  REQUIRE(both_keys.use(test::key_of(2).id()));
+  tls client_tls(both_keys), server_tls(keyring_of({1}));
+  loop_fixture fixture;
+  const auto handshake = [&] {
+    connection_pair pair(fixture, {}, make_tls_factory(client_tls, server_tls));
+    REQUIRE(fixture.eventually([&] {
+      return (pair.a_events.opened == 1 && pair.b_events.opened == 1) ||
+             (pair.a_events.closed && pair.b_events.closed);
     }));
-    return where.on_loop([&] { return pair.a->refused(); });
+    return fixture.on_loop([&] { return pair.a->rejection(); });
   };
-  CHECK(meet() == refusal::of_this_key);
-  CHECK(meet() == refusal::none);
-  where.on_loop([&] { accepts.use(both); });
-  CHECK(meet() == refusal::none);
+  CHECK(handshake() == auth_rejection::this_credential);
+  CHECK(handshake() == auth_rejection::none);
+  fixture.on_loop([&] { server_tls.set_keyring(both_keys); });
+  CHECK(handshake() == auth_rejection::none);
 }
 
-TEST_CASE("who has a certificate is known by it on the other side") {
-  const auto root = security::make_authority("shop", hour, std::time(nullptr));
-  meeting of(issued(root, "cart-1"), issued(root, "cart-2"));
-  REQUIRE(of.opens());
-  CHECK(of.where.on_loop([&] { return of.pair.a->proven(); }) == proof::certificate);
-  CHECK(of.where.on_loop([&] { return to_string(*of.pair.a->named()); }) == "spiffe://shop/node/cart-2");
-  CHECK(of.where.on_loop([&] { return to_string(*of.pair.b->named()); }) == "spiffe://shop/node/cart-1");
+TEST_CASE("each side learns the identity in the certificate of its peer") {
+  const auto root = security::create_ca("shop", hour, std::time(nullptr));
+  tls_fixture fixture(issue_credentials(root, "cart-1"), issue_credentials(root, "cart-2"));
+  REQUIRE(fixture.wait_until_open());
+  CHECK(fixture.io.on_loop([&] { return fixture.pair.a->authentication(); }) == peer_auth::certificate);
+  CHECK(fixture.io.on_loop([&] { return to_string(*fixture.pair.a->peer_identity()); }) ==
+        "spiffe://shop/node/cart-2");
+  CHECK(fixture.io.on_loop([&] { return to_string(*fixture.pair.b->peer_identity()); }) ==
+        "spiffe://shop/node/cart-1");
 }
 
-TEST_CASE("a link's proof ends with the first certificate of either chain that expires") {
+TEST_CASE("authentication expires with the first certificate of either chain to expire") {
   const auto root = test::test_certificate::root();
-  const auto issuer = root.issue({.common_name = "issuer", .seconds = 600, .is_ca = true});
+  const auto issuer = root.issue({.common_name = "issuer", .validity_seconds = 600, .is_ca = true});
   const auto short_lived = issuer.issue({"URI:spiffe://shop/node/cart-1"});
-  const auto direct = root.issue({.alt_names = "URI:spiffe://shop/node/cart-2", .seconds = 1800});
-  meeting of(
+  const auto direct = root.issue({.alt_names = "URI:spiffe://shop/node/cart-2", .validity_seconds = 1800});
+  tls_fixture fixture(
       security::parse_credentials(short_lived.key_pem + short_lived.pem + issuer.pem + root.pem).value(),
       security::parse_credentials(direct.key_pem + direct.pem + root.pem).value());
-  REQUIRE(of.opens());
-  CHECK(of.where.on_loop([&] { return of.pair.b->proof_ends(); }) == security::end_of(*issuer.x509));
-  CHECK(of.where.on_loop([&] { return of.pair.a->proof_ends(); }) == security::end_of(*issuer.x509));
+  REQUIRE(fixture.wait_until_open());
+  CHECK(fixture.io.on_loop([&] { return fixture.pair.b->auth_expiry(); }) ==
+        security::expiry_of(*issuer.x509));
+  CHECK(fixture.io.on_loop([&] { return fixture.pair.a->auth_expiry(); }) ==
+        security::expiry_of(*issuer.x509));
 }
 
-TEST_CASE("a certificate that does not count lets nobody in, and both sides hear why") {
-  const auto root = security::make_authority("shop", hour, std::time(nullptr));
-  const auto sound = issued(root, "cart-2");
-  const auto check = [&](std::optional<security::credentials> dialling,
-                         std::optional<security::credentials> accepting, const char* at_dialling,
-                         const char* at_accepting) {
-    meeting of(std::move(dialling), std::move(accepting));
-    REQUIRE(of.fails());
-    CAPTURE(of.pair.at_a.why);
-    CAPTURE(of.pair.at_b.why);
-    CHECK(has(of.pair.at_a.why, at_dialling));
-    CHECK(has(of.pair.at_b.why, at_accepting));
-    CHECK(of.where.on_loop([&] { return of.pair.a->refused(); }) == refusal::of_all);
-    CHECK(of.pair.at_b.opened == 0);
+TEST_CASE("an invalid certificate is rejected and both sides report the reason") {
+  const auto root = security::create_ca("shop", hour, std::time(nullptr));
+  const auto trusted = issue_credentials(root, "cart-2");
+  const auto check_rejected = [&](std::optional<security::credentials> client_credentials,
+                                  std::optional<security::credentials> server_credentials,
+                                  const char* client_error, const char* server_error) {
+    tls_fixture fixture(std::move(client_credentials), std::move(server_credentials));
+    REQUIRE(fixture.wait_until_closed());
+    CAPTURE(fixture.pair.a_events.close_reason);
+    CAPTURE(fixture.pair.b_events.close_reason);
+    CHECK(has_substring(fixture.pair.a_events.close_reason, client_error));
+    CHECK(has_substring(fixture.pair.b_events.close_reason, server_error));
+    CHECK(fixture.io.on_loop([&] { return fixture.pair.a->rejection(); }) == auth_rejection::all_credentials);
+    CHECK(fixture.pair.b_events.opened == 0);
   };
-  auto stranger = issued(security::make_authority("shop", hour, std::time(nullptr)), "cart-1");
-  check(stranger, sound, "its certificate does not count: it is of another authority", "does not believe");
-  stranger.roots = sound.roots;  // he believes the others, and they do not believe him
-  check(stranger, sound, "does not believe this node's certificate",
-        "does not count: it is of another authority");
-  check(issued(root, "cart-1", -1s), sound,
-        OPENSSL_VERSION_PREREQ(3, 2)
-            ? "does not believe this node's certificate: ssl/tls alert certificate expired"
-            : "does not believe this node's certificate: sslv3 alert certificate expired",
-        "does not count: certificate has expired");
-  check(issued(root, "cart-1", hour, 1000), sound, "does not believe this node's certificate",
-        "does not count: certificate is not yet valid");
-  check(std::nullopt, sound, "give this node a certificate, too", "has no certificate");
-  check(sound, std::nullopt, "it has no certificate", "it has no key of this cluster");
+  auto untrusted = issue_credentials(security::create_ca("shop", hour, std::time(nullptr)), "cart-1");
+  check_rejected(untrusted, trusted,
+                 "the peer's certificate failed verification: the certificate was issued by a CA that this "
+                 "node does not trust",
+                 "rejected this node's certificate");
+  untrusted.roots = trusted.roots;  // Now the client trusts the server, but not vice versa.
+  check_rejected(untrusted, trusted, "rejected this node's certificate",
+                 "failed verification: the certificate was issued by a CA that this node does not trust");
+  check_rejected(issue_credentials(root, "cart-1", -1s), trusted,
+                 OPENSSL_VERSION_PREREQ(3, 2)
+                     ? "rejected this node's certificate: ssl/tls alert certificate expired"
+                     : "rejected this node's certificate: sslv3 alert certificate expired",
+                 "failed verification: certificate has expired");
+  check_rejected(issue_credentials(root, "cart-1", hour, 1000), trusted, "rejected this node's certificate",
+                 "failed verification: certificate is not yet valid");
+  check_rejected(std::nullopt, trusted, "set this node's 'certificate' option", "has no certificate");
+  check_rejected(trusted, std::nullopt, "the peer has no certificate",
+                 "the peer does not have a key of this cluster");
 }
 
-TEST_CASE("while certificates are given out, the cluster's key does as well") {
-  const auto own = issued(security::make_authority("shop", hour, std::time(nullptr)), "cart-1");
-  meeting of(std::nullopt, own, tls_mode::keys);
-  REQUIRE(of.opens());
-  CHECK(of.where.on_loop([&] { return of.pair.b->proven(); }) == proof::key);
-  CHECK(of.where.on_loop([&] { return of.pair.b->named(); }) == nullptr);
-  meeting back(own, std::nullopt, tls_mode::keys);  // who has one already dials who has none yet
-  REQUIRE_MESSAGE(back.opens(), back.pair.at_a.why << "; " << back.pair.at_b.why);
-  CHECK(back.where.on_loop([&] { return back.pair.a->proven(); }) == proof::key);
+TEST_CASE("the cluster key is still accepted during a migration to certificates") {
+  const auto node_credentials =
+      issue_credentials(security::create_ca("shop", hour, std::time(nullptr)), "cart-1");
+  tls_fixture fixture(std::nullopt, node_credentials, tls_mode::keys);
+  REQUIRE(fixture.wait_until_open());
+  CHECK(fixture.io.on_loop([&] { return fixture.pair.b->authentication(); }) == peer_auth::key);
+  CHECK(fixture.io.on_loop([&] { return fixture.pair.b->peer_identity(); }) == nullptr);
+  // The reverse direction also works: the client has a certificate, and the server has none.
+  tls_fixture reversed(node_credentials, std::nullopt, tls_mode::keys);
+  REQUIRE_MESSAGE(reversed.wait_until_open(),
+                  reversed.pair.a_events.close_reason << "; " << reversed.pair.b_events.close_reason);
+  CHECK(reversed.io.on_loop([&] { return reversed.pair.a->authentication(); }) == peer_auth::key);
 }
 
-TEST_CASE("a new root is taken while links of the old one stay") {
-  const auto before = security::make_authority("shop", hour, std::time(nullptr));
-  const auto after = security::make_authority("shop", hour, std::time(nullptr));
-  meeting of(issued(before, "cart-1"), issued(before, "cart-2"));
-  REQUIRE(of.opens());
-  auto both = issued(after, "cart-2");
-  both.roots.push_back(issued(before, "cart-2").roots[0]);
-  of.where.on_loop([&] { of.accepts.use(both); });
-  of.where.on_loop([&] { of.pair.at_b.received.clear(); });
-  of.where.on_loop([&] { return send_bytes(*of.pair.a, 10, 1); });
-  CHECK(of.where.eventually([&] { return of.pair.at_b.received.size() == 1; }));
-  auto believing = issued(before, "cart-1");
-  believing.roots.push_back(both.roots[0]);
-  tls late(ring_of({1}), believing);
-  pair_of_links next(of.where, {}, between(late, of.accepts));
-  CHECK(of.where.eventually([&] { return next.at_a.opened == 1 && next.at_b.opened == 1; }));
+TEST_CASE("switching to a new CA does not close existing connections") {
+  const auto old_ca = security::create_ca("shop", hour, std::time(nullptr));
+  const auto new_ca = security::create_ca("shop", hour, std::time(nullptr));
+  tls_fixture fixture(issue_credentials(old_ca, "cart-1"), issue_credentials(old_ca, "cart-2"));
+  REQUIRE(fixture.wait_until_open());
+  auto server_credentials = issue_credentials(new_ca, "cart-2");
+  server_credentials.roots.push_back(issue_credentials(old_ca, "cart-2").roots[0]);
+  fixture.io.on_loop([&] { fixture.server_tls.set_credentials(server_credentials); });
+  fixture.io.on_loop([&] { fixture.pair.b_events.received.clear(); });
+  fixture.io.on_loop([&] { return send_bytes(*fixture.pair.a, 10, 1); });
+  CHECK(fixture.io.eventually([&] { return fixture.pair.b_events.received.size() == 1; }));
+  auto client_credentials = issue_credentials(old_ca, "cart-1");
+  client_credentials.roots.push_back(server_credentials.roots[0]);
+  tls new_client_tls(keyring_of({1}), client_credentials);
+  connection_pair new_pair(fixture.io, {}, make_tls_factory(new_client_tls, fixture.server_tls));
+  CHECK(
+      fixture.io.eventually([&] { return new_pair.a_events.opened == 1 && new_pair.b_events.opened == 1; }));
 }
 
-TEST_CASE("a stranger's handshake is cut off where ours would have ended") {
-  loop_fixture where;
-  tls door(ring_of({1}));
-  auto [one, other] = connected_pair();
-  link_witness told;
-  auto which = connector(where.loop(), {}, [&](int fd, side way, const endpoint& peer) {
-                 return door.connect(fd, way, peer);
-               }).adopt(std::move(one), {}, told);
-  where.on_loop([&] { which->start(); });
-  // The head of a ClientHello of 16,000 bytes, and some of them.
+TEST_CASE("a TLS handshake that exceeds the size limit closes the connection") {
+  loop_fixture fixture;
+  tls server_tls(keyring_of({1}));
+  auto [local_fd, remote_fd] = connected_pair();
+  connection_recorder events;
+  auto conn = connector(fixture.loop(), {}, [&](int fd, side role, const endpoint& peer) {
+                return server_tls.connect(fd, role, peer);
+              }).adopt(std::move(local_fd), {}, events);
+  fixture.on_loop([&] { conn->start(); });
+  // Send the header of a 16,000-byte ClientHello, followed by enough of its body to exceed the limit.
   std::string bytes("\x16\x03\x01\x3e\x84\x01\x00\x3e\x80\x03\x03", 11);
-  bytes.resize(tls_transport_socket::handshake_bytes_max + 100, 'x');
-  REQUIRE(::write(other.get(), bytes.data(), bytes.size()) == static_cast<ssize_t>(bytes.size()));
-  REQUIRE(where.eventually([&] { return told.closed; }));
-  CHECK(told.opened == 0);
-  CHECK(told.why == "its TLS handshake is too long");
-  where.on_loop([&] { where.loop().dispose(std::move(which)); });
-  where.on_loop([] {});
+  bytes.resize(tls_transport_socket::max_handshake_bytes + 100, 'x');
+  REQUIRE(::write(remote_fd.get(), bytes.data(), bytes.size()) == static_cast<ssize_t>(bytes.size()));
+  REQUIRE(fixture.eventually([&] { return events.closed; }));
+  CHECK(events.opened == 0);
+  CHECK(events.close_reason == "the peer's TLS handshake exceeds the size limit");
+  fixture.on_loop([&] { fixture.loop().dispose(std::move(conn)); });
+  fixture.on_loop([] {});
 }
 
 }  // namespace troupe::net

@@ -1,4 +1,4 @@
-// The short way between nodes of one machine.
+// Tests of the Unix domain sockets that replace TCP between nodes on the same machine.
 #include "net/unix_socket.hpp"
 
 #include <array>
@@ -9,33 +9,33 @@
 using namespace troupe;
 using namespace troupe::net;
 
-TEST_CASE("who listens on this machine is found by the address that others dial") {
-  const auto port = listen_by_tcp(*parse_endpoint("127.0.0.1:0"));
+TEST_CASE("a local Unix socket is found by the TCP address of its node") {
+  const auto port = listen_tcp(*parse_endpoint("127.0.0.1:0"));
   REQUIRE(port);
-  CHECK(!connect_nearby(port->bound));  // by TCP alone
-  const auto door = listen_nearby(port->bound);
-  REQUIRE(door);
-  CHECK(!listen_nearby(port->bound));  // somebody does
-  const auto dialled = connect_nearby(port->bound);
-  REQUIRE(dialled);
-  socket_address from;
-  from.size = sizeof from.storage;
-  const owned_fd accepted(::accept(door->get(), from.get(), &from.size));
+  CHECK(!connect_unix(port->bound));  // So far there is only a TCP listener.
+  const auto unix_listener = listen_unix(port->bound);
+  REQUIRE(unix_listener);
+  CHECK(!listen_unix(port->bound));  // The name is already in use.
+  const auto client = connect_unix(port->bound);
+  REQUIRE(client);
+  socket_address peer_address;
+  peer_address.size = sizeof peer_address.storage;
+  const owned_fd accepted(::accept(unix_listener->get(), peer_address.get(), &peer_address.size));
   REQUIRE(accepted.get() >= 0);
-  CHECK(from_kernel(from.storage).is_loopback());
-  CHECK(is_nearby(accepted.get()));
-  CHECK(!is_nearby(port->fd.get()));
-  CHECK(::send(dialled->get(), "hi", 2, 0) == 2);
-  std::array<char, 8> got{};
-  CHECK(::recv(accepted.get(), got.data(), got.size(), 0) == 2);
-  auto other = port->bound;
-  other.port ^= 1;
-  CHECK(!connect_nearby(other));
+  CHECK(to_endpoint(peer_address.storage).is_loopback());
+  CHECK(is_unix_socket(accepted.get()));
+  CHECK(!is_unix_socket(port->fd.get()));
+  CHECK(::send(client->get(), "hi", 2, 0) == 2);
+  std::array<char, 8> buffer{};
+  CHECK(::recv(accepted.get(), buffer.data(), buffer.size(), 0) == 2);
+  auto other_port = port->bound;
+  other_port.port ^= 1;
+  CHECK(!connect_unix(other_port));
 }
 
-TEST_CASE("an address of another machine takes TCP, whoever has its name here") {
-  const auto elsewhere = *parse_endpoint("192.0.2.1:7000");
-  const auto squatter = listen_nearby(elsewhere);
+TEST_CASE("a remote address uses TCP even if a local Unix socket has its name") {
+  const auto remote_address = *parse_endpoint("192.0.2.1:7000");
+  const auto squatter = listen_unix(remote_address);
   REQUIRE(squatter);
-  CHECK(!connect_nearby(elsewhere));
+  CHECK(!connect_unix(remote_address));
 }

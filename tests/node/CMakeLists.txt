@@ -15,17 +15,17 @@ troupe_add_test(node
     process_test.cpp
     ../config/program_options_test.cpp
     run_test.cpp
-    sealed_test.cpp
+    encryption_test.cpp
     ../telemetry/logging/stderr_sink_test.cpp
     trust_test.cpp
   LINKS troupe_static_gateway OpenSSL::Crypto
   SECONDS 240)
 troupe_add_idl(troupe_test_node guard.capnp ../api/lab.capnp)
 
-# What strangers may do, once more from within: all nodes of the program have a key, and so have the strangers. What
-# is said in gossip is sealed besides, which those that are left out do not do.
+# Runs the tests with misbehaving peers again over TLS, with a cluster key that the nodes and the peers share. The
+# excluded cases send unencrypted gossip, which a node with a key rejects.
 add_test(NAME node_private COMMAND troupe_test_node "--source-file=*hostile_test*,*greedy_test*"
-  "--test-case-exclude=UDP*,*good for one sync*,*accepts and then says nothing*")
+  "--test-case-exclude=UDP*,*or a second sync closes*,*unresponsive after the handshake*")
 troupe_limit_test(node_private SECONDS 120)
 set_tests_properties(node_private PROPERTIES
   ENVIRONMENT "TROUPE_CLUSTER_KEY=AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=")

@@ -1,5 +1,5 @@
-// Authorization in a real cluster: every principal calls every method over every path, and each result is
-// compared with a plain reference function.
+// End-to-end authorization tests. Every principal calls every method over every transport, and each result is
+// compared with a simple reference implementation.
 #include <atomic>
 #include <functional>
 #include <future>
@@ -20,36 +20,37 @@
 
 #include "gateway/http.hpp"
 #include "guard.troupe.hpp"
-#include "node/registry.hpp"
-#include "node/stranger_fixture.hpp"
+#include "node/raw_peer_fixture.hpp"
+#include "node/test_pki.hpp"
 #include "server/incoming_request.hpp"
 #include "typeless_request.hpp"
 
 namespace troupe::authorization_test {
 
-/// The reference: whether `principal` may call `method`, under the annotations of guard.capnp and the options
-/// below.
+/// The reference implementation. Returns true if `principal` may call `method`, given the annotations in
+/// guard.capnp and the rules in `cluster::server_options`.
 bool is_allowed(const std::string& principal, const std::string& method) {
-  const auto is = [&](const char* prefix) { return principal.starts_with(prefix); };
-  if (method == "inherited" || method == "byInterface") return is("client:") || is("node:");
-  if (method == "inheritedWithRule" || method == "byRole") return is("client:clerk");
-  if (method == "byOption") return is("operator:ann") || is("node:server");
-  if (method == "stream" || method == "restricted") return is("client:clerk") || is("node:peer");
-  if (method == "restart") return is("node:server");
+  const auto has_prefix = [&](const char* prefix) { return principal.starts_with(prefix); };
+  if (method == "inherited" || method == "byInterface") return has_prefix("client:") || has_prefix("node:");
+  if (method == "inheritedWithRule" || method == "byRole") return has_prefix("client:clerk");
+  if (method == "byOption") return has_prefix("operator:ann") || has_prefix("node:server");
+  if (method == "stream" || method == "restricted")
+    return has_prefix("client:clerk") || has_prefix("node:peer");
+  if (method == "restart") return has_prefix("node:server");
   if (method == "forAnonymous" || method == "unrestricted") return true;
   static const std::set<std::string> public_admin_methods = {
       "node", "members", "services", "describe", "explain", "connections", "events", "mayCall", "watch"};
-  return public_admin_methods.contains(method) || is("operator:");
+  return public_admin_methods.contains(method) || has_prefix("operator:");
 }
 
 void describe_caller(context& ctx, guard::Caller::Builder results) {
   results.setPrincipal(ctx.peer_identity() != nullptr ? short_name(*ctx.peer_identity()) : "");
   results.setForwardedBy(ctx.forwarded_by());
   results.setCriticality(static_cast<std::uint8_t>(ctx.criticality()));
-  results.setLevel(troupe::internal::context_access::request(ctx).assigned_level().value);
+  results.setLevel(troupe::internal::context_access::request(ctx).shedding_priority().value);
 }
 
-/// Holds a service in its constructor.
+/// Lets a test block a service in its constructor.
 struct construction_gate {
   std::atomic<bool> is_open{true};
   std::atomic<bool> has_waiter{false};
@@ -86,7 +87,7 @@ class vault final : public guard::VaultService {
     co_return;
   }
   task<> restart(context&, RestartParams::Reader, results) override {
-    throw restart_service("the test asks for it");
+    throw restart_service("restart requested by the test");
     co_return;
   }
 };
@@ -116,19 +117,18 @@ code expected_code(const std::string& principal, std::string_view method) {
 
 std::string token_of(const std::string& principal) { return principal + "-0123456789abcdef"; }
 
-/// A node "server" with a gateway of its own.
+/// A node named "server" that runs its own gateway. `join` adds further nodes.
 struct cluster {
   explicit cluster(bool certificates = true) : has_certificates(certificates), server(server_options()) {}
 
   node_options options_of(const std::string& name, const std::string& seed) const {
-    auto options =
-        files.options(name, has_certificates ? files.issue(root, {"lab", "node", name}) : "", seed);
+    auto options = pki.options(name, has_certificates ? pki.issue(root, {"lab", "node", name}) : "", seed);
     std::string lines;
     for (const std::string principal : {"client:clerk", "client:low", "operator:ann"})
       lines += principal + " " + token_of(principal) + "\n";
     options.gateway = {.listen = "127.0.0.1:0",
                        .rpc_listen = "127.0.0.1:0",
-                       .tokens = folder.write(name, lines).string(),
+                       .tokens = temp_dir.write(name, lines).string(),
                        .allow_anonymous = true};
     return options;
   }
@@ -161,8 +161,8 @@ struct cluster {
   }
 
   const bool has_certificates;
-  const test::registry files;
-  const scratch_folder folder;
+  const test::test_pki pki;
+  const scratch_directory temp_dir;
   const std::string root = test::make_root();
   const std::shared_ptr<construction_gate> gate = std::make_shared<construction_gate>();
   const std::shared_ptr<spdlog::sinks::ringbuffer_sink_mt> log =
@@ -170,33 +170,34 @@ struct cluster {
   node server;
 };
 
-/// A connection with a certificate, on which a test writes the requests itself.
+/// A connection to the cluster's server that authenticates with a certificate and sends hand-built requests.
 class raw_link {
  public:
   raw_link(const cluster& target, const std::string& name)
       : identity_(principal_from_short_name("lab", name)),
         peer_(target.server.address(),
-              security::read_credentials_file(target.files.issue(target.root, identity_)).value()) {
+              security::read_credentials_file(target.pki.issue(target.root, identity_)).value()) {
     const auto id = identity_.kind == "node" ? node_id_of("lab", identity_.name)
                                              : wire::observer_id_of("lab", identity_.name, &identity_);
-    peer_.introduce({.cluster = "lab", .from = {id, {1}}, .name = identity_.name});
+    peer_.handshake({.cluster = "lab", .from = {id, {1}}, .name = identity_.name});
   }
 
-  /// Returns the attempt's id.
+  /// Sends a request, after applying `edit` to it, and returns its attempt ID.
   std::uint64_t send(const wire::method_address& address,
                      const std::function<void(wire::idl::Request::Builder)>& edit = {}) {
     capnp::MallocMessageBuilder message;
-    auto request = test::request_in(message, ++attempts_, address.ordinal);
+    auto request = test::init_request(message, ++attempts_, address.ordinal);
     request.setService(std::string(address.service));
     request.setInterfaceId(address.interface_id);
     if (edit) edit(request);
     peer_.send(message);
     return attempts_;
   }
-  /// The first reply to `attempt`. Its views live as long as this link.
+  /// Waits for the first reply to `attempt` and returns it. The reply points into memory that this object
+  /// owns.
   wire::reply reply_to(std::uint64_t attempt) {
     while (!replies_.contains(attempt)) {
-      auto message = peer_.hear();
+      auto message = peer_.receive_message();
       REQUIRE(message);
       if (message->kind() == wire::frame_kind::reply)
         replies_.emplace(wire::read_reply(*message)->attempt.value, std::move(message));
@@ -224,12 +225,12 @@ const std::vector<std::string> certified_principals = {"node:peer", "node:other"
 const std::vector<std::string> gateway_principals = {"anonymous", "client:clerk", "client:low",
                                                      "operator:ann"};
 
-http::answer post_as(const node& gateway, const std::string& principal, const std::string& path) {
+http::response post_as(const node& gateway, const std::string& principal, const std::string& path) {
   if (principal == "anonymous") return http::post(*gateway.gateway_address(), path, "{}");
   return http::post(*gateway.gateway_address(), path, "{}", {"Authorization: Bearer " + token_of(principal)});
 }
 
-http::answer get_as(const node& gateway, const std::string& principal, const std::string& path) {
+http::response get_as(const node& gateway, const std::string& principal, const std::string& path) {
   if (principal == "anonymous") return http::get(*gateway.gateway_address(), path);
   return http::get(*gateway.gateway_address(), path, {"Authorization: Bearer " + token_of(principal)});
 }
@@ -261,7 +262,7 @@ void check_rpc(const node& gateway, const std::string& principal) {
     directory = login.send().getGateway();
   }
   for_each_method([&](const interface_descriptor& interface, const method_descriptor& method) {
-    if (method.name == "stream") return;  // this port carries no streams
+    if (method.name == "stream") return;  // The RPC port does not support streams.
     INFO(principal, " calls ", method.name, " by RPC at ", gateway.name());
     auto lookup = directory.serviceRequest();
     lookup.setName(std::string(interface.service));
@@ -280,7 +281,7 @@ void check_rpc(const node& gateway, const std::string& principal) {
   });
 }
 
-TEST_CASE("over links, every principal gets the reference result for every method") {
+TEST_CASE("authorization over direct connections matches the reference for every principal and method") {
   cluster nodes;
   nodes.host_services();
   for (const auto& principal : certified_principals) {
@@ -321,8 +322,7 @@ TEST_CASE("a local call is authorized as the node itself") {
   check(nodes.server.client<admin::Admin>().drain("test"), "drain");
 }
 
-TEST_CASE(
-    "through a gateway, every principal gets the reference result, with certificates or with only a key") {
+TEST_CASE("authorization through a gateway matches the reference with and without certificates") {
   for (const bool certificates : {true, false}) {
     CAPTURE(certificates);
     cluster nodes(certificates);
@@ -339,7 +339,7 @@ TEST_CASE(
   }
 }
 
-TEST_CASE("a gateway that no rule lets impersonate can forward only anonymous calls") {
+TEST_CASE("a gateway without an impersonate rule can forward only anonymous calls") {
   cluster nodes;
   nodes.host_services();
   const auto gateway = nodes.join("peer");
@@ -349,7 +349,7 @@ TEST_CASE("a gateway that no rule lets impersonate can forward only anonymous ca
   CHECK(response.body.find("node:peer may not call on behalf of client:clerk") != std::string::npos);
 }
 
-TEST_CASE("a gateway sends no call to a release that would authorize the gateway instead of its caller") {
+TEST_CASE("a gateway does not forward calls to a node that lacks the impersonation feature") {
   auto options = lab::options_of("old");
   options.features = options.features.without(wire::feature::impersonation);
   node old(options);
@@ -362,7 +362,7 @@ TEST_CASE("a gateway sends no call to a release that would authorize the gateway
   const auto response =
       http::post(*gateway.gateway_address(), "/guard.Vault/byRole", "{}", {"Connect-Timeout-Ms: 500"});
   CHECK(response.status != 200);
-  CHECK_MESSAGE(response.body.find("upgrade it") != std::string::npos, response.body);
+  CHECK_MESSAGE(response.body.find("upgrade the node") != std::string::npos, response.body);
 }
 
 TEST_CASE("requests that arrive while a service starts or restarts are authorized like any other") {
@@ -375,18 +375,18 @@ TEST_CASE("requests that arrive while a service starts or restarts are authorize
       for (const auto& method : interface.methods) {
         const auto expected = expected_code(entry.first, method.name);
         const auto attempt = entry.second.send(address_of(interface, method));
-        // An allowed request may wait for the constructor, but a denial comes at once.
+        // While the service is being constructed, only denied requests get a response, so check only those.
         if (is_running || expected != code::ok)
           CHECK_MESSAGE(entry.second.code_of(attempt) == expected, entry.first, " calls ", method.name);
       }
   };
-  const auto check_during_construction = [&](const std::function<void()>& begin) {
+  const auto check_during_construction = [&](const std::function<void()>& start_construction) {
     nodes.gate->is_open = false;
-    auto begun = std::async(std::launch::async, begin);
+    auto started = std::async(std::launch::async, start_construction);
     CHECK(lab::eventually([&] { return nodes.gate->has_waiter.load(); }));
     check_all(false);
     nodes.gate->is_open = true;
-    begun.get();
+    started.get();
     REQUIRE(lab::eventually(
         [&] { return static_cast<bool>(nodes.server.client<guard::Vault>().byOption().wait()); }));
     check_all(true);
@@ -395,7 +395,7 @@ TEST_CASE("requests that arrive while a service starts or restarts are authorize
   check_during_construction([&] { (void)nodes.server.client<guard::Vault>().restart().wait(); });
 }
 
-TEST_CASE("no sequence of made-up method addresses or claims changes what a client may call") {
+TEST_CASE("forged method addresses and identity claims do not change what a client may call") {
   cluster nodes;
   nodes.host_services();
   const auto seed = std::random_device()();
@@ -406,7 +406,8 @@ TEST_CASE("no sequence of made-up method addresses or claims changes what a clie
   for (int i = 0; i < 300; ++i) {
     const auto& method = interface.methods[random() % interface.methods.size()];
     const auto ordinal = static_cast<std::uint16_t>(100 + random() % 1000);
-    // This address has the same sum of interface id and ordinal as the real method.
+    // The server looks up a method by the sum of its interface ID and its ordinal. A forged ID and ordinal
+    // that have the same sum as those of a real method must not reach that method.
     CHECK(link.code_of(link.send({interface.service, method.interface_id + method.ordinal - ordinal,
                                   ordinal})) == code::unimplemented);
     const auto claims_clerk = [](wire::idl::Request::Builder request) {
@@ -417,11 +418,11 @@ TEST_CASE("no sequence of made-up method addresses or claims changes what a clie
   }
 }
 
-TEST_CASE("an external caller cannot raise its criticality or choose its shedding level, but a node can") {
+TEST_CASE("only a node can raise the criticality of a call or choose its shedding priority") {
   cluster nodes;
   nodes.host_services();
   const auto& interface = guard::VaultService::descriptor();
-  const auto ask = [&](raw_link& link, rpc::criticality criticality) {
+  const auto call_with = [&](raw_link& link, rpc::criticality criticality) {
     const auto attempt =
         link.send({interface.service, interface.id, 0}, [&](wire::idl::Request::Builder request) {
           request.setCriticality(static_cast<std::uint8_t>(criticality));
@@ -430,24 +431,26 @@ TEST_CASE("an external caller cannot raise its criticality or choose its sheddin
     return link.reply_to(attempt).results.getAs<guard::Caller>();
   };
   raw_link client(nodes, "client:low"), member(nodes, "node:peer");
-  CHECK(ask(member, rpc::criticality::critical).getCriticality() == 2);
-  CHECK(ask(member, rpc::criticality::critical).getLevel() == 255);
-  CHECK(ask(client, rpc::criticality::critical).getCriticality() == 1);
-  CHECK(ask(client, rpc::criticality::sheddable).getCriticality() == 0);
-  std::set<int> levels;
-  std::set<std::string> http_responses;  // they differ only in the level
+  CHECK(call_with(member, rpc::criticality::critical).getCriticality() == 2);
+  CHECK(call_with(member, rpc::criticality::critical).getLevel() == 255);
+  CHECK(call_with(client, rpc::criticality::critical).getCriticality() == 1);
+  CHECK(call_with(client, rpc::criticality::sheddable).getCriticality() == 0);
+  std::set<int> priorities;
+  // The response bodies differ only in the shedding priority that the server assigned to each call.
+  std::set<std::string> http_responses;
   for (int i = 0; i < 20; ++i) {
-    levels.insert(ask(client, rpc::criticality::normal).getLevel());
+    priorities.insert(call_with(client, rpc::criticality::normal).getLevel());
     http_responses.insert(http::post(*nodes.server.gateway_address(), "/guard.Vault/forAnonymous", "{}",
                                      {"traceparent: 00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-00"})
                               .body);
   }
-  CHECK(levels.size() > 5);
+  CHECK(priorities.size() > 5);
   CHECK(http_responses.size() > 5);
 }
 
 TEST_CASE(
-    "a node that served_by does not list gets no calls, and cannot host the service if it has the rule") {
+    "a node that is not listed in served_by receives no calls, and cannot host the service if it has the "
+    "same rule") {
   cluster nodes;
   nodes.host_services();
   const auto rogue = nodes.join("rogue");
@@ -459,14 +462,14 @@ TEST_CASE(
   node caller(options);
   caller.mark_ready();
   CHECK(nodes.has_logged(
-      "the allow rule for Admin.drain matches no method of this node; did you mean troupe.Admin.drain?"));
+      "the 'allow' rule for Admin.drain matches no method of this node; did you mean troupe.Admin.drain?"));
   CHECK(nodes.has_logged("the served_by rule for troupe.Admn matches no service"));
   REQUIRE(lab::eventually([&] { return nodes.has_logged("node rogue advertises guard.Vault"); }));
   REQUIRE(lab::eventually([&] {
     return static_cast<bool>(
         caller.client<guard::Vault>().byInterface().to_node(nodes.server.self().node).wait());
   }));
-  CHECK(lab::servers_known(caller, "guard.Vault") == 1);
+  CHECK(lab::known_replica_count(caller, "guard.Vault") == 1);
   CHECK_FALSE(caller.client<guard::Vault>().byInterface().to_node(rogue->self().node).timeout(200ms).wait());
   CHECK_THROWS_WITH(caller.host<vault>({}, nodes.gate),
                     doctest::Contains("node:peer may not serve guard.Vault"));

@@ -1,4 +1,5 @@
-// What greedy peers may cost a node: memory that has a bound. Raw sockets against a real node.
+// Tests that a node's memory use stays bounded if peers do not read responses or do not finish their
+// requests. The tests use raw sockets against a real node.
 #include <algorithm>
 #include <atomic>
 #include <future>
@@ -8,113 +9,116 @@
 
 #include <doctest/doctest.h>
 
-#include "node/stranger_fixture.hpp"
+#include "node/raw_peer_fixture.hpp"
 
 using namespace troupe;
 using lab::eventually;
 using test::bytes;
-using test::fortress;
+using test::init_request;
 using test::raw_peer;
-using test::request_in;
+using test::server_fixture;
 
-TEST_CASE("a caller that never reads its answers is not read from either, and costs a bounded amount") {
+TEST_CASE("a server stops reading from a caller that never reads its responses") {
   constexpr std::size_t high_watermark = 1u << 20;
-  constexpr std::size_t answer_bytes = 200'000;
-  constexpr std::size_t in_flight = 16;
-  fortress under([](auto& options) {
+  constexpr std::size_t response_bytes = 200'000;
+  constexpr std::size_t batch_size = 16;
+  server_fixture fixture([](auto& options) {
     options.connections.high_watermark = high_watermark;
     options.connections.low_watermark = high_watermark / 4;
   });
-  raw_peer peer(under.server->address());
-  peer.hello();
-  std::atomic<bool> over{false};
-  std::thread greedy([&] {
-    for (std::uint64_t i = 1; i <= 2000 && !over; ++i) {
+  raw_peer peer(fixture.server->address());
+  peer.send_hello();
+  std::atomic<bool> should_stop{false};
+  std::thread sender([&] {
+    for (std::uint64_t i = 1; i <= 2000 && !should_stop; ++i) {
       capnp::MallocMessageBuilder message;
-      request_in(message, i, 11).getParams().initAs<lab::Bench::BulkParams>().setBytes(answer_bytes);
-      bytes out;
-      wire::append_frame(out, message);
-      // In portions, as the kernel would take hundreds at once before anybody says no.
-      if (!peer.send(out)) return;
-      if (i % in_flight == 0) std::this_thread::sleep_for(20ms);
+      init_request(message, i, 11).getParams().initAs<lab::Bench::BulkParams>().setBytes(response_bytes);
+      bytes frame;
+      wire::append_frame(frame, message);
+      // Send in batches. Otherwise the kernel would accept hundreds of requests before backpressure applies.
+      if (!peer.send(frame)) return;
+      if (i % batch_size == 0) std::this_thread::sleep_for(20ms);
     }
   });
-  REQUIRE(eventually([&] { return under.queued() > high_watermark; }));
-  std::uint64_t most = 0;
+  REQUIRE(eventually([&] { return fixture.max_queued_bytes() > high_watermark; }));
+  std::uint64_t peak_queued = 0;
   for (int i = 0; i < 100; ++i) {
-    most = std::max(most, under.queued());
+    peak_queued = std::max(peak_queued, fixture.max_queued_bytes());
     std::this_thread::sleep_for(5ms);
   }
-  CHECK(under.works());
-  over = true;
-  greedy.join();
-  MESSAGE("at most " << most << " bytes were queued");
-  // The mark, and the answers to what one reading turn brought: four reads of 64 KiB, 144 bytes a request.
-  CHECK(most < high_watermark + 4 * (std::size_t{64} << 10) / 144 * (answer_bytes + 100));
-  CHECK(under.told->executed < 2000);
+  CHECK(fixture.is_serving());
+  should_stop = true;
+  sender.join();
+  MESSAGE("at most " << peak_queued << " bytes were queued");
+  // The queue can exceed the high watermark by the responses to the requests that the server reads from the
+  // socket in one pass: four reads of 64 KiB, at 144 bytes per request.
+  CHECK(peak_queued < high_watermark + 4 * (std::size_t{64} << 10) / 144 * (response_bytes + 100));
+  CHECK(fixture.bench_state->executed < 2000);
 }
 
-TEST_CASE("a drain waits until a long answer has left for a caller that is slow to read, but not for ever") {
-  constexpr std::size_t answer_bytes = 24u << 20;
-  duration limit = 20s;
-  SUBCASE("it reads in the end") {}
-  SUBCASE("it never reads") { limit = 100ms; }
-  fortress under([&](auto& options) { options.drain_timeout = limit; });
-  raw_peer peer(under.server->address());
-  peer.introduce();
+TEST_CASE("a drain waits for a slow caller to read a large response until the drain timeout") {
+  constexpr std::size_t response_bytes = 24u << 20;
+  duration drain_timeout = 20s;
+  SUBCASE("the drain completes when the caller reads the response") {}
+  SUBCASE("the drain times out if the caller never reads") { drain_timeout = 100ms; }
+  server_fixture fixture([&](auto& options) { options.drain_timeout = drain_timeout; });
+  raw_peer peer(fixture.server->address());
+  peer.handshake();
   capnp::MallocMessageBuilder message;
-  request_in(message, 1, 11).getParams().initAs<lab::Bench::BulkParams>().setBytes(answer_bytes);
+  init_request(message, 1, 11).getParams().initAs<lab::Bench::BulkParams>().setBytes(response_bytes);
   peer.send(message);
-  REQUIRE(eventually([&] { return under.queued() > answer_bytes / 2; }));
-  auto stopped = std::async(std::launch::async, [&] { return under.server->stop(); });
-  if (limit < 1s) {
+  REQUIRE(eventually([&] { return fixture.max_queued_bytes() > response_bytes / 2; }));
+  auto stopped = std::async(std::launch::async, [&] { return fixture.server->stop(); });
+  if (drain_timeout < 1s) {
     CHECK(stopped.get() == 1);
     return;
   }
   CHECK(stopped.wait_for(500ms) == std::future_status::timeout);
-  auto heard = peer.hear();
-  while (heard && heard->kind() != wire::frame_kind::reply) heard = peer.hear();
-  REQUIRE(heard);
-  CHECK(heard->bytes() > answer_bytes);
+  auto response = peer.receive_message();
+  while (response && response->kind() != wire::frame_kind::reply) response = peer.receive_message();
+  REQUIRE(response);
+  CHECK(response->bytes() > response_bytes);
   CHECK(stopped.get() == 0);
 }
 
-TEST_CASE("what is not whole yet costs a bounded amount of all links together") {
-  fortress under([](auto& options) { options.server.max_request_bytes = 4u << 20; });
-  std::vector<std::unique_ptr<raw_peer>> greedy;
-  const bytes part((1u << 20) + 8);
+TEST_CASE("the memory for partial frames is bounded across all connections") {
+  server_fixture fixture([](auto& options) { options.server.max_request_bytes = 4u << 20; });
+  std::vector<std::unique_ptr<raw_peer>> peers;
+  const bytes partial_body((1u << 20) + 8);
   for (int i = 0; i < 8; ++i) {
-    greedy.push_back(std::make_unique<raw_peer>(under.server->address()));
-    auto& peer = *greedy.back();
-    peer.introduce();
-    // Of a frame of 8 MiB, of which no more comes.
-    peer.send(test::header(1u << 20));
-    peer.send(part);
+    peers.push_back(std::make_unique<raw_peer>(fixture.server->address()));
+    auto& peer = *peers.back();
+    peer.handshake();
+    // Announce a frame of 8 MiB, but send only its start.
+    peer.send(test::frame_header(1u << 20));
+    peer.send(partial_body);
   }
-  const auto closed = [&] { return under.counter("connections_closed"); };
-  // The first ones fill the limit. They are closed one by one, because the others wait for them.
+  const auto closed = [&] { return fixture.counter("connections_closed"); };
+  // The first connections use up the memory limit for partial frames. The server closes them one by one,
+  // because they keep the other connections from making progress.
   CHECK(eventually([&] { return closed() >= 4; }));
-  CHECK(under.works());
+  CHECK(fixture.is_serving());
 }
 
-TEST_CASE("handlers wait for a caller that does not read, and it gets every response once it does") {
+TEST_CASE("handlers pause while a caller does not read and resume without losing a response") {
   constexpr std::uint64_t calls = 200;
-  fortress under([](auto& options) { options.server.max_peer_bytes = 8u << 20; });
-  raw_peer peer(under.server->address());
-  peer.introduce();
+  server_fixture fixture([](auto& options) { options.server.max_peer_bytes = 8u << 20; });
+  raw_peer peer(fixture.server->address());
+  peer.handshake();
   bytes batch;
   for (std::uint64_t i = 1; i <= calls; ++i) {
     capnp::MallocMessageBuilder message;
-    request_in(message, i, 11).getParams().initAs<lab::Bench::BulkParams>().setBytes(512u << 10);
+    init_request(message, i, 11).getParams().initAs<lab::Bench::BulkParams>().setBytes(512u << 10);
     wire::append_frame(batch, message);
   }
   REQUIRE(peer.send(batch));
-  REQUIRE(eventually([&] { return under.queued() > 1u << 20; }));
-  CHECK(under.works());  // this call was queued behind all of the batch
-  CHECK(under.told->executed < 100);
+  REQUIRE(eventually([&] { return fixture.max_queued_bytes() > 1u << 20; }));
+  // The server still responds to another caller, whose call is queued behind all 200 requests.
+  CHECK(fixture.is_serving());
+  CHECK(fixture.bench_state->executed < 100);
   for (std::uint64_t i = 0; i < calls; ++i) {
-    const auto heard = peer.hear();
-    REQUIRE(heard);
-    CHECK_FALSE(wire::read_reply(*heard).value().failed);
+    const auto response = peer.receive_message();
+    REQUIRE(response);
+    CHECK_FALSE(wire::read_reply(*response).value().failed);
   }
 }

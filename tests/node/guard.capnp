@@ -1,5 +1,5 @@
 @0xb4d1f7a2c8e93056;
-# Services for the authorization test, with one method for each way in which a rule can apply.
+# Services for the authorization test, with one method for each kind of rule.
 
 using Troupe = import "/troupe/annotations.capnp";
 using Cxx = import "/capnp/c++.capnp";

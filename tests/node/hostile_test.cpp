@@ -1,4 +1,5 @@
-// What strangers may do to a node: nothing that others notice. Raw sockets against real nodes.
+// Tests that malformed or malicious input from one peer does not affect a node's other peers. Also tests the
+// load reports that a node sends to its callers. Most tests use raw sockets against a real node.
 #include <atomic>
 #include <cstring>
 #include <functional>
@@ -12,295 +13,304 @@
 #include <troupe/detail/wire/stream.hpp>
 
 #include "membership/codec/gossip_codec.hpp"
-#include "node/stranger_fixture.hpp"
+#include "node/raw_peer_fixture.hpp"
 
 using namespace troupe;
 using lab::eventually;
 using test::bytes;
-using test::fortress;
-using test::header;
+using test::frame_header;
+using test::init_request;
 using test::raw_peer;
-using test::request_in;
+using test::server_fixture;
 
-TEST_CASE("random bytes, and frames of random bytes, close their own link only") {
-  fortress under;
+TEST_CASE("random bytes close only the connection that sent them") {
+  server_fixture fixture;
   for (std::uint64_t seed = 1; seed <= 60; ++seed) {
     CAPTURE(seed);
     random_source random(seed);
-    raw_peer peer(under.server->address());
-    if (seed % 3 > 0) peer.hello();
+    raw_peer peer(fixture.server->address());
+    if (seed % 3 > 0) peer.send_hello();
     bytes noise(8 * (1 + random.below(200)));
     for (auto& byte : noise) byte = static_cast<std::byte>(random());
     if (seed % 3 > 0) {
-      const auto head = header(static_cast<std::uint32_t>(noise.size() / 8));
+      const auto head = frame_header(static_cast<std::uint32_t>(noise.size() / 8));
       noise.insert(noise.begin(), head.begin(), head.end());
     }
     (void)peer.send(noise);
-    if (seed % 10 == 0) CHECK(under.works());
+    if (seed % 10 == 0) CHECK(fixture.is_serving());
   }
-  CHECK(under.works());
-  CHECK(eventually([&] { return under.counter("connections_closed") >= 60; }));
-  CHECK(under.counter("bad_frames") > 0);
+  CHECK(fixture.is_serving());
+  CHECK(eventually([&] { return fixture.counter("connections_closed") >= 60; }));
+  CHECK(fixture.counter("bad_frames") > 0);
 }
 
-TEST_CASE("mutated requests are answered or refused, and never end the node") {
-  fortress under;
+TEST_CASE("mutated requests never crash the node") {
+  server_fixture fixture;
   for (std::uint64_t seed = 1; seed <= 400; ++seed) {
     CAPTURE(seed);
     random_source random(seed);
-    raw_peer peer(under.server->address());
-    peer.hello();
+    raw_peer peer(fixture.server->address());
+    peer.send_hello();
     capnp::MallocMessageBuilder message;
-    auto request = request_in(message, seed, static_cast<std::uint16_t>(random.below(14)));
+    auto request = init_request(message, seed, static_cast<std::uint16_t>(random.below(14)));
     auto metadata = request.initMetadata(2);
     metadata[0].setKey("tenant");
     request.getParams().initAs<lab::Bench::EchoParams>().setText("a text of some length");
-    bytes out;
-    wire::append_frame(out, message);
+    bytes frame;
+    wire::append_frame(frame, message);
     const auto flips = 1 + random.below(4);
     for (std::uint32_t i = 0; i < flips; ++i)
-      out[8 + random.below(static_cast<std::uint32_t>(out.size() - 8))] = static_cast<std::byte>(random());
-    (void)peer.send(out);
-    if (seed % 50 == 0) CHECK(under.works());
+      frame[8 + random.below(static_cast<std::uint32_t>(frame.size() - 8))] =
+          static_cast<std::byte>(random());
+    (void)peer.send(frame);
+    if (seed % 50 == 0) CHECK(fixture.is_serving());
   }
-  under.told->release = true;
-  CHECK(under.works());
+  fixture.bench_state->release = true;
+  CHECK(fixture.is_serving());
 }
 
-TEST_CASE("a service name that cannot be read closes the link, with requests of that link under way") {
-  fortress under;
-  raw_peer peer(under.server->address());
-  peer.hello();
+TEST_CASE("an unreadable service name closes the connection and cancels its requests in flight") {
+  server_fixture fixture;
+  raw_peer peer(fixture.server->address());
+  peer.send_hello();
   capnp::MallocMessageBuilder held;
-  request_in(held, 1, 4).getParams().initAs<lab::Bench::HoldParams>();
+  init_request(held, 1, 4).getParams().initAs<lab::Bench::HoldParams>();
   peer.send(held);
-  REQUIRE(eventually([&] { return under.told->executed >= 1 && !under.told->last_node().empty(); }));
+  REQUIRE(eventually(
+      [&] { return fixture.bench_state->executed >= 1 && !fixture.bench_state->last_node().empty(); }));
   capnp::MallocMessageBuilder message;
-  (void)request_in(message, 2, 0);
-  bytes out;
-  wire::append_frame(out, message);
-  // The pointer to the service's name, led out of the message.
-  constexpr std::string_view text = "lab.Bench";
-  for (std::size_t at = 16; at + 8 <= out.size(); at += 8) {
+  (void)init_request(message, 2, 0);
+  bytes frame;
+  wire::append_frame(frame, message);
+  // Corrupt the pointer to the service name so that it points outside the message.
+  constexpr std::string_view service_name = "lab.Bench";
+  for (std::size_t offset = 16; offset + 8 <= frame.size(); offset += 8) {
     std::uint64_t word = 0;
-    std::memcpy(&word, out.data() + at, 8);
-    // A list pointer to ten bytes: "lab.Bench" and its end.
-    if ((word & 3) == 1 && (word >> 32) == ((std::uint64_t{text.size() + 1} << 3) | 2)) {
+    std::memcpy(&word, frame.data() + offset, 8);
+    // Look for a list pointer to ten bytes: "lab.Bench" and its terminating NUL.
+    if ((word & 3) == 1 && (word >> 32) == ((std::uint64_t{service_name.size() + 1} << 3) | 2)) {
       word = (word & 0xffffffff00000000ull) | 0x7ffffff1u;
-      std::memcpy(out.data() + at, &word, 8);
+      std::memcpy(frame.data() + offset, &word, 8);
     }
   }
-  REQUIRE(peer.send(out));
-  (void)peer.receive();  // welcome
+  REQUIRE(peer.send(frame));
+  (void)peer.receive();  // Skip the server's handshake response.
   CHECK(peer.is_closed());
-  CHECK(eventually([&] { return under.told->cancelled == 1; }));
-  CHECK(under.works());
+  CHECK(eventually([&] { return fixture.bench_state->cancelled == 1; }));
+  CHECK(fixture.is_serving());
 }
 
-TEST_CASE("claims cost nothing: frames of 2^31 words, over the limit, and truncated ones") {
-  fortress under;
+TEST_CASE("oversized and empty frames close the connection and truncated frames do no harm") {
+  server_fixture fixture;
   for (const std::uint32_t words : {1u << 31, (8u << 20) + 1, 0u}) {
-    raw_peer peer(under.server->address());
-    REQUIRE(peer.send(header(words)));
+    raw_peer peer(fixture.server->address());
+    REQUIRE(peer.send(frame_header(words)));
     CHECK(peer.is_closed());
   }
-  std::vector<std::unique_ptr<raw_peer>> slow;
+  std::vector<std::unique_ptr<raw_peer>> slow_peers;
   for (int i = 0; i < 20; ++i) {
-    slow.push_back(std::make_unique<raw_peer>(under.server->address()));
-    slow.back()->hello();
-    auto claim = header(8u << 20);
-    claim.resize(100);
-    REQUIRE(slow.back()->send(claim));
+    slow_peers.push_back(std::make_unique<raw_peer>(fixture.server->address()));
+    slow_peers.back()->send_hello();
+    auto truncated = frame_header(8u << 20);
+    truncated.resize(100);
+    REQUIRE(slow_peers.back()->send(truncated));
   }
-  CHECK(under.works());
-  slow.clear();
-  CHECK(under.works());
+  CHECK(fixture.is_serving());
+  slow_peers.clear();
+  CHECK(fixture.is_serving());
 }
 
-TEST_CASE("who does not introduce itself properly is told why, and turned away") {
-  fortress under([](auto& options) { options.server.handshake_timeout = 200ms; });
+TEST_CASE("a peer with an invalid or missing handshake is rejected") {
+  server_fixture fixture([](auto& options) { options.server.handshake_timeout = 200ms; });
   {
-    raw_peer peer(under.server->address());
-    auto foreign = test::stranger();
+    raw_peer peer(fixture.server->address());
+    auto foreign = test::default_hello();
     foreign.cluster = "elsewhere";
-    peer.say(foreign);
-    const auto answer = peer.hear();
-    REQUIRE(answer);
-    REQUIRE(answer->kind() == wire::frame_kind::refusal);
-    const auto refused = wire::read_welcome(*answer);
-    CHECK(refused.error().code == code::permission_denied);
-    CHECK(refused.error().message.find("cluster 'lab', the caller to 'elsewhere'") != std::string::npos);
-    CHECK(peer.is_closed());
-  }
-  {
-    raw_peer peer(under.server->address());
-    auto newer = test::stranger();
-    newer.version = 99;
-    peer.say(newer);
-    const auto answer = peer.hear();
-    REQUIRE(answer);
-    REQUIRE(answer->kind() == wire::frame_kind::refusal);
-    const auto refused = wire::read_welcome(*answer);
-    CHECK(refused.error().code == code::failed_precondition);
-    CHECK(refused.error().message.find("version 99: bring node fortress to the release") !=
+    peer.send_control(foreign);
+    const auto response = peer.receive_message();
+    REQUIRE(response);
+    REQUIRE(response->kind() == wire::frame_kind::rejection);
+    const auto rejection = wire::read_welcome(*response);
+    CHECK(rejection.error().code == code::permission_denied);
+    CHECK(rejection.error().message.find("cluster 'lab', but the caller belongs to 'elsewhere'") !=
           std::string::npos);
     CHECK(peer.is_closed());
   }
-  CHECK(under.counter("handshakes_rejected") == 2);
-  const auto before = under.told->executed.load();
-  raw_peer early(under.server->address());
-  capnp::MallocMessageBuilder message;
-  request_in(message, 1, 0).getParams().initAs<lab::Bench::EchoParams>();
-  early.send(message);
-  CHECK(early.is_closed());
-  CHECK(under.told->executed == before);
-  CHECK(under.counter("bad_frames") == 1);
-  raw_peer mute(under.server->address());
-  CHECK(mute.is_closed());
-  CHECK(under.works());
-}
-
-TEST_CASE("a long hello is not even answered, also when its sender is gone at once") {
-  fortress under;
-  auto endless = test::stranger();
-  endless.cluster = std::string(64 << 10, 'x');
   {
-    raw_peer peer(under.server->address());
-    peer.say(endless);
+    raw_peer peer(fixture.server->address());
+    auto newer = test::default_hello();
+    newer.version = 99;
+    peer.send_control(newer);
+    const auto response = peer.receive_message();
+    REQUIRE(response);
+    REQUIRE(response->kind() == wire::frame_kind::rejection);
+    const auto rejection = wire::read_welcome(*response);
+    CHECK(rejection.error().code == code::failed_precondition);
+    CHECK(rejection.error().message.find("version 99; upgrade node fortress to the release") !=
+          std::string::npos);
     CHECK(peer.is_closed());
   }
-  for (int i = 0; i < 20; ++i) {
-    raw_peer peer(under.server->address());
-    peer.say(endless);
-    peer.reset();
-  }
-  CHECK(eventually([&] { return under.counter("handshakes_incomplete") >= 21; }));
-  CHECK(under.works());
-}
-
-TEST_CASE("a reply tells how many of the requests in flight came by its own link") {
-  fortress it;
-  const auto hold = [](raw_peer& by, std::uint64_t attempt) {
-    capnp::MallocMessageBuilder message;
-    request_in(message, attempt, 4).initParams().initAs<lab::Bench::HoldParams>();
-    by.send(message);
-  };
-  raw_peer one(it.server->address());
-  raw_peer other(it.server->address());
-  for (auto* each : {&one, &other}) each->introduce();
-  hold(one, 1);
-  hold(one, 2);
-  hold(other, 1);
-  REQUIRE(eventually([&] { return it.told->executed >= 4; }));  // with the echo that proved that it works
+  CHECK(fixture.counter("handshakes_rejected") == 2);
+  const auto before = fixture.bench_state->executed.load();
+  raw_peer early(fixture.server->address());
   capnp::MallocMessageBuilder message;
-  request_in(message, 3, 0).initParams().initAs<lab::Bench::EchoParams>().setText("x");
-  one.send(message);
-  const auto reply = one.hear();
-  REQUIRE(reply);
-  const auto load = wire::read_reply(*reply).value().load;
-  CHECK(load.in_flight == 4);
-  CHECK(load.yours == 3);
-  CHECK_FALSE(load.has(rpc::load_flag::overloaded));
-  it.told->release = true;
+  init_request(message, 1, 0).getParams().initAs<lab::Bench::EchoParams>();
+  early.send(message);
+  CHECK(early.is_closed());
+  CHECK(fixture.bench_state->executed == before);
+  CHECK(fixture.counter("bad_frames") == 1);
+  raw_peer idle_peer(fixture.server->address());
+  CHECK(idle_peer.is_closed());
+  CHECK(fixture.is_serving());
 }
 
 TEST_CASE(
-    "a request that meets as many others as it was told to goes back unexecuted, with the load it met") {
-  fortress it;
-  raw_peer caller(it.server->address());
-  caller.introduce();
-  const auto send = [&](std::uint64_t attempt, std::uint16_t method, std::uint32_t bounce_at) {
+    "an oversized hello closes the connection without a response, even if the sender resets it immediately") {
+  server_fixture fixture;
+  auto oversized = test::default_hello();
+  oversized.cluster = std::string(64 << 10, 'x');
+  {
+    raw_peer peer(fixture.server->address());
+    peer.send_control(oversized);
+    CHECK(peer.is_closed());
+  }
+  for (int i = 0; i < 20; ++i) {
+    raw_peer peer(fixture.server->address());
+    peer.send_control(oversized);
+    peer.reset();
+  }
+  CHECK(eventually([&] { return fixture.counter("handshakes_incomplete") >= 21; }));
+  CHECK(fixture.is_serving());
+}
+
+TEST_CASE("a reply reports how many of the requests in flight arrived on the same connection") {
+  server_fixture fixture;
+  const auto hold = [](raw_peer& peer, std::uint64_t attempt) {
     capnp::MallocMessageBuilder message;
-    auto request = request_in(message, attempt, method);
+    init_request(message, attempt, 4).initParams().initAs<lab::Bench::HoldParams>();
+    peer.send(message);
+  };
+  raw_peer first_peer(fixture.server->address());
+  raw_peer second_peer(fixture.server->address());
+  for (auto* connection : {&first_peer, &second_peer}) connection->handshake();
+  hold(first_peer, 1);
+  hold(first_peer, 2);
+  hold(second_peer, 1);
+  // Wait for four executions: the three `hold` calls, and the echo that the fixture made during setup.
+  REQUIRE(eventually([&] { return fixture.bench_state->executed >= 4; }));
+  capnp::MallocMessageBuilder message;
+  init_request(message, 3, 0).initParams().initAs<lab::Bench::EchoParams>().setText("x");
+  first_peer.send(message);
+  const auto reply = first_peer.receive_message();
+  REQUIRE(reply);
+  const auto load = wire::read_reply(*reply).value().load;
+  CHECK(load.in_flight == 4);
+  CHECK(load.caller_in_flight == 3);
+  CHECK_FALSE(load.has(rpc::load_flag::overloaded));
+  fixture.bench_state->release = true;
+}
+
+TEST_CASE("a request is redirected with a load report if the queue has reached its redirect threshold") {
+  server_fixture fixture;
+  raw_peer caller(fixture.server->address());
+  caller.handshake();
+  const auto send = [&](std::uint64_t attempt, std::uint16_t method, std::uint32_t redirect_threshold) {
+    capnp::MallocMessageBuilder message;
+    auto request = init_request(message, attempt, method);
     if (method == 5)
       request.initParams().initAs<lab::Bench::BlockParams>().setMillis(lab::bench::until_released);
-    request.setRedirectThreshold(bounce_at);
+    request.setRedirectThreshold(redirect_threshold);
     caller.send(message);
   };
-  const auto bounces = [&](std::uint64_t attempt) {
-    const auto answer = caller.hear();
-    REQUIRE(answer);
-    const auto reply = wire::read_reply(*answer).value();
+  const auto is_redirected = [&](std::uint64_t attempt) {
+    const auto response = caller.receive_message();
+    REQUIRE(response);
+    const auto reply = wire::read_reply(*response).value();
     CHECK(reply.attempt.value == attempt);
     if (!reply.failed) return false;
-    CHECK(reply.failed->how == wire::ending::bounced);
+    CHECK(reply.failed->status == wire::execution_status::redirected);
     CHECK(reply.failed->advice == rpc::retry_advice::may_retry);
     CHECK_FALSE(reply.load.has(rpc::load_flag::overloaded));
     CHECK(reply.load.in_flight == 2);
-    CHECK(reply.load.yours == 2);
+    CHECK(reply.load.caller_in_flight == 2);
     return true;
   };
-  SUBCASE("where they wait for their turn") {
-    send(1, 5, 1);  // nobody is there yet
-    REQUIRE(eventually([&] { return it.told->inside == 1; }));
+  SUBCASE("queued requests count toward the threshold") {
+    send(1, 5, 1);  // The queue is still empty, so this blocking request is admitted.
+    REQUIRE(eventually([&] { return fixture.bench_state->running == 1; }));
     send(2, 0, 3);
     send(3, 0, 2);
-    CHECK(bounces(3));
-    it.told->release = true;
-    CHECK_FALSE(bounces(1));
-    CHECK_FALSE(bounces(2));
+    CHECK(is_redirected(3));
+    fixture.bench_state->release = true;
+    CHECK_FALSE(is_redirected(1));
+    CHECK_FALSE(is_redirected(2));
   }
-  SUBCASE("but not where their handlers are suspended and keep nobody waiting") {
-    const int before = it.told->executed;
+  SUBCASE("suspended handlers do not count toward the threshold") {
+    const int before = fixture.bench_state->executed;
     for (std::uint64_t attempt = 1; attempt <= 3; ++attempt) {
       send(attempt, 4, 1);
-      REQUIRE(eventually([&] { return it.told->executed == before + static_cast<int>(attempt); }));
+      REQUIRE(
+          eventually([&] { return fixture.bench_state->executed == before + static_cast<int>(attempt); }));
     }
-    it.told->release = true;
+    fixture.bench_state->release = true;
   }
 }
 
-TEST_CASE("a query for the load is answered at once, also while the service is blocked") {
-  fortress it;
-  const auto ask = [](raw_peer& by, const char* service) { by.say(wire::load_query{service}); };
-  const auto answer = [&](raw_peer& to) {
-    const auto message = to.hear();
-    REQUIRE(message);
-    REQUIRE(message->kind() == wire::frame_kind::load_answer);
-    const auto said = wire::read_load_answer(*message).value();
-    CHECK(said.service == "lab.Bench");
-    return said.load;
+TEST_CASE("a load query gets an immediate response even while the service is blocked") {
+  server_fixture fixture;
+  const auto query_load = [](raw_peer& peer, const char* service) {
+    peer.send_control(wire::load_query{service});
   };
-  raw_peer one(it.server->address());
-  raw_peer other(it.server->address());
-  for (auto* each : {&one, &other}) each->introduce();
+  const auto receive_load = [&](raw_peer& peer) {
+    const auto message = peer.receive_message();
+    REQUIRE(message);
+    REQUIRE(message->kind() == wire::frame_kind::load_response);
+    const auto response = wire::read_load_response(*message).value();
+    CHECK(response.service == "lab.Bench");
+    return response.load;
+  };
+  raw_peer first_peer(fixture.server->address());
+  raw_peer second_peer(fixture.server->address());
+  for (auto* connection : {&first_peer, &second_peer}) connection->handshake();
   capnp::MallocMessageBuilder message;
   for (const std::uint64_t attempt : {1, 2, 3}) {
-    request_in(message, attempt, 5).initParams().initAs<lab::Bench::BlockParams>().setMillis(~0u);
-    (attempt == 3 ? other : one).send(message);
+    init_request(message, attempt, 5).initParams().initAs<lab::Bench::BlockParams>().setMillis(~0u);
+    (attempt == 3 ? second_peer : first_peer).send(message);
   }
-  REQUIRE(eventually([&] { return it.told->inside == 1; }));
-  // A link's frames are read in order, so those who sent requests before have them counted.
-  ask(other, "lab.Bench");
-  (void)answer(other);
-  ask(one, "lab.Nothing");
-  ask(one, "lab.Bench");
-  const auto busy = answer(one);  // nothing for the service that is not there
+  REQUIRE(eventually([&] { return fixture.bench_state->running == 1; }));
+  // The server reads each connection in order, so a response to a load query proves that the server has read
+  // that peer's earlier requests.
+  query_load(second_peer, "lab.Bench");
+  (void)receive_load(second_peer);
+  query_load(first_peer, "lab.Nothing");
+  query_load(first_peer, "lab.Bench");
+  const auto busy = receive_load(first_peer);  // The query for the unknown service gets no response.
   CHECK(busy.in_flight == 3);
-  CHECK(busy.yours == 2);
+  CHECK(busy.caller_in_flight == 2);
   CHECK(busy.workers == 1);
   CHECK(busy.limit == service_config{}.max_in_flight);
   CHECK(eventually([&] {
-    ask(one, "lab.Bench");
-    return answer(one).service_time > busy.service_time + 20ms;  // as the one that blocks takes
+    query_load(first_peer, "lab.Bench");
+    // The reported service time grows for as long as the handler stays blocked.
+    return receive_load(first_peer).service_time > busy.service_time + 20ms;
   }));
-  it.told->release = true;
-  CHECK(it.counter("load_queries") >= 4);
+  fixture.bench_state->release = true;
+  CHECK(fixture.counter("load_queries") >= 4);
 }
 
-TEST_CASE("a router asks its replicas for their load over its links, and hears") {
-  const auto told = std::make_shared<lab::notes>();
-  node one(lab::options_of("one"));
-  lab::host_bench(one, told);
-  node two(lab::options_of("two", {lab::address_of(one)}));
-  lab::host_bench(two, told);
-  node caller(lab::options_of("caller", {lab::address_of(one)}));
-  REQUIRE(eventually([&] { return lab::servers_known(caller, "lab.Bench") == 2; }));
-  const auto counter = [](node& of, const char* name) -> std::uint64_t {
-    const auto reply = of.client<admin::Admin>().connections().to_node(of.self().node).wait();
+TEST_CASE("a router probes its replicas for their load and receives responses") {
+  const auto bench_state = std::make_shared<lab::bench_state>();
+  node first_replica(lab::options_of("one"));
+  lab::host_bench(first_replica, bench_state);
+  node second_replica(lab::options_of("two", {lab::address_of(first_replica)}));
+  lab::host_bench(second_replica, bench_state);
+  node caller(lab::options_of("caller", {lab::address_of(first_replica)}));
+  REQUIRE(eventually([&] { return lab::known_replica_count(caller, "lab.Bench") == 2; }));
+  const auto counter = [](node& target, const char* name) -> std::uint64_t {
+    const auto reply = target.client<admin::Admin>().connections().to_node(target.self().node).wait();
     REQUIRE(reply);
-    for (const auto each : reply->getCounters())
-      if (each.getName() == name) return each.getValue();
+    for (const auto entry : reply->getCounters())
+      if (entry.getName() == name) return entry.getValue();
     return 0;
   };
   CHECK(eventually([&] {
@@ -308,138 +318,139 @@ TEST_CASE("a router asks its replicas for their load over its links, and hears")
     return counter(caller, "probe_responses") >= 5;
   }));
   CHECK(counter(caller, "probes") >= counter(caller, "probe_responses"));
-  CHECK(counter(one, "load_queries") + counter(two, "load_queries") >= 5);
+  CHECK(counter(first_replica, "load_queries") + counter(second_replica, "load_queries") >= 5);
 }
 
-TEST_CASE("a link is good for one sync, and what is no message of one closes it") {
-  fortress under;
+TEST_CASE("an invalid sync message or a second sync closes the connection") {
+  server_fixture fixture;
   membership::sync_message opening;
   opening.kind = membership::sync_kind::open;
-  opening.bits = 4;
+  opening.log2_buckets = 4;
   opening.covered = {0};
-  const auto good = membership::encode(opening, membership::cluster_hash(under.server->cluster()));
-  opening.bits = 99;
-  const auto bad = membership::encode(opening, membership::cluster_hash(under.server->cluster()));
-  const auto say = [](raw_peer& peer, const bytes& message) { peer.send(wire::sync_frame(message)); };
-  SUBCASE("rubbish") {
-    raw_peer peer(under.server->address());
-    peer.introduce();
-    say(peer, {});
+  const auto good = membership::encode(opening, membership::cluster_hash(fixture.server->cluster()));
+  opening.log2_buckets = 99;
+  const auto bad = membership::encode(opening, membership::cluster_hash(fixture.server->cluster()));
+  const auto send_sync = [](raw_peer& peer, const bytes& message) { peer.send(wire::sync_frame(message)); };
+  SUBCASE("an empty message is rejected") {
+    raw_peer peer(fixture.server->address());
+    peer.handshake();
+    send_sync(peer, {});
     CHECK(peer.is_closed());
   }
-  SUBCASE("a message out of its bounds") {
-    raw_peer peer(under.server->address());
-    peer.introduce();
-    say(peer, bad);
+  SUBCASE("a message with an out-of-range field is rejected") {
+    raw_peer peer(fixture.server->address());
+    peer.handshake();
+    send_sync(peer, bad);
     CHECK(peer.is_closed());
   }
-  SUBCASE("two at once") {
-    raw_peer peer(under.server->address());
-    peer.introduce();
-    say(peer, good);
-    say(peer, good);
+  SUBCASE("a second sync is rejected while the first is in progress") {
+    raw_peer peer(fixture.server->address());
+    peer.handshake();
+    send_sync(peer, good);
+    send_sync(peer, good);
     CHECK(peer.is_closed());
   }
-  SUBCASE("one after the other") {
-    raw_peer peer(under.server->address());
-    peer.introduce();
-    say(peer, good);
+  SUBCASE("a second sync is rejected after the response to the first") {
+    raw_peer peer(fixture.server->address());
+    peer.handshake();
+    send_sync(peer, good);
     REQUIRE_FALSE(peer.receive().words.empty());
-    say(peer, good);
+    send_sync(peer, good);
     CHECK(peer.is_closed());
   }
-  CHECK(under.counter("bad_frames") == 1);
-  CHECK(under.works());
+  CHECK(fixture.counter("bad_frames") == 1);
+  CHECK(fixture.is_serving());
 }
 
-TEST_CASE("nesting beyond the limit is the request's own failure") {
-  fortress under;
-  raw_peer peer(under.server->address());
-  peer.introduce();
+TEST_CASE("a request that exceeds the nesting limit fails without affecting others") {
+  server_fixture fixture;
+  raw_peer peer(fixture.server->address());
+  peer.handshake();
   capnp::MallocMessageBuilder message;
-  auto tree = request_in(message, 7, 9).getParams().initAs<lab::Bench::WalkParams>().initTree();
+  auto tree = init_request(message, 7, 9).getParams().initAs<lab::Bench::WalkParams>().initTree();
   for (int i = 0; i < 10'000; ++i) tree = tree.initChild();
   peer.send(message);
-  const auto answer = peer.hear();
-  REQUIRE(answer);
-  const auto reply = wire::read_reply(*answer).value();
+  const auto response = peer.receive_message();
+  REQUIRE(response);
+  const auto reply = wire::read_reply(*response).value();
   CHECK(reply.attempt.value == 7);
   REQUIRE(reply.failed);
   CHECK(reply.failed->code == code::internal);
-  CHECK(under.works());
+  CHECK(fixture.is_serving());
 }
 
-TEST_CASE("UDP rubbish is counted and ignored") {
-  fortress under;
+TEST_CASE("UDP packets that are invalid or from another cluster are counted and ignored") {
+  server_fixture fixture;
   const net::owned_fd fd(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
-  const auto to = net::to_kernel(under.server->address());
+  const auto destination = net::to_socket_address(fixture.server->address());
   for (std::uint64_t seed = 1; seed <= 300; ++seed) {
     random_source random(seed);
     bytes noise(random.below(1500));
     for (auto& byte : noise) byte = static_cast<std::byte>(random());
     if (seed % 3 == 0)
       noise = membership::encode(membership::packet{}, membership::cluster_hash("elsewhere"));
-    (void)::sendto(fd.get(), noise.data(), noise.size(), 0, to.get(), to.size);
+    (void)::sendto(fd.get(), noise.data(), noise.size(), 0, destination.get(), destination.size);
     if (seed % 20 == 0) std::this_thread::sleep_for(1ms);
   }
   CHECK(eventually([&] {
-    return under.counter("gossip_bad_packets") > 50 && under.counter("gossip_foreign_packets") > 25;
+    return fixture.counter("gossip_bad_packets") > 50 && fixture.counter("gossip_foreign_packets") > 25;
   }));
-  CHECK(under.works());
-  CHECK(under.server->members().size() == 2);
+  CHECK(fixture.is_serving());
+  CHECK(fixture.server->members().size() == 2);
 }
 
-TEST_CASE("a replica that accepts and then says nothing is noticed, and its calls are answered elsewhere") {
-  fortress under;
+TEST_CASE("calls fail over from a replica that is unresponsive after the handshake") {
+  server_fixture fixture;
   auto listening = net::listen_on(*parse_endpoint("127.0.0.1:0"));
   REQUIRE(listening);
   const identity self{node_id_of("lab", "statue"), epoch{77}};
-  std::atomic<bool> over{false};
-  std::atomic<int> swallowed{0};
-  // It says welcome, and nothing ever after.
-  std::thread statue([&] {
-    std::vector<std::unique_ptr<raw_peer>> kept;
-    while (!over) {
-      pollfd wanted{listening->tcp.get(), POLLIN, 0};
-      if (::poll(&wanted, 1, 20) <= 0) continue;
+  std::atomic<bool> should_stop{false};
+  std::atomic<int> accepted{0};
+  // This fake replica completes the handshake and then never responds.
+  std::thread unresponsive_replica([&] {
+    std::vector<std::unique_ptr<raw_peer>> peers;
+    while (!should_stop) {
+      pollfd poll_entry{listening->tcp.get(), POLLIN, 0};
+      if (::poll(&poll_entry, 1, 20) <= 0) continue;
       const int fd = ::accept4(listening->tcp.get(), nullptr, nullptr, SOCK_CLOEXEC);
       if (fd < 0) continue;
-      kept.push_back(std::make_unique<raw_peer>(fd));
-      (void)kept.back()->receive();
-      kept.back()->say(wire::welcome{.from = self});
-      ++swallowed;
+      peers.push_back(std::make_unique<raw_peer>(fd));
+      (void)peers.back()->receive();
+      peers.back()->send_control(wire::welcome{.from = self});
+      ++accepted;
     }
   });
-  // Make the caller believe in it.
-  membership::update claim;
-  claim.subject = self;
-  claim.incarnation = 1;
-  claim.mode = membership::mode::ready;
-  claim.attributes = membership::make_attributes("statue", listening->bound);
-  claim.registration_version = 1;
-  claim.registration = std::make_shared<const membership::registration>(
+  // Announce the fake replica to the caller by gossip.
+  membership::update update;
+  update.subject = self;
+  update.incarnation = 1;
+  update.mode = membership::mode::ready;
+  update.attributes = membership::make_attributes("statue", listening->bound);
+  update.registration_version = 1;
+  update.registration = std::make_shared<const membership::registration>(
       membership::registration{1, "", {{"lab.Bench", lab::BenchService::descriptor().id, 100}}});
-  membership::packet rumour;
-  rumour.from = self;
-  rumour.from_address = listening->bound;
-  rumour.updates = {claim};
-  const auto packet = membership::encode(rumour, membership::cluster_hash("lab"));
-  const auto to = net::to_kernel(under.caller->address());
-  (void)::sendto(listening->udp.get(), packet.data(), packet.size(), 0, to.get(), to.size);
-  CHECK(eventually([&] { return lab::servers_known(*under.caller, "lab.Bench") == 2; }));
-  CHECK(eventually([&] { return swallowed > 0; }));
+  membership::packet gossip;
+  gossip.from = self;
+  gossip.from_address = listening->bound;
+  gossip.updates = {update};
+  const auto packet = membership::encode(gossip, membership::cluster_hash("lab"));
+  const auto destination = net::to_socket_address(fixture.caller->address());
+  (void)::sendto(listening->udp.get(), packet.data(), packet.size(), 0, destination.get(), destination.size);
+  CHECK(eventually([&] { return lab::known_replica_count(*fixture.caller, "lab.Bench") == 2; }));
+  CHECK(eventually([&] { return accepted > 0; }));
   int failed = 0;
-  duration longest{0};
-  const auto bench = under.caller->client<lab::Bench>();
-  const auto end = std::chrono::steady_clock::now() + 3s;
-  while (std::chrono::steady_clock::now() < end) {
-    const auto began = std::chrono::steady_clock::now();
+  duration max_latency{0};
+  const auto bench = fixture.caller->client<lab::Bench>();
+  const auto deadline = std::chrono::steady_clock::now() + 3s;
+  while (std::chrono::steady_clock::now() < deadline) {
+    const auto start = std::chrono::steady_clock::now();
     failed += bench.echo("x").wait() ? 0 : 1;
-    longest = std::max<duration>(longest, std::chrono::steady_clock::now() - began);
+    max_latency = std::max<duration>(max_latency, std::chrono::steady_clock::now() - start);
   }
   CHECK(failed == 0);
-  // Interval, patience and checks make 750 ms; the rest is for a busy machine.
-  CHECK(longest < 5s);
-  over = true;
-  statue.join();
+  // The caller should detect the unresponsive replica within 750 ms (keepalive interval, timeout and check
+  // period). The bound of 5 s allows for a busy machine.
+  CHECK(max_latency < 5s);
+  should_stop = true;
+  unresponsive_replica.join();
 }

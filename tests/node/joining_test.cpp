@@ -1,4 +1,4 @@
-// How a node comes into its cluster, and who stays outside.
+// Tests for joining a cluster, and for the cases in which a node is rejected.
 #include <chrono>
 #include <future>
 #include <memory>
@@ -13,23 +13,22 @@
 using namespace troupe;
 using lab::eventually;
 
-TEST_CASE("joining nobody fails at once, and says what to check") {
-  auto gone = net::listen_on(*parse_endpoint("127.0.0.1:0"));
-  const auto nowhere = to_string(gone->bound);
-  gone = error{code::unknown, ""};
-  const auto began = std::chrono::steady_clock::now();
+TEST_CASE("joining an unreachable seed fails immediately and names the seed") {
+  auto listener = net::listen_on(*parse_endpoint("127.0.0.1:0"));
+  const auto closed_address = to_string(listener->bound);
+  listener = error{code::unknown, ""};
+  const auto start = std::chrono::steady_clock::now();
   try {
-    (void)node::join(nowhere, lab::options_of("lonely"));
-    FAIL("it joined");
-  } catch (const start_error& problem) {
-    CHECK(problem.code() == code::unavailable);
-    CHECK(std::string(problem.what()).find("nobody answers at " + nowhere + " (") == 0);
+    (void)node::join(closed_address, lab::options_of("lonely"));
+    FAIL("the join unexpectedly succeeded");
+  } catch (const start_error& failure) {
+    CHECK(failure.code() == code::unavailable);
+    CHECK(std::string(failure.what()).find("no response from seed " + closed_address + " (") == 0);
   }
-  CHECK(std::chrono::steady_clock::now() - began <
-        4s);  // it is told at once, and does not wait for its limit
+  CHECK(std::chrono::steady_clock::now() - start < 4s);  // The join does not wait for its timeout.
 }
 
-TEST_CASE("a node does not start on a port in use, nor with options that make no sense") {
+TEST_CASE("a node fails to start if its port is in use or its options are invalid") {
   const node first(lab::options_of("first"));
   auto options = lab::options_of("second");
   options.listen = lab::address_of(first);
@@ -38,84 +37,85 @@ TEST_CASE("a node does not start on a port in use, nor with options that make no
   CHECK_THROWS_WITH_AS(node{options}, doctest::Contains("option listen"), start_error);
 }
 
-TEST_CASE(
-    "a node that hosts more services than its members can be told of is told so, and all others are seen") {
+TEST_CASE("hosting too many services fails and the services hosted so far remain discoverable") {
   node server(lab::options_of("server"));
   int hosted = 0;
   try {
     for (; hosted < 300; ++hosted)
       server.host<lab::aide>({.runs_on = placement::event_loop, .name = "lab.Aide." + std::to_string(hosted)},
                              server.name());
-  } catch (const start_error& problem) {
-    CHECK(problem.code() == code::resource_exhausted);
-    CHECK(std::string(problem.what()).find("a node cannot host so many services") != std::string::npos);
+  } catch (const start_error& failure) {
+    CHECK(failure.code() == code::resource_exhausted);
+    CHECK(std::string(failure.what()).find("too many services on this node") != std::string::npos);
   }
   CHECK(hosted > 100);
   const node caller(lab::options_of("caller", {lab::address_of(server)}));
-  CHECK(
-      eventually([&] { return lab::servers_known(caller, "lab.Aide." + std::to_string(hosted - 1)) == 1; }));
-  CHECK(lab::servers_known(caller, "lab.Aide.0") == 1);
+  CHECK(eventually(
+      [&] { return lab::known_replica_count(caller, "lab.Aide." + std::to_string(hosted - 1)) == 1; }));
+  CHECK(lab::known_replica_count(caller, "lab.Aide.0") == 1);
 }
 
-TEST_CASE("nodes of another cluster are refused, and the cluster does not notice") {
-  node here(lab::options_of("here"));
-  auto foreign = lab::options_of("foreign", {lab::address_of(here)});
+TEST_CASE("a node of another cluster is rejected and does not become a member") {
+  node local_node(lab::options_of("here"));
+  auto foreign = lab::options_of("foreign", {lab::address_of(local_node)});
   foreign.cluster = "elsewhere";
   node other(foreign);
-  const auto admin = here.client<admin::Admin>();
+  const auto admin = local_node.client<admin::Admin>();
   CHECK(eventually([&] {
-    const auto links = admin.connections().to_node(here.self().node).wait();
-    if (!links) return false;
-    for (const auto counter : links->getCounters())
+    const auto connections = admin.connections().to_node(local_node.self().node).wait();
+    if (!connections) return false;
+    for (const auto counter : connections->getCounters())
       if (counter.getName() == "handshakes_rejected" && counter.getValue() > 0) return true;
     return false;
   }));
   CHECK_FALSE(other.joined());
-  CHECK(here.members().size() == 1);
+  CHECK(local_node.members().size() == 1);
 }
 
-TEST_CASE("a second process of a name that lives stays out, and the first one does not notice") {
+TEST_CASE("a node cannot join under the name of a running node and does not disturb that node") {
   node seed(lab::options_of("seed"));
-  const auto old_notes = std::make_shared<lab::notes>();
+  const auto first_state = std::make_shared<lab::bench_state>();
   auto first = std::make_unique<node>(lab::options_of("twin", {lab::address_of(seed)}));
-  lab::host_bench(*first, old_notes);
-  first->on_shutdown_request([](const std::string& why) { FAIL_CHECK(why); });
+  lab::host_bench(*first, first_state);
+  first->on_shutdown_request([](const std::string& reason) { FAIL_CHECK(reason); });
   const auto bench = seed.client<lab::Bench>();
   REQUIRE(eventually([&] { return static_cast<bool>(bench.echo("x").wait()); }));
   {
-    std::promise<std::string> asked;
+    std::promise<std::string> shutdown_reason;
     node second(lab::options_of("twin", {lab::address_of(seed)}));
-    second.on_shutdown_request([&](const std::string& why) { asked.set_value(why); });
-    auto why = asked.get_future();
-    REQUIRE(why.wait_for(30s) == std::future_status::ready);
-    CHECK(why.get() == "a process named 'twin' lives in cluster lab already, at " + lab::address_of(*first) +
-                           ": give this one another name, or stop that one first");
+    second.on_shutdown_request([&](const std::string& reason) { shutdown_reason.set_value(reason); });
+    auto reason_future = shutdown_reason.get_future();
+    REQUIRE(reason_future.wait_for(30s) == std::future_status::ready);
+    CHECK(reason_future.get() == "a node named 'twin' is already running in cluster lab at " +
+                                     lab::address_of(*first) +
+                                     "; choose another name, or stop that node first");
     CHECK_FALSE(second.joined());
     CHECK_THROWS_WITH_AS(node::join(lab::address_of(seed), lab::options_of("twin")),
-                         doctest::Contains("lives in cluster lab already"), start_error);
+                         doctest::Contains("is already running in cluster lab"), start_error);
   }
   CHECK(bench.echo("x").wait());
   CHECK(seed.members().size() == 2);
 
   first.reset();
-  const auto new_notes = std::make_shared<lab::notes>();
-  node next(lab::options_of("twin", {lab::address_of(seed)}));
-  lab::host_bench(next, new_notes);
-  next.mark_ready();
-  CHECK(eventually([&] { return bench.echo("x").wait() && new_notes->executed > 0; }));
-  CHECK(lab::servers_known(seed, "lab.Bench") == 1);
+  const auto replacement_state = std::make_shared<lab::bench_state>();
+  node replacement(lab::options_of("twin", {lab::address_of(seed)}));
+  lab::host_bench(replacement, replacement_state);
+  replacement.mark_ready();
+  CHECK(eventually([&] { return bench.echo("x").wait() && replacement_state->executed > 0; }));
+  CHECK(lab::known_replica_count(seed, "lab.Bench") == 1);
   CHECK(seed.members().size() == 2);
 }
 
-TEST_CASE("who only looks on needs an address, and no name") {
+TEST_CASE("an observer needs only an address and adopts the cluster name") {
   node seed(lab::options_of("seed"));
-  const auto told = std::make_shared<lab::notes>();
-  lab::host_bench(seed, told);
+  const auto bench_state = std::make_shared<lab::bench_state>();
+  lab::host_bench(seed, bench_state);
   seed.mark_ready();
   const auto caller = connect(lab::address_of(seed), {.log = {.level = "off"}});
   CHECK(caller.cluster() == "lab");
   CHECK(caller.client<lab::Bench>().echo("x").wait());
   CHECK(seed.members().size() == 1);
   CHECK_THROWS_WITH_AS(connect(lab::address_of(seed), {.cluster = "shop", .log = {.level = "off"}}),
-                       doctest::Contains("belongs to cluster 'lab', the caller to 'shop'"), start_error);
+                       doctest::Contains("belongs to cluster 'lab', but the caller belongs to 'shop'"),
+                       start_error);
 }

@@ -1,4 +1,4 @@
-// Where a node may live, and how it ends.
+// Tests for the lifetime of a node object: construction, stopping and destruction.
 #include <atomic>
 #include <cstdlib>
 #include <memory>
@@ -12,45 +12,45 @@
 #include "api/lab.hpp"
 #include "forked.hpp"
 
-TEST_CASE("a node in static storage ends with its program") {
-  const auto seen = troupe::test::end_of([] {
-    troupe::node made(lab::options_of("lasting"));
-    static const troupe::node lasting = std::move(made);
-    std::exit(lasting.name() == "lasting" ? 0 : 1);  // NOLINT(concurrency-mt-unsafe)
+TEST_CASE("a node in static storage is destroyed cleanly at exit") {
+  const auto child = troupe::test::run_forked([] {
+    troupe::node local_node(lab::options_of("lasting"));
+    static const troupe::node static_node = std::move(local_node);
+    std::exit(static_node.name() == "lasting" ? 0 : 1);  // NOLINT(concurrency-mt-unsafe)
   });
-  CHECK(seen.status == 0);
+  CHECK(child.status == 0);
 }
 
-TEST_CASE("a node that was started without standard streams has no socket in their place") {
-  const auto seen = troupe::test::end_of([] {
-    for (int stream = 0; stream < 3; ++stream) ::close(stream);
-    const troupe::node made(lab::options_of("silent"));
-    for (int stream = 0; stream < 3; ++stream) {
-      struct stat what {};
-      if (::fstat(stream, &what) != 0 || !S_ISCHR(what.st_mode)) ::_exit(1);
+TEST_CASE("a node started with closed standard streams does not reuse their descriptors for sockets") {
+  const auto child = troupe::test::run_forked([] {
+    for (int fd = 0; fd < 3; ++fd) ::close(fd);
+    const troupe::node server(lab::options_of("silent"));
+    for (int fd = 0; fd < 3; ++fd) {
+      struct stat file_stat {};
+      if (::fstat(fd, &file_stat) != 0 || !S_ISCHR(file_stat.st_mode)) ::_exit(1);
     }
   });
-  CHECK(seen.status == 0);
+  CHECK(child.status == 0);
 }
 
-TEST_CASE("a node may be stopped by another thread than the one that made it") {
+TEST_CASE("a node can be stopped from a thread other than the one that created it") {
   troupe::node server(lab::options_of("server"));
-  lab::host_bench(server, std::make_shared<lab::notes>());
+  lab::host_bench(server, std::make_shared<lab::bench_state>());
   std::thread([&] { server.stop(); }).join();
   CHECK(!server.client<lab::Bench>().echo("x").wait());
 }
 
-TEST_CASE("who stops a node that is stopped already waits for its end, too") {
-  const auto told = std::make_shared<lab::notes>();
+TEST_CASE("concurrent calls to stop all wait until the node has stopped") {
+  const auto bench_state = std::make_shared<lab::bench_state>();
   troupe::node server(lab::options_of("server"));
-  lab::host_bench(server, told);
-  std::atomic<int> ended_before_the_service{0};
+  lab::host_bench(server, bench_state);
+  std::atomic<int> early_returns{0};
   const auto stop = [&] {
     server.stop();
-    ended_before_the_service += told->destroyed == told->constructed ? 0 : 1;
+    early_returns += bench_state->destroyed == bench_state->constructed ? 0 : 1;
   };
-  std::thread other(stop);
+  std::thread second_stopper(stop);
   stop();
-  other.join();
-  CHECK(ended_before_the_service == 0);
+  second_stopper.join();
+  CHECK(early_returns == 0);
 }

@@ -1,4 +1,4 @@
-// A node and its process: bounded shutdown, signals as PID 1, forked children and the thread limit.
+// Tests for process-level behavior: bounded shutdown, signals as PID 1, forked children and the thread limit.
 #include <csignal>
 #include <functional>
 #include <memory>
@@ -28,21 +28,22 @@ namespace {
 }
 
 /// Blocks a handler for 30 s, and sends this process `count` SIGTERMs once the node is ready.
-void block_handler_and_terminate(node& server, placement where, int count) {
-  const auto notes = std::make_shared<lab::notes>();
-  lab::host_bench(server, notes, {.runs_on = where});
-  std::thread([&server, notes, count] {
+void block_handler_and_terminate(node& server, placement runs_on, int count) {
+  const auto bench_state = std::make_shared<lab::bench_state>();
+  lab::host_bench(server, bench_state, {.runs_on = runs_on});
+  std::thread([&server, bench_state, count] {
     lab::eventually([&] { return server.members().front().mode == membership::mode::ready; });
     server.client<lab::Bench>().block(30'000).then([](auto) {});
-    lab::eventually([&] { return notes->inside == 1; });
+    lab::eventually([&] { return bench_state->running == 1; });
     for (int i = 0; i < count; ++i) (void)::raise(SIGTERM);
   }).detach();
 }
 
-/// The exit status of `program` as PID 1; empty if this machine does not allow PID namespaces.
+/// Runs `program` as PID 1 and returns its exit status. Returns nullopt if this machine does not allow PID
+/// namespaces.
 std::optional<int> exit_status_as_pid_1(const std::function<void()>& program) {
   constexpr int not_allowed = 77;
-  const auto parent = test::end_of([&] {
+  const auto parent = test::run_forked([&] {
     if (::unshare(CLONE_NEWPID) != 0 && ::unshare(CLONE_NEWUSER | CLONE_NEWPID) != 0) ::_exit(not_allowed);
     const auto child = ::fork();
     if (child == 0) program();
@@ -54,7 +55,7 @@ std::optional<int> exit_status_as_pid_1(const std::function<void()>& program) {
   return status == not_allowed ? std::nullopt : std::optional(status);
 }
 
-/// Forks in a handler, and lets the child return from it.
+/// A service whose handler forks. The child process returns from the handler instead of exiting.
 class forking_service final : public lab::AideService {
  public:
   task<> urgent(context&, UrgentParams::Reader, UrgentResults::Builder results) override {
@@ -72,19 +73,20 @@ class forking_service final : public lab::AideService {
 
 }  // namespace
 
-TEST_CASE("SIGTERM ends the process although a handler never returns") {
-  for (const auto where : {placement::pool, placement::event_loop}) {
+TEST_CASE("SIGTERM stops the process even if a handler never returns") {
+  for (const auto runs_on : {placement::pool, placement::event_loop}) {
     auto options = lab::options_of("stuck");
     options.drain_timeout = 10ms;
-    const auto program = test::end_of(
-        [&] { run_program(options, [&](node& server) { block_handler_and_terminate(server, where, 1); }); });
+    const auto program = test::run_forked([&] {
+      run_program(options, [&](node& server) { block_handler_and_terminate(server, runs_on, 1); });
+    });
     CHECK(WEXITSTATUS(program.status) == 1);
-    CHECK(program.said.find("shutdown did not finish") != std::string::npos);
+    CHECK(program.stderr_text.find("shutdown did not finish") != std::string::npos);
   }
 }
 
-TEST_CASE("a second SIGTERM ends a drain") {
-  const auto program = test::end_of([] {
+TEST_CASE("a second SIGTERM aborts a drain") {
+  const auto program = test::run_forked([] {
     run_program(lab::options_of("draining"),
                 [](node& server) { block_handler_and_terminate(server, placement::pool, 2); });
   });
@@ -92,7 +94,7 @@ TEST_CASE("a second SIGTERM ends a drain") {
   CHECK(WTERMSIG(program.status) == SIGTERM);
 }
 
-TEST_CASE("as PID 1, SIGTERM during setup and a second SIGTERM end the process") {
+TEST_CASE("a process running as PID 1 exits on SIGTERM during setup and on a second SIGTERM during a drain") {
   const auto during_setup = [](node&) {
     (void)::raise(SIGTERM);
     ::_exit(0);
@@ -109,38 +111,38 @@ TEST_CASE("as PID 1, SIGTERM during setup and a second SIGTERM end the process")
 
 TEST_CASE("a forked child that uses and destroys its parent's node does not harm the parent") {
   std::optional<node> server(lab::options_of("parent"));
-  lab::host_bench(*server, std::make_shared<lab::notes>());
+  lab::host_bench(*server, std::make_shared<lab::bench_state>());
   const auto bench = server->client<lab::Bench>();
   REQUIRE(bench.echo("").wait());
-  const auto child = test::end_of([&] {
+  const auto child = test::run_forked([&] {
     ::alarm(10);
     server->mark_ready();
-    const bool refused = server->explain("lab.Bench").error().code == code::failed_precondition;
+    const bool is_rejected = server->explain("lab.Bench").error().code == code::failed_precondition;
     (void)server->stop();
     server.reset();
-    ::_exit(refused ? 0 : 1);
+    ::_exit(is_rejected ? 0 : 1);
   });
   CHECK(child.status == 0);
   CHECK(bench.echo("").wait());
 }
 
-TEST_CASE("a forked child that returns from a handler exits without answering") {
+TEST_CASE("a forked child that returns from a handler exits without responding") {
   node server(lab::options_of("parent"));
   server.host<forking_service>({.runs_on = placement::event_loop});
   const node caller(lab::options_of("caller", {lab::address_of(server)}));
-  REQUIRE(lab::eventually([&] { return lab::servers_known(caller, "lab.Aide") == 1; }));
+  REQUIRE(lab::eventually([&] { return lab::known_replica_count(caller, "lab.Aide") == 1; }));
   const auto reply = caller.client<lab::Aide>().urgent().wait();
   CHECK(reply.value().getFacts().getNode() == "parent");
 }
 
-TEST_CASE("a service whose thread cannot be created is not hosted, and the node survives") {
+TEST_CASE("hosting a service fails without harming the node if its thread cannot be created") {
   node server(lab::options_of("limited"));
-  const auto notes = std::make_shared<lab::notes>();
+  const auto bench_state = std::make_shared<lab::bench_state>();
   {
     const test::no_new_threads limit;
-    CHECK_THROWS_WITH_AS(lab::host_bench(server, notes, {.runs_on = placement::thread}),
+    CHECK_THROWS_WITH_AS(lab::host_bench(server, bench_state, {.runs_on = placement::thread}),
                          doctest::Contains("cannot start the service thread"), start_error);
   }
-  lab::host_bench(server, notes, {.runs_on = placement::thread});
+  lab::host_bench(server, bench_state, {.runs_on = placement::thread});
   CHECK(server.client<lab::Bench>().echo("").wait());
 }

@@ -1,4 +1,5 @@
-// How a program ends: each case is a process of its own.
+// Tests for `troupe::run`: signals, exit status and systemd notifications. Each program runs in a child
+// process.
 #include <csignal>
 #include <cstdlib>
 #include <string>
@@ -21,48 +22,48 @@ using namespace std::chrono_literals;
 
 namespace {
 
-/// Of a program with these defaults.
+/// Calls `run` with `defaults` and `setup` in a child process, and returns how the child exited.
 template <class Setup>
-test::ending end_of_run(const node_options& defaults, Setup setup) {
-  return test::end_of([&] {
+test::child_result run_in_child(const node_options& defaults, Setup setup) {
+  return test::run_forked([&] {
     char name[] = "program";
     char* arguments[] = {name, nullptr};
     ::_exit(run(1, arguments, defaults, setup));
   });
 }
 
-void signal_later(int which) {
-  std::thread([which] {
+void signal_later(int signal_number) {
+  std::thread([signal_number] {
     std::this_thread::sleep_for(50ms);
-    ::kill(::getpid(), which);
+    ::kill(::getpid(), signal_number);
   }).detach();
 }
 
-/// What systemd is to this process, and to those that it forks.
-class systemd_double {
+/// A fake systemd notification socket for this process and its children.
+class fake_systemd {
  public:
-  systemd_double() {
+  fake_systemd() {
     const auto name = "troupe-test-" + std::to_string(::getpid());
-    sockaddr_un where{.sun_family = AF_UNIX};
-    name.copy(where.sun_path + 1, name.size());
-    const auto size = static_cast<socklen_t>(sizeof where.sun_family + 1 + name.size());
-    REQUIRE(::bind(socket_, reinterpret_cast<const sockaddr*>(&where), size) == 0);
+    sockaddr_un address{.sun_family = AF_UNIX};
+    name.copy(address.sun_path + 1, name.size());
+    const auto size = static_cast<socklen_t>(sizeof address.sun_family + 1 + name.size());
+    REQUIRE(::bind(socket_, reinterpret_cast<const sockaddr*>(&address), size) == 0);
     ::setenv("NOTIFY_SOCKET", ("@" + name).c_str(), 1);
     ::setenv("WATCHDOG_USEC", "30000000", 1);
   }
-  ~systemd_double() {
+  ~fake_systemd() {
     ::unsetenv("NOTIFY_SOCKET");
     ::unsetenv("WATCHDOG_USEC");
     ::close(socket_);
   }
 
-  std::string next(int flags = MSG_DONTWAIT) const {
+  std::string receive(int flags = MSG_DONTWAIT) const {
     char text[64] = {};
     (void)::recv(socket_, text, sizeof text - 1, flags);
     return text;
   }
-  void await(const std::string& text) const {
-    while (next(0) != text) continue;
+  void wait_for(const std::string& text) const {
+    while (receive(0) != text) continue;
   }
 
  private:
@@ -71,74 +72,76 @@ class systemd_double {
 
 }  // namespace
 
-TEST_CASE("systemd hears that a program is ready, that it lives, and that it stops") {
-  const systemd_double systemd;
-  const auto seen = end_of_run(lab::options_of("one"), [&](node&) {
+TEST_CASE("a program notifies systemd with the messages READY=1, WATCHDOG=1 and STOPPING=1") {
+  const fake_systemd systemd;
+  const auto child = run_in_child(lab::options_of("one"), [&](node&) {
     std::thread([&] {
-      systemd.await("READY=1");
-      systemd.await("WATCHDOG=1");
+      systemd.wait_for("READY=1");
+      systemd.wait_for("WATCHDOG=1");
       ::kill(::getpid(), SIGTERM);
     }).detach();
   });
-  CHECK(seen.status == 0);
-  systemd.await("STOPPING=1");
+  CHECK(child.status == 0);
+  systemd.wait_for("STOPPING=1");
 }
 
-TEST_CASE("the watchdog hears nothing while the event loop stands still") {
-  const systemd_double systemd;
-  std::function<void()> waiting;
-  systemd_notifier manager([&](std::function<void()> turn) { waiting = std::move(turn); });
-  manager.feed_watchdog();
-  CHECK(systemd.next() == "WATCHDOG=1");
-  manager.feed_watchdog();
-  CHECK(systemd.next().empty());
-  waiting();
-  manager.feed_watchdog();
-  CHECK(systemd.next() == "WATCHDOG=1");
+TEST_CASE("the systemd watchdog is not fed while the event loop is stalled") {
+  const fake_systemd systemd;
+  std::function<void()> pending_turn;
+  systemd_notifier notifier([&](std::function<void()> turn) { pending_turn = std::move(turn); });
+  notifier.feed_watchdog();
+  CHECK(systemd.receive() == "WATCHDOG=1");
+  notifier.feed_watchdog();
+  CHECK(systemd.receive().empty());
+  pending_turn();
+  notifier.feed_watchdog();
+  CHECK(systemd.receive() == "WATCHDOG=1");
 }
 
-TEST_CASE("SIGTERM and SIGINT end a program well") {
-  for (const int stop : {SIGTERM, SIGINT}) {
-    const auto seen = end_of_run(lab::options_of("one"), [&](node&) { signal_later(stop); });
-    CHECK(WIFEXITED(seen.status));
-    CHECK(WEXITSTATUS(seen.status) == 0);
+TEST_CASE("SIGTERM and SIGINT make a program exit with status 0") {
+  for (const int signal_number : {SIGTERM, SIGINT}) {
+    const auto child = run_in_child(lab::options_of("one"), [&](node&) { signal_later(signal_number); });
+    CHECK(WIFEXITED(child.status));
+    CHECK(WEXITSTATUS(child.status) == 0);
   }
 }
 
-TEST_CASE("a signal while services are set up ends the process at once") {
-  const auto seen = end_of_run(lab::options_of("slow"), [](node&) {
+TEST_CASE("a signal during service setup terminates the process immediately") {
+  const auto child = run_in_child(lab::options_of("slow"), [](node&) {
     ::raise(SIGTERM);
     std::this_thread::sleep_for(1h);
   });
-  REQUIRE(WIFSIGNALED(seen.status));
-  CHECK(WTERMSIG(seen.status) == SIGTERM);
+  REQUIRE(WIFSIGNALED(child.status));
+  CHECK(WTERMSIG(child.status) == SIGTERM);
 }
 
-TEST_CASE("programs that a service starts have all of their signals") {
-  const auto seen = end_of_run(lab::options_of("parent"), [](node&) {
+TEST_CASE("a child process of a service inherits no blocked or ignored signals") {
+  const auto child = run_in_child(lab::options_of("parent"), [](node&) {
     signal_later(SIGTERM);
     (void)std::system("sed -nE 's/Sig(Blk|Ign):\\s*//p' /proc/self/status >&2");
   });
   char* rest = nullptr;
-  const auto blocked = std::strtoull(seen.said.c_str(), &rest, 16);
+  const auto blocked = std::strtoull(child.stderr_text.c_str(), &rest, 16);
   const auto ignored = std::strtoull(rest, nullptr, 16);
   CHECK(blocked == 0);
   CHECK((ignored & (1u << (SIGPIPE - 1) | 1u << (SIGTERM - 1))) ==
-        0);  // others may be so for this test already
+        0);  // The test runner may ignore other signals.
 }
 
-#ifndef __SANITIZE_THREAD__  // which lets no child of a process with threads have any
-TEST_CASE("a program that the cluster does not take fails, and says why") {
-  node here(lab::options_of("here"));
-  auto foreign = lab::options_of("foreign", {lab::address_of(here)});
+#ifndef __SANITIZE_THREAD__  // TSan does not support starting threads after a multithreaded fork.
+TEST_CASE("a program that the cluster rejects exits with status 1 and prints the reason") {
+  node seed(lab::options_of("here"));
+  auto foreign = lab::options_of("foreign", {lab::address_of(seed)});
   foreign.cluster = "elsewhere";
-  const auto refused = end_of_run(foreign, [](node&) {});
-  CHECK(WEXITSTATUS(refused.status) == 1);
-  CHECK(refused.said == "program: " + lab::address_of(here) +
-                            " refuses this node: node here belongs to cluster 'lab', the caller to "
-                            "'elsewhere': check the address, or the cluster's name\n");
-  const auto second = end_of_run(lab::options_of("here", {lab::address_of(here)}), [](node&) {});
-  CHECK(WEXITSTATUS(second.status) == 1);
-  CHECK(second.said.find("a process named 'here' lives in cluster lab already") != std::string::npos);
+  const auto foreign_child = run_in_child(foreign, [](node&) {});
+  CHECK(WEXITSTATUS(foreign_child.status) == 1);
+  CHECK(foreign_child.stderr_text ==
+        "program: " + lab::address_of(seed) +
+            " rejected this node: node here belongs to cluster 'lab', but the caller belongs to 'elsewhere'; "
+            "check the address and the cluster name\n");
+  const auto duplicate_child = run_in_child(lab::options_of("here", {lab::address_of(seed)}), [](node&) {});
+  CHECK(WEXITSTATUS(duplicate_child.status) == 1);
+  CHECK(duplicate_child.stderr_text.find("a node named 'here' is already running in cluster lab") !=
+        std::string::npos);
 }
 #endif

@@ -3,7 +3,7 @@ troupe_add_test(reflection
     dynamic_client_test.cpp
     interface_view_test.cpp
     json_test.cpp
-    json_text_test.cpp
+    json_encoder_test.cpp
     schema_validation_test.cpp
     redaction_test.cpp
   LINKS troupe_static_troupe CapnProto::capnp-json

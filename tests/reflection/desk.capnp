@@ -1,5 +1,5 @@
 @0xb6f4d2a1c3e58790;
-# An interface with one of everything that JSON has to say.
+# Test interfaces that cover every kind of type that the JSON conversion must handle.
 
 using Troupe = import "/troupe/annotations.capnp";
 using Cxx = import "/capnp/c++.capnp";

@@ -1,5 +1,5 @@
-// Calls by reflection through real nodes of one process: what a method declares acts as it does in a call by
-// a generated stub.
+// Tests for the dynamic client on real nodes in one process. A method's annotations must have the same effect
+// as they do with a generated stub.
 #include <chrono>
 #include <memory>
 #include <mutex>
@@ -11,31 +11,32 @@
 
 #include "api/lab.hpp"
 #include "desk.troupe.hpp"
-#include "reflection/described.hpp"
+#include "reflection/schema_helpers.hpp"
 
 using namespace troupe;
 using lab::eventually;
 
 namespace {
 
-/// Of the lab's bench; `json` are the parameters.
-response<capnp::AnyPointer> ask_bench(const node& from, const std::string& method, const std::string& json) {
-  const auto bench = described::interface<lab::Bench>("lab.Bench");
-  const auto* const called = bench.find(method);
-  REQUIRE(called != nullptr);
-  const described::params made(*called, json);
-  REQUIRE(made.outcome);
-  return from.dynamic_client().start(*called, made.builder.asReader()).wait();
+/// Calls `method` of `lab.Bench` through the dynamic client, with the parameters in `json`.
+response<capnp::AnyPointer> call_bench(const node& caller, const std::string& method,
+                                       const std::string& json) {
+  const auto bench = described::load_interface<lab::Bench>("lab.Bench");
+  const auto* const target = bench.find(method);
+  REQUIRE(target != nullptr);
+  const described::params params(*target, json);
+  REQUIRE(params.outcome);
+  return caller.dynamic_client().start(*target, params.builder.asReader()).wait();
 }
 
-std::string criticality_seen(const response<capnp::AnyPointer>& reply) {
+std::string observed_criticality(const response<capnp::AnyPointer>& reply) {
   REQUIRE(reply);
   return reply->getAs<lab::Bench::MinorResults>().getFacts().getCriticality().cStr();
 }
 
-class clerk final : public desk::ClerkService {
+class clerk_service final : public desk::ClerkService {
  public:
-  explicit clerk(std::string name) : name_(std::move(name)) {}
+  explicit clerk_service(std::string name) : name_(std::move(name)) {}
   task<> serve(context&, ServeParams::Reader, ServeResults::Builder results) override {
     results.setBy(name_);
     co_return;
@@ -45,8 +46,8 @@ class clerk final : public desk::ClerkService {
   std::string name_;
 };
 
-/// Sends a parcel for each letter of the alphabet.
-class post final : public desk::PostService {
+/// A service that streams one item (a parcel) for each letter of the alphabet.
+class post_service final : public desk::PostService {
  public:
   task<> parcels(context& ctx, ParcelsParams::Reader params, ParcelsResults::Builder,
                  sink<desk::Crate> parcels) override {
@@ -60,87 +61,89 @@ class post final : public desk::PostService {
 
 }  // namespace
 
-TEST_CASE("a stream read by reflection goes on from another replica, too") {
-  node one(lab::options_of("one"));
-  node two(lab::options_of("two", {lab::address_of(one)}));
-  for (auto* each : {&one, &two}) each->host<post>({});
-  node caller(lab::options_of("caller", {lab::address_of(one)}));
-  REQUIRE(eventually([&] { return lab::servers_known(caller, "test.Post") == 2; }));
-  const auto interface = described::interface<desk::Post>("test.Post");
+TEST_CASE("a dynamic stream resumes on another replica after a connection is lost") {
+  node first(lab::options_of("one"));
+  node second(lab::options_of("two", {lab::address_of(first)}));
+  for (auto* server : {&first, &second}) server->host<post_service>({});
+  node caller(lab::options_of("caller", {lab::address_of(first)}));
+  REQUIRE(eventually([&] { return lab::known_replica_count(caller, "test.Post") == 2; }));
+  const auto interface = described::load_interface<desk::Post>("test.Post");
   const auto& parcels = *interface.find("parcels");
-  const described::params made(parcels, "{}");
-  auto read = caller.dynamic_client().start_stream(parcels, made.builder.asReader()).wait();
-  REQUIRE(read);
+  const described::params params(parcels, "{}");
+  auto stream = caller.dynamic_client().start_stream(parcels, params.builder.asReader()).wait();
+  REQUIRE(stream);
   std::string labels;
-  while (const auto parcel = read.next().wait()) {
+  while (const auto parcel = stream.next().wait()) {
     labels += parcel->getAs<desk::Crate>().getLabel().cStr();
-    if (labels.size() == 5) lab::cut_links_to(one.address());
-    if (labels.size() == 10) lab::cut_links_to(two.address());
-    if (labels.size() == 15) lab::cut_links_to(one.address());
+    if (labels.size() == 5) lab::cut_connections_to(first.address());
+    if (labels.size() == 10) lab::cut_connections_to(second.address());
+    if (labels.size() == 15) lab::cut_connections_to(first.address());
   }
   CHECK(labels == "abcdefghijklmnopqrstuvwxyz");
 }
 
-TEST_CASE("a call made by reflection is answered like any other") {
+TEST_CASE("a dynamic call returns the results of the method") {
   node server(lab::options_of("server"));
-  lab::host_bench(server, std::make_shared<lab::notes>());
+  lab::host_bench(server, std::make_shared<lab::bench_state>());
   node caller(lab::options_of("caller", {lab::address_of(server)}));
-  REQUIRE(eventually([&] { return lab::servers_known(caller, "lab.Bench") == 1; }));
-  const auto reply = ask_bench(caller, "echo", R"({"text": "mirror"})");
+  REQUIRE(eventually([&] { return lab::known_replica_count(caller, "lab.Bench") == 1; }));
+  const auto reply = call_bench(caller, "echo", R"({"text": "mirror"})");
   REQUIRE(reply);
   CHECK(reply->getAs<lab::Bench::EchoResults>().getText() == "mirror");
 }
 
-TEST_CASE("a call made by reflection is as critical as its method is declared") {
+TEST_CASE("a dynamic call has the criticality that its method declares") {
   node server(lab::options_of("server"));
-  lab::host_bench(server, std::make_shared<lab::notes>());
+  lab::host_bench(server, std::make_shared<lab::bench_state>());
   server.host<lab::aide>({}, server.name());
-  CHECK(criticality_seen(ask_bench(server, "minor", R"({"how": "ask"})")) == "sheddable");
-  CHECK(criticality_seen(ask_bench(server, "major", R"({"how": "ask"})")) == "critical");
+  CHECK(observed_criticality(call_bench(server, "minor", R"({"how": "ask"})")) == "sheddable");
+  CHECK(observed_criticality(call_bench(server, "major", R"({"how": "ask"})")) == "critical");
 }
 
-TEST_CASE("a slow call made by reflection is hedged where its method allows it") {
-  const auto told = std::make_shared<lab::notes>();
-  node one(lab::options_of("one"));
-  node two(lab::options_of("two", {lab::address_of(one)}));
-  auto patient = lab::options_of("caller", {lab::address_of(one)});
-  patient.routing.min_stall_hedge_delay = 30s;  // no backup comes first
-  node caller(patient);
-  lab::host_bench(one, told);
-  lab::host_bench(two, told);
-  REQUIRE(eventually([&] { return lab::servers_known(caller, "lab.Bench") == 2; }));
+TEST_CASE("a slow dynamic call is hedged if its method allows hedging") {
+  const auto handler_state = std::make_shared<lab::bench_state>();
+  node first(lab::options_of("one"));
+  node second(lab::options_of("two", {lab::address_of(first)}));
+  auto caller_options = lab::options_of("caller", {lab::address_of(first)});
+  // Rules out hedging on a stalled replica, so that only the method's hedge annotation can cause a second
+  // attempt.
+  caller_options.routing.min_stall_hedge_delay = 30s;
+  node caller(caller_options);
+  lab::host_bench(first, handler_state);
+  lab::host_bench(second, handler_state);
+  REQUIRE(eventually([&] { return lab::known_replica_count(caller, "lab.Bench") == 2; }));
   REQUIRE(caller.set_policy("lab.Bench", balancing::policy_kind::round_robin));
-  for (int i = 0; i < 300; ++i) REQUIRE(ask_bench(caller, "swift", "{}"));
+  for (int i = 0; i < 300; ++i) REQUIRE(call_bench(caller, "swift", "{}"));
   {
-    const std::lock_guard lock(told->mutex);
-    told->slow = "two";
+    const std::lock_guard lock(handler_state->mutex);
+    handler_state->slow_node = "two";
   }
-  const auto began = std::chrono::steady_clock::now();
-  for (int i = 0; i < 3; ++i) CHECK(ask_bench(caller, "swift", "{}"));
-  CHECK(std::chrono::steady_clock::now() - began < 10s);
-  CHECK(eventually([&] { return told->cancelled > 0; }));
+  const auto started = std::chrono::steady_clock::now();
+  for (int i = 0; i < 3; ++i) CHECK(call_bench(caller, "swift", "{}"));
+  CHECK(std::chrono::steady_clock::now() - started < 10s);
+  CHECK(eventually([&] { return handler_state->cancelled > 0; }));
 }
 
-TEST_CASE("calls with one affinity key reach one replica, made by reflection or by a stub") {
-  node one(lab::options_of("one"));
-  node two(lab::options_of("two", {lab::address_of(one)}));
-  node three(lab::options_of("three", {lab::address_of(one)}));
-  for (auto* const each : {&one, &two, &three}) each->host<clerk>({}, each->name());
-  node caller(lab::options_of("caller", {lab::address_of(one)}));
-  REQUIRE(eventually([&] { return lab::servers_known(caller, "test.Clerk") == 3; }));
-  const auto view = described::interface<desk::Clerk>("test.Clerk");
+TEST_CASE("dynamic calls and stub calls with the same affinity key reach the same replica") {
+  node first(lab::options_of("one"));
+  node second(lab::options_of("two", {lab::address_of(first)}));
+  node third(lab::options_of("three", {lab::address_of(first)}));
+  for (auto* const server : {&first, &second, &third}) server->host<clerk_service>({}, server->name());
+  node caller(lab::options_of("caller", {lab::address_of(first)}));
+  REQUIRE(eventually([&] { return lab::known_replica_count(caller, "test.Clerk") == 3; }));
+  const auto view = described::load_interface<desk::Clerk>("test.Clerk");
   const auto& serve = *view.find("serve");
   const auto stub = caller.client<desk::Clerk>();
-  std::set<std::string> seen;
+  std::set<std::string> replica_names;
   for (int i = 0; i < 12; ++i) {
     const auto customer = "customer " + std::to_string(i);
-    const auto by_stub = stub.serve(customer).wait();
-    REQUIRE(by_stub);
-    const described::params made(serve, R"({"customer": ")" + customer + R"("})");
-    const auto reflected = caller.dynamic_client().start(serve, made.builder.asReader()).wait();
-    REQUIRE(reflected);
-    CHECK(reflected->getAs<desk::Clerk::ServeResults>().getBy() == by_stub->getBy());
-    seen.insert(by_stub->getBy().cStr());
+    const auto stub_reply = stub.serve(customer).wait();
+    REQUIRE(stub_reply);
+    const described::params params(serve, R"({"customer": ")" + customer + R"("})");
+    const auto dynamic_reply = caller.dynamic_client().start(serve, params.builder.asReader()).wait();
+    REQUIRE(dynamic_reply);
+    CHECK(dynamic_reply->getAs<desk::Clerk::ServeResults>().getBy() == stub_reply->getBy());
+    replica_names.insert(stub_reply->getBy().cStr());
   }
-  CHECK(seen.size() > 1);
+  CHECK(replica_names.size() > 1);
 }

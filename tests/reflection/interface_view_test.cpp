@@ -1,15 +1,15 @@
-// An interface as a program without generated code knows it: from its schema alone.
+// Tests for `interface_view`, which describes an interface from its schema alone, without generated code.
 #include <doctest/doctest.h>
 
 #include <troupe/affinity.hpp>
 
 #include "desk.capnp.h"
-#include "reflection/described.hpp"
+#include "reflection/schema_helpers.hpp"
 #include "reflection/schema_text.hpp"
 
 using namespace troupe;
 
-TEST_CASE("a loaded interface has its own and its inherited methods, as their authors declared them") {
+TEST_CASE("a loaded interface has its own and inherited methods with their annotations") {
   const auto view = described::desk_service();
   REQUIRE(view.methods().size() == 3);
   const auto* put = view.find("put");
@@ -30,19 +30,19 @@ TEST_CASE("a loaded interface has its own and its inherited methods, as their au
   CHECK(put->info.interface_id == capnp::typeId<desk::Desk>());
   CHECK(open->info.service == "test.Desk");
   CHECK(view.policy() == "");
-  CHECK(described::interface<desk::Clerk>("test.Clerk").policy() == "consistent_hash");
+  CHECK(described::load_interface<desk::Clerk>("test.Clerk").policy() == "consistent_hash");
 }
 
-TEST_CASE("a schema that makes no sense is an error that names the service") {
+TEST_CASE("an invalid schema gives an error that names the service") {
   capnp::MallocMessageBuilder message;
-  auto told = message.initRoot<troupe::admin::Admin::DescribeResults>();
-  const auto view = reflection::interface_view::load("test.Desk", 7, told.asReader().getNodes());
+  auto description = message.initRoot<troupe::admin::Admin::DescribeResults>();
+  const auto view = reflection::interface_view::load("test.Desk", 7, description.asReader().getNodes());
   REQUIRE_FALSE(view);
   CHECK(view.error().code == code::data_loss);
-  CHECK(view.error().message.find("the schema of test.Desk cannot be read") == 0);
+  CHECK(view.error().message.find("invalid schema for service test.Desk") == 0);
 }
 
-TEST_CASE("the affinity key hashes as the generated stub's does") {
+TEST_CASE("the affinity key has the same hash as in a generated stub") {
   const auto view = described::desk_service();
   described::params put(*view.find("put"), R"({"owner": 77})");
   CHECK(affinity_key(*view.find("put"), put.builder.asReader()) == affinity_of(std::uint64_t{77}));
@@ -54,28 +54,28 @@ TEST_CASE("the affinity key hashes as the generated stub's does") {
   CHECK_FALSE(affinity_key(*view.find("shut"), shut.builder.asReader()));
 }
 
-TEST_CASE("a struct that is a parameter may bring the affinity key") {
-  const auto view = described::interface<desk::Packer>("test.Packer");
+TEST_CASE("the affinity key can be a field of a struct parameter") {
+  const auto view = described::load_interface<desk::Packer>("test.Packer");
   const auto& send = *view.find("send");
   CHECK(affinity_name(send) == "parcel.to.street.town");
-  described::params sent(send, R"({"parcel": {"to": {"street": {"town": "Ulm"}}}})");
-  CHECK(affinity_key(send, sent.builder.asReader()) == affinity_of("Ulm"_kj));
+  described::params params(send, R"({"parcel": {"to": {"street": {"town": "Ulm"}}}})");
+  CHECK(affinity_key(send, params.builder.asReader()) == affinity_of("Ulm"_kj));
   CHECK(affinity_name(*view.find("wrap")).empty());
 }
 
-TEST_CASE("each use of a generic struct has its own arguments") {
-  const auto view = described::interface<desk::Packer>("test.Packer");
+TEST_CASE("each use of a generic struct has its own type arguments") {
+  const auto view = described::load_interface<desk::Packer>("test.Packer");
   const auto& wrap = *view.find("wrap");
   CHECK(wrap.signature() == "wrap (sheet :Wrapped(Sheet), box :Wrapped(Box)) -> (both :List(Wrapped(Text)))");
-  described::params both(wrap,
-                         R"({"sheet": {"content": {"lines": ["a"]}}, "box": {"content": {"title": "b"}}})");
-  REQUIRE_MESSAGE(both.outcome, both.outcome.error().message);
-  const auto read = both.message.getRoot<desk::Packer::WrapParams>().asReader();
-  CHECK(read.getSheet().getContent().getLines()[0] == "a");
-  CHECK(read.getBox().getContent().getTitle() == "b");
+  described::params params(wrap,
+                           R"({"sheet": {"content": {"lines": ["a"]}}, "box": {"content": {"title": "b"}}})");
+  REQUIRE_MESSAGE(params.outcome, params.outcome.error().message);
+  const auto typed = params.message.getRoot<desk::Packer::WrapParams>().asReader();
+  CHECK(typed.getSheet().getContent().getLines()[0] == "a");
+  CHECK(typed.getBox().getContent().getTitle() == "b");
 }
 
-TEST_CASE("the types that a method names are told, each once, and JSON to begin from is taken as it is") {
+TEST_CASE("each type of a method is listed once and the example JSON is valid input") {
   const auto view = described::desk_service();
   const auto& put = *view.find("put");
   const auto types = reflection::types_text({put.params, put.results});
@@ -89,14 +89,14 @@ TEST_CASE("the types that a method names are told, each once, and JSON to begin 
       example ==
       R"({"sheet": {"paper": "plain", "lines": [""], "at": {"row": 0, "column": 0}, "blank": null}, "owner": 0})");
   CHECK(described::params(put, example).outcome);
-  const auto clerk = described::interface<desk::Clerk>("test.Clerk");
-  const auto& pack = *clerk.find("pack");  // a type that holds itself
+  const auto clerk = described::load_interface<desk::Clerk>("test.Clerk");
+  const auto& pack = *clerk.find("pack");  // The parameter of `pack` has a recursive type.
   const described::params filled(pack, reflection::example_json(pack.params));
   CHECK_MESSAGE(filled.outcome, filled.outcome.error().message);
 }
 
-TEST_CASE("a stream is told with what its items are") {
-  const auto post = described::interface<desk::Post>("test.Post");
+TEST_CASE("the signature of a streaming method shows the item type") {
+  const auto post = described::load_interface<desk::Post>("test.Post");
   const auto& letters = *post.find("letters");
   CHECK(letters.signature() == "letters (to :Text) -> (count :UInt32, letters :Stream(Sheet))");
   REQUIRE(letters.result_item_type);
@@ -111,11 +111,11 @@ TEST_CASE("a stream is told with what its items are") {
   CHECK_FALSE(described::desk_service().find("shut")->result_item_type);
 }
 
-TEST_CASE("a schema with a name that cannot be read is refused") {
+TEST_CASE("a schema with a malformed name is rejected") {
   capnp::MallocMessageBuilder message;
   auto nodes = message.initRoot<capnp::schema::CodeGeneratorRequest>().initNodes(1);
   nodes[0].setId(7);
   auto name = nodes[0].initStruct().initFields(1)[0].initName(1);
-  *name.end() = 'x';  // in place of its NUL
+  *name.end() = 'x';  // Overwrite the terminating NUL.
   CHECK(!troupe::reflection::interface_view::load("a.B", 7, nodes.asReader()));
 }

@@ -1,4 +1,4 @@
-// What is secret is in no byte of a copy.
+// Tests that a redacted copy of a message contains no bytes of its secret fields.
 #include "reflection/redaction.hpp"
 
 #include <string>
@@ -11,12 +11,12 @@
 namespace {
 
 template <class Struct = vault::Vault::OpenParams>
-struct blanked {
-  explicit blanked(capnp::MessageBuilder& from)
-      : outcome(troupe::reflection::copy_without_secrets(from.getRoot<capnp::AnyPointer>().asReader(),
+struct redacted_copy {
+  explicit redacted_copy(capnp::MessageBuilder& original)
+      : outcome(troupe::reflection::copy_without_secrets(original.getRoot<capnp::AnyPointer>().asReader(),
                                                          capnp::Schema::from<Struct>(),
                                                          message.getRoot<capnp::AnyPointer>(), 10'000)) {}
-  bool has(const char* text) {
+  bool contains(const char* text) {
     REQUIRE(outcome);
     const auto flat = capnp::messageToFlatArray(message);
     return std::string(flat.asChars().begin(), flat.asChars().end()).find(text) != std::string::npos;
@@ -28,39 +28,40 @@ struct blanked {
 
 }  // namespace
 
-TEST_CASE("a secret is left out wherever it is, and the rest stays") {
-  vault::params said(R"({"password": "hush", "box": 3, "owner": {"name": "ann", "pin": 1234, "word": "hush",
+TEST_CASE("secret fields are removed at any depth and other fields are kept") {
+  vault::params original(
+      R"({"password": "hush", "box": 3, "owner": {"name": "ann", "pin": 1234, "word": "hush",
       "cards": [{"number": "hush"}], "home": {"street": "hush"}, "heirs": [[{"name": "bob", "word": "hush"}]],
       "agent": {"content": {"name": "eve", "word": "hush"}}}})");
-  blanked<> copy(said.message);
-  CHECK_FALSE(copy.has("hush"));
-  for (const auto* name : {"ann", "bob", "eve"}) CHECK(copy.has(name));
-  const auto left = copy.message.getRoot<vault::Vault::OpenParams>().asReader();
-  CHECK(left.getBox() == 3);
-  CHECK(left.getOwner().getPin() == 7);
-  CHECK(left.getOwner().isWord());
+  redacted_copy<> copy(original.message);
+  CHECK_FALSE(copy.contains("hush"));
+  for (const auto* name : {"ann", "bob", "eve"}) CHECK(copy.contains(name));
+  const auto redacted = copy.message.getRoot<vault::Vault::OpenParams>().asReader();
+  CHECK(redacted.getBox() == 3);
+  CHECK(redacted.getOwner().getPin() == 7);
+  CHECK(redacted.getOwner().isWord());
 }
 
-TEST_CASE("parameters that are a secret struct as a whole are left out") {
-  capnp::MallocMessageBuilder said;
-  said.initRoot<vault::Card>().setNumber("hush");
-  CHECK_FALSE(blanked<vault::Card>(said).has("hush"));
+TEST_CASE("parameters are removed entirely if their struct is marked as secret") {
+  capnp::MallocMessageBuilder original;
+  original.initRoot<vault::Card>().setNumber("hush");
+  CHECK_FALSE(redacted_copy<vault::Card>(original).contains("hush"));
 }
 
-TEST_CASE("what the schema does not know may be a secret, too") {
-  capnp::MallocMessageBuilder said;
-  said.initRoot<vault::LaterCase>().setAdded("hush");
-  CHECK_FALSE(blanked<vault::Case<capnp::Text>>(said).has("hush"));
-  said.initRoot<vault::Owner>().getAny().setAs<capnp::Text>("hush");
-  CHECK_FALSE(blanked<vault::Owner>(said).has("hush"));
+TEST_CASE("unknown fields and AnyPointer fields are removed because they may be secret") {
+  capnp::MallocMessageBuilder original;
+  original.initRoot<vault::LaterCase>().setAdded("hush");
+  CHECK_FALSE(redacted_copy<vault::Case<capnp::Text>>(original).contains("hush"));
+  original.initRoot<vault::Owner>().getAny().setAs<capnp::Text>("hush");
+  CHECK_FALSE(redacted_copy<vault::Owner>(original).contains("hush"));
 }
 
-TEST_CASE("what is too long, claims to be, or is nonsense is not copied") {
-  capnp::MallocMessageBuilder said;
-  said.initRoot<vault::Owner>().initName(20'000);
-  CHECK_FALSE(blanked<vault::Owner>(said).outcome);
-  said.initRoot<vault::Owner>().initMarks(500'000'000);
-  CHECK_FALSE(blanked<vault::Owner>(said).outcome);
-  said.initRoot<vault::Card>().setNumber("a text in a struct's place");
-  CHECK_FALSE(blanked<>(said).outcome);
+TEST_CASE("redaction fails for a message that exceeds the size limit, declares a huge list or is malformed") {
+  capnp::MallocMessageBuilder original;
+  original.initRoot<vault::Owner>().initName(20'000);
+  CHECK_FALSE(redacted_copy<vault::Owner>(original).outcome);
+  original.initRoot<vault::Owner>().initMarks(500'000'000);
+  CHECK_FALSE(redacted_copy<vault::Owner>(original).outcome);
+  original.initRoot<vault::Card>().setNumber("a text in a struct's place");
+  CHECK_FALSE(redacted_copy<>(original).outcome);
 }

@@ -1,4 +1,5 @@
-// Schemas from peers: each kind of damage is rejected, and large valid schemas remain usable.
+// Tests for validating schemas from peers: each kind of corruption is rejected, and large valid schemas
+// remain usable.
 #include <cstdint>
 #include <functional>
 #include <limits>
@@ -10,8 +11,8 @@
 
 #include "base/escape.hpp"
 #include "desk.capnp.h"
-#include "reflection/described.hpp"
 #include "reflection/json_document.hpp"
+#include "reflection/schema_helpers.hpp"
 #include "reflection/schema_text.hpp"
 #include "wire/annotations.hpp"
 
@@ -21,13 +22,13 @@ namespace {
 
 using node_builder = capnp::schema::Node::Builder;
 
-/// A copy of an interface's schema that a test can change before it loads it.
+/// A copy of an interface's schema that a test can modify before loading it.
 class peer_schema {
  public:
   explicit peer_schema(capnp::InterfaceSchema interface) : id_(interface.getProto().getId()) {
-    const auto found = reflection::schema_nodes(interface);
-    nodes_ = message_.initRoot<admin::Admin::DescribeResults>().initNodes(capnp::uint(found.size()));
-    for (capnp::uint i = 0; i < nodes_.size(); ++i) nodes_.setWithCaveats(i, found[i].getProto());
+    const auto schemas = reflection::schema_nodes(interface);
+    nodes_ = message_.initRoot<admin::Admin::DescribeResults>().initNodes(capnp::uint(schemas.size()));
+    for (capnp::uint i = 0; i < nodes_.size(); ++i) nodes_.setWithCaveats(i, schemas[i].getProto());
   }
 
   node_builder node(const std::string& name) {
@@ -61,8 +62,8 @@ class peer_schema {
   result<reflection::interface_view> load() {
     return reflection::interface_view::load("test.Peer", id_, nodes_.asReader());
   }
-  /// The error text, or "loaded".
-  std::string problem() {
+  /// Returns the error message from loading the schema, or "loaded" on success.
+  std::string load_error() {
     const auto view = load();
     return view ? "loaded" : view.error().message;
   }
@@ -74,7 +75,7 @@ class peer_schema {
 };
 
 struct schema_damage {
-  std::string expected;  // part of the error
+  std::string expected;  // a substring of the expected error message
   std::function<void(peer_schema&)> apply;
 };
 
@@ -83,12 +84,12 @@ void check_rejected(const std::vector<schema_damage>& cases) {
   for (const auto& damage : cases) {
     peer_schema schema(capnp::Schema::from<Interface>());
     damage.apply(schema);
-    const auto problem = schema.problem();
+    const auto message = schema.load_error();
     CAPTURE(damage.expected);
-    CAPTURE(problem);
-    CHECK(problem.starts_with("the schema of test.Peer cannot be read: "));
-    CHECK(problem.find(damage.expected) != std::string::npos);
-    CHECK(printable(problem) == problem);
+    CAPTURE(message);
+    CHECK(message.starts_with("invalid schema for service test.Peer: "));
+    CHECK(message.find(damage.expected) != std::string::npos);
+    CHECK(escape_control_characters(message) == message);
   }
 }
 
@@ -109,7 +110,7 @@ TEST_CASE("a schema whose fields lie outside their struct or overlap is rejected
   });
 }
 
-TEST_CASE("a schema with cyclic or foreign groups, or with cyclic inheritance, is rejected") {
+TEST_CASE("a schema with cyclic or foreign groups or with cyclic inheritance is rejected") {
   const auto make_group = [](peer_schema& s, const char* type, const char* field, const char* target) {
     s.field(type, field).initGroup().setTypeId(s.node(target).getId());
   };
@@ -119,7 +120,7 @@ TEST_CASE("a schema with cyclic or foreign groups, or with cyclic inheritance, i
       {"group of its own", [&](peer_schema& s) { make_group(s, "Box", "flag", "Sheet.at"); }},
       {"group of its own", [&](peer_schema& s) { make_group(s, "Sheet.at", "row", "Sheet.at"); }},
       {"group of its own", [](peer_schema& s) { s.node("Sheet.at").getStruct().setDataWordCount(100); }},
-      {"belongs to no struct", [](peer_schema& s) { s.node("Box").getStruct().setIsGroup(true); }},
+      {"does not belong to any struct", [](peer_schema& s) { s.node("Box").getStruct().setIsGroup(true); }},
       {"same id", [](peer_schema& s) { s.node("Sheet").setId(s.node("Box").getId()); }},
       {"inherits from itself",
        [](peer_schema& s) {
@@ -152,19 +153,21 @@ TEST_CASE("a schema with names that are unsafe to print is rejected") {
 TEST_CASE("a schema that is too large or has invalid default values is rejected") {
   check_rejected<desk::Clerk>({
       {"4194304 bytes", [](peer_schema& s) { s.slot("Box", "bytes").getDefaultValue().initData(4u << 20); }},
-      {"257 annotations", [](peer_schema& s) { s.node("Box").initAnnotations(257); }},
+      {"too many annotations on one declaration: 257",
+       [](peer_schema& s) { s.node("Box").initAnnotations(257); }},
       {"field inner has an invalid default value",
        [](peer_schema& s) { s.slot("Box", "inner").getDefaultValue().initStruct().setAs<capnp::Text>("x"); }},
       {"field inner has an invalid default value",
        [](peer_schema& s) {
          auto box = s.slot("Box", "inner").getDefaultValue().initStruct().initAsAnyStruct(0, 1);
-         box.getPointerSection()[0].initAs<desk::Sheet>();  // in place of the title
+         box.getPointerSection()[0].initAs<desk::Sheet>();  // Put a struct in the text field `title`.
        }},
   });
 }
 
-TEST_CASE("a schema whose generic types expand without end is rejected") {
-  // Changes `next :Wrapped(T)` to `next :Wrapped(List(T))`.
+TEST_CASE("a schema whose generic types expand infinitely is rejected") {
+  // Changes the field `next` of the generic struct `Wrapped(T)` from `Wrapped(T)` to `Wrapped(List(T))`, so
+  // that every level of nesting creates a new type.
   const auto nest = [](peer_schema& s) {
     const auto id = s.node("Wrapped").getId();
     auto scope = s.slot("Wrapped", "next").getType().getStruct().initBrand().initScopes(1)[0];
@@ -180,10 +183,10 @@ TEST_CASE("a schema from a file with spaces or non-ASCII letters in its path loa
   const std::string prefix = "my b\u00fcro/desk.capnp:";
   schema.node("Box").setDisplayNamePrefixLength(capnp::uint(prefix.size()));
   schema.node("Box").setDisplayName(prefix + "Box");
-  CHECK(schema.problem() == "loaded");
+  CHECK(schema.load_error() == "loaded");
 }
 
-TEST_CASE("an example is printable JSON whatever the default values are") {
+TEST_CASE("the example JSON is printable for any default values") {
   peer_schema schema(capnp::Schema::from<desk::Clerk>());
   const auto set_default = [&](const char* type, const char* field) {
     schema.slot(type, field).setHadExplicitDefault(true);
@@ -195,7 +198,7 @@ TEST_CASE("an example is printable JSON whatever the default values are") {
   const auto view = schema.load();
   REQUIRE(view);
   const auto example = reflection::example_json(view->find("pack")->params);
-  CHECK(printable(example) == example);
+  CHECK(escape_control_characters(example) == example);
   CHECK(example.find('\'') == std::string::npos);
   CHECK(described::params(*view->find("pack"), example).outcome);
 }
@@ -210,8 +213,9 @@ TEST_CASE("the example for a struct that contains itself many times is short") {
   CHECK(reflection::json_document::parse(example));
 }
 
-TEST_CASE("a short message cannot produce unbounded JSON") {
-  // A list of empty structs takes no space, and each element is written with all of its default values.
+TEST_CASE("a small message cannot produce unbounded JSON") {
+  // Empty structs take no space in a message, but the JSON encoder writes every field of each one. Long field
+  // names make the output larger still.
   peer_schema schema(capnp::Schema::from<desk::Clerk>());
   for (auto field : schema.node("Sheet").getStruct().getFields())
     field.setName(std::string(250, 'a') + std::to_string(field.getCodeOrder()));

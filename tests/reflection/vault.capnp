@@ -1,5 +1,5 @@
 @0xb6ec3bf28fbdc08f;
-# Secrets in every place where there can be one.
+# A test interface with $Troupe.secret in every position where the annotation is allowed.
 
 using Troupe = import "/troupe/annotations.capnp";
 using Cxx = import "/capnp/c++.capnp";

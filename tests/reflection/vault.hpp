@@ -1,4 +1,5 @@
-// The vault's one method, and its parameters from JSON.
+// Helpers for the `test.Vault` service of vault.capnp: its only method, and that method's parameters parsed
+// from JSON.
 #pragma once
 
 #include <string>
@@ -17,13 +18,13 @@ inline const troupe::reflection::interface_view& view() {
       troupe::reflection::interface_view::load("test.Vault", capnp::Schema::from<Vault>());
   return *loaded;
 }
-inline const troupe::reflection::method_view& opening() { return view().methods().front(); }
+inline const troupe::reflection::method_view& open_method() { return view().methods().front(); }
 
 struct params {
-  explicit params(const std::string& json) { REQUIRE(fill_params(opening(), json, filled)); }
+  explicit params(const std::string& json) { REQUIRE(fill_params(open_method(), json, builder)); }
 
   capnp::MallocMessageBuilder message;
-  capnp::DynamicStruct::Builder filled = message.initRoot<capnp::DynamicStruct>(opening().params);
+  capnp::DynamicStruct::Builder builder = message.initRoot<capnp::DynamicStruct>(open_method().params);
 };
 
 }  // namespace vault

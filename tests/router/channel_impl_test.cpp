@@ -1,4 +1,5 @@
-// The door to the router, from both sides: when calls are due, and what becomes of them once it is closed.
+// Tests for `channel_impl`, the thread-safe queue through which callers submit work to the router. They cover
+// deadlines, wake-ups, and the behavior after the channel is closed.
 #include "router/channel_impl.hpp"
 
 #include <memory>
@@ -18,173 +19,173 @@ namespace {
 using namespace troupe;
 using namespace troupe::router;
 
-call_ptr call_for(duration timeout) {
+call_ptr make_call(duration timeout) {
   auto call = std::make_shared<outgoing_call>();
   call->init({.service = "shop.Cart"}, "checkout");
   call->traits.timeout = timeout;
   return call;
 }
 
-struct port_fixture {
-  port_fixture() {
-    port.open([this] { ++wakes; });
+struct channel_fixture {
+  channel_fixture() {
+    client_channel.open([this] { ++wakeups; });
   }
   std::vector<channel_impl::item> take() {
     std::vector<channel_impl::item> items;
-    port.take(items);
+    client_channel.take(items);
     return items;
   }
 
-  channel_impl port;
-  int wakes = 0;
+  channel_impl client_channel;
+  int wakeups = 0;
 };
 
 }  // namespace
 
-TEST_CASE("a call's time runs from its submission") {
-  port_fixture it;
-  const auto call = call_for(250ms);
+TEST_CASE("a call's timeout starts when the call is submitted") {
+  channel_fixture fixture;
+  const auto call = make_call(250ms);
   const auto before = runtime::now();
-  it.port.submit(call);
+  fixture.client_channel.submit(call);
   CHECK(call->started >= before);
   CHECK(call->started <= runtime::now());
   CHECK(call->deadline == call->started + 250ms);
-  const auto items = it.take();
+  const auto items = fixture.take();
   REQUIRE(items.size() == 1);
   CHECK(std::get<call_ptr>(items[0]) == call);
-  CHECK_FALSE(call->problem());
+  CHECK_FALSE(call->failure());
 }
 
-TEST_CASE("a call that a handler makes is due no later than what the handler answers") {
-  port_fixture it;
-  const auto limit = runtime::now() + 10s;
-  const auto longer = call_for(30s);
-  longer->not_after = limit;
-  it.port.submit(longer);
-  CHECK(longer->deadline == limit);
-  const auto shorter = call_for(1s);
-  shorter->not_after = limit;
-  it.port.submit(shorter);
-  CHECK(shorter->deadline == shorter->started + 1s);
+TEST_CASE("a nested call's deadline is no later than the deadline of its parent") {
+  channel_fixture fixture;
+  const auto parent_deadline = runtime::now() + 10s;
+  const auto long_call = make_call(30s);
+  long_call->parent_deadline = parent_deadline;
+  fixture.client_channel.submit(long_call);
+  CHECK(long_call->deadline == parent_deadline);
+  const auto short_call = make_call(1s);
+  short_call->parent_deadline = parent_deadline;
+  fixture.client_channel.submit(short_call);
+  CHECK(short_call->deadline == short_call->started + 1s);
 }
 
-TEST_CASE("a timeout that means no limit is one of a day, one below zero is over at once") {
-  port_fixture it;
-  const auto endless = call_for(duration::max());
-  it.port.submit(endless);
-  CHECK(endless->deadline == endless->started + 24h);
-  const auto over = call_for(duration::min());
-  it.port.submit(over);
-  CHECK(over->deadline == over->started);
+TEST_CASE("an unlimited timeout is capped at one day and a negative timeout expires immediately") {
+  channel_fixture fixture;
+  const auto unlimited_call = make_call(duration::max());
+  fixture.client_channel.submit(unlimited_call);
+  CHECK(unlimited_call->deadline == unlimited_call->started + 24h);
+  const auto expired_call = make_call(duration::min());
+  fixture.client_channel.submit(expired_call);
+  CHECK(expired_call->deadline == expired_call->started);
 }
 
-TEST_CASE("what is to run later has its time and its home, and no wait overflows") {
-  port_fixture it;
-  const auto home = std::make_shared<runtime::run_queue>();
-  int ran = 0;
+TEST_CASE("a delayed callback keeps its due time and run queue and extreme delays do not overflow") {
+  channel_fixture fixture;
+  const auto queue = std::make_shared<runtime::run_queue>();
+  int run_count = 0;
   const auto before = runtime::now();
-  it.port.after(20ms, home, [&ran] { ++ran; });
-  it.port.after(duration::max(), nullptr, [] {});
-  it.port.after(-1s, nullptr, [] {});
+  fixture.client_channel.run_after(20ms, queue, [&run_count] { ++run_count; });
+  fixture.client_channel.run_after(duration::max(), nullptr, [] {});
+  fixture.client_channel.run_after(-1s, nullptr, [] {});
   const auto after = runtime::now();
-  const auto items = it.take();
+  const auto items = fixture.take();
   REQUIRE(items.size() == 3);
-  const auto& soon = std::get<channel_impl::later>(items[0]);
-  CHECK(soon.due >= before + 20ms);
-  CHECK(soon.due <= after + 20ms);
-  CHECK(soon.home == home);
-  CHECK(ran == 0);
-  soon.what();
-  CHECK(ran == 1);
-  CHECK(std::get<channel_impl::later>(items[1]).due >= before + 24h);
-  CHECK(std::get<channel_impl::later>(items[1]).due <= after + 24h);
-  CHECK(std::get<channel_impl::later>(items[2]).due >= before);
+  const auto& delayed = std::get<channel_impl::delayed_callback>(items[0]);
+  CHECK(delayed.due >= before + 20ms);
+  CHECK(delayed.due <= after + 20ms);
+  CHECK(delayed.queue == queue);
+  CHECK(run_count == 0);
+  delayed.callback();
+  CHECK(run_count == 1);
+  CHECK(std::get<channel_impl::delayed_callback>(items[1]).due >= before + 24h);
+  CHECK(std::get<channel_impl::delayed_callback>(items[1]).due <= after + 24h);
+  CHECK(std::get<channel_impl::delayed_callback>(items[2]).due >= before);
 }
 
-TEST_CASE("the router is woken once for what comes together, which it gets in order") {
-  port_fixture it;
-  const auto call = call_for(1s);
-  it.port.submit(call);
-  it.port.after(1s, nullptr, [] {});
-  it.port.local_answer(wire::copy_to_frame(wire::control_frame_builder(wire::pong{7})));
-  CHECK(it.wakes == 1);
-  const auto items = it.take();
+TEST_CASE("the router is woken once for a batch of items and receives them in order") {
+  channel_fixture fixture;
+  const auto call = make_call(1s);
+  fixture.client_channel.submit(call);
+  fixture.client_channel.run_after(1s, nullptr, [] {});
+  fixture.client_channel.post_local_response(wire::copy_to_frame(wire::control_frame_builder(wire::pong{7})));
+  CHECK(fixture.wakeups == 1);
+  const auto items = fixture.take();
   REQUIRE(items.size() == 3);
   CHECK(std::holds_alternative<call_ptr>(items[0]));
-  CHECK(std::holds_alternative<channel_impl::later>(items[1]));
+  CHECK(std::holds_alternative<channel_impl::delayed_callback>(items[1]));
   CHECK(std::holds_alternative<wire::frame>(items[2]));
-  it.port.submit(call);
-  CHECK(it.wakes == 2);
+  fixture.client_channel.submit(call);
+  CHECK(fixture.wakeups == 2);
 }
 
-TEST_CASE("closing gives back what nobody has taken") {
-  port_fixture it;
-  it.port.submit(call_for(1s));
-  CHECK(it.port.close().size() == 1);
-  CHECK(it.port.close().empty());
+TEST_CASE("closing the channel returns the items that the router has not taken") {
+  channel_fixture fixture;
+  fixture.client_channel.submit(make_call(1s));
+  CHECK(fixture.client_channel.close().size() == 1);
+  CHECK(fixture.client_channel.close().empty());
 }
 
-TEST_CASE("a call submitted after the node's end fails at once as UNAVAILABLE") {
-  port_fixture it;
-  it.port.close();
-  const auto call = call_for(duration::max());
+TEST_CASE("a call submitted after shutdown fails immediately as UNAVAILABLE") {
+  channel_fixture fixture;
+  fixture.client_channel.close();
+  const auto call = make_call(duration::max());
 
-  SUBCASE("for whoever waits for it") {
-    it.port.submit(call);
+  SUBCASE("a blocking caller returns from its wait") {
+    fixture.client_channel.submit(call);
     call->wait();
   }
-  SUBCASE("in its home, in a turn of its own") {
-    call->home = std::make_shared<runtime::run_queue>();
-    int told = 0;
-    call->done = [&told](const call_ptr&) { ++told; };
-    it.port.submit(call);
-    CHECK(told == 0);
+  SUBCASE("the completion callback runs on the caller's run queue in a separate turn") {
+    call->completion_queue = std::make_shared<runtime::run_queue>();
+    int completions = 0;
+    call->on_done = [&completions](const call_ptr&) { ++completions; };
+    fixture.client_channel.submit(call);
+    CHECK(completions == 0);
     std::vector<runtime::run_queue::item> items;
-    call->home->items().take(items);
+    call->completion_queue->items().take(items);
     REQUIRE(items.size() == 1);
-    const auto returned = std::get<std::shared_ptr<runtime::returned_call>>(items[0]);
-    returned->resume(returned);
-    CHECK(told == 1);
+    const auto completed = std::get<std::shared_ptr<runtime::completed_call>>(items[0]);
+    completed->resume(completed);
+    CHECK(completions == 1);
   }
-  SUBCASE("without its continuation where that has no home: there is no event loop to run it on") {
-    int told = 0;
-    call->done = [&told](const call_ptr&) { ++told; };
-    it.port.submit(call);
-    CHECK(told == 0);
+  SUBCASE("a completion callback without a run queue is skipped because the event loop has stopped") {
+    int completions = 0;
+    call->on_done = [&completions](const call_ptr&) { ++completions; };
+    fixture.client_channel.submit(call);
+    CHECK(completions == 0);
     call->wait();
   }
 
-  REQUIRE(call->problem());
-  CHECK(call->problem()->code == code::unavailable);
-  CHECK(call->problem()->target == "shop.Cart.checkout");
-  CHECK(it.wakes == 0);
+  REQUIRE(call->failure());
+  CHECK(call->failure()->code == code::unavailable);
+  CHECK(call->failure()->target == "shop.Cart.checkout");
+  CHECK(fixture.wakeups == 0);
 }
 
-TEST_CASE("what would run later, and answers, are dropped after the node's end") {
-  port_fixture it;
-  it.port.close();
-  auto held = std::make_shared<int>(0);
-  it.port.after(0s, nullptr, [held] {});
-  it.port.local_answer(wire::copy_to_frame(wire::control_frame_builder(wire::pong{7})));
-  CHECK(held.use_count() == 1);
-  CHECK(it.take().empty());
-  CHECK(it.wakes == 0);
+TEST_CASE("delayed callbacks and local responses are dropped after shutdown") {
+  channel_fixture fixture;
+  fixture.client_channel.close();
+  auto captured = std::make_shared<int>(0);
+  fixture.client_channel.run_after(0s, nullptr, [captured] {});
+  fixture.client_channel.post_local_response(wire::copy_to_frame(wire::control_frame_builder(wire::pong{7})));
+  CHECK(captured.use_count() == 1);
+  CHECK(fixture.take().empty());
+  CHECK(fixture.wakeups == 0);
 }
 
-TEST_CASE("what was submitted before the router opened waits for it") {
-  channel_impl port;
-  port.submit(call_for(1s));
-  int wakes = 0;
-  port.open([&wakes] { ++wakes; });
-  CHECK(wakes == 1);
+TEST_CASE("calls submitted before the channel is opened wake the router when it opens") {
+  channel_impl client_channel;
+  client_channel.submit(make_call(1s));
+  int wakeups = 0;
+  client_channel.open([&wakeups] { ++wakeups; });
+  CHECK(wakeups == 1);
 }
 
-TEST_CASE("the port knows the event loop's thread from others") {
-  channel_impl port;
-  CHECK_FALSE(port.on_event_loop());
-  port.belongs_to(std::this_thread::get_id());
-  CHECK(port.on_event_loop());
-  std::optional<bool> elsewhere;
-  std::thread([&] { elsewhere = port.on_event_loop(); }).join();
-  CHECK(elsewhere == false);
+TEST_CASE("the channel distinguishes the event loop thread from other threads") {
+  channel_impl client_channel;
+  CHECK_FALSE(client_channel.is_on_event_loop());
+  client_channel.set_loop_thread(std::this_thread::get_id());
+  CHECK(client_channel.is_on_event_loop());
+  std::optional<bool> result_on_other_thread;
+  std::thread([&] { result_on_other_thread = client_channel.is_on_event_loop(); }).join();
+  CHECK(result_on_other_thread == false);
 }

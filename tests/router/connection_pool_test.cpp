@@ -1,4 +1,5 @@
-// The links that a node makes, against a replica that says what a test has it say; time is the test's own.
+// Tests for `connection_pool`, which manages a node's outbound connections. The pool connects to a scripted
+// replica over a real socket, and each test controls the time that the pool sees.
 #include "router/connection_pool.hpp"
 
 #include <memory>
@@ -16,8 +17,8 @@
 #include "net/listener.hpp"
 #include "net/loop_fixture.hpp"
 #include "runtime/clock.hpp"
-#include "runtime/environment_fixture.hpp"
-#include "wire/chunk_offers.hpp"
+#include "runtime/node_context_fixture.hpp"
+#include "wire/chunk_helpers.hpp"
 #include "wire/chunks.hpp"
 #include "wire/control_frames.hpp"
 #include "wire/hello.hpp"
@@ -26,100 +27,106 @@ namespace troupe::router {
 
 using router::node_status;
 
-/// What the router would be told.
-struct router_witness : connection_pool::listener, connection_pool::attempt_owner {
-  void on_node_change(const router::node_view& now_known, time_point) override { views.push_back(now_known); }
-  void on_link_up(node_id to, wire::feature_set agreed, time_point) override { up.emplace_back(to, agreed); }
-  void on_link_down(node_id, const std::string& why, time_point) override { down.push_back(why); }
+/// Stands in for the router and records the pool's callbacks.
+struct fake_router : connection_pool::listener, connection_pool::attempt_owner {
+  void on_node_change(const router::node_view& view, time_point) override { views.push_back(view); }
+  void on_connection_up(node_id node, wire::feature_set features, time_point) override {
+    connected.emplace_back(node, features);
+  }
+  void on_connection_down(node_id, const std::string& reason, time_point) override {
+    close_reasons.push_back(reason);
+  }
   void on_congestion(node_id, net::connection::owner::congestion, time_point) override {}
-  void on_heard(node_id, time_point) override {}
-  result<void> on_reply(node_id, wire::message_ptr reply, time_point) override {
-    replies.push_back(wire::read_reply(*reply).value().attempt.value);
+  void on_activity(node_id, time_point) override {}
+  result<void> on_response(node_id, wire::message_ptr reply, time_point) override {
+    responses.push_back(wire::read_reply(*reply).value().attempt.value);
     return {};
   }
-  result<void> on_stream(node_id, wire::message_ptr) override { return {}; }
+  result<void> on_stream_message(node_id, wire::message_ptr) override { return {}; }
   bool on_partial_message(node_id, attempt_id, std::size_t, time_point) override { return true; }
-  void on_load(node_id, const wire::load_answer& said, time_point) override {
-    loads.emplace_back(said.service);
+  void on_load_response(node_id, const wire::load_response& response, time_point) override {
+    loads.emplace_back(response.service);
   }
-  void on_silence(node_id from, time_point) override { silent.push_back(from); }
+  void on_unresponsive(node_id node, time_point) override { unresponsive.push_back(node); }
   std::vector<attempt_id> attempts_on(node_id) const override { return {}; }
   bool is_in_flight(attempt_id, node_id) const override { return attempts_are_in_flight; }
-  void on_link_replaced(const std::set<attempt_id>&, duration, time_point) override {}
+  void on_connection_replaced(const std::set<attempt_id>&, duration, time_point) override {}
   void on_attempts_lost(node_id, const std::set<attempt_id>&, const std::string&, time_point) override {}
   void on_batch_end(time_point) override {}
 
   std::vector<router::node_view> views;
-  std::vector<std::pair<node_id, wire::feature_set>> up;
-  std::vector<std::string> down;
-  std::vector<std::uint64_t> replies;
+  std::vector<std::pair<node_id, wire::feature_set>> connected;
+  std::vector<std::string> close_reasons;
+  std::vector<std::uint64_t> responses;
   std::vector<std::string> loads;
-  std::vector<node_id> silent;
+  std::vector<node_id> unresponsive;
   bool attempts_are_in_flight = false;
 };
 
 constexpr node_id replica{7};
 
-/// An egress, and a replica at a port of its own that answers hellos by `welcome`.
-class egress_fixture {
+/// A connection pool and a fake replica. The replica listens on a loopback port, and completes the handshake
+/// by responding to the pool's hello frame with `welcome`.
+class pool_fixture {
  public:
-  egress_fixture() {
+  pool_fixture() {
     auto sockets = net::listen_on(*parse_endpoint("127.0.0.1:0"));
     REQUIRE(sockets);
     address = sockets->bound;
-    where.on_loop([&] {
-      door = std::make_unique<net::listener>(
-          where.loop(), std::move(sockets->tcp),
-          [this](net::owned_fd fd, endpoint from) {
-            accepted = shared.connector.adopt(std::move(fd), from, heard);
+    event_loop.on_loop([&] {
+      listener = std::make_unique<net::listener>(
+          event_loop.loop(), std::move(sockets->tcp),
+          [this](net::owned_fd fd, endpoint peer_address) {
+            accepted = context.connector.adopt(std::move(fd), peer_address, replica_side);
             accepted->start();
           },
           [] {});
-      door->start();
+      listener->start();
     });
-    heard.on_each = [this](net::connection& which) {
-      if (heard.received.size() > 1) return;
-      const auto read = wire::open(heard.received.front(), wire::frame_limits{});
-      hello = *wire::read_hello(**read);
-      if (welcomes) which.send(wire::control_frame_builder(welcome), net::connection::when_full::append);
+    replica_side.on_frame = [this](net::connection& connection) {
+      if (replica_side.received.size() > 1) return;
+      const auto opened = wire::open(replica_side.received.front(), wire::frame_limits{});
+      hello = *wire::read_hello(**opened);
+      if (sends_welcome)
+        connection.send(wire::control_frame_builder(welcome), net::connection::when_full::append);
     };
   }
-  ~egress_fixture() {
-    where.on_loop([&] {
-      links.close_all("the test is over");
-      door->stop();
+  ~pool_fixture() {
+    event_loop.on_loop([&] {
+      pool.close_all("the test is over");
+      listener->stop();
       if (accepted) {
         accepted->close("the test is over");
-        where.loop().dispose(std::move(accepted));
+        event_loop.loop().dispose(std::move(accepted));
       }
-      where.loop().dispose(std::move(door));
+      event_loop.loop().dispose(std::move(listener));
     });
-    where.on_loop([] {});
+    event_loop.on_loop([] {});
   }
 
-  void learn(node_status status = node_status::serving) {
-    where.on_loop([&] {
-      links.learn({.view = {.self = {replica, {1}}, .name = "pay-2", .status = status}, .address = address},
-                  now);
+  void announce_replica(node_status status = node_status::serving) {
+    event_loop.on_loop([&] {
+      pool.update_node(
+          {.view = {.self = {replica, {1}}, .name = "pay-2", .status = status}, .address = address}, now);
     });
   }
   void dial() {
-    where.on_loop([&] { links.dial(replica, now); });
+    event_loop.on_loop([&] { pool.dial(replica, now); });
   }
   void connect() {
-    learn();
+    announce_replica();
     dial();
-    REQUIRE(where.eventually([&] { return !told.up.empty(); }));
+    REQUIRE(event_loop.eventually([&] { return !events.connected.empty(); }));
   }
-  void say(capnp::MessageBuilder& what) {
-    where.on_loop([&] { accepted->send(what, net::connection::when_full::append); });
+  void send_from_replica(capnp::MessageBuilder& message) {
+    event_loop.on_loop([&] { accepted->send(message, net::connection::when_full::append); });
   }
-  /// Sends raw bytes from the replica, and waits until the egress has read them or closed the link.
+  /// Sends raw bytes from the replica, and waits until the pool has read them or closed the connection.
   void send_bytes(std::span<const std::byte> bytes) {
-    const auto before = where.on_loop([&] { return links.find(replica)->connection->received_bytes(); });
+    const auto before = event_loop.on_loop([&] { return pool.find(replica)->connection->received_bytes(); });
     const auto target = before + bytes.size();
-    REQUIRE(where.eventually([&] {
-      const auto link = links.find(replica);
+    REQUIRE(event_loop.eventually([&] {
+      const auto link = pool.find(replica);
       if (!link) return true;
       const auto sent = ::send(accepted->fd(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
       if (sent > 0) bytes = bytes.subspan(static_cast<std::size_t>(sent));
@@ -127,222 +134,230 @@ class egress_fixture {
     }));
   }
   bool is_open() {
-    return where.on_loop([&] { return links.find(replica).has_value(); });
+    return event_loop.on_loop([&] { return pool.find(replica).has_value(); });
   }
-  void check_at(time_point at) {
-    where.on_loop([&] { links.check(at); });
+  void check_at(time_point time) {
+    event_loop.on_loop([&] { pool.check(time); });
   }
-  std::string reason() {
-    REQUIRE(where.eventually([&] { return !told.down.empty(); }));
-    return told.down.back();
+  std::string wait_for_close_reason() {
+    REQUIRE(event_loop.eventually([&] { return !events.close_reasons.empty(); }));
+    return events.close_reasons.back();
   }
 
-  net::loop_fixture where;
-  runtime::node_context shared = troupe::test::environment_of(where.engine(), "shop-1");
+  net::loop_fixture event_loop;
+  runtime::node_context context = troupe::test::make_node_context(event_loop.engine(), "shop-1");
   endpoint address;
-  std::unique_ptr<net::listener> door;
-  net::link_witness heard;
+  std::unique_ptr<net::listener> listener;
+  net::connection_recorder replica_side;
   std::unique_ptr<net::connection> accepted;
   wire::hello hello;
-  bool welcomes = true;
+  bool sends_welcome = true;
   wire::welcome welcome{.from = {replica, {1}}, .name = "pay-2"};
   time_point now = runtime::now();
-  router_witness told;
-  connection_pool links{shared, told, told};
+  fake_router events;
+  connection_pool pool{context, events, events};
 };
 
-TEST_CASE("a node that says welcome may be sent to, with what both sides speak") {
-  egress_fixture it;
-  it.welcome.features = wire::feature_set::all().without(wire::feature::redirects);
-  it.learn();
-  CHECK_FALSE(it.is_open());
-  it.connect();
-  CHECK(it.hello.name == "shop-1");
-  CHECK(it.told.up.front().first == replica);
-  CHECK_FALSE(it.told.up.front().second.has(wire::feature::redirects));
-  CHECK(it.told.up.front().second.has(wire::feature::load_queries));
-  CHECK(it.is_open());
-  it.dial();  // the one that is there is up at once
-  CHECK(it.told.up.size() == 2);
-  CHECK(it.told.down.empty());
+TEST_CASE("a successful handshake opens the connection with the features that both sides support") {
+  pool_fixture fixture;
+  fixture.welcome.features = wire::feature_set::all().without(wire::feature::redirects);
+  fixture.announce_replica();
+  CHECK_FALSE(fixture.is_open());
+  fixture.connect();
+  CHECK(fixture.hello.name == "shop-1");
+  CHECK(fixture.events.connected.front().first == replica);
+  CHECK_FALSE(fixture.events.connected.front().second.has(wire::feature::redirects));
+  CHECK(fixture.events.connected.front().second.has(wire::feature::load_queries));
+  CHECK(fixture.is_open());
+  fixture.dial();  // dialing a connected node reports the connection as up again
+  CHECK(fixture.events.connected.size() == 2);
+  CHECK(fixture.events.close_reasons.empty());
 }
 
-TEST_CASE("whoever else answers at the address of a node is not taken for it") {
-  egress_fixture it;
-  it.welcome = {.from = {{8}, {1}}, .name = "pay-9"};
-  it.learn();
-  it.dial();
-  CHECK(it.reason() == "another node, pay-9, answers at " + to_string(it.address));
-  CHECK_FALSE(it.is_open());
+TEST_CASE("the connection is closed if a different node listens at the expected address") {
+  pool_fixture fixture;
+  fixture.welcome = {.from = {{8}, {1}}, .name = "pay-9"};
+  fixture.announce_replica();
+  fixture.dial();
+  CHECK(fixture.wait_for_close_reason() ==
+        "a different node, pay-9, is listening at " + to_string(fixture.address));
+  CHECK_FALSE(fixture.is_open());
 }
 
-TEST_CASE("why there is no link is said at once") {
-  egress_fixture it;
-  SUBCASE("the node's address is not known") {
-    it.dial();
-    CHECK(it.reason() == "its address is not known");
+TEST_CASE("a failed connection attempt is reported immediately with its reason") {
+  pool_fixture fixture;
+  SUBCASE("the node's address is unknown") {
+    fixture.dial();
+    CHECK(fixture.wait_for_close_reason() == "the node's address is unknown");
   }
-  SUBCASE("nobody listens there") {
-    it.where.on_loop([&] { ::shutdown(it.door->fd(), SHUT_RDWR); });
-    it.learn();
-    it.dial();
-    CHECK(it.reason() == "Connection refused");
+  SUBCASE("no process listens at the address") {
+    fixture.event_loop.on_loop([&] { ::shutdown(fixture.listener->fd(), SHUT_RDWR); });
+    fixture.announce_replica();
+    fixture.dial();
+    CHECK(fixture.wait_for_close_reason() == "Connection refused");
   }
-  SUBCASE("the peer refuses the hello") {
-    it.welcomes = false;
-    it.learn();
-    it.dial();
-    REQUIRE(it.where.eventually([&] { return !it.heard.received.empty(); }));
-    wire::control_frame_builder refusal(wire::refusal{{code::permission_denied, "this is another cluster"}});
-    it.say(refusal);
-    CHECK(it.reason().find("refused: this is another cluster") == 0);
+  SUBCASE("the peer rejects the handshake") {
+    fixture.sends_welcome = false;
+    fixture.announce_replica();
+    fixture.dial();
+    REQUIRE(fixture.event_loop.eventually([&] { return !fixture.replica_side.received.empty(); }));
+    wire::control_frame_builder rejection_frame(
+        wire::rejection{{code::permission_denied, "this is another cluster"}});
+    fixture.send_from_replica(rejection_frame);
+    CHECK(fixture.wait_for_close_reason().find("handshake rejected: this is another cluster") == 0);
   }
-  SUBCASE("there is no welcome in time") {
-    it.welcomes = false;
-    it.learn();
-    it.dial();
-    it.check_at(it.now + 1900ms);
-    CHECK(it.told.down.empty());
-    it.check_at(it.now + 2s);
-    CHECK(it.reason() == "it did not answer in time");
-  }
-}
-
-TEST_CASE("a node that has moved or gone loses its link, and the router knows why it was closed before") {
-  egress_fixture it;
-  it.connect();
-  SUBCASE("moved") {
-    it.address = *parse_endpoint("127.0.0.1:1");
-    it.learn();
-    CHECK(it.reason() == "the node has moved");
-    CHECK(it.links.label_of(replica).address == "127.0.0.1:1");
-  }
-  SUBCASE("gone") {
-    it.learn(node_status::gone);
-    CHECK(it.reason() == "the node is gone");
-    CHECK(it.told.views.back().status == node_status::gone);
-    CHECK(it.links.label_of(replica).name == to_hex(7));
+  SUBCASE("the handshake times out") {
+    fixture.sends_welcome = false;
+    fixture.announce_replica();
+    fixture.dial();
+    fixture.check_at(fixture.now + 1900ms);
+    CHECK(fixture.events.close_reasons.empty());
+    fixture.check_at(fixture.now + 2s);
+    CHECK(fixture.wait_for_close_reason() == "timed out while connecting to the node");
   }
 }
 
-TEST_CASE("the last answers of a node that has drained are read, though it is known to have left") {
-  egress_fixture it;
-  it.connect();
-  it.learn(node_status::draining);
-  it.learn(node_status::gone);
-  wire::control_frame_builder farewell(wire::go_away{"it is stopping"});
-  it.say(farewell);
+TEST_CASE("the connection is closed with a reason if its node changes address or leaves the cluster") {
+  pool_fixture fixture;
+  fixture.connect();
+  SUBCASE("the node changes its address") {
+    fixture.address = *parse_endpoint("127.0.0.1:1");
+    fixture.announce_replica();
+    CHECK(fixture.wait_for_close_reason() == "the node's address has changed");
+    CHECK(fixture.pool.label_of(replica).address == "127.0.0.1:1");
+  }
+  SUBCASE("the node leaves the cluster") {
+    fixture.announce_replica(node_status::gone);
+    CHECK(fixture.wait_for_close_reason() == "the node is no longer a cluster member");
+    CHECK(fixture.events.views.back().status == node_status::gone);
+    CHECK(fixture.pool.label_of(replica).name == to_hex(7));
+  }
+}
+
+TEST_CASE("the last responses of a drained node are still read after it has left the cluster") {
+  pool_fixture fixture;
+  fixture.connect();
+  fixture.announce_replica(node_status::draining);
+  fixture.announce_replica(node_status::gone);
+  wire::control_frame_builder go_away_frame(wire::go_away{"it is stopping"});
+  fixture.send_from_replica(go_away_frame);
   wire::reply_envelope reply;
-  reply.answers({42});
-  it.say(reply.message());
-  REQUIRE(it.where.eventually([&] { return !it.told.replies.empty(); }));
-  CHECK(it.told.views.back().status == node_status::gone);
-  it.where.on_loop([&] {
-    it.accepted->close("it stops");
-    it.where.loop().dispose(std::move(it.accepted));
+  reply.set_attempt_id({42});
+  fixture.send_from_replica(reply.message());
+  REQUIRE(fixture.event_loop.eventually([&] { return !fixture.events.responses.empty(); }));
+  CHECK(fixture.events.views.back().status == node_status::gone);
+  fixture.event_loop.on_loop([&] {
+    fixture.accepted->close("it stops");
+    fixture.event_loop.loop().dispose(std::move(fixture.accepted));
   });
-  CHECK(it.reason() == "the peer closed the connection");
-  it.check_at(it.now + 1s);
-  CHECK(it.links.label_of(replica).name == to_hex(7));
+  CHECK(fixture.wait_for_close_reason() == "the peer closed the connection");
+  fixture.check_at(fixture.now + 1s);
+  CHECK(fixture.pool.label_of(replica).name == to_hex(7));
 }
 
-TEST_CASE("what a replica says is told by its kind, and what only callers say ends the link") {
-  egress_fixture it;
-  it.connect();
+TEST_CASE("frames from a replica are dispatched by type and a client-only frame closes the connection") {
+  pool_fixture fixture;
+  fixture.connect();
   wire::reply_envelope reply;
-  reply.answers({42});
-  it.say(reply.message());
-  wire::control_frame_builder load(wire::load_answer{.service = "pay.Payment", .load = {}});
-  it.say(load);
-  wire::control_frame_builder farewell(wire::go_away{"new kernel"});
-  it.say(farewell);
-  REQUIRE(it.where.eventually([&] { return it.told.views.size() == 2; }));
-  CHECK(it.told.replies == std::vector<std::uint64_t>{42});
-  CHECK(it.told.loads == std::vector<std::string>{"pay.Payment"});
-  CHECK(it.told.views.back().status == node_status::draining);
-  wire::control_frame_builder nonsense(wire::cancel{{42}});
-  it.say(nonsense);
-  CHECK(it.reason() == "a frame that only the calling side may send");
+  reply.set_attempt_id({42});
+  fixture.send_from_replica(reply.message());
+  wire::control_frame_builder load_frame(wire::load_response{.service = "pay.Payment", .load = {}});
+  fixture.send_from_replica(load_frame);
+  wire::control_frame_builder go_away_frame(wire::go_away{"new kernel"});
+  fixture.send_from_replica(go_away_frame);
+  REQUIRE(fixture.event_loop.eventually([&] { return fixture.events.views.size() == 2; }));
+  CHECK(fixture.events.responses == std::vector<std::uint64_t>{42});
+  CHECK(fixture.events.loads == std::vector<std::string>{"pay.Payment"});
+  CHECK(fixture.events.views.back().status == node_status::draining);
+  wire::control_frame_builder cancel_frame(wire::cancel{{42}});
+  fixture.send_from_replica(cancel_frame);
+  CHECK(fixture.wait_for_close_reason() ==
+        "the peer sent a frame that only the client side of a connection may send");
 }
 
-TEST_CASE("a link on which nothing is heard gets a ping, is told to be silent, and is given up") {
-  egress_fixture it;
+TEST_CASE(
+    "the keepalive pings a connection that receives nothing, then reports it as unresponsive, and finally "
+    "closes it") {
+  pool_fixture fixture;
   std::vector<identity> alive;
-  it.where.on_loop([&] { it.links.report_life([&](const std::vector<identity>& heard) { alive = heard; }); });
-  it.connect();
-  it.check_at(runtime::now());
-  wire::control_frame_builder load(wire::load_answer{.service = "pay.Payment", .load = {}});
-  it.say(load);
-  REQUIRE(it.where.eventually([&] { return it.told.loads.size() == 1; }));
-  auto at = runtime::now();
-  const auto pass = [&](duration wait) {
-    const auto until = at + wait;
-    while (at < until) it.check_at(at += 50ms);
+  fixture.event_loop.on_loop([&] {
+    fixture.pool.set_liveness_callback([&](const std::vector<identity>& nodes) { alive = nodes; });
+  });
+  fixture.connect();
+  fixture.check_at(runtime::now());
+  wire::control_frame_builder load_frame(wire::load_response{.service = "pay.Payment", .load = {}});
+  fixture.send_from_replica(load_frame);
+  REQUIRE(fixture.event_loop.eventually([&] { return fixture.events.loads.size() == 1; }));
+  auto time = runtime::now();
+  const auto advance = [&](duration elapsed) {
+    const auto end = time + elapsed;
+    while (time < end) fixture.check_at(time += 50ms);
   };
-  pass(50ms);
-  CHECK(alive == std::vector{it.welcome.from});
-  pass(350ms);
-  REQUIRE(it.where.eventually([&] { return it.heard.received.size() == 2; }));
-  pass(150ms);
-  CHECK(it.told.silent.empty());
-  pass(200ms);
-  CHECK(it.told.silent == std::vector<node_id>{replica});
-  pass(5s);
-  CHECK(it.told.silent.size() == 1);
-  CHECK(it.is_open());
-  pass(10s);
-  CHECK(it.reason() == "it has been silent for too long");
+  advance(50ms);
+  CHECK(alive == std::vector{fixture.welcome.from});
+  advance(350ms);
+  REQUIRE(fixture.event_loop.eventually([&] { return fixture.replica_side.received.size() == 2; }));
+  advance(150ms);
+  CHECK(fixture.events.unresponsive.empty());
+  advance(200ms);
+  CHECK(fixture.events.unresponsive == std::vector<node_id>{replica});
+  advance(5s);
+  CHECK(fixture.events.unresponsive.size() == 1);
+  CHECK(fixture.is_open());
+  advance(10s);
+  CHECK(fixture.wait_for_close_reason() ==
+        "the node was unresponsive for longer than keepalive.close_timeout");
 }
 
-TEST_CASE("a stalled partial reply is discarded once its attempt has ended, and not before") {
+TEST_CASE("a stalled partial response is discarded only after its attempt has ended") {
   for (const bool in_flight : {true, false}) {
     CAPTURE(in_flight);
-    egress_fixture it;
-    it.told.attempts_are_in_flight = in_flight;
-    it.connect();
+    pool_fixture fixture;
+    fixture.events.attempts_are_in_flight = in_flight;
+    fixture.connect();
     wire::reply_envelope large, small;
-    large.answers({1});
+    large.set_attempt_id({1});
     large.results().initAs<capnp::Data>(300'000);
-    small.answers({2});
+    small.set_attempt_id({2});
     wire::chunk_writer writer;
     writer.add(large.message(), nullptr, 1);
     std::vector<std::byte> bytes;
     while (!writer.empty()) wire::test::append_next(writer, bytes);
     wire::append_frame(bytes, small.message());
-    it.send_bytes(std::span(bytes).first(200'000));
-    it.check_at(runtime::now());
-    it.send_bytes(std::span(bytes).subspan(200'000));
+    fixture.send_bytes(std::span(bytes).first(200'000));
+    fixture.check_at(runtime::now());
+    fixture.send_bytes(std::span(bytes).subspan(200'000));
     const auto expected = in_flight ? std::vector<std::uint64_t>{1, 2} : std::vector<std::uint64_t>{2};
-    CHECK(it.told.replies == expected);
+    CHECK(fixture.events.responses == expected);
   }
 }
 
-TEST_CASE("partial messages close the link only if they exceed what a correct sender has in progress") {
+TEST_CASE("partial messages close the connection only if they exceed the limit for a correct sender") {
   constexpr std::uint32_t message_words = 64u << 10, chunk_words = 8000;
-  egress_fixture it;
-  it.shared.links.frames.max_message_size = message_words * sizeof(capnp::word);
-  it.connect();
-  const auto send_most_of = [&](std::uint32_t number) {
-    std::vector<std::uint32_t> chunk{chunk_words + 1, wire::chunk_magic, number, message_words};
+  pool_fixture fixture;
+  fixture.context.connection_limits.frames.max_message_size = message_words * sizeof(capnp::word);
+  fixture.connect();
+  const auto send_incomplete_message = [&](std::uint32_t message_id) {
+    std::vector<std::uint32_t> chunk{chunk_words + 1, wire::chunk_magic, message_id, message_words};
     chunk.resize(chunk.size() + std::size_t{2} * chunk_words);
-    for (int i = 0; i < 8 && it.is_open(); ++i) it.send_bytes(std::as_bytes(std::span(chunk)));
+    for (int i = 0; i < 8 && fixture.is_open(); ++i) fixture.send_bytes(std::as_bytes(std::span(chunk)));
   };
-  send_most_of(1);
-  send_most_of(2);
-  CHECK(it.is_open());
-  send_most_of(3);
-  CHECK(it.reason().starts_with("the peer's incomplete messages exceed"));
+  send_incomplete_message(1);
+  send_incomplete_message(2);
+  CHECK(fixture.is_open());
+  send_incomplete_message(3);
+  CHECK(fixture.wait_for_close_reason().starts_with("the peer's incomplete messages exceed"));
 }
 
-TEST_CASE("a process that did not run itself blames nobody for the silence") {
-  egress_fixture it;
-  it.connect();
-  const auto at = runtime::now();
-  it.check_at(at + 50ms);
-  it.check_at(at + 30s);
-  it.check_at(at + 30s + 50ms);
-  CHECK(it.told.silent.empty());
-  CHECK(it.is_open());
+TEST_CASE("a pause of the local process does not mark peers as unresponsive") {
+  pool_fixture fixture;
+  fixture.connect();
+  const auto time = runtime::now();
+  fixture.check_at(time + 50ms);
+  fixture.check_at(time + 30s);
+  fixture.check_at(time + 30s + 50ms);
+  CHECK(fixture.events.unresponsive.empty());
+  CHECK(fixture.is_open());
 }
 
 }  // namespace troupe::router

@@ -1,4 +1,5 @@
-// The streams that a node reads: what comes of them, from whom, and how they end.
+// Tests for `open_streams`, the client side of streaming calls: flow control, idle timeouts, resumption and
+// rebalancing.
 #include "router/open_streams.hpp"
 
 #include <map>
@@ -21,350 +22,367 @@ namespace {
 constexpr node_id sender{7};
 constexpr attempt_id attempt{1};
 
-class heard_words final : public channel {
+// A channel that records the stream commands that a reader posts.
+class recording_channel final : public channel {
  public:
   void submit(call_ptr) override {}
-  void withdraw(call_ptr) override {}
-  void after(duration, std::shared_ptr<runtime::run_queue>, std::function<void()>) override {}
-  void tell(stream_word what) override { words.push_back(what); }
-  bool on_event_loop() const override { return false; }
+  void cancel(call_ptr) override {}
+  void run_after(duration, std::shared_ptr<runtime::run_queue>, std::function<void()>) override {}
+  void post_stream_command(stream_command command) override { commands.push_back(command); }
+  bool is_on_event_loop() const override { return false; }
   bool is_in_this_process() const override { return true; }
 
-  std::vector<stream_word> words;
+  std::vector<stream_command> commands;
 };
 
-/// One stream that has begun.
-struct begun {
-  explicit begun(const incoming_stream::resumption& resume = {}, rpc::method_traits::idle_duration idle = {},
-                 std::size_t other_streams = 0, rpc::idempotency idempotency = rpc::idempotency::none)
-      : reader(std::make_shared<incoming_stream>(port, resume)) {
+/// An `open_streams` table that holds one stream from the node `sender`. Its callbacks record the resumed
+/// calls, flow-control credit and cancellations for the test to check.
+struct stream_fixture {
+  explicit stream_fixture(const incoming_stream::resume_function& resume = {},
+                          rpc::method_traits::idle_duration idle = {}, std::size_t other_streams = 0,
+                          rpc::idempotency idempotency = rpc::idempotency::none)
+      : reader(std::make_shared<incoming_stream>(fake_channel, resume)) {
     call->traits.stream_idle_timeout = idle;
     call->traits.idempotency = idempotency;
     call->init({.service = "news.Feed"}, "watch");
-    call->items = reader;
-    reader->first_credit(other_streams);
+    call->response_stream = reader;
+    reader->initial_credit(other_streams);
     streams.open(call, attempt, sender);
   }
   result<void> send(std::size_t bytes, node_id from = sender) {
     wire::item_envelope item(attempt);
     item.content().initAs<capnp::Data>(static_cast<capnp::uint>(bytes));
-    return streams.take(from, wire::open(wire::copy_to_frame(item.message()), {}).value());
+    return streams.on_message(from, wire::open(wire::copy_to_frame(item.message()), {}).value());
   }
-  bool end(std::optional<wire::failure> why = std::nullopt, node_id from = sender) {
-    wire::message_ptr whole;
-    return streams.end(from, {.attempt = attempt, .load = {}, .failed = why, .results = {}}, whole, {});
+  bool end(std::optional<wire::failure> failure = std::nullopt, node_id from = sender) {
+    wire::message_ptr message;
+    return streams.on_final_response(from, {.attempt = attempt, .load = {}, .failed = failure, .results = {}},
+                                     message, {});
   }
 
-  std::shared_ptr<heard_words> port = std::make_shared<heard_words>();
+  std::shared_ptr<recording_channel> fake_channel = std::make_shared<recording_channel>();
   std::shared_ptr<incoming_stream> reader;
   call_ptr call = std::make_shared<outgoing_call>();
-  std::vector<call_ptr> again;
-  std::vector<duration> waits;
-  std::size_t credited = 0;
-  std::vector<std::pair<attempt_id, node_id>> withdrawn;
+  std::vector<call_ptr> resumed_calls;
+  std::vector<duration> delays;
+  std::size_t credited_bytes = 0;
+  std::vector<std::pair<attempt_id, node_id>> cancelled;
   open_streams streams{
-      {.call =
-           [this](call_ptr what, duration wait) {
-             again.push_back(std::move(what));
-             waits.push_back(wait);
+      {.start_call =
+           [this](call_ptr resumed, duration delay) {
+             resumed_calls.push_back(std::move(resumed));
+             delays.push_back(delay);
            },
-       .credit = [this](wire::credit what, node_id) { credited += what.bytes; },
-       .send = [](attempt_id, const std::vector<std::byte>&, node_id) {},
-       .withdraw = [this](attempt_id which, node_id at) { withdrawn.emplace_back(which, at); },
-       .is_served_beside = [](node_id, std::string_view) { return true; },
-       .is_served_by = [this](identity node, std::string_view) { return node == added; },
-       .name_of = [](attempt_id, node_id) { return std::string("call 1 from feed-1"); }}};
-  identity added;
+       .send_credit = [this](wire::credit grant, node_id) { credited_bytes += grant.bytes; },
+       .send_frames = [](attempt_id, const std::vector<std::byte>&, node_id) {},
+       .cancel_attempt = [this](attempt_id id, node_id node) { cancelled.emplace_back(id, node); },
+       .has_other_replica = [](node_id, std::string_view) { return true; },
+       .is_served_by = [this](identity node, std::string_view) { return node == added_node; },
+       .describe_attempt = [](attempt_id, node_id) { return std::string("call 1 from feed-1"); }}};
+  identity added_node;
 };
 
 }  // namespace
 
-TEST_CASE("a stream is its sender's alone") {
-  begun it;
-  REQUIRE(it.send(10, node_id{8}));
-  CHECK_FALSE(it.end(std::nullopt, node_id{8}));
-  CHECK(it.reader->take() == nullptr);
-  CHECK_FALSE(it.reader->is_over());
-  REQUIRE(it.send(10));
-  CHECK(it.reader->take() != nullptr);
-  CHECK(it.streams.is_any_from(sender));
-  CHECK(it.end());
-  CHECK(it.reader->take() == nullptr);
-  CHECK(it.reader->is_over());
-  CHECK(it.reader->problem() == nullptr);
-  CHECK_FALSE(it.streams.is_any_from(sender));
+TEST_CASE("a stream accepts items and its final response only from its sender") {
+  stream_fixture fixture;
+  REQUIRE(fixture.send(10, node_id{8}));
+  CHECK_FALSE(fixture.end(std::nullopt, node_id{8}));
+  CHECK(fixture.reader->take() == nullptr);
+  CHECK_FALSE(fixture.reader->is_finished());
+  REQUIRE(fixture.send(10));
+  CHECK(fixture.reader->take() != nullptr);
+  CHECK(fixture.streams.has_streams_on(sender));
+  CHECK(fixture.end());
+  CHECK(fixture.reader->take() == nullptr);
+  CHECK(fixture.reader->is_finished());
+  CHECK(fixture.reader->failure() == nullptr);
+  CHECK_FALSE(fixture.streams.has_streams_on(sender));
 }
 
-TEST_CASE("who sends more than its reader has room for breaks the protocol") {
-  begun it;
-  while (it.send(60'000)) REQUIRE(it.port->words.empty());
+TEST_CASE("sending beyond the flow-control window is a protocol error") {
+  stream_fixture fixture;
+  while (fixture.send(60'000)) REQUIRE(fixture.fake_channel->commands.empty());
   std::size_t items = 0;
-  while (it.reader->take() != nullptr) ++items;
+  while (fixture.reader->take() != nullptr) ++items;
   CHECK(items == 5);
-  REQUIRE(it.port->words.size() == 1);  // for more than half of the window
-  it.streams.hear(it.port->words.front());
-  CHECK(it.credited == it.port->words.front().credit);
-  CHECK(it.send(60'000));
+  REQUIRE(fixture.fake_channel->commands.size() == 1);  // one credit grant, after half of the window was read
+  fixture.streams.handle_command(fixture.fake_channel->commands.front());
+  CHECK(fixture.credited_bytes == fixture.fake_channel->commands.front().credit);
+  CHECK(fixture.send(60'000));
 }
 
-TEST_CASE("how a stream broke is told once, behind what came before") {
-  begun it;
-  REQUIRE(it.send(10));
-  it.streams.lose(node_id{8}, "nothing of it", {});
-  it.streams.lose(sender, "cut", {});
-  it.streams.end_all("too late");
-  CHECK(it.reader->take() != nullptr);
-  CHECK(it.reader->problem() == nullptr);
-  CHECK(it.reader->take() == nullptr);
-  REQUIRE(it.reader->problem() != nullptr);
-  CHECK(it.reader->problem()->code == code::unavailable);
-  CHECK(it.reader->problem()->message == "its link was lost: cut (after 1 item)");
-  CHECK(it.reader->problem()->target == "news.Feed.watch");
-  it.reader->leave();
-  CHECK(it.port->words.empty());
+TEST_CASE("a stream reports only its first failure and only after the buffered items") {
+  stream_fixture fixture;
+  REQUIRE(fixture.send(10));
+  fixture.streams.on_connection_lost(node_id{8}, "nothing of it", {});
+  fixture.streams.on_connection_lost(sender, "cut", {});
+  fixture.streams.fail_all("too late");
+  CHECK(fixture.reader->take() != nullptr);
+  CHECK(fixture.reader->failure() == nullptr);
+  CHECK(fixture.reader->take() == nullptr);
+  REQUIRE(fixture.reader->failure() != nullptr);
+  CHECK(fixture.reader->failure()->code == code::unavailable);
+  CHECK(fixture.reader->failure()->message == "the connection was lost: cut (after 1 item)");
+  CHECK(fixture.reader->failure()->target == "news.Feed.watch");
+  fixture.reader->cancel();
+  CHECK(fixture.fake_channel->commands.empty());
 }
 
-TEST_CASE("a stream that is quiet for longer than it may be is lost, and its sender told") {
-  begun it({}, rpc::method_traits::idle_duration(2));
+TEST_CASE("a stream that exceeds its idle timeout fails and its attempt is cancelled") {
+  stream_fixture fixture({}, rpc::method_traits::idle_duration(2));
   time_point now{};
   for (int i = 0; i < 8; ++i) {
-    REQUIRE(it.send(10));
-    it.streams.check(now += 1s);
+    REQUIRE(fixture.send(10));
+    fixture.streams.check(now += 1s);
   }
-  it.streams.check(now += 1s);
-  CHECK(it.withdrawn.empty());
-  it.streams.check(now += 1s);
-  CHECK(it.withdrawn.size() == 1);
-  while (it.reader->take() != nullptr) {
+  fixture.streams.check(now += 1s);
+  CHECK(fixture.cancelled.empty());
+  fixture.streams.check(now += 1s);
+  CHECK(fixture.cancelled.size() == 1);
+  while (fixture.reader->take() != nullptr) {
   }
-  REQUIRE(it.reader->problem() != nullptr);
-  CHECK(it.reader->problem()->code == code::deadline_exceeded);
-  CHECK(it.reader->problem()->message == "no item came for 2 s (after 8 items)");
-  begun other;
+  REQUIRE(fixture.reader->failure() != nullptr);
+  CHECK(fixture.reader->failure()->code == code::deadline_exceeded);
+  CHECK(fixture.reader->failure()->message == "the stream received no item for 2 s (after 8 items)");
+  stream_fixture other;
   other.streams.check(now);
   other.streams.check(now + 24h);
-  CHECK(other.withdrawn.empty());
+  CHECK(other.cancelled.empty());
 }
 
-TEST_CASE("the idle time does not run while the sender waits for a slow reader") {
-  // With many open streams, a new stream starts with a smaller window.
+TEST_CASE("the idle timeout is paused while the sender is blocked by a slow reader") {
+  // Test with and without many other open streams, because they reduce a new stream's flow-control window.
   for (const std::size_t other_streams : {0, 5000}) {
     CAPTURE(other_streams);
-    begun fixture({}, rpc::method_traits::idle_duration(1), other_streams);
-    streaming::stream_window credit(streaming::stream_window::beside(other_streams));
-    for (; credit.is_open(); credit.sent(12'000)) REQUIRE(fixture.send(12'000));
+    stream_fixture fixture({}, rpc::method_traits::idle_duration(1), other_streams);
+    streaming::stream_window credit(streaming::stream_window::initial_size(other_streams));
+    for (; credit.has_credit(); credit.consume(12'000)) REQUIRE(fixture.send(12'000));
     time_point now{};
     for (int i = 0; i < 100; ++i) fixture.streams.check(now += 1s);
-    CHECK(fixture.withdrawn.empty());
+    CHECK(fixture.cancelled.empty());
     while (fixture.reader->take() != nullptr) {
     }
-    for (const auto& word : fixture.port->words) fixture.streams.hear(word);
+    for (const auto& command : fixture.fake_channel->commands) fixture.streams.handle_command(command);
     fixture.streams.check(now += 900ms);
-    CHECK(fixture.withdrawn.empty());
+    CHECK(fixture.cancelled.empty());
     fixture.streams.check(now += 100ms);
-    CHECK(fixture.withdrawn.size() == 1);
+    CHECK(fixture.cancelled.size() == 1);
   }
 }
 
-TEST_CASE("streams ask for a periodic check only while one of them has an idle timeout") {
-  CHECK(begun().streams.next_check() == never);
-  begun fixture({}, rpc::method_traits::idle_duration(1));
+TEST_CASE("a periodic check is scheduled only while some stream has an idle timeout") {
+  CHECK(stream_fixture().streams.next_check() == never);
+  stream_fixture fixture({}, rpc::method_traits::idle_duration(1));
   CHECK(fixture.streams.next_check() != never);
   fixture.end();
   fixture.streams.check({});
   CHECK(fixture.streams.next_check() == never);
 }
 
-TEST_CASE("a reader that leaves is told to the sender, and what still comes is dropped") {
-  begun it;
-  it.reader->leave();
-  REQUIRE(it.port->words.size() == 1);
-  for (int i = 0; i < 2; ++i) it.streams.hear(it.port->words.front());
-  CHECK(it.withdrawn == std::vector<std::pair<attempt_id, node_id>>{{attempt, sender}});
-  CHECK(it.send(10));
-  CHECK_FALSE(it.end());
+TEST_CASE("cancelling a reader cancels the sender's attempt and drops later items") {
+  stream_fixture fixture;
+  fixture.reader->cancel();
+  REQUIRE(fixture.fake_channel->commands.size() == 1);
+  for (int i = 0; i < 2; ++i) fixture.streams.handle_command(fixture.fake_channel->commands.front());
+  CHECK(fixture.cancelled == std::vector<std::pair<attempt_id, node_id>>{{attempt, sender}});
+  CHECK(fixture.send(10));
+  CHECK_FALSE(fixture.end());
 }
 
-TEST_CASE("a stream of which nothing has come is asked for again, where the method is safe") {
+TEST_CASE("a stream that is lost before its first item is retried unless the method is non-idempotent") {
   for (const auto idempotency : {rpc::idempotency::none, rpc::idempotency::read_only}) {
-    begun it({}, {}, 0, idempotency);
-    it.streams.lose(sender, "cut", {});
-    CHECK(it.again.size() == (idempotency == rpc::idempotency::none ? 0 : 1));
-    CHECK((it.reader->take() == nullptr && it.reader->is_over()) == it.again.empty());
+    stream_fixture fixture({}, {}, 0, idempotency);
+    fixture.streams.on_connection_lost(sender, "cut", {});
+    CHECK(fixture.resumed_calls.size() == (idempotency == rpc::idempotency::none ? 0 : 1));
+    CHECK((fixture.reader->take() == nullptr && fixture.reader->is_finished()) ==
+          fixture.resumed_calls.empty());
   }
 }
 
-TEST_CASE("a call that should go on with a stream is made once more, until that is of no use") {
-  begun it({}, {}, 0, rpc::idempotency::read_only);
-  it.streams.lose(sender, "cut", {});
-  REQUIRE(it.again.size() == 1);
-  CHECK(it.streams.resume_reason(*it.again.back()) ==
-        "call 1 from feed-1, behind 0 items: its link was lost: cut");
-  CHECK_FALSE(it.streams.try_again(*it.again.back(), code::permission_denied, {}));
-  while (it.streams.try_again(*it.again.back(), code::deadline_exceeded, {})) REQUIRE(it.again.size() < 10);
-  CHECK(it.waits == std::vector<duration>{0ms, 100ms, 200ms, 400ms});
+TEST_CASE(
+    "a failed resumption is retried with backoff until the error is permanent or the attempts run out") {
+  stream_fixture fixture({}, {}, 0, rpc::idempotency::read_only);
+  fixture.streams.on_connection_lost(sender, "cut", {});
+  REQUIRE(fixture.resumed_calls.size() == 1);
+  CHECK(fixture.streams.resume_reason(*fixture.resumed_calls.back()) ==
+        "call 1 from feed-1, after 0 items: the connection was lost: cut");
+  CHECK_FALSE(fixture.streams.retry_resumption(*fixture.resumed_calls.back(), code::permission_denied, {}));
+  while (fixture.streams.retry_resumption(*fixture.resumed_calls.back(), code::deadline_exceeded, {}))
+    REQUIRE(fixture.resumed_calls.size() < 10);
+  CHECK(fixture.delays == std::vector<duration>{0ms, 100ms, 200ms, 400ms});
   outgoing_call other;
-  other.items = std::make_shared<incoming_stream>(it.port);
-  CHECK_FALSE(it.streams.try_again(other, code::deadline_exceeded, {}));  // its first call
+  other.response_stream = std::make_shared<incoming_stream>(fixture.fake_channel);
+  // `other` does not resume a stream.
+  CHECK_FALSE(fixture.streams.retry_resumption(other, code::deadline_exceeded, {}));
 }
 
-TEST_CASE("a replica that is added gets its share of the streams, little by little") {
-  const incoming_stream::resumption resumes = [](capnp::AnyPointer::Builder, capnp::AnyPointer::Reader) {};
-  begun it(resumes);
-  constexpr unsigned many = 3'000;
-  for (unsigned i = 2; i <= many; ++i) {
+TEST_CASE("a new replica gradually receives its share of the open streams") {
+  const incoming_stream::resume_function resume_callback = [](capnp::AnyPointer::Builder,
+                                                              capnp::AnyPointer::Reader) {};
+  stream_fixture fixture(resume_callback);
+  constexpr unsigned stream_count = 3'000;
+  for (unsigned i = 2; i <= stream_count; ++i) {
     auto call = std::make_shared<outgoing_call>();
     call->init({.service = "news.Feed"}, "watch");
-    call->items = std::make_shared<incoming_stream>(it.port, resumes);
-    it.streams.open(call, {i}, sender);
+    call->response_stream = std::make_shared<incoming_stream>(fixture.fake_channel, resume_callback);
+    fixture.streams.open(call, {i}, sender);
   }
-  it.added = {node_id{8}, {1}};
+  fixture.added_node = {node_id{8}, {1}};
   time_point now{1h};
-  it.streams.spread("news.Other", it.added, 3, now);
-  it.streams.spread("news.Feed", it.added, 3, now);
-  it.streams.check(now);
-  CHECK(it.again.size() < 20);
-  it.streams.check(now + 15s);
-  CHECK(it.again.size() == doctest::Approx(many / 6.).epsilon(.2));
-  it.streams.check(now + 30s);
-  CHECK(it.again.size() == doctest::Approx(many / 3.).epsilon(.1));
-  CHECK(it.withdrawn.size() == it.again.size());
-  for (const auto& call : it.again) REQUIRE(call->only == it.added.node);
+  fixture.streams.on_replica_added("news.Other", fixture.added_node, 3, now);
+  fixture.streams.on_replica_added("news.Feed", fixture.added_node, 3, now);
+  fixture.streams.check(now);
+  CHECK(fixture.resumed_calls.size() < 20);
+  fixture.streams.check(now + 15s);
+  CHECK(fixture.resumed_calls.size() == doctest::Approx(stream_count / 6.).epsilon(.2));
+  fixture.streams.check(now + 30s);
+  CHECK(fixture.resumed_calls.size() == doctest::Approx(stream_count / 3.).epsilon(.1));
+  CHECK(fixture.cancelled.size() == fixture.resumed_calls.size());
+  for (const auto& call : fixture.resumed_calls) REQUIRE(call->pinned_node == fixture.added_node.node);
 
-  const auto refused = it.again[0];  // by the new one, whatever for: others may have it
-  CHECK(it.streams.try_again(*refused, code::permission_denied, now));
-  CHECK_FALSE(it.again.back()->only);
-  const auto taken = it.again[1];  // and later it may go anywhere, too
-  it.streams.open(taken, {many + 1}, it.added.node);
-  it.streams.lose(it.added.node, "cut", now);
-  CHECK_FALSE(it.again.back()->only);
+  // If the new replica rejects a stream for any reason, the stream is retried on any replica.
+  const auto rejected_call = fixture.resumed_calls[0];
+  CHECK(fixture.streams.retry_resumption(*rejected_call, code::permission_denied, now));
+  CHECK_FALSE(fixture.resumed_calls.back()->pinned_node);
+  // If a stream moves to the new replica and then loses its connection, it may resume on any replica.
+  const auto accepted_call = fixture.resumed_calls[1];
+  fixture.streams.open(accepted_call, {stream_count + 1}, fixture.added_node.node);
+  fixture.streams.on_connection_lost(fixture.added_node.node, "cut", now);
+  CHECK_FALSE(fixture.resumed_calls.back()->pinned_node);
 }
 
-TEST_CASE("a stream stays where the replica that was to have it is gone before") {
-  begun it([](capnp::AnyPointer::Builder, capnp::AnyPointer::Reader) {});
-  it.streams.spread("news.Feed", {node_id{8}, {1}}, 1, {});
-  it.streams.check(time_point{} + 1h);
-  CHECK(it.again.empty());
-  CHECK(it.send(10));
+TEST_CASE("a stream is not moved if its target replica has left in the meantime") {
+  stream_fixture fixture([](capnp::AnyPointer::Builder, capnp::AnyPointer::Reader) {});
+  fixture.streams.on_replica_added("news.Feed", {node_id{8}, {1}}, 1, {});
+  fixture.streams.check(time_point{} + 1h);
+  CHECK(fixture.resumed_calls.empty());
+  CHECK(fixture.send(10));
 }
 
 namespace {
 
-/// The position is the item itself, an integer in a struct of any kind that has one.
-void ask_behind(capnp::AnyPointer::Builder params, capnp::AnyPointer::Reader item) {
+/// Prepares the call that resumes a stream, by copying the last item's sequence number into its parameters.
+/// `Identity` is used only because it is an existing struct with an integer field.
+void resume_after_item(capnp::AnyPointer::Builder params, capnp::AnyPointer::Reader item) {
   params.initAs<wire::idl::Identity>().setNode(item.getAs<wire::idl::Identity>().getNode());
 }
 
-/// Replicas that count, behind whatever they are asked for, and a fate that chance has in hand.
-class world {
+/// Simulates one stream under random connection losses, drains and rebalancing. Each replica sends
+/// consecutive numbers, starting after the position in the call's parameters.
+class stream_simulation {
  public:
-  explicit world(std::uint64_t seed) : random_(seed) {
+  explicit stream_simulation(std::uint64_t seed) : random_(seed) {
     call_->init({.service = "news.Feed"}, "watch");
-    call_->items = reader_;
-    answer(call_);
+    call_->response_stream = reader_;
+    accept_call(call_);
   }
 
   void step() {
     switch (random_.below(13)) {
       case 0:
-        return streams_.lose(any_node(), "cut", now_);
+        return streams_.on_connection_lost(random_node(), "cut", now_);
       case 1:
-        return streams_.avoid(any_node());
+        return streams_.move_away_from(random_node());
       case 2:
-        return answer_again();
+        return accept_resumed_call();
       case 3:
-        if (const auto which = any_sender(); which != senders_.end()) give_up(which);
+        if (const auto chosen = random_sender(); chosen != senders_.end()) abandon_stream(chosen);
         return;
       case 4:
-        streams_.spread("news.Feed", {any_node(), {}}, 1, now_);
+        streams_.on_replica_added("news.Feed", {random_node(), {}}, 1, now_);
         return streams_.check(now_ += 30s);
       case 5:
       case 6:
         return read();
       default:
-        if (const auto which = any_sender(); which != senders_.end()) send(which);
+        if (const auto chosen = random_sender(); chosen != senders_.end()) send(chosen);
     }
   }
-  /// All that is under way arrives, and nothing happens any more.
+  /// Stops injecting faults, accepts all pending resumptions, and delivers five more items from each sender.
   void settle() {
-    while (!again_.empty()) answer_again();
+    while (!resumed_calls_.empty()) accept_resumed_call();
     for (int i = 0; i < 5; ++i) {
-      for (auto each = senders_.begin(); each != senders_.end(); ++each) send(each);
+      for (auto entry = senders_.begin(); entry != senders_.end(); ++entry) send(entry);
       read();
     }
   }
-  std::uint64_t read_so_far() const { return read_; }
-  bool is_over() const { return reader_->is_over(); }
+  std::uint64_t items_read() const { return items_read_; }
+  bool is_finished() const { return reader_->is_finished(); }
 
  private:
   struct replica {
     node_id node;
-    std::uint64_t last;
+    std::uint64_t last_item;
   };
   using senders = std::map<std::uint64_t, replica>;
 
-  node_id any_node() { return {1 + random_.below(3)}; }
-  senders::iterator any_sender() {
+  node_id random_node() { return {1 + random_.below(3)}; }
+  senders::iterator random_sender() {
     return senders_.empty()
                ? senders_.end()
                : std::next(senders_.begin(), random_.below(static_cast<std::uint32_t>(senders_.size())));
   }
-  void answer(const call_ptr& call) {
-    const auto node = any_node();
-    const auto after = call->params().asReader().getAs<wire::idl::Identity>().getNode();
-    senders_[++last_attempt_] = {node, after};
+  void accept_call(const call_ptr& call) {
+    const auto node = random_node();
+    const auto position = call->params().asReader().getAs<wire::idl::Identity>().getNode();
+    senders_[++last_attempt_] = {node, position};
     streams_.open(call, {last_attempt_}, node);
   }
-  void answer_again() {
-    if (again_.empty()) return;
-    const auto call = again_.back();
-    again_.pop_back();
-    answer(call);
+  void accept_resumed_call() {
+    if (resumed_calls_.empty()) return;
+    const auto call = resumed_calls_.back();
+    resumed_calls_.pop_back();
+    accept_call(call);
   }
-  void send(senders::iterator from) {
-    wire::item_envelope item(attempt_id{from->first});
-    item.content().initAs<wire::idl::Identity>().setNode(++from->second.last);
-    REQUIRE(streams_.take(from->second.node, wire::open(wire::copy_to_frame(item.message()), {}).value()));
+  void send(senders::iterator entry) {
+    wire::item_envelope item(attempt_id{entry->first});
+    item.content().initAs<wire::idl::Identity>().setNode(++entry->second.last_item);
+    REQUIRE(
+        streams_.on_message(entry->second.node, wire::open(wire::copy_to_frame(item.message()), {}).value()));
   }
-  void give_up(senders::iterator from) {
-    const wire::failure why{.code = code::unavailable, .how = wire::ending::abandoned, .text = "it stops"};
-    wire::message_ptr whole;
-    streams_.end(from->second.node, {.attempt = {from->first}, .load = {}, .failed = why, .results = {}},
-                 whole, now_);
-    senders_.erase(from);
+  void abandon_stream(senders::iterator entry) {
+    const wire::failure failure{
+        .code = code::unavailable, .status = wire::execution_status::abandoned, .message = "it stops"};
+    wire::message_ptr message;
+    streams_.on_final_response(entry->second.node,
+                               {.attempt = {entry->first}, .load = {}, .failed = failure, .results = {}},
+                               message, now_);
+    senders_.erase(entry);
   }
   void read() {
-    now_ += 20s;  // nothing that is lost now is so for the item's sake
+    now_ += 20s;  // Let the resume backoff reset, so that repeated losses do not make the stream fail.
     while (const auto item = reader_->take())
-      REQUIRE(wire::read_item(*item)->content.getAs<wire::idl::Identity>().getNode() == ++read_);
+      REQUIRE(wire::read_item(*item)->content.getAs<wire::idl::Identity>().getNode() == ++items_read_);
   }
 
   random_source random_;
   time_point now_{};
-  std::shared_ptr<heard_words> port_ = std::make_shared<heard_words>();
-  std::shared_ptr<incoming_stream> reader_ = std::make_shared<incoming_stream>(port_, ask_behind);
+  std::shared_ptr<recording_channel> channel_ = std::make_shared<recording_channel>();
+  std::shared_ptr<incoming_stream> reader_ = std::make_shared<incoming_stream>(channel_, resume_after_item);
   call_ptr call_ = std::make_shared<outgoing_call>();
-  std::vector<call_ptr> again_;
+  std::vector<call_ptr> resumed_calls_;
   senders senders_;
   std::uint64_t last_attempt_ = 0;
-  std::uint64_t read_ = 0;
-  open_streams streams_{{.call = [this](call_ptr what, duration) { again_.push_back(std::move(what)); },
-                         .credit = [](wire::credit, node_id) {},
-                         .send = [](attempt_id, const std::vector<std::byte>&, node_id) {},
-                         .withdraw = [](attempt_id, node_id) {},
-                         .is_served_beside = [](node_id, std::string_view) { return true; },
-                         .is_served_by = [](identity, std::string_view) { return true; },
-                         .name_of = [](attempt_id, node_id) { return std::string("call 1 from feed-1"); }}};
+  std::uint64_t items_read_ = 0;
+  open_streams streams_{
+      {.start_call = [this](call_ptr resumed, duration) { resumed_calls_.push_back(std::move(resumed)); },
+       .send_credit = [](wire::credit, node_id) {},
+       .send_frames = [](attempt_id, const std::vector<std::byte>&, node_id) {},
+       .cancel_attempt = [](attempt_id, node_id) {},
+       .has_other_replica = [](node_id, std::string_view) { return true; },
+       .is_served_by = [](identity, std::string_view) { return true; },
+       .describe_attempt = [](attempt_id, node_id) { return std::string("call 1 from feed-1"); }}};
 };
 
 }  // namespace
 
-TEST_CASE("whatever becomes of its replicas, a stream gives each item once, in order") {
+TEST_CASE("a stream delivers each item exactly once and in order despite random replica failures") {
   for (std::uint64_t seed = 1; seed <= 10'000; ++seed) {
     CAPTURE(seed);
-    world it(seed);
-    for (int i = 0; i < 60; ++i) it.step();
-    it.settle();
-    if (!it.is_over()) CHECK(it.read_so_far() >= 5);
+    stream_simulation fixture(seed);
+    for (int i = 0; i < 60; ++i) fixture.step();
+    fixture.settle();
+    if (!fixture.is_finished()) CHECK(fixture.items_read() >= 5);
   }
 }

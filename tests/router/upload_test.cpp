@@ -1,4 +1,5 @@
-// What callers send of a stream, whatever becomes of who reads it.
+// A randomized test of client streaming. After a connection is lost, the stream is replayed to the next
+// replica.
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -19,98 +20,100 @@ using namespace troupe::router;
 
 namespace {
 
-/// Keeps what the writer says until the event loop's turn.
-class late_words final : public channel {
+/// A channel that buffers the writer's commands until the test delivers them, which simulates a delayed event
+/// loop.
+class buffering_channel final : public channel {
  public:
   void submit(call_ptr) override {}
-  void withdraw(call_ptr) override {}
-  void after(duration, std::shared_ptr<runtime::run_queue>, std::function<void()>) override {}
-  void tell(stream_word what) override { words.push_back(std::move(what)); }
-  bool on_event_loop() const override { return false; }
+  void cancel(call_ptr) override {}
+  void run_after(duration, std::shared_ptr<runtime::run_queue>, std::function<void()>) override {}
+  void post_stream_command(stream_command command) override { commands.push_back(std::move(command)); }
+  bool is_on_event_loop() const override { return false; }
   bool is_in_this_process() const override { return true; }
 
-  std::vector<stream_word> words;
+  std::vector<stream_command> commands;
 };
 
-/// One upload of numbered items, and the replicas that read it, one after the other.
-class one_upload {
+/// Simulates one client stream of numbered items. After each lost connection, a new replica reads the stream
+/// from the start.
+class upload_simulation {
  public:
-  explicit one_upload(std::uint64_t seed) : random_(seed) {
+  explicit upload_simulation(std::uint64_t seed) : random_(seed) {
     call_->init({.service = "store.Store"}, "put");
     call_->traits.idempotency = rpc::idempotency::idempotent;
-    call_->items = answer_;
-    answer(call_);
+    call_->response_stream = response_;
+    accept_call(call_);
   }
 
   void step() {
     switch (random_.below(8)) {
       case 0:
-        return lose();
+        return lose_connection();
       case 1:
-        return answer_again();
+        return accept_retry();
       case 2:
       case 3:
-        return hear(port_->words.size() / 2);
+        return deliver_commands(channel_->commands.size() / 2);
       case 4:
         return give_credit();
       default:
         return write();
     }
   }
-  /// Nothing is lost any more, and the writer ends.
+  /// Stops injecting faults, ends the stream, and delivers all pending commands.
   void settle() {
-    writer_->end();
-    answer_again();
-    hear(port_->words.size());
+    writer_->write_end();
+    accept_retry();
+    deliver_commands(channel_->commands.size());
   }
-  bool has_broken() const { return writer_->is_over(); }
+  bool has_failed() const { return writer_->is_closed(); }
   std::uint64_t written() const { return written_; }
   std::uint64_t read() const { return replicas_.rbegin()->second.read; }
-  bool knows_the_end() const { return replicas_.rbegin()->second.has_ended; }
+  bool has_received_end() const { return replicas_.rbegin()->second.has_ended; }
 
  private:
   struct replica {
     std::uint64_t read = 0;
-    std::size_t untold = 0;  // bytes
+    std::size_t uncredited_bytes = 0;
     bool has_ended = false;
   };
-  static constexpr node_id where{7};
+  static constexpr node_id replica_node{7};
 
-  void answer(const call_ptr& call) {
+  void accept_call(const call_ptr& call) {
     replicas_[++last_attempt_] = {};
-    streams_.open(call, {last_attempt_}, where);
+    streams_.open(call, {last_attempt_}, replica_node);
   }
-  void answer_again() {
-    if (const auto call = std::exchange(again_, nullptr)) answer(call);
+  void accept_retry() {
+    if (const auto call = std::exchange(pending_retry_, nullptr)) accept_call(call);
   }
-  void lose() {
+  void lose_connection() {
     now_ += 20s;
-    streams_.lose(where, "cut", now_);
+    streams_.on_connection_lost(replica_node, "cut", now_);
   }
   void write() {
-    if (!writer_->has_room()) return;
-    wire::item_envelope item(writer_->reader(), writer_->usual_words());
+    if (!writer_->has_credit()) return;
+    wire::item_envelope item(writer_->attempt(), writer_->last_item_words());
     auto content = item.content().initAs<wire::idl::Hello>();
     content.setVersion(static_cast<std::uint16_t>(++written_));
     content.initCluster(random_.below(2) == 0 ? 10 : 60'000);
-    writer_->add(item);
+    writer_->write(item);
   }
-  void hear(std::size_t some) {
-    auto words = std::exchange(port_->words, {});
-    for (std::size_t i = 0; i < words.size(); ++i)
-      if (i < some)
-        streams_.hear(std::move(words[i]));
+  void deliver_commands(std::size_t count) {
+    auto pending = std::exchange(channel_->commands, {});
+    for (std::size_t i = 0; i < pending.size(); ++i)
+      if (i < count)
+        streams_.handle_command(std::move(pending[i]));
       else
-        port_->words.push_back(std::move(words[i]));
+        channel_->commands.push_back(std::move(pending[i]));
     streams_.flush();
   }
-  void arrive(attempt_id at, const std::vector<std::byte>& frames) {
-    auto& reader = replicas_.at(at.value);
-    reader.untold += frames.size();
+  void receive_frames(attempt_id sent_attempt, const std::vector<std::byte>& frames) {
+    auto& reader = replicas_.at(sent_attempt.value);
+    reader.uncredited_bytes += frames.size();
     for (auto& frame : wire::frames_in(frames)) {
       const auto message = wire::open(std::move(frame), {}).value();
       const auto item = wire::read_item(*message).value();
-      REQUIRE(item.of == at);
+      REQUIRE(item.attempt == sent_attempt);
       REQUIRE_FALSE(reader.has_ended);
       if (item.last)
         reader.has_ended = true;
@@ -120,45 +123,49 @@ class one_upload {
   }
   void give_credit() {
     auto& [number, reader] = *replicas_.rbegin();
-    capnp::MallocMessageBuilder said;
-    wire::write(said, wire::credit{{number}, static_cast<std::uint32_t>(std::exchange(reader.untold, 0))});
-    REQUIRE(streams_.take(where, wire::open(wire::copy_to_frame(said), {}).value()));
+    capnp::MallocMessageBuilder message;
+    wire::write(message, wire::credit{{number},
+                                      static_cast<std::uint32_t>(std::exchange(reader.uncredited_bytes, 0))});
+    REQUIRE(streams_.on_message(replica_node, wire::open(wire::copy_to_frame(message), {}).value()));
   }
 
   random_source random_;
   time_point now_{};
-  std::shared_ptr<late_words> port_ = std::make_shared<late_words>();
-  std::shared_ptr<client_stream_writer> writer_ = std::make_shared<client_stream_writer>(port_);
-  std::shared_ptr<incoming_stream> answer_ =
-      std::make_shared<incoming_stream>(port_, incoming_stream::resumption(), writer_);
+  std::shared_ptr<buffering_channel> channel_ = std::make_shared<buffering_channel>();
+  std::shared_ptr<client_stream_writer> writer_ = std::make_shared<client_stream_writer>(channel_);
+  std::shared_ptr<incoming_stream> response_ =
+      std::make_shared<incoming_stream>(channel_, incoming_stream::resume_function(), writer_);
   call_ptr call_ = std::make_shared<outgoing_call>();
-  call_ptr again_;
-  std::map<std::uint64_t, replica> replicas_;  // by their attempts
+  call_ptr pending_retry_;
+  std::map<std::uint64_t, replica> replicas_;  // keyed by attempt ID
   std::uint64_t last_attempt_ = 0;
   std::uint64_t written_ = 0;
   open_streams streams_{
-      {.call = [this](call_ptr what, duration) { again_ = std::move(what); },
-       .credit = [](wire::credit, node_id) {},
-       .send = [this](attempt_id to, const std::vector<std::byte>& frames, node_id) { arrive(to, frames); },
-       .withdraw = [](attempt_id, node_id) {},
-       .is_served_beside = [](node_id, std::string_view) { return true; },
+      {.start_call = [this](call_ptr call, duration) { pending_retry_ = std::move(call); },
+       .send_credit = [](wire::credit, node_id) {},
+       .send_frames = [this](attempt_id sent_attempt, const std::vector<std::byte>& frames,
+                             node_id) { receive_frames(sent_attempt, frames); },
+       .cancel_attempt = [](attempt_id, node_id) {},
+       .has_other_replica = [](node_id, std::string_view) { return true; },
        .is_served_by = [](identity, std::string_view) { return true; },
-       .name_of = [](attempt_id, node_id) { return std::string("call 1 from feed-1"); }}};
+       .describe_attempt = [](attempt_id, node_id) { return std::string("call 1 from feed-1"); }}};
 };
 
 }  // namespace
 
-TEST_CASE("whatever becomes of its readers, the last one of an upload gets all of it, once and in order") {
-  int whole = 0;
+TEST_CASE(
+    "the last replica to read a client stream receives every item exactly once and in order despite "
+    "connection losses") {
+  int completed = 0;
   for (std::uint64_t seed = 1; seed <= 3'000; ++seed) {
     CAPTURE(seed);
-    one_upload it(seed);
-    for (int i = 0; i < 60; ++i) it.step();
-    it.settle();
-    if (it.has_broken()) continue;  // too much had been sent
-    ++whole;
-    REQUIRE(it.read() == it.written());
-    REQUIRE(it.knows_the_end());
+    upload_simulation simulation(seed);
+    for (int i = 0; i < 60; ++i) simulation.step();
+    simulation.settle();
+    if (simulation.has_failed()) continue;  // the stream had sent too much data to be replayed
+    ++completed;
+    REQUIRE(simulation.read() == simulation.written());
+    REQUIRE(simulation.has_received_end());
   }
-  CHECK(whole > 1'500);
+  CHECK(completed > 1'500);
 }

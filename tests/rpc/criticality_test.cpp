@@ -1,11 +1,11 @@
-// How much a call matters, as a number on the wire and as a word.
+// Tests the conversion of a criticality from its wire value and to a string.
 #include <doctest/doctest.h>
 
 #include <troupe/rpc/criticality.hpp>
 
 using namespace troupe::rpc;
 
-TEST_CASE("a criticality that is none counts as normal") {
+TEST_CASE("an unknown criticality on the wire is treated as normal") {
   CHECK(criticality_from_wire(2) == criticality::critical);
   CHECK(criticality_from_wire(3) == criticality::normal);
   CHECK(criticality_from_wire(255) == criticality::normal);

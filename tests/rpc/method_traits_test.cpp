@@ -1,4 +1,4 @@
-// What a method declares: the defaults, and what contradicts itself.
+// Tests the defaults of `method_traits` and the validation of conflicting annotations.
 #include <doctest/doctest.h>
 
 #include <troupe/rpc/method_traits.hpp>
@@ -6,28 +6,28 @@
 using namespace troupe;
 using namespace troupe::rpc;
 
-TEST_CASE("a method of which nothing is declared is non-idempotent, not hedged, and has a second") {
-  const method_traits silent;
-  CHECK(silent.idempotency == idempotency::none);
-  CHECK(silent.hedge == hedging::off);
-  CHECK(silent.hedge_on_stall == stall_hedging::on);
-  CHECK_FALSE(silent.criticality);
-  CHECK(silent.timeout == 1s);
-  CHECK(validate(silent));
+TEST_CASE("by default a method is non-idempotent and not hedged and times out after one second") {
+  const method_traits defaults;
+  CHECK(defaults.idempotency == idempotency::none);
+  CHECK(defaults.hedge == hedging::off);
+  CHECK(defaults.hedge_on_stall == stall_hedging::on);
+  CHECK_FALSE(defaults.criticality);
+  CHECK(defaults.timeout == 1s);
+  CHECK(validate(defaults));
 }
 
-TEST_CASE("hedging and a non-idempotent method contradict each other") {
+TEST_CASE("hedging is rejected on a non-idempotent method") {
   method_traits declared{.hedge = hedging::on};
   REQUIRE_FALSE(validate(declared));
   CHECK(validate(declared).error().code == code::invalid_argument);
   CHECK(validate(declared).error().message.find("a non-idempotent method twice") != std::string::npos);
-  for (const auto sound : {idempotency::idempotent, idempotency::read_only}) {
-    declared.idempotency = sound;
+  for (const auto retryable : {idempotency::idempotent, idempotency::read_only}) {
+    declared.idempotency = retryable;
     CHECK(validate(declared));
   }
 }
 
-TEST_CASE("hedging and no second attempt contradict each other") {
+TEST_CASE("hedging is rejected if stall hedging is disabled") {
   const method_traits declared{
       .idempotency = idempotency::read_only, .hedge = hedging::on, .hedge_on_stall = stall_hedging::off};
   REQUIRE_FALSE(validate(declared));

@@ -1,4 +1,4 @@
-// Waiting for what happens on other threads.
+// A polling helper for conditions that other threads make true.
 #pragma once
 
 #include <thread>
@@ -7,12 +7,12 @@
 
 namespace troupe::test {
 
-/// Whether it comes to hold within half a minute.
+/// Polls `condition` until it is true. Returns false if 30 seconds pass first.
 template <class Condition>
-bool eventually(Condition holds) {
-  const auto limit = runtime::now() + 30s;
-  while (!holds()) {
-    if (runtime::now() > limit) return false;
+bool eventually(Condition condition) {
+  const auto deadline = runtime::now() + 30s;
+  while (!condition()) {
+    if (runtime::now() > deadline) return false;
     std::this_thread::sleep_for(2ms);
   }
   return true;

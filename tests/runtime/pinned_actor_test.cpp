@@ -1,4 +1,4 @@
-// Commands to an actor, from whatever thread.
+// Tests `pinned_actor`: commands posted from other threads, fairness on the event loop, and fatal exceptions.
 #include "runtime/pinned_actor.hpp"
 
 #include <atomic>
@@ -22,91 +22,94 @@ using namespace troupe;
 using namespace troupe::runtime;
 using test::eventually;
 
-class listening final : public pinned_actor {
+class stoppable_actor final : public pinned_actor {
  public:
   using pinned_actor::pinned_actor;
-  void end() {
+  void stop() {
     post([this] { quit(); });
   }
 };
 
-/// Takes turn after turn until an alarm rings.
-class restless final : public pinned_actor {
+/// An actor that keeps posting work to itself until a timer on the event loop fires. The timer can fire only
+/// if the actor yields the loop.
+class spinning_actor final : public pinned_actor {
  public:
-  restless(caf::actor_config& config, caf::execution_unit* where, net::event_loop& loop)
-      : pinned_actor(config, where), loop_(loop) {}
-  bool has_rested() const { return rested_; }
+  spinning_actor(caf::actor_config& config, caf::execution_unit* executor, net::event_loop& loop)
+      : pinned_actor(config, executor), loop_(loop) {}
+  bool has_timer_fired() const { return timer_fired_; }
 
  private:
   void begin() override {
-    alarm_ = std::make_unique<net::timer>(loop_, [this] {
-      alarm_->stop();
-      loop_.dispose(std::move(alarm_));
-      rested_ = true;
+    timer_ = std::make_unique<net::timer>(loop_, [this] {
+      timer_->stop();
+      loop_.dispose(std::move(timer_));
+      timer_fired_ = true;
       quit();
     });
-    alarm_->start();
-    alarm_->ring_by(runtime::now() + 5ms);
-    go_on();
+    timer_->start();
+    timer_->fire_by(runtime::now() + 5ms);
+    post_next_turn();
   }
-  void go_on() {
+  void post_next_turn() {
     post([this] {
-      if (!rested_) go_on();
+      if (!timer_fired_) post_next_turn();
     });
   }
 
   net::event_loop& loop_;
-  std::unique_ptr<net::timer> alarm_;
-  std::atomic<bool> rested_{false};
+  std::unique_ptr<net::timer> timer_;
+  std::atomic<bool> timer_fired_{false};
 };
 
-/// A part of a node that nothing can stand in for.
-class vital final : public pinned_actor {
+/// An actor whose uncaught exceptions abort the process. It opts in by passing a component name ("heart") to
+/// `pinned_actor`.
+class critical_actor final : public pinned_actor {
  public:
-  vital(caf::actor_config& config, caf::execution_unit* where) : pinned_actor(config, where, "heart") {}
+  critical_actor(caf::actor_config& config, caf::execution_unit* executor)
+      : pinned_actor(config, executor, "heart") {}
 };
 
 }  // namespace
 
-TEST_CASE("what is posted runs in the actor's turns, in order, on its thread, and never once it is gone") {
-  actor_runtime it(1);
-  auto handle = spawn_pinned<listening>(it.system(), it.loop_unit());
-  auto& actor = object_of<listening>(handle);
+TEST_CASE("posted commands run in order on the actor's thread and never after the actor exits") {
+  actor_runtime engine(1);
+  auto handle = spawn_pinned<stoppable_actor>(engine.system(), engine.loop_unit());
+  auto& actor = object_of<stoppable_actor>(handle);
   std::vector<int> ran;
-  std::thread::id where;
+  std::thread::id actor_thread;
   std::atomic<bool> done{false};
   for (int i = 0; i < 100; ++i) actor.post([&ran, i] { ran.push_back(i); });
   actor.post([&] {
-    where = std::this_thread::get_id();
+    actor_thread = std::this_thread::get_id();
     done = true;
   });
   REQUIRE(eventually([&] { return done.load(); }));
   REQUIRE(ran.size() == 100);
   for (int i = 0; i < 100; ++i) CHECK(ran[static_cast<std::size_t>(i)] == i);
-  CHECK(where != std::this_thread::get_id());
+  CHECK(actor_thread != std::this_thread::get_id());
 
   const auto commands = actor.commands();
-  actor.end();
-  it.wait_for_end({handle});
+  actor.stop();
+  engine.wait_for_exit({handle});
   handle = nullptr;
-  bool after = false;
-  commands->post([&after] { after = true; });
-  CHECK_FALSE(after);
+  bool ran_after_exit = false;
+  commands->post([&ran_after_exit] { ran_after_exit = true; });
+  CHECK_FALSE(ran_after_exit);
 }
 
-TEST_CASE("an actor that wakes itself for ever does not keep the event loop from its sockets") {
-  actor_runtime it(1);
-  auto handle = spawn_pinned<restless>(it.system(), it.loop_unit(), it.loop());
-  CHECK(eventually([&] { return object_of<restless>(handle).has_rested(); }));
+TEST_CASE("an actor that keeps waking itself does not starve the event loop") {
+  actor_runtime engine(1);
+  auto handle = spawn_pinned<spinning_actor>(engine.system(), engine.loop_unit(), engine.loop());
+  CHECK(eventually([&] { return object_of<spinning_actor>(handle).has_timer_fired(); }));
 }
 
-TEST_CASE("an exception in a part that nothing can stand in for ends the process, and names the part") {
-  const auto seen = test::end_of([] {
-    actor_runtime it(1);
-    auto handle = spawn_pinned<vital>(it.system(), it.loop_unit());
-    object_of<vital>(handle).post([] { throw std::bad_alloc(); });
+TEST_CASE("an exception in a critical actor aborts the process and names the component") {
+  const auto child = test::run_forked([] {
+    actor_runtime engine(1);
+    auto handle = spawn_pinned<critical_actor>(engine.system(), engine.loop_unit());
+    object_of<critical_actor>(handle).post([] { throw std::bad_alloc(); });
     std::this_thread::sleep_for(10s);
   });
-  CHECK(seen.aborted);
-  CHECK(seen.said.find("the heart of this node failed: std::bad_alloc") != std::string::npos);
+  CHECK(child.aborted);
+  CHECK(child.stderr_text.find("the heart of this node failed: std::bad_alloc") != std::string::npos);
 }

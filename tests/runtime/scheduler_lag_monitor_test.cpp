@@ -1,4 +1,4 @@
-// How long work waits for workers.
+// Tests the scheduler lag monitor, which measures how long a job waits for a worker thread.
 #include "runtime/scheduler_lag_monitor.hpp"
 
 #include <algorithm>
@@ -23,42 +23,43 @@ using namespace troupe;
 using namespace troupe::runtime;
 using test::eventually;
 
-/// A job that keeps its worker until it is told to end.
-class blockade final : public caf::ref_counted, public caf::resumable {
+/// A job that occupies its worker thread until `release` becomes ready.
+class blocking_job final : public caf::ref_counted, public caf::resumable {
  public:
-  explicit blockade(std::shared_future<void> end) : end_(std::move(end)) {}
+  explicit blocking_job(std::shared_future<void> release) : release_(std::move(release)) {}
   resume_result resume(caf::execution_unit*, std::size_t) override {
-    begun.set_value();
-    end_.wait();
+    started.set_value();
+    release_.wait();
     return done;
   }
   void intrusive_ptr_add_ref_impl() override { ref(); }
   void intrusive_ptr_release_impl() override { deref(); }
 
-  std::promise<void> begun;
+  std::promise<void> started;
 
  private:
-  std::shared_future<void> end_;
+  std::shared_future<void> release_;
 };
 
-template <class Put>
-void block(std::shared_future<void> end, Put put) {
-  auto job = caf::make_counted<blockade>(std::move(end));
-  auto begun = job->begun.get_future();
+template <class Enqueue>
+void occupy_worker(std::shared_future<void> release, Enqueue enqueue) {
+  auto job = caf::make_counted<blocking_job>(std::move(release));
+  auto started = job->started.get_future();
   job->ref();
-  put(job.get());
-  begun.get();
+  enqueue(job.get());
+  started.get();
 }
 
-/// Works for 10 ms a turn, and is woken for the next one meanwhile, as a service under overload is.
-class busy final : public pinned_actor {
+/// Simulates an overloaded service: an actor that takes 10 ms each time it is scheduled, and always has more
+/// work ready.
+class busy_actor final : public pinned_actor {
  public:
   using pinned_actor::pinned_actor;
 
  private:
-  void begin() override { waker()(); }
+  void begin() override { make_waker()(); }
   void turn() override {
-    waker()();
+    make_waker()();
     std::this_thread::sleep_for(10ms);
     if (++turns_ == 60) quit();
   }
@@ -67,58 +68,58 @@ class busy final : public pinned_actor {
 
 }  // namespace
 
-TEST_CASE("work waits when all workers of the pool are taken, and not while one is free") {
-  actor_runtime with(2);
-  auto& watch = with.workers();
-  const auto put = [&](caf::resumable* job) { with.system().scheduler().enqueue(job); };
-  std::promise<void> one, other;
-  const auto waits = [&] { return watch.look(runtime::now()) > 100ms; };
-  block(one.get_future().share(), put);
+TEST_CASE("the monitor reports lag only while all pool workers are busy") {
+  actor_runtime engine(2);
+  auto& monitor = engine.lag_monitor();
+  const auto enqueue = [&](caf::resumable* job) { engine.system().scheduler().enqueue(job); };
+  std::promise<void> release_first, release_second;
+  const auto is_lagging = [&] { return monitor.sample(runtime::now()) > 100ms; };
+  occupy_worker(release_first.get_future().share(), enqueue);
   for (int i = 0; i < 30; ++i) {
-    (void)waits();
+    (void)is_lagging();
     std::this_thread::sleep_for(5ms);
   }
-  CHECK(eventually([&] { return !waits(); }));
-  block(other.get_future().share(), put);
-  CHECK(eventually(waits));
-  one.set_value();
-  CHECK(eventually([&] { return !waits(); }));
-  other.set_value();
+  CHECK(eventually([&] { return !is_lagging(); }));
+  occupy_worker(release_second.get_future().share(), enqueue);
+  CHECK(eventually(is_lagging));
+  release_first.set_value();
+  CHECK(eventually([&] { return !is_lagging(); }));
+  release_second.set_value();
 }
 
-TEST_CASE("of the services' own threads, the one that is free counts") {
-  actor_runtime with(1);
-  auto& watch = with.workers();
-  std::promise<void> one, other;
-  const auto waits = [&] { return watch.look(runtime::now()) > 100ms; };
-  auto first = std::make_unique<dedicated_thread>(with.system(), watch);
-  auto second = std::make_unique<dedicated_thread>(with.system(), watch);
-  block(one.get_future().share(), [&](caf::resumable* job) { first->exec_later(job); });
+TEST_CASE("the monitor reports lag only while all dedicated threads are busy") {
+  actor_runtime engine(1);
+  auto& monitor = engine.lag_monitor();
+  std::promise<void> release_first, release_second;
+  const auto is_lagging = [&] { return monitor.sample(runtime::now()) > 100ms; };
+  auto first = std::make_unique<dedicated_thread>(engine.system(), monitor);
+  auto second = std::make_unique<dedicated_thread>(engine.system(), monitor);
+  occupy_worker(release_first.get_future().share(), [&](caf::resumable* job) { first->exec_later(job); });
   for (int i = 0; i < 30; ++i) {
-    (void)waits();
+    (void)is_lagging();
     std::this_thread::sleep_for(5ms);
   }
-  CHECK(eventually([&] { return !waits(); }));
-  block(other.get_future().share(), [&](caf::resumable* job) { second->exec_later(job); });
-  CHECK(eventually(waits));
-  other.set_value();
+  CHECK(eventually([&] { return !is_lagging(); }));
+  occupy_worker(release_second.get_future().share(), [&](caf::resumable* job) { second->exec_later(job); });
+  CHECK(eventually(is_lagging));
+  release_second.set_value();
   second.reset();
-  CHECK(eventually(waits));  // now the first is all there is
-  one.set_value();
-  CHECK(eventually([&] { return !waits(); }));
+  CHECK(eventually(is_lagging));  // only the blocked thread remains
+  release_first.set_value();
+  CHECK(eventually([&] { return !is_lagging(); }));
 }
 
-TEST_CASE("an actor that is always busy shares its thread: nobody waits for more than a few of its turns") {
-  actor_runtime with(1);
-  auto& watch = with.workers();
-  dedicated_thread own(with.system(), watch);
-  const auto one = spawn_pinned<busy>(with.system(), &own);
-  const auto other = spawn_pinned<busy>(with.system(), nullptr);
-  duration longest{0};
+TEST_CASE("an actor that is always busy yields its thread after a few turns") {
+  actor_runtime engine(1);
+  auto& monitor = engine.lag_monitor();
+  dedicated_thread thread(engine.system(), monitor);
+  const auto thread_actor = spawn_pinned<busy_actor>(engine.system(), &thread);
+  const auto pool_actor = spawn_pinned<busy_actor>(engine.system(), nullptr);
+  duration max_lag{0};
   for (int i = 0; i < 40; ++i) {
-    longest = std::max(longest, watch.look(runtime::now()));
+    max_lag = std::max(max_lag, monitor.sample(runtime::now()));
     std::this_thread::sleep_for(10ms);
   }
-  CHECK(longest < 250ms);
-  with.wait_for_end({one, other});
+  CHECK(max_lag < 250ms);
+  engine.wait_for_exit({thread_actor, pool_actor});
 }

@@ -1,4 +1,4 @@
-// The framework's threads: what an uncaught exception does to them, and the pool for blocking work.
+// Tests the handling of uncaught exceptions on framework threads, and the thread pool for blocking work.
 #include <atomic>
 #include <functional>
 #include <memory>
@@ -23,15 +23,15 @@ namespace {
 void throw_test_error() { throw std::runtime_error("test error"); }
 
 void check_aborts(const std::string& component, const std::function<void(runtime::actor_runtime&)>& provoke) {
-  const auto child = test::end_of([&] {
+  const auto child = test::run_forked([&] {
     runtime::actor_runtime engine(1);
     provoke(engine);
     std::this_thread::sleep_for(20s);
     ::_exit(0);
   });
-  CAPTURE(child.said);
+  CAPTURE(child.stderr_text);
   CHECK(child.aborted);
-  CHECK(child.said.find("the " + component + " of this node failed: test error") != std::string::npos);
+  CHECK(child.stderr_text.find("the " + component + " of this node failed: test error") != std::string::npos);
 }
 
 struct blocked_jobs {
@@ -49,15 +49,16 @@ struct blocked_jobs {
 
 }  // namespace
 
-TEST_CASE("an exception at the top of a framework thread is reported and ends the process") {
+TEST_CASE("an uncaught exception on a framework thread is reported and aborts the process") {
   check_aborts("test thread", [](auto&) { os::start_thread("test thread", throw_test_error).join(); });
   check_aborts("event loop", [](auto& engine) { engine.loop().post([] { throw_test_error(); }); });
   check_aborts("worker pool", [](auto& engine) { engine.run_on_pool(throw_test_error); });
   check_aborts("thread for blocking work", [](auto& engine) { (void)engine.run_blocking(throw_test_error); });
 }
 
-TEST_CASE_FIXTURE(blocked_jobs, "the thread pool bounds its threads and its queue, and recovers") {
-  os::thread_pool pool({.threads_max = 3, .queue_max = 2});
+TEST_CASE_FIXTURE(blocked_jobs,
+                  "the thread pool rejects jobs while its threads and queue are full and then recovers") {
+  os::thread_pool pool({.max_threads = 3, .max_queue_size = 2});
   for (int i = 0; i < 5; ++i) CHECK(pool.submit(job()));
   const auto rejected = pool.submit(job());
   CHECK(rejected.error() ==
@@ -70,10 +71,11 @@ TEST_CASE_FIXTURE(blocked_jobs, "the thread pool bounds its threads and its queu
 
 TEST_CASE_FIXTURE(blocked_jobs, "destroying the thread pool joins running jobs and discards queued ones") {
   {
-    os::thread_pool pool({.threads_max = 1, .queue_max = 1});
+    os::thread_pool pool({.max_threads = 1, .max_queue_size = 1});
     CHECK(pool.submit(job()));
     CHECK(eventually([&] { return started == 1; }));
-    // Discarding the second job releases the first.
+    // The pool's destructor discards the queued second job. That destroys this guard, which unblocks the
+    // running first job.
     std::shared_ptr<void> release_when_discarded(nullptr, [this](void*) { released = true; });
     CHECK(pool.submit([this, guard = std::move(release_when_discarded)] { ++started; }));
   }
@@ -84,7 +86,7 @@ TEST_CASE_FIXTURE(blocked_jobs, "destroying the thread pool joins running jobs a
 TEST_CASE_FIXTURE(blocked_jobs, "the thread pool logs and survives a failure to create threads") {
   int logged = 0;
   os::thread_pool pool(
-      {.threads_max = 4, .queue_max = 4, .log_error = [&](const std::string&) { ++logged; }});
+      {.max_threads = 4, .max_queue_size = 4, .log_error = [&](const std::string&) { ++logged; }});
   {
     const test::no_new_threads limit;
     CHECK(pool.submit(job()).error().message.starts_with("cannot start the thread for blocking work"));
@@ -92,7 +94,7 @@ TEST_CASE_FIXTURE(blocked_jobs, "the thread pool logs and survives a failure to 
   CHECK(pool.submit(job()));
   {
     const test::no_new_threads limit;
-    CHECK(pool.submit(job()));  // these wait for the thread that exists
+    CHECK(pool.submit(job()));  // queued for the existing thread
     CHECK(pool.submit(job()));
   }
   released = true;

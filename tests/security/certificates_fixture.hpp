@@ -1,4 +1,5 @@
-// Certificates that Troupe's own CA does not issue, and a Kubernetes Secret volume to keep them in.
+// Test helpers that create certificates as an external CA would, and store them in a simulated Kubernetes
+// Secret volume.
 #pragma once
 
 #include <filesystem>
@@ -10,21 +11,21 @@
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
-#include "scratch_folder.hpp"
+#include "scratch_directory.hpp"
 #include "security/credentials.hpp"
 
 namespace troupe::test {
 
 struct certificate_spec {
-  std::string alt_names{};  // in OpenSSL's syntax: "URI:spiffe://lab/client/ann,DNS:localhost"
+  std::string alt_names{};  // In OpenSSL syntax, such as "URI:spiffe://lab/client/ann,DNS:localhost".
   std::string common_name = "leaf";
-  long seconds = 3600;
+  long validity_seconds = 3600;
   bool is_ca = false;
-  unsigned rsa_bits = 0;  // 0 selects P-256
+  unsigned rsa_bits = 0;  // 0 selects a P-256 key instead of RSA.
 };
 
 struct test_certificate {
-  /// Self-signed if `issuer` is null.
+  /// Creates a certificate signed by `issuer`, or a self-signed one if `issuer` is null.
   test_certificate(const certificate_spec& spec, const test_certificate* issuer)
       : key(spec.rsa_bits > 0 ? EVP_RSA_gen(spec.rsa_bits) : EVP_EC_gen("P-256"), EVP_PKEY_free),
         x509(X509_new(), X509_free) {
@@ -35,7 +36,7 @@ struct test_certificate {
     X509_set_issuer_name(x509.get(), X509_get_subject_name(signer.x509.get()));
     X509_set_pubkey(x509.get(), key.get());
     X509_gmtime_adj(X509_getm_notBefore(x509.get()), -3600);
-    X509_gmtime_adj(X509_getm_notAfter(x509.get()), spec.seconds);
+    X509_gmtime_adj(X509_getm_notAfter(x509.get()), spec.validity_seconds);
     add_extension(NID_basic_constraints, spec.is_ca ? "critical,CA:TRUE" : "CA:FALSE");
     if (!spec.alt_names.empty()) add_extension(NID_subject_alt_name, spec.alt_names);
     REQUIRE(X509_sign(x509.get(), signer.key.get(), EVP_sha256()) > 0);
@@ -66,30 +67,31 @@ struct test_certificate {
   }
 };
 
-/// Each file is a link through `..data`, which an update redirects. All files have the same modification
-/// time.
+/// Mimics a Kubernetes Secret volume. Each file is a symlink into the directory `..data`, itself a symlink
+/// that `update` replaces atomically. The modification times never change, so the code under test cannot rely
+/// on them to detect updates.
 class secret_volume {
  public:
   void update(const std::string& key, const std::string& certificate, const std::string& authority) {
     namespace fs = std::filesystem;
     const auto version = "..version" + std::to_string(++updates_);
-    fs::create_directory(folder_.path() / version);
+    fs::create_directory(directory_.path() / version);
     for (const auto& [name, text] : std::map<std::string, std::string>{
              {"tls.key", key}, {"tls.crt", certificate}, {"ca.crt", authority}}) {
-      const auto file = folder_.write((fs::path(version) / name).string(), text);
+      const auto file = directory_.write((fs::path(version) / name).string(), text);
       fs::permissions(file, static_cast<fs::perms>(name == "tls.key" ? 0400 : 0444));
       fs::last_write_time(file, created_);
-      if (updates_ == 1) fs::create_symlink(fs::path("..data") / name, folder_.path() / name);
+      if (updates_ == 1) fs::create_symlink(fs::path("..data") / name, directory_.path() / name);
     }
-    fs::create_directory_symlink(version, folder_.path() / "..data_tmp");
-    fs::rename(folder_.path() / "..data_tmp", folder_.path() / "..data");
+    fs::create_directory_symlink(version, directory_.path() / "..data_tmp");
+    fs::rename(directory_.path() / "..data_tmp", directory_.path() / "..data");
   }
   security::certificate_files files() const {
-    return {folder_.path() / "tls.crt", folder_.path() / "tls.key", folder_.path() / "ca.crt"};
+    return {directory_.path() / "tls.crt", directory_.path() / "tls.key", directory_.path() / "ca.crt"};
   }
 
  private:
-  scratch_folder folder_;
+  scratch_directory directory_;
   std::filesystem::file_time_type created_ = std::filesystem::file_time_type::clock::now();
   int updates_ = 0;
 };

@@ -1,4 +1,4 @@
-// What a certificate authority gives out, and how it is read.
+// Tests for issuing, parsing and loading certificates.
 #include "security/credentials.hpp"
 
 #include <ctime>
@@ -17,70 +17,75 @@ namespace {
 
 const principal cart{"shop", "node", "cart-1"};
 constexpr duration year = std::chrono::hours(24 * 365);
-constexpr std::int64_t today = 1'800'000'000;  // seconds since 1970
+constexpr std::int64_t today = 1'800'000'000;  // Unix time in seconds.
 
 }  // namespace
 
-TEST_CASE("what an authority gives out says who it is for, until when, and who vouches for it") {
-  const auto root = make_authority("shop", year, today);
-  const auto issued = issue(root, cart, std::chrono::hours(24), today);
+TEST_CASE("a newly issued certificate can be parsed to get its principal, validity period and root CA") {
+  const auto root = create_ca("shop", year, today);
+  const auto issued = issue_certificate(root, cart, std::chrono::hours(24), today);
   REQUIRE(issued);
-  const auto read = parse_credentials(*issued);
-  REQUIRE(read);
-  CHECK(read->who == cart);
-  CHECK(read->roots.size() == 1);
-  CHECK(read->between.empty());
-  CHECK(read->begins == today - 300);
-  CHECK(check(*read, today));
-  CHECK(read->ends == today + 24 * 3600);
+  const auto parsed = parse_credentials(*issued);
+  REQUIRE(parsed);
+  CHECK(parsed->subject == cart);
+  CHECK(parsed->roots.size() == 1);
+  CHECK(parsed->intermediates.empty());
+  CHECK(parsed->not_before == today - 300);
+  CHECK(verify_chain(*parsed, today));
+  CHECK(parsed->not_after == today + 24 * 3600);
 }
 
-TEST_CASE("nothing outlasts its root") {
-  const auto read = parse_credentials(
-      issue(make_authority("shop", std::chrono::hours(1), today), cart, year, today).value());
-  REQUIRE(read);
-  CHECK(read->ends == today + 3600);
-  const auto ended = issue(make_authority("shop", std::chrono::hours(-1), today), cart, year, today);
-  CHECK(ended.error().code == code::failed_precondition);
+TEST_CASE("a certificate does not outlive its root CA") {
+  const auto parsed = parse_credentials(
+      issue_certificate(create_ca("shop", std::chrono::hours(1), today), cart, year, today).value());
+  REQUIRE(parsed);
+  CHECK(parsed->not_after == today + 3600);
+  const auto from_expired_root =
+      issue_certificate(create_ca("shop", std::chrono::hours(-1), today), cart, year, today);
+  CHECK(from_expired_root.error().code == code::failed_precondition);
 }
 
-TEST_CASE("a certificate counts while a root that is believed vouches for it") {
-  const auto old = make_authority("shop", year, today);
-  const auto fresh = make_authority("shop", year, today);
-  auto text = issue(fresh, cart, year, today).value();
+TEST_CASE("a certificate is valid only if it has not expired and a trusted root signed it") {
+  const auto old_root = create_ca("shop", year, today);
+  const auto new_root = create_ca("shop", year, today);
+  auto text = issue_certificate(new_root, cart, year, today).value();
   text.resize(text.rfind("-----BEGIN CERTIFICATE"));
-  const auto mixed = parse_credentials(text + roots_in(old));
+  const auto mixed = parse_credentials(text + extract_roots(old_root));
   REQUIRE(mixed);
-  CHECK(check(*mixed, today).error().message.starts_with("it is of another authority"));
-  CHECK(check(parse_credentials(text + roots_in(old) + roots_in(fresh)).value(), today));
-  CHECK(roots_in(fresh).find("PRIVATE") == std::string::npos);
-  CHECK(check(parse_credentials(issue(old, cart, -1s, today).value()).value(), today).error().message ==
-        "certificate has expired");
+  CHECK(verify_chain(*mixed, today)
+            .error()
+            .message.starts_with("the certificate was issued by a CA that this node does not trust"));
+  CHECK(verify_chain(parse_credentials(text + extract_roots(old_root) + extract_roots(new_root)).value(),
+                     today));
+  CHECK(extract_roots(new_root).find("PRIVATE") == std::string::npos);
+  CHECK(verify_chain(parse_credentials(issue_certificate(old_root, cart, -1s, today).value()).value(), today)
+            .error()
+            .message == "certificate has expired");
 }
 
-TEST_CASE("what is missing in a text is said") {
-  const auto root = make_authority("shop", year, today);
-  const auto issued = issue(root, cart, year, today).value();
-  const auto key_ends = issued.find("-----BEGIN CERTIFICATE");
-  const auto own_ends = issued.find("-----BEGIN CERTIFICATE", key_ends + 1);
-  const auto says = [](const std::string& text, const char* part) {
-    const auto read = parse_credentials(text);
-    REQUIRE_FALSE(read);
-    CAPTURE(read.error().message);
-    CHECK(read.error().message.find(part) != std::string::npos);
+TEST_CASE("the error for incomplete PEM credentials names the missing part") {
+  const auto root = create_ca("shop", year, today);
+  const auto issued = issue_certificate(root, cart, year, today).value();
+  const auto key_end = issued.find("-----BEGIN CERTIFICATE");
+  const auto leaf_end = issued.find("-----BEGIN CERTIFICATE", key_end + 1);
+  const auto check_error = [](const std::string& text, const char* expected) {
+    const auto parsed = parse_credentials(text);
+    REQUIRE_FALSE(parsed);
+    CAPTURE(parsed.error().message);
+    CHECK(parsed.error().message.find(expected) != std::string::npos);
   };
-  says("", "no private key");
-  says(issued.substr(key_ends), "no private key");
-  says(issued.substr(0, key_ends), "no certificate of its private key");
-  says(issued.substr(0, own_ends), "no self-signed certificate");
-  says(root, "the cluster's root");
-  CHECK(issue(issued, cart, year, today).error().code == code::invalid_argument);
+  check_error("", "no PEM private key");
+  check_error(issued.substr(key_end), "no PEM private key");
+  check_error(issued.substr(0, key_end), "no certificate matches the private key");
+  check_error(issued.substr(0, leaf_end), "no self-signed CA certificate");
+  check_error(root, "the cluster's CA certificate");
+  CHECK(issue_certificate(issued, cart, year, today).error().code == code::invalid_argument);
 }
 
-TEST_CASE("a secret is for its owner only, and for the group if root owns it") {
+TEST_CASE("a secret file is private if only its owner can read it, or also its group if root owns it") {
   constexpr std::uint32_t root = 0, pod = 65534;
   CHECK(is_private({pod, pod, 0600}, pod));
-  CHECK(is_private({root, pod, 0440}, pod));  // a Kubernetes Secret with fsGroup
+  CHECK(is_private({root, pod, 0440}, pod));  // A Kubernetes Secret with fsGroup.
   CHECK(is_private({root, pod, 0640}, root));
   CHECK(is_private({root, root, 0440}, pod));
   CHECK_FALSE(is_private({root, root, 0640}, root));
@@ -89,42 +94,42 @@ TEST_CASE("a secret is for its owner only, and for the group if root owns it") {
     CHECK_FALSE(is_private({root, pod, mode}, pod));
 }
 
-TEST_CASE("credentials load from the three files of a Secret, whose updates are noticed") {
+TEST_CASE("credentials are loaded from the three files of a Secret and updates are detected") {
   const auto root = test::test_certificate::root();
-  const auto issuer = root.issue({.common_name = "issuer", .seconds = 600, .is_ca = true});
+  const auto issuer = root.issue({.common_name = "issuer", .validity_seconds = 600, .is_ca = true});
   const auto leaf = issuer.issue({"URI:" + to_string(cart)});
   test::secret_volume secret;
   secret.update(leaf.key_pem, leaf.pem + issuer.pem, root.pem);
   const auto loaded = read_credentials(secret.files()).value();
-  CHECK(loaded.who == cart);
-  CHECK(check(loaded, std::time(nullptr)));
-  CHECK(loaded.ends == end_of(*issuer.x509));
+  CHECK(loaded.subject == cart);
+  CHECK(verify_chain(loaded, std::time(nullptr)));
+  CHECK(loaded.not_after == expiry_of(*issuer.x509));
   CHECK(version_of(secret.files()) == loaded.version);
 
   const auto is_trusted = [&] {
-    return bool(check(read_credentials(secret.files()).value(), std::time(nullptr)));
+    return bool(verify_chain(read_credentials(secret.files()).value(), std::time(nullptr)));
   };
-  secret.update(leaf.key_pem, leaf.pem, issuer.pem);  // the CA file may hold an intermediate
+  secret.update(leaf.key_pem, leaf.pem, issuer.pem);  // The CA file may hold an intermediate CA.
   CHECK(version_of(secret.files()) != loaded.version);
   CHECK(is_trusted());
   secret.update(leaf.key_pem, leaf.pem + issuer.pem + root.pem, test::test_certificate::root().pem);
-  CHECK_FALSE(is_trusted());  // only the CA file is trusted
+  CHECK_FALSE(is_trusted());  // A root CA in the certificate file is not trusted unless the CA file lists it.
   const auto weak = root.issue({.alt_names = "URI:" + to_string(cart), .rsa_bits = 1024});
   secret.update(weak.key_pem, weak.pem, root.pem);
   CHECK_FALSE(is_trusted());
 }
 
-TEST_CASE("a mismatched key, an exposed key and a CA file that anyone can change are refused") {
+TEST_CASE("a mismatched or exposed key and a world-writable CA file are rejected") {
   namespace fs = std::filesystem;
   const auto root = test::test_certificate::root();
   const auto leaf = root.issue({"URI:" + to_string(cart)});
   test::secret_volume secret;
   const auto files = secret.files();
-  const auto fails_with = [&](const std::string& part) {
-    return read_credentials(files).error().message.find(part) != std::string::npos;
+  const auto fails_with = [&](const std::string& expected) {
+    return read_credentials(files).error().message.find(expected) != std::string::npos;
   };
   secret.update(root.issue({}).key_pem, leaf.pem, root.pem);
-  CHECK(fails_with("tls.key: there is no certificate of its private key"));
+  CHECK(fails_with("tls.key: no certificate matches the private key"));
   secret.update(leaf.key_pem, leaf.pem + leaf.key_pem, root.pem);
   CHECK(fails_with("tls.crt has mode 0444"));
   secret.update(leaf.key_pem, leaf.pem, root.pem);

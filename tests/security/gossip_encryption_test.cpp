@@ -1,5 +1,5 @@
-// Sealed gossip between cores, in virtual time and without sockets: what an outsider can do (nothing), and
-// what changes of keys do to nodes that are there, away, or apart.
+// Tests for gossip encryption on a simulated network. They cover attacks by outsiders, and key rotation while
+// nodes are running, stopped or partitioned.
 #include <map>
 #include <set>
 #include <string>
@@ -8,232 +8,242 @@
 
 #include <doctest/doctest.h>
 
-#include "security/sealed_world_fixture.hpp"
+#include "security/simulated_network_fixture.hpp"
 
 using namespace troupe;
 using namespace troupe::test;
 
-TEST_CASE("forged, altered, cut, repeated, foreign and unsealed packets change nothing") {
-  const auto keys = ring_of({1});
-  world all(3, keys);
-  REQUIRE(all.eventually([&] { return all.all_know(3); }));
-  all.run(3s);
-  while (!all.under_way.empty()) all.run(1ms);
-  auto& victim = *all.peers.at(1);
+TEST_CASE("membership ignores forged, altered, truncated, replayed, unencrypted and foreign packets") {
+  const auto keys = keyring_of({1});
+  simulated_network network(3, keys);
+  REQUIRE(network.eventually([&] { return network.all_see(3); }));
+  network.run(3s);
+  while (!network.in_flight.empty()) network.run(1ms);
+  auto& victim = *network.peers.at(1);
   const auto before = victim.view();
-  const auto recorded = all.recorded;
-  const auto somebody = *parse_endpoint("10.9.9.9:9");
-  const auto nothing_after = [&](const char* what, const bytes& packet) {
-    all.receive(victim, packet, somebody);
-    CHECK_MESSAGE(victim.view() == before, what);
-    CHECK_MESSAGE(all.under_way.empty(), what);
-    all.under_way.clear();
+  const auto recorded = network.recorded;
+  const auto attacker_address = *parse_endpoint("10.9.9.9:9");
+  const auto check_ignored = [&](const char* label, const bytes& packet) {
+    network.receive(victim, packet, attacker_address);
+    CHECK_MESSAGE(victim.view() == before, label);
+    CHECK_MESSAGE(network.in_flight.empty(), label);
+    network.in_flight.clear();
   };
 
-  const bytes* real = nullptr;
-  for (const auto& one : recorded) {
-    nothing_after("recorded", one.packet);
-    if (one.to == victim.address) real = &one.packet;
+  const bytes* genuine = nullptr;
+  for (const auto& datagram : recorded) {
+    check_ignored("recorded", datagram.packet);
+    if (datagram.to == victim.address) genuine = &datagram.packet;
   }
-  REQUIRE(real != nullptr);
-  CHECK(victim.counted("gossip_replayed") > 0);
-  CHECK(victim.counted("gossip_misdirected") + victim.counted("gossip_forged") > 0);
-  for (std::size_t size = 0; size < real->size(); ++size)
-    nothing_after("cut", {real->begin(), real->begin() + static_cast<std::ptrdiff_t>(size)});
-  for (std::size_t i = 0; i < real->size(); ++i) {
-    auto altered = *real;
+  REQUIRE(genuine != nullptr);
+  CHECK(victim.counter("gossip_replayed") > 0);
+  CHECK(victim.counter("gossip_misdirected") + victim.counter("gossip_forged") > 0);
+  for (std::size_t size = 0; size < genuine->size(); ++size)
+    check_ignored("truncated", {genuine->begin(), genuine->begin() + static_cast<std::ptrdiff_t>(size)});
+  for (std::size_t i = 0; i < genuine->size(); ++i) {
+    auto altered = *genuine;
     altered[i] ^= std::byte{0x10};
-    nothing_after("altered", altered);
+    check_ignored("altered", altered);
   }
 
-  // A stranger who knows how: right words, wrong key; right key, wrong cluster; no key at all.
-  membership::packet lie;
-  lie.kind = membership::packet_kind::gossip;
-  lie.from = all.peers.at(0)->self;
-  lie.from_address = all.peers.at(0)->address;
+  // Send a well-formed update with the wrong key, for the wrong cluster, and without a key.
+  membership::packet forged;
+  forged.kind = membership::packet_kind::gossip;
+  forged.from = network.peers.at(0)->self;
+  forged.from_address = network.peers.at(0)->address;
   membership::update dead;
-  dead.subject = all.peers.at(2)->self;
+  dead.subject = network.peers.at(2)->self;
   dead.incarnation = 99;
   dead.state = membership::state::dead;
   dead.attributes = membership::make_attributes("n2", address_of(2));
-  dead.reporter = lie.from.node;
-  lie.updates = {dead};
-  const auto told = [&](security::keyring with, const std::string& of) {
-    peer liar(0, 5000, std::move(with), all.now, of);
-    return liar.seal->seal(membership::encode(lie, membership::cluster_hash(of)), victim.self);
+  dead.reporter = forged.from.node;
+  forged.updates = {dead};
+  const auto encrypt_forged = [&](security::keyring sender_keys, const std::string& cluster_name) {
+    peer forger(0, 5000, std::move(sender_keys), network.now, cluster_name);
+    return forger.encryption->encrypt(membership::encode(forged, membership::cluster_hash(cluster_name)),
+                                      victim.self);
   };
-  const auto unknown = victim.counted("gossip_unknown_keys");
-  nothing_after("another key", told(ring_of({9}), cluster));
-  nothing_after("another cluster", told(keys, "another"));
-  nothing_after("no key", told({}, cluster));
-  CHECK(victim.counted("gossip_unknown_keys") == 1 + unknown);
-  CHECK(victim.counted("gossip_plaintext_rejected") > 0);
-  // It would have been believed.
-  all.receive(victim, told(keys, cluster), somebody);
+  const auto unknown_keys_before = victim.counter("gossip_unknown_keys");
+  check_ignored("another key", encrypt_forged(keyring_of({9}), cluster));
+  check_ignored("another cluster", encrypt_forged(keys, "another"));
+  check_ignored("no key", encrypt_forged({}, cluster));
+  CHECK(victim.counter("gossip_unknown_keys") == 1 + unknown_keys_before);
+  CHECK(victim.counter("gossip_plaintext_rejected") > 0);
+  // With the right key and cluster, the same update is accepted.
+  network.receive(victim, encrypt_forged(keys, cluster), attacker_address);
   CHECK(victim.view() != before);
 }
 
-TEST_CASE("what was recorded before a restart teaches the restarted node nothing") {
-  const auto keys = ring_of({1});
-  world all(3, keys);
-  REQUIRE(all.eventually([&] { return all.all_know(3); }));
-  all.run(3s);
-  const auto recorded = all.recorded;
-  all.end(0);
-  all.end(1);
-  all.end(2);
-  all.under_way.clear();
-  peer fresh(1, 9000, keys, all.now);
+TEST_CASE("a restarted node ignores packets that were recorded before its restart") {
+  const auto keys = keyring_of({1});
+  simulated_network network(3, keys);
+  REQUIRE(network.eventually([&] { return network.all_see(3); }));
+  network.run(3s);
+  const auto recorded = network.recorded;
+  network.stop(0);
+  network.stop(1);
+  network.stop(2);
+  network.in_flight.clear();
+  peer restarted(1, 9000, keys, network.now);
   const auto view = [&] {
-    const auto text = fresh.view();
+    const auto text = restarted.view();
     return text.substr(0, text.rfind('\n'));
   };
   const auto before = view();
-  for (const auto& one : recorded) all.receive(fresh, one.packet, one.from);
+  for (const auto& datagram : recorded) network.receive(restarted, datagram.packet, datagram.from);
   CHECK(view() == before);
-  CHECK(fresh.core->members().size() == 1);
+  CHECK(restarted.swim->members().size() == 1);
 }
 
-TEST_CASE(
-    "keys change under traffic and loss: nobody is suspected, and no packet is lost for lack of a key") {
-  const auto keys = ring_of({1});
-  world all(5, keys);
-  REQUIRE(all.eventually([&] { return all.all_know(5); }));
-  const auto quiet = all.suspicions();
-  REQUIRE(all.order(0, keys, "install " + key_of(2).to_text()));
-  REQUIRE(all.eventually([&] { return all.all_say(id_of(2), "held"); }, 10s));
-  CHECK(all.all_say(id_of(1), "primary"));
-  REQUIRE(all.order(3, keys, "use " + id_of(2)));
-  REQUIRE(all.eventually([&] { return all.all_say(id_of(2), "primary"); }, 10s));
-  REQUIRE(all.order(4, keys, "retire " + id_of(1)));  // still taken under the old key, which is held there
-  REQUIRE(all.eventually([&] { return all.all_say(id_of(1), "retired"); }, 10s));
-  all.run(10s);
-  CHECK(all.suspicions() == quiet);
-  CHECK(all.sum("gossip_unknown_keys") == 0);
-  CHECK(all.all_know(5));
+TEST_CASE("key rotation causes neither suspicions nor packets with an unknown key") {
+  const auto keys = keyring_of({1});
+  simulated_network network(5, keys);
+  REQUIRE(network.eventually([&] { return network.all_see(5); }));
+  const auto suspicions_before = network.suspicions();
+  REQUIRE(network.run_command(0, keys, "install " + key_of(2).to_text()));
+  REQUIRE(network.eventually([&] { return network.all_report(id_of(2), "held"); }, 10s));
+  CHECK(network.all_report(id_of(1), "primary"));
+  REQUIRE(network.run_command(3, keys, "use " + id_of(2)));
+  REQUIRE(network.eventually([&] { return network.all_report(id_of(2), "primary"); }, 10s));
+  // The old key is no longer primary, but it can still encrypt the command that retires it.
+  REQUIRE(network.run_command(4, keys, "retire " + id_of(1)));
+  REQUIRE(network.eventually([&] { return network.all_report(id_of(1), "retired"); }, 10s));
+  network.run(10s);
+  CHECK(network.suspicions() == suspicions_before);
+  CHECK(network.counter_sum("gossip_unknown_keys") == 0);
+  CHECK(network.all_see(5));
 
-  // And twice more, while a tenth of all packets is lost.
-  all.loss = .1;
-  auto operators = ring_of({2});
+  // Rotate twice more with 10% packet loss.
+  network.loss = .1;
+  auto operator_keys = keyring_of({2});
   for (const auto next : {std::uint8_t{3}, std::uint8_t{4}}) {
-    REQUIRE(all.order(1, operators, "install " + key_of(next).to_text()));
-    REQUIRE(all.eventually([&] { return all.all_say(id_of(next), "held"); }, 20s));
-    REQUIRE(all.order(2, operators, "use " + id_of(next)));
-    REQUIRE(all.eventually([&] { return all.all_say(id_of(next), "primary"); }, 20s));
-    operators = ring_of({next});
+    REQUIRE(network.run_command(1, operator_keys, "install " + key_of(next).to_text()));
+    REQUIRE(network.eventually([&] { return network.all_report(id_of(next), "held"); }, 20s));
+    REQUIRE(network.run_command(2, operator_keys, "use " + id_of(next)));
+    REQUIRE(network.eventually([&] { return network.all_report(id_of(next), "primary"); }, 20s));
+    operator_keys = keyring_of({next});
   }
-  all.loss = 0;
-  REQUIRE(all.eventually([&] { return all.all_know(5); }));
-  CHECK(all.sum("gossip_unknown_keys") == 0);
+  network.loss = 0;
+  REQUIRE(network.eventually([&] { return network.all_see(5); }));
+  CHECK(network.counter_sum("gossip_unknown_keys") == 0);
 }
 
-TEST_CASE("orders are taken from whoever has a held key, and from nobody else") {
-  const auto keys = ring_of({1});
-  world all(2, keys);
-  REQUIRE(all.eventually([&] { return all.all_know(2); }));
-  const auto order = [&](const security::keyring& with, const std::string& text) {
-    const auto done = all.order(0, with, text);
-    return done ? code::ok : done.error().code;
+TEST_CASE("a keyring command is accepted only if it is encrypted with a held key") {
+  const auto keys = keyring_of({1});
+  simulated_network network(2, keys);
+  REQUIRE(network.eventually([&] { return network.all_see(2); }));
+  const auto run_command = [&](const security::keyring& command_keys, const std::string& command) {
+    const auto status = network.run_command(0, command_keys, command);
+    return status ? code::ok : status.error().code;
   };
-  CHECK(order(ring_of({9}), "install " + key_of(2).to_text()) == code::unauthenticated);
-  CHECK(order(keys, "install") == code::invalid_argument);
-  CHECK(order(keys, "install " + key_of(2).to_text() + " now") == code::invalid_argument);
-  CHECK(order(keys, "use " + id_of(7)) == code::not_found);
-  CHECK(order(keys, "use x") == code::invalid_argument);
-  CHECK(order(keys, "retire " + id_of(1)) == code::failed_precondition);
-  CHECK(all.peers.at(0)->seal->keys().entries().size() == 1);
-  REQUIRE(order(keys, "install " + key_of(2).to_text()) == code::ok);
-  REQUIRE(order(keys, "use " + id_of(2)) == code::ok);
-  REQUIRE(order(keys, "retire " + id_of(1)) == code::ok);
-  CHECK(order(keys, "install " + key_of(3).to_text()) == code::unauthenticated);
+  CHECK(run_command(keyring_of({9}), "install " + key_of(2).to_text()) == code::unauthenticated);
+  CHECK(run_command(keys, "install") == code::invalid_argument);
+  CHECK(run_command(keys, "install " + key_of(2).to_text() + " now") == code::invalid_argument);
+  CHECK(run_command(keys, "use " + id_of(7)) == code::not_found);
+  CHECK(run_command(keys, "use x") == code::invalid_argument);
+  CHECK(run_command(keys, "retire " + id_of(1)) == code::failed_precondition);
+  CHECK(network.peers.at(0)->encryption->keys().entries().size() == 1);
+  REQUIRE(run_command(keys, "install " + key_of(2).to_text()) == code::ok);
+  REQUIRE(run_command(keys, "use " + id_of(2)) == code::ok);
+  REQUIRE(run_command(keys, "retire " + id_of(1)) == code::ok);
+  CHECK(run_command(keys, "install " + key_of(3).to_text()) == code::unauthenticated);
 
-  // One order, given to another node, and given twice.
-  security::packet_aead seal(cluster, security::draw_salt(), 1);
-  const std::string text = "install " + key_of(4).to_text();
-  const auto with = ring_of({2});
-  auto& first = *all.peers.at(0);
-  const auto sealed =
-      seal.seal(*with.primary(), security::content::order, security::recipient::of(first.self), 0,
-                {reinterpret_cast<const std::byte*>(text.data()), text.size()});
-  CHECK_FALSE(all.peers.at(1)->seal->obey(sealed, today));
-  CHECK(first.seal->obey(sealed, today));
-  const auto again = first.seal->obey(sealed, today);
-  REQUIRE_FALSE(again);
-  CHECK(again.error().message.find("heard before") != std::string::npos);
-  peer open(7, 1, {}, all.now);
-  CHECK(open.seal->obey(sealed, today).error().code == code::failed_precondition);
+  // A command works only on the node that it was encrypted for, and only once.
+  security::packet_aead aead(cluster, security::generate_salt(), 1);
+  const std::string command = "install " + key_of(4).to_text();
+  const auto command_keys = keyring_of({2});
+  auto& target = *network.peers.at(0);
+  const auto encrypted = aead.seal(*command_keys.primary(), security::content_type::command,
+                                   security::recipient::for_node(target.self), 0,
+                                   {reinterpret_cast<const std::byte*>(command.data()), command.size()});
+  CHECK_FALSE(network.peers.at(1)->encryption->run_command(encrypted, today));
+  CHECK(target.encryption->run_command(encrypted, today));
+  const auto replayed = target.encryption->run_command(encrypted, today);
+  REQUIRE_FALSE(replayed);
+  CHECK(replayed.error().message.find("the message is a replay") != std::string::npos);
+  peer keyless(7, 1, {}, network.now);
+  CHECK(keyless.encryption->run_command(encrypted, today).error().code == code::failed_precondition);
 }
 
-TEST_CASE("a node that was down while the keys changed comes back by itself") {
-  const auto keys = ring_of({1});
-  for (const bool knew_of_it : {false, true}) {
-    CAPTURE(knew_of_it);
-    world all(3, keys);
-    REQUIRE(all.eventually([&] { return all.all_know(3); }));
-    if (knew_of_it) {
-      REQUIRE(all.order(0, keys, "install " + key_of(2).to_text()));
-      REQUIRE(all.eventually([&] { return all.all_say(id_of(2), "held"); }));
+TEST_CASE("a node that was down during a key rotation rejoins automatically") {
+  const auto keys = keyring_of({1});
+  for (const bool has_new_key : {false, true}) {
+    CAPTURE(has_new_key);
+    simulated_network network(3, keys);
+    REQUIRE(network.eventually([&] { return network.all_see(3); }));
+    if (has_new_key) {
+      REQUIRE(network.run_command(0, keys, "install " + key_of(2).to_text()));
+      REQUIRE(network.eventually([&] { return network.all_report(id_of(2), "held"); }));
     }
-    all.end(2);
-    all.run(10s);
-    if (!knew_of_it) REQUIRE(all.order(0, keys, "install " + key_of(2).to_text()));
-    REQUIRE(all.eventually([&] { return all.all_say(id_of(2), "held"); }));
-    REQUIRE(all.order(0, keys, "use " + id_of(2)));
-    REQUIRE(all.eventually([&] { return all.all_say(id_of(2), "primary"); }));
-    REQUIRE(all.order(0, ring_of({2}), "retire " + id_of(1)));
-    REQUIRE(all.eventually([&] { return all.all_say(id_of(1), "retired"); }));
-    all.start(2, knew_of_it ? ring_of({1, 2}) : keys);
-    CHECK(all.eventually([&] { return all.all_know(3) && all.all_say(id_of(2), "primary"); }, 5s));
-    CHECK(all.sum("gossip_retired_key_messages") > 0);
+    network.stop(2);
+    network.run(10s);
+    if (!has_new_key) REQUIRE(network.run_command(0, keys, "install " + key_of(2).to_text()));
+    REQUIRE(network.eventually([&] { return network.all_report(id_of(2), "held"); }));
+    REQUIRE(network.run_command(0, keys, "use " + id_of(2)));
+    REQUIRE(network.eventually([&] { return network.all_report(id_of(2), "primary"); }));
+    REQUIRE(network.run_command(0, keyring_of({2}), "retire " + id_of(1)));
+    REQUIRE(network.eventually([&] { return network.all_report(id_of(1), "retired"); }));
+    network.start(2, has_new_key ? keyring_of({1, 2}) : keys);
+    CHECK(network.eventually([&] { return network.all_see(3) && network.all_report(id_of(2), "primary"); },
+                             5s));
+    CHECK(network.counter_sum("gossip_retired_key_messages") > 0);
   }
 }
 
-TEST_CASE("a key that is called stolen lets nobody back, until the node is given the new one by hand") {
-  const auto keys = ring_of({1});
-  world all(3, keys);
-  REQUIRE(all.eventually([&] { return all.all_know(3); }));
-  all.end(2);
-  all.run(10s);
-  REQUIRE(all.order(0, keys, "install " + key_of(2).to_text()));
-  REQUIRE(all.eventually([&] { return all.all_say(id_of(2), "held"); }));
-  REQUIRE(all.order(0, keys, "use " + id_of(2)));
-  REQUIRE(all.order(0, ring_of({2}), "retire " + id_of(1) + " compromised"));
-  REQUIRE(all.eventually([&] { return all.all_say(id_of(1), "forgotten"); }));
-  all.start(2, keys);
-  all.run(20s);
-  CHECK_FALSE(all.peers.at(2)->core->joined());
-  CHECK(all.sum("gossip_forgotten_keys") > 0);
-  all.end(2);
-  all.start(2, ring_of({2}));
-  CHECK(all.eventually([&] { return all.all_know(3) && all.all_say(id_of(1), "forgotten"); }, 5s));
-  // A node that had heard of the new key before it went needs no help: it tries what it has.
-  all.end(2);
-  all.run(5s);
-  all.start(2, ring_of({1, 2}));
-  CHECK(all.eventually([&] { return all.all_know(3) && all.all_say(id_of(1), "forgotten"); }, 10s));
+TEST_CASE("a node that has only a compromised key cannot rejoin until it is given the new key") {
+  const auto keys = keyring_of({1});
+  simulated_network network(3, keys);
+  REQUIRE(network.eventually([&] { return network.all_see(3); }));
+  network.stop(2);
+  network.run(10s);
+  REQUIRE(network.run_command(0, keys, "install " + key_of(2).to_text()));
+  REQUIRE(network.eventually([&] { return network.all_report(id_of(2), "held"); }));
+  REQUIRE(network.run_command(0, keys, "use " + id_of(2)));
+  REQUIRE(network.run_command(0, keyring_of({2}), "retire " + id_of(1) + " compromised"));
+  REQUIRE(network.eventually([&] { return network.all_report(id_of(1), "forgotten"); }));
+  network.start(2, keys);
+  network.run(20s);
+  CHECK_FALSE(network.peers.at(2)->swim->has_joined());
+  CHECK(network.counter_sum("gossip_forgotten_keys") > 0);
+  network.stop(2);
+  network.start(2, keyring_of({2}));
+  CHECK(network.eventually([&] { return network.all_see(3) && network.all_report(id_of(1), "forgotten"); },
+                           5s));
+  // A node whose primary key is the compromised one, but which also has the new key, rejoins by trying each
+  // of its keys.
+  network.stop(2);
+  network.run(5s);
+  network.start(2, keyring_of({1, 2}));
+  CHECK(network.eventually([&] { return network.all_see(3) && network.all_report(id_of(1), "forgotten"); },
+                           10s));
 }
 
-TEST_CASE("two halves that changed keys on their own while they were apart find together again") {
-  const auto keys = ring_of({1});
-  world all(4, keys);
-  REQUIRE(all.eventually([&] { return all.all_know(4); }));
-  const auto half = [](const endpoint& where) { return where == address_of(0) || where == address_of(1); };
-  all.cut = [&](const endpoint& a, const endpoint& b) { return half(a) != half(b); };
-  all.run(30s);
-  CHECK(all.all_know(2));
+TEST_CASE("a partition heals after both sides have rotated keys independently") {
+  const auto keys = keyring_of({1});
+  simulated_network network(4, keys);
+  REQUIRE(network.eventually([&] { return network.all_see(4); }));
+  const auto is_in_first_half = [](const endpoint& address) {
+    return address == address_of(0) || address == address_of(1);
+  };
+  network.is_partitioned = [&](const endpoint& a, const endpoint& b) {
+    return is_in_first_half(a) != is_in_first_half(b);
+  };
+  network.run(30s);
+  CHECK(network.all_see(2));
   for (const auto& [node, next] : {std::pair<std::size_t, std::uint8_t>{0, 2}, {2, 3}}) {
-    REQUIRE(all.order(node, keys, "install " + key_of(next).to_text()));
-    all.run(3s);
-    REQUIRE(all.order(node, keys, "use " + id_of(next)));
-    all.run(3s);
-    REQUIRE(all.order(node, ring_of({next}), "retire " + id_of(1)));
-    all.run(3s);
+    REQUIRE(network.run_command(node, keys, "install " + key_of(next).to_text()));
+    network.run(3s);
+    REQUIRE(network.run_command(node, keys, "use " + id_of(next)));
+    network.run(3s);
+    REQUIRE(network.run_command(node, keyring_of({next}), "retire " + id_of(1)));
+    network.run(3s);
   }
-  all.cut = [](auto&, auto&) { return false; };
-  const auto healed = all.now;
-  CHECK(all.eventually([&] { return all.all_know(4); }, 60s));
-  CHECK(all.now - healed < 5s);
-  CHECK(all.eventually([&] { return all.all_say(id_of(1), "retired"); }, 5s));
-  const auto first = all.peers.at(0)->seal->keys().primary()->id;
-  for (const auto& [number, each] : all.peers) CHECK(each->seal->keys().primary()->id == first);
+  network.is_partitioned = [](auto&, auto&) { return false; };
+  const auto healed_at = network.now;
+  CHECK(network.eventually([&] { return network.all_see(4); }, 60s));
+  CHECK(network.now - healed_at < 5s);
+  CHECK(network.eventually([&] { return network.all_report(id_of(1), "retired"); }, 5s));
+  const auto primary_id = network.peers.at(0)->encryption->keys().primary()->id;
+  for (const auto& [number, member] : network.peers)
+    CHECK(member->encryption->keys().primary()->id == primary_id);
 }

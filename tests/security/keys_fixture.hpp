@@ -1,4 +1,4 @@
-// Keys that are told apart by the byte that fills them, rings of them, and the day of all tests.
+// Deterministic keys and keyrings for tests. Each key consists of one repeated byte, which identifies it.
 #pragma once
 
 #include <array>
@@ -13,7 +13,7 @@
 
 namespace troupe::test {
 
-constexpr std::uint64_t today = 1'800'000'000;  // seconds since 1970
+constexpr std::uint64_t today = 1'800'000'000;  // Unix time in seconds.
 
 inline security::key key_of(std::uint8_t fill) {
   std::array<std::uint8_t, security::key::bytes> secret;
@@ -21,10 +21,10 @@ inline security::key key_of(std::uint8_t fill) {
   return security::key(secret);
 }
 
-inline security::keyring ring_of(const std::vector<std::uint8_t>& fills) {
-  security::keyring made;
-  for (const auto fill : fills) REQUIRE(made.install(key_of(fill)));
-  return made;
+inline security::keyring keyring_of(const std::vector<std::uint8_t>& fills) {
+  security::keyring keys;
+  for (const auto fill : fills) REQUIRE(keys.install(key_of(fill)));
+  return keys;
 }
 
 inline std::string id_of(std::uint8_t fill) { return to_string(key_of(fill).id()); }

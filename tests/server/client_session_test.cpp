@@ -1,4 +1,4 @@
-// Who sends requests, and what becomes of them when it has gone.
+// Tests of `client_session`: cancelling the requests of a client connection, and counting them per service.
 #include "server/client_session.hpp"
 
 #include <doctest/doctest.h>
@@ -8,39 +8,40 @@
 
 using namespace troupe;
 using namespace troupe::server;
-using troupe::server::test::arrives;
 using troupe::server::test::failure_of;
+using troupe::server::test::make_request;
 
-TEST_CASE("a caller cancels one attempt of its own, and all of them when its link is gone") {
+TEST_CASE("a session cancels one attempt on request and all attempts when its connection closes") {
   const time_point now{1000s};
-  const auto one = arrives({.attempt = 1}, now), two = arrives({.attempt = 2}, now);
-  client_session it;
-  for (const auto* each : {&one, &two}) {
-    (*each)->notes.from = &it;
-    it.under_way.add(**each);
+  const auto first = make_request({.attempt = 1}, now), second = make_request({.attempt = 2}, now);
+  client_session session;
+  for (const auto* request : {&first, &second}) {
+    (*request)->dispatch.session = &session;
+    session.requests.add(**request);
   }
-  it.cancel({2});
-  it.cancel({7});
-  CHECK_FALSE(one->cancelled());
-  CHECK(two->cancelled());
-  CHECK(two->notes.from == &it);  // it is answered all the same
+  session.cancel({2});
+  session.cancel({7});
+  CHECK_FALSE(first->cancelled());
+  CHECK(second->cancelled());
+  // A cancelled request stays attached to its session, because the client still gets a response.
+  CHECK(second->dispatch.session == &session);
   request_list orphans;
-  it.cut(orphans);
-  CHECK(one->cancelled());
-  CHECK(one->notes.from == nullptr);
-  CHECK(two->notes.from == nullptr);
-  CHECK(it.under_way.take_one() == nullptr);
-  int left = 0;
-  while (orphans.take_one() != nullptr) ++left;
-  CHECK(left == 2);
+  session.detach_all(orphans);
+  CHECK(first->cancelled());
+  CHECK(first->dispatch.session == nullptr);
+  CHECK(second->dispatch.session == nullptr);
+  CHECK(session.requests.pop_front() == nullptr);
+  int orphan_count = 0;
+  while (orphans.pop_front() != nullptr) ++orphan_count;
+  CHECK(orphan_count == 2);
 }
 
-TEST_CASE("what a caller has in flight is counted service by service") {
+TEST_CASE("a session counts its requests in flight per service") {
   const hosted_service cart({.name = "shop.Cart"}), stock({.name = "shop.Stock"});
-  client_session it;
-  ++it.in_flight_of(&cart);
-  ++it.in_flight_of(&stock);
-  ++it.in_flight_of(&cart);
-  CHECK(it.in_flight_of(&cart) == 2);
-  CHECK(it.in_flight_of(&stock) == 1);
+  client_session session;
+  ++session.in_flight_of(&cart);
+  ++session.in_flight_of(&stock);
+  ++session.in_flight_of(&cart);
+  CHECK(session.in_flight_of(&cart) == 2);
+  CHECK(session.in_flight_of(&stock) == 1);
 }

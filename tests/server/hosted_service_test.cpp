@@ -1,4 +1,4 @@
-// The server's record of a service, and what the outside sees of it.
+// Tests of `hosted_service`: status reports, lookup by name, and the choice among several instances.
 #include "server/hosted_service.hpp"
 
 #include <caf/event_based_actor.hpp>
@@ -9,53 +9,54 @@
 using namespace troupe;
 using namespace troupe::server;
 
-TEST_CASE("a report has the service's counters, its times and its restarts") {
-  hosted_service it({.name = "shop.Cart", .interface_id = 7, .how = {.runs_on = placement::thread}});
+TEST_CASE("a service report contains the counters and timings and the number of restarts") {
+  hosted_service service({.name = "shop.Cart", .interface_id = 7, .config = {.runs_on = placement::thread}});
   time_point now{1000s};
-  it.instances[0].life.launched(now);
-  it.instances[0].life.began();
-  (void)it.instances[0].life.died(now);
-  it.core.life().launched(now);
-  it.core.life().began();
+  service.instances[0].lifecycle.on_launch(now);
+  service.instances[0].lifecycle.on_ready();
+  (void)service.instances[0].lifecycle.on_crash(now);
+  service.admission.lifecycle().on_launch(now);
+  service.admission.lifecycle().on_ready();
   admission::admission_controller controller(1000, 1);
   for (int i = 0; i < 3; ++i)
-    (void)controller.admit(it.core, {}, [] { return admission::service_time_estimator::begun{}; });
-  controller.release(it.core, 0, admission::request_outcome::failed);
-  it.core.count_rejection({admission::reject_reason::in_flight_limit});
+    (void)controller.admit(service.admission, {},
+                           [] { return admission::service_time_estimator::started_counts{}; });
+  controller.release(service.admission, 0, admission::request_outcome::failed);
+  service.admission.count_rejection({admission::reject_reason::in_flight_limit});
   for (int i = 0; i < 200; ++i) {
-    it.gauges.times.began(2ms, now);
-    it.gauges.times.ended(30ms, now += 30ms);
+    service.shared_state.estimator.on_start(2ms, now);
+    service.shared_state.estimator.on_complete(30ms, now += 30ms);
   }
-  const auto told = report_of(it, now);
-  CHECK(told.name == "shop.Cart");
-  CHECK(told.interface_id == 7);
-  CHECK(told.runs_on == placement::thread);
-  CHECK(told.in_flight == 2);
-  CHECK(told.queued == 2);
-  CHECK_FALSE(told.congested);
-  CHECK(told.limit == 20'000);
-  CHECK(told.counted.requests == 3);
-  CHECK(told.counted.failed == 1);
-  CHECK(told.counted.total_rejected() == 1);
-  CHECK(told.restarts == 1);
-  CHECK(to_millis(told.queue_delay) == doctest::Approx(2).epsilon(.01));
-  CHECK(to_millis(told.service_time) == doctest::Approx(30).epsilon(.01));
+  const auto report = make_report(service, now);
+  CHECK(report.name == "shop.Cart");
+  CHECK(report.interface_id == 7);
+  CHECK(report.runs_on == placement::thread);
+  CHECK(report.in_flight == 2);
+  CHECK(report.queued == 2);
+  CHECK_FALSE(report.congested);
+  CHECK(report.limit == 20'000);
+  CHECK(report.counters.requests == 3);
+  CHECK(report.counters.failed == 1);
+  CHECK(report.counters.total_rejected() == 1);
+  CHECK(report.restarts == 1);
+  CHECK(to_millis(report.queue_delay) == doctest::Approx(2).epsilon(.01));
+  CHECK(to_millis(report.service_time) == doctest::Approx(30).epsilon(.01));
 }
 
-TEST_CASE("a service is found by its name") {
+TEST_CASE("a service is found by its exact name") {
   service_table table;
   table.emplace("shop.Cart", std::make_unique<hosted_service>(service_spec{.name = "shop.Cart"}));
   CHECK(find_service(table, "shop.Cart") == table.begin()->second.get());
   CHECK(find_service(table, "shop.Car") == nullptr);
 }
 
-TEST_CASE("of several instances the one with the fewest requests gets the next, and who is down gets none") {
-  hosted_service it({.name = "shop.Cart", .how = {.instances = 3}});
-  CHECK(it.core.report({}, 0).workers == 3);
-  CHECK(&it.idlest() == &it.instances[0]);  // nobody is up as yet
+TEST_CASE("the running instance with the fewest requests in flight gets the next request") {
+  hosted_service service({.name = "shop.Cart", .config = {.instances = 3}});
+  CHECK(service.admission.report({}, 0).workers == 3);
+  CHECK(&service.least_loaded_instance() == &service.instances[0]);  // No instance is running yet.
   runtime::actor_runtime engine{1};
-  for (auto i : {1, 2}) it.instances[static_cast<std::size_t>(i)].actor = engine.system().spawn([] {});
-  CHECK(&it.idlest() == &it.instances[1]);
-  it.instances[1].in_flight = 2;
-  CHECK(&it.idlest() == &it.instances[2]);
+  for (auto i : {1, 2}) service.instances[static_cast<std::size_t>(i)].actor = engine.system().spawn([] {});
+  CHECK(&service.least_loaded_instance() == &service.instances[1]);
+  service.instances[1].in_flight = 2;
+  CHECK(&service.least_loaded_instance() == &service.instances[2]);
 }

@@ -1,4 +1,6 @@
-// One request on its way: what it asks, how it ended, and that it always comes back.
+// Tests of `incoming_request`: the fields that admission control reads, the recorded outcome, and the
+// guarantee that an admitted request returns to the server actor for a response, no matter which code drops
+// it.
 #include "server/incoming_request.hpp"
 
 #include <memory>
@@ -14,157 +16,160 @@ namespace {
 
 using namespace troupe;
 using namespace troupe::server;
-using ending = admission::request_outcome;
-using troupe::server::test::arrives;
+using request_outcome = admission::request_outcome;
 using troupe::server::test::failure_of;
+using troupe::server::test::make_request;
 using executed = incoming_request::executed;
 
-struct way {
-  way() {
-    home->open([] {}, [this](outbox::item request) { back.push_back(std::move(request)); });
+struct admitted_request_fixture {
+  admitted_request_fixture() {
+    responses->open([] {}, [this](outbox::owned_request request) { returned.push_back(std::move(request)); });
   }
-  request_ptr admit(const test::request_text& what = {}) {
-    request_ptr request(arrives(what, now).release());
-    request->admit(gauges, home);
+  request_ptr admit(const test::request_params& params = {}) {
+    request_ptr request(make_request(params, now).release());
+    request->admit(shared_state, responses);
     return request;
   }
-  incoming_request& last() { return *back.back(); }
+  incoming_request& last() { return *returned.back(); }
 
   time_point now{1000s};
-  service_shared_state gauges{1};
-  std::shared_ptr<outbox> home = std::make_shared<outbox>();
-  std::vector<std::unique_ptr<incoming_request>> back;
+  service_shared_state shared_state{1};
+  std::shared_ptr<outbox> responses = std::make_shared<outbox>();
+  std::vector<std::unique_ptr<incoming_request>> returned;
 };
 
 }  // namespace
 
-TEST_CASE("a request asks as its caller wrote it") {
+TEST_CASE("a request exposes the admission parameters that its caller set") {
   const time_point now{1000s};
-  const auto it = arrives({.attempt = 9,
-                           .number = 2,
-                           .criticality = rpc::criticality::sheddable,
-                           .bounce_at = 4,
-                           .remaining = 3s},
-                          now);
-  const auto asking = it->as_arriving();
-  CHECK(it->attempt() == attempt_id{9});
-  CHECK(it->deadline() == now + 3s);
-  CHECK(asking.criticality == rpc::criticality::sheddable);
-  CHECK(it->kind() == rpc::attempt_kind::subsequent);
-  CHECK(asking.bounce_at == 4);
-  CHECK(asking.bytes == it->bytes());
-  CHECK(asking.bytes > 0);
+  const auto request = make_request({.attempt = 9,
+                                     .number = 2,
+                                     .criticality = rpc::criticality::sheddable,
+                                     .redirect_threshold = 4,
+                                     .remaining = 3s},
+                                    now);
+  const auto admission_input = request->as_arriving();
+  CHECK(request->attempt() == attempt_id{9});
+  CHECK(request->deadline() == now + 3s);
+  CHECK(admission_input.criticality == rpc::criticality::sheddable);
+  CHECK(request->kind() == rpc::attempt_kind::subsequent);
+  CHECK(admission_input.redirect_threshold == 4);
+  CHECK(admission_input.bytes == request->bytes());
+  CHECK(admission_input.bytes > 0);
 }
 
-TEST_CASE("a request that was let in comes back from wherever it is dropped, and says how it ended") {
-  way it;
-  SUBCASE("before its turn") {
-    it.admit().reset();
-    REQUIRE(it.back.size() == 1);
-    CHECK(it.last().ending() == ending::expired);
-    CHECK_FALSE(it.last().was_completed());
-    CHECK(failure_of(it.last()).code == code::unavailable);
-    CHECK(failure_of(it.last()).how == wire::ending::refused);
+TEST_CASE("an admitted request returns to the server with its outcome wherever it is dropped") {
+  admitted_request_fixture fixture;
+  SUBCASE("it is dropped before execution") {
+    fixture.admit().reset();
+    REQUIRE(fixture.returned.size() == 1);
+    CHECK(fixture.last().admission_outcome() == request_outcome::expired);
+    CHECK_FALSE(fixture.last().was_completed());
+    CHECK(failure_of(fixture.last()).code == code::unavailable);
+    CHECK(failure_of(fixture.last()).status == wire::execution_status::rejected);
   }
-  SUBCASE("in the middle of its execution") {
-    SUBCASE("by a node that stops") { it.gauges.stopping = true; }
-    SUBCASE("by a service that dies") {}
-    auto request = it.admit();
-    CHECK(request->take_turn(nullptr, it.now + 1ms));
-    CHECK(it.gauges.times.under_way().serving == 1);
+  SUBCASE("it is dropped during execution") {
+    SUBCASE("the node is stopping") { fixture.shared_state.stopping = true; }
+    SUBCASE("the service has crashed") {}
+    auto request = fixture.admit();
+    CHECK(request->try_start(nullptr, fixture.now + 1ms));
+    CHECK(fixture.shared_state.estimator.in_progress().total == 1);
     request.reset();
-    REQUIRE(it.back.size() == 1);
-    CHECK(it.gauges.times.under_way().serving == 0);
-    CHECK(it.last().ending() == ending::failed);
-    CHECK_FALSE(it.last().was_completed());
-    // Only the first may go on elsewhere: the other one might end its next service as well.
-    CHECK(failure_of(it.last()).how ==
-          (it.gauges.stopping ? wire::ending::abandoned : wire::ending::executed));
+    REQUIRE(fixture.returned.size() == 1);
+    CHECK(fixture.shared_state.estimator.in_progress().total == 0);
+    CHECK(fixture.last().admission_outcome() == request_outcome::failed);
+    CHECK_FALSE(fixture.last().was_completed());
+    // A request that a shutdown interrupted is `abandoned`, so it may be retried on another replica. A
+    // request that was running during a crash is `executed`, because a retry might crash the next replica
+    // too.
+    CHECK(failure_of(fixture.last()).status == (fixture.shared_state.stopping
+                                                    ? wire::execution_status::abandoned
+                                                    : wire::execution_status::executed));
   }
-  SUBCASE("executed, with results") {
-    auto request = it.admit();
-    CHECK(request->take_turn(nullptr, it.now + 2ms));
-    request->complete(request->began(), it.now + 5ms);
+  SUBCASE("it completes with results") {
+    auto request = fixture.admit();
+    CHECK(request->try_start(nullptr, fixture.now + 2ms));
+    request->complete(request->execution_start(), fixture.now + 5ms);
     request.reset();
-    CHECK(it.last().ending() == ending::succeeded);
-    CHECK(it.last().was_completed());
-    CHECK(it.last().spent().waited == 2ms);
-    CHECK(it.last().spent().worked == 3ms);
-    CHECK(it.last().spent().awaited == 0ms);
+    CHECK(fixture.last().admission_outcome() == request_outcome::succeeded);
+    CHECK(fixture.last().was_completed());
+    CHECK(fixture.last().timings().queued == 2ms);
+    CHECK(fixture.last().timings().executing == 3ms);
+    CHECK(fixture.last().timings().suspended == 0ms);
   }
-  SUBCASE("executed, with an error") {
-    auto request = it.admit();
-    CHECK(request->take_turn(nullptr, it.now));
+  SUBCASE("it completes with an error") {
+    auto request = fixture.admit();
+    CHECK(request->try_start(nullptr, fixture.now));
     request->fail(code::not_found, "no such cart", executed::yes);
-    request->complete(request->began(), it.now);
+    request->complete(request->execution_start(), fixture.now);
     request.reset();
-    CHECK(it.last().ending() == ending::failed);
-    CHECK(it.last().was_completed());
+    CHECK(fixture.last().admission_outcome() == request_outcome::failed);
+    CHECK(fixture.last().was_completed());
   }
-  SUBCASE("out of time before its turn") {
-    auto request = it.admit();
-    CHECK_FALSE(request->take_turn(nullptr, it.now + 3s));
-    CHECK(it.gauges.times.under_way().serving == 0);
+  SUBCASE("its deadline passes before execution") {
+    auto request = fixture.admit();
+    CHECK_FALSE(request->try_start(nullptr, fixture.now + 3s));
+    CHECK(fixture.shared_state.estimator.in_progress().total == 0);
     request.reset();
-    CHECK(it.last().ending() == ending::expired);
-    CHECK(failure_of(it.last()).code == code::deadline_exceeded);
-    CHECK(failure_of(it.last()).how == wire::ending::refused);
+    CHECK(fixture.last().admission_outcome() == request_outcome::expired);
+    CHECK(failure_of(fixture.last()).code == code::deadline_exceeded);
+    CHECK(failure_of(fixture.last()).status == wire::execution_status::rejected);
   }
 }
 
-TEST_CASE("a request that awaited something between two turns tells it from its work") {
-  way it;
-  auto request = it.admit();
-  CHECK(request->take_turn(nullptr, it.now + 2ms));
-  request->suspend(it.now + 5ms);
-  CHECK(it.gauges.times.under_way().serving == 1);
-  CHECK(it.gauges.times.under_way().suspended == 1);
-  it.gauges.times.resumed(it.now + 90ms);
-  request->complete(it.now + 90ms, it.now + 91ms);
+TEST_CASE("the time that a request is suspended is counted separately from its execution time") {
+  admitted_request_fixture fixture;
+  auto request = fixture.admit();
+  CHECK(request->try_start(nullptr, fixture.now + 2ms));
+  request->suspend(fixture.now + 5ms);
+  CHECK(fixture.shared_state.estimator.in_progress().total == 1);
+  CHECK(fixture.shared_state.estimator.in_progress().suspended == 1);
+  fixture.shared_state.estimator.on_resume(fixture.now + 90ms);
+  request->complete(fixture.now + 90ms, fixture.now + 91ms);
   request.reset();
-  CHECK(it.last().spent().worked == 4ms);
-  CHECK(it.last().spent().awaited == 85ms);
-  CHECK(it.gauges.times.under_way().serving == 0);
+  CHECK(fixture.last().timings().executing == 4ms);
+  CHECK(fixture.last().timings().suspended == 85ms);
+  CHECK(fixture.shared_state.estimator.in_progress().total == 0);
 }
 
-TEST_CASE("a request that its caller gave up is not begun, and has expired where that was at its deadline") {
-  way it;
-  SUBCASE("withdrawn by its caller before its turn") {
-    auto request = it.admit();
+TEST_CASE("a cancelled request is not executed and counts as timed out if it is near its deadline") {
+  admitted_request_fixture fixture;
+  SUBCASE("the caller cancels it well before the deadline") {
+    auto request = fixture.admit();
     request->cancel();
-    CHECK_FALSE(request->take_turn(nullptr, it.now + request->allowed() / 2));
+    CHECK_FALSE(request->try_start(nullptr, fixture.now + request->timeout() / 2));
     CHECK(failure_of(*request).code == code::cancelled);
     request.reset();
-    CHECK(it.last().ending() == ending::expired);
+    CHECK(fixture.last().admission_outcome() == request_outcome::expired);
   }
-  SUBCASE("given up by its caller, whose clock is a little ahead") {
-    auto request = it.admit();
+  SUBCASE("the caller times out first because its clock is slightly ahead") {
+    auto request = fixture.admit();
     request->cancel();
-    CHECK_FALSE(request->take_turn(nullptr, it.now + request->allowed() * 99 / 100));
+    CHECK_FALSE(request->try_start(nullptr, fixture.now + request->timeout() * 99 / 100));
     CHECK(failure_of(*request).code == code::deadline_exceeded);
   }
 }
 
-TEST_CASE("a rejection has the code of its reason, and a bounce is not a rejection") {
-  const auto draining = arrives({}, {});
+TEST_CASE("a rejection has the status code of its reason and a redirect is not a rejection") {
+  const auto draining = make_request({}, {});
   draining->reject({admission::reject_reason::draining});
   CHECK(failure_of(*draining).code == code::unavailable);
-  const auto overloaded = arrives({}, {});
+  const auto overloaded = make_request({}, {});
   overloaded->reject({admission::reject_reason::deadline_check});
   CHECK(failure_of(*overloaded).code == code::resource_exhausted);
-  CHECK(failure_of(*overloaded).how == wire::ending::refused);
-  const auto bounced = arrives({}, {});
-  bounced->bounce();
-  CHECK(bounced->rejection() == nullptr);
-  CHECK(failure_of(*bounced).how == wire::ending::bounced);
-  CHECK_FALSE(bounced->was_admitted());
+  CHECK(failure_of(*overloaded).status == wire::execution_status::rejected);
+  const auto redirected = make_request({}, {});
+  redirected->redirect_for_load();
+  CHECK(redirected->rejection() == nullptr);
+  CHECK(failure_of(*redirected).status == wire::execution_status::redirected);
+  CHECK_FALSE(redirected->was_admitted());
 }
 
-TEST_CASE("the callers of one gateway are separate flows") {
+TEST_CASE("callers behind the same gateway are separate flows") {
   const auto flow_of = [](const char* principal) {
-    const auto request = arrives({}, {});
-    request->came_from(std::make_shared<const sender>(
-        sender{.self = {{7}, {1}}, .name = principal, .forwarded_by = "gateway"}));
+    const auto request = make_request({}, {});
+    request->set_sender(std::make_shared<const sender>(
+        sender{.id = {{7}, {1}}, .name = principal, .forwarded_by = "gateway"}));
     return request->flow();
   };
   CHECK(flow_of("ann") == flow_of("ann"));

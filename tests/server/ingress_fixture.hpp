@@ -1,4 +1,5 @@
-// An ingress at a port of its own, and whoever dials it.
+// A fixture that runs an `ingress` (the server's handling of incoming connections) on a loopback port, with
+// clients that send it raw frames.
 #pragma once
 
 #include <algorithm>
@@ -17,7 +18,7 @@
 
 #include "net/loop_fixture.hpp"
 #include "runtime/clock.hpp"
-#include "runtime/environment_fixture.hpp"
+#include "runtime/node_context_fixture.hpp"
 #include "server/ingress.hpp"
 #include "server/request_fixture.hpp"
 #include "wire/control_frames.hpp"
@@ -31,156 +32,161 @@ using wire::frame_kind;
 
 inline constexpr auto service_name = "test.Echo";
 
-inline wire::hello sound_hello(std::uint64_t node = 7) {
+inline wire::hello valid_hello(std::uint64_t node = 7) {
   return {.cluster = "test", .from = {{node}, {1}}, .name = "shop-1"};
 }
 
-/// A node that has dialled.
-struct dialler {
-  /// Of what it has heard, the next; never without one.
-  wire::message_ptr next(net::loop_fixture& where) {
-    REQUIRE(where.eventually([&] { return heard.received.size() > read; }));
-    return where.on_loop([&] { return wire::open(heard.received[read++], wire::frame_limits{}).value(); });
+/// The client side of one connection.
+struct test_client {
+  /// Waits for the next frame from the server and returns it. Fails the test if none arrives.
+  wire::message_ptr next_frame(net::loop_fixture& io) {
+    REQUIRE(io.eventually([&] { return events.received.size() > frames_read; }));
+    return io.on_loop(
+        [&] { return wire::open(events.received[frames_read++], wire::frame_limits{}).value(); });
   }
 
-  net::link_witness heard;
+  net::connection_recorder events;
   std::unique_ptr<net::connection> connection;
-  std::size_t read = 0;
+  std::size_t frames_read = 0;
 };
 
-/// An ingress at a port of its own, with one service, and whoever dials it.
+/// A server with one service whose handler never runs. Tests take the requests from the service's queue and
+/// complete them explicitly.
 class ingress_fixture {
  public:
-  explicit ingress_fixture(const server_options& options = {}) : settings(options) {
+  explicit ingress_fixture(const server_options& options = {}) : config(options) {
     auto sockets = net::listen_on(*parse_endpoint("127.0.0.1:0"));
     REQUIRE(sockets);
     address = sockets->bound;
-    auto placed =
+    auto service =
         std::make_unique<hosted_service>(service_spec{.name = service_name, .authorizer = echo_authorizer()});
-    echo = placed.get();
+    echo = service.get();
     echo->instances[0].queue = std::make_shared<runtime::run_queue>();
-    echo->core.life().launched(runtime::now());
-    services.emplace(service_name, std::move(placed));
-    where.on_loop([&] {
-      desk.open([] {}, [] {});
-      door = std::make_unique<ingress>(
-          shared, settings, std::move(sockets->tcp), services, desk,
-          ingress::collaborators{.exchange =
-                                     [this](link_number, const std::optional<principal>&, bytes message,
-                                            ingress::collaborators::sync_answer answer) {
-                                       syncs.push_back({std::move(message), std::move(answer)});
+    echo->admission.lifecycle().on_launch(runtime::now());
+    services.emplace(service_name, std::move(service));
+    io.on_loop([&] {
+      dispatcher.open([] {}, [] {});
+      server_ingress = std::make_unique<ingress>(
+          shared, config, std::move(sockets->tcp), services, dispatcher,
+          ingress::collaborators{.on_sync_message =
+                                     [this](connection_id, const std::optional<principal>&, bytes message,
+                                            ingress::collaborators::sync_responder respond) {
+                                       syncs.push_back({std::move(message), std::move(respond)});
                                      },
-                                 .exchange_cut = [this](link_number) { ++syncs_cut; }});
-      door->start([this] { ++local_wakes; });
+                                 .on_sync_closed = [this](connection_id) { ++syncs_aborted; }});
+      server_ingress->start([this] { ++local_wakes; });
     });
   }
   ~ingress_fixture() {
-    where.on_loop([&] { waiting.clear(); });
+    io.on_loop([&] { queued_requests.clear(); });
     if (!stopped) stop();
-    where.on_loop([&] { desk.close(); });
-    for (auto& each : diallers) cut(*each);
-    where.on_loop([] {});
+    io.on_loop([&] { dispatcher.close(); });
+    for (auto& client : clients) disconnect(*client);
+    io.on_loop([] {});
   }
 
   void stop() {
     stopped = true;
-    where.on_loop([&] {
-      door->stop_accepting();
-      door->close("the test is over");
+    io.on_loop([&] {
+      server_ingress->stop_accepting();
+      server_ingress->close("the test is over");
     });
   }
 
-  dialler& dial() {
-    auto& made = *diallers.emplace_back(std::make_unique<dialler>());
-    where.on_loop([&] {
-      made.connection = shared.connector.dial(address, made.heard).value();
-      made.connection->start();
+  test_client& dial() {
+    auto& client = *clients.emplace_back(std::make_unique<test_client>());
+    io.on_loop([&] {
+      client.connection = shared.connector.dial(address, client.events).value();
+      client.connection->start();
     });
-    REQUIRE(where.eventually([&] { return made.heard.opened > 0; }));
-    return made;
+    REQUIRE(io.eventually([&] { return client.events.opened > 0; }));
+    return client;
   }
-  /// One that has been welcomed.
-  dialler& join(const wire::hello& hello = sound_hello()) {
-    auto& made = dial();
-    say(made, control_frame_builder(hello));
-    REQUIRE(wire::read_welcome(*made.next(where)));
-    return made;
+  /// Connects a client and completes the handshake.
+  test_client& join(const wire::hello& hello = valid_hello()) {
+    auto& client = dial();
+    send(client, control_frame_builder(hello));
+    REQUIRE(wire::read_welcome(*client.next_frame(io)));
+    return client;
   }
-  /// Its end of the link, and so the connection, is gone.
-  void cut(dialler& who) {
-    where.on_loop([&] {
-      if (who.connection) who.connection->close("enough");
-      where.loop().dispose(std::move(who.connection));
+  /// Closes the client's socket.
+  void disconnect(test_client& client) {
+    io.on_loop([&] {
+      if (client.connection) client.connection->close("enough");
+      io.loop().dispose(std::move(client.connection));
     });
   }
-  void say(dialler& who, capnp::MessageBuilder& what) {
-    where.on_loop([&] { who.connection->send(what, net::connection::when_full::append); });
+  void send(test_client& client, capnp::MessageBuilder& message) {
+    io.on_loop([&] { client.connection->send(message, net::connection::when_full::append); });
   }
-  void request(dialler& who, std::uint64_t attempt) {
+  void send_request(test_client& client, std::uint64_t attempt) {
     wire::request_envelope envelope;
     envelope.begin({.service = service_name});
     envelope.stamp({.attempt = {attempt}, .remaining = 30s}, {});
-    say(who, envelope.message());
+    send(client, envelope.message());
   }
-  /// What all that it has said before has led to can be seen.
-  void sync_with(dialler& who) {
-    say(who, control_frame_builder(wire::ping{99}));
-    CHECK(who.next(where)->kind() == frame_kind::pong);
+  /// Sends a ping and waits for the pong. The server has then processed all earlier frames of this client.
+  void ping_and_wait(test_client& client) {
+    send(client, control_frame_builder(wire::ping{99}));
+    CHECK(client.next_frame(io)->kind() == frame_kind::pong);
   }
-  bool is_closed(dialler& who) {
-    return where.eventually([&] { return who.heard.closed; });
+  bool wait_until_closed(test_client& client) {
+    return io.eventually([&] { return client.events.closed; });
   }
-  /// So many requests wait in the service's queue.
+  /// Moves requests from the service's queue to `queued_requests` until `queued_requests` holds `count`
+  /// requests. Returns false on timeout.
   bool wait_for_requests(std::size_t count) {
-    return where.eventually([&] {
+    return io.eventually([&] {
       std::vector<runtime::run_queue::item> items;
       echo->instances[0].queue->items().take(items);
-      for (auto& each : items) {
-        auto& queued = std::get<std::unique_ptr<runtime::queued_request, runtime::hand_back>>(each);
-        waiting.emplace_back(static_cast<incoming_request*>(queued.release()));
+      for (auto& item : items) {
+        auto& queued = std::get<std::unique_ptr<runtime::queued_request, runtime::request_returner>>(item);
+        queued_requests.emplace_back(static_cast<incoming_request*>(queued.release()));
       }
-      return waiting.size() == count;
+      return queued_requests.size() == count;
     });
   }
   void close_overdue(time_point now) {
-    where.on_loop([&] { door->close_overdue(now); });
+    io.on_loop([&] { server_ingress->close_expired_connections(now); });
   }
-  std::vector<runtime::connection_stats> links() {
-    return where.on_loop([&] { return told().first; });
+  std::vector<runtime::connection_stats> connections() {
+    return io.on_loop([&] { return collect_stats().first; });
   }
-  std::uint64_t counted(std::string_view what) {
-    const auto all = where.on_loop([&] { return told().second; });
-    return std::find_if(all.begin(), all.end(), [&](const auto& each) { return each.first == what; })->second;
+  std::uint64_t counter(std::string_view name) {
+    const auto counters = io.on_loop([&] { return collect_stats().second; });
+    return std::find_if(counters.begin(), counters.end(),
+                        [&](const auto& entry) { return entry.first == name; })
+        ->second;
   }
-  std::pair<std::vector<runtime::connection_stats>, runtime::counters> told() const {
-    std::pair<std::vector<runtime::connection_stats>, runtime::counters> all;
-    door->collect_stats(all.first, all.second);
-    return all;
+  std::pair<std::vector<runtime::connection_stats>, runtime::counters> collect_stats() const {
+    std::pair<std::vector<runtime::connection_stats>, runtime::counters> stats;
+    server_ingress->collect_stats(stats.first, stats.second);
+    return stats;
   }
 
-  net::loop_fixture where;
-  server_options settings;
-  runtime::node_context shared = troupe::test::environment_of(where.engine(), "pay-2");
+  net::loop_fixture io;
+  server_options config;
+  runtime::node_context shared = troupe::test::make_node_context(io.engine(), "pay-2");
   endpoint address;
   service_table services;
   hosted_service* echo = nullptr;
-  std::vector<wire::frame> local_answers;
-  request_dispatcher desk{
+  std::vector<wire::frame> local_responses;
+  request_dispatcher dispatcher{
       shared,
-      settings,
-      {.local_answer = [this](wire::frame answer) { local_answers.push_back(std::move(answer)); },
+      config,
+      {.send_local = [this](wire::frame response) { local_responses.push_back(std::move(response)); },
        .wake_by = [](time_point) {}}};
-  struct sync {
+  struct sync_request {
     bytes message;
-    ingress::collaborators::sync_answer answer;
+    ingress::collaborators::sync_responder respond;
   };
-  std::vector<sync> syncs;
-  int syncs_cut = 0;
+  std::vector<sync_request> syncs;
+  int syncs_aborted = 0;
   int local_wakes = 0;
   bool stopped = false;
-  std::unique_ptr<ingress> door;
-  std::vector<std::unique_ptr<dialler>> diallers;
-  std::vector<request_ptr> waiting;
+  std::unique_ptr<ingress> server_ingress;
+  std::vector<std::unique_ptr<test_client>> clients;
+  std::vector<request_ptr> queued_requests;
 };
 
 }  // namespace troupe::server::test

@@ -1,5 +1,5 @@
-// The links that callers make, over real sockets: who is let in, what comes in on their links, and how long
-// they stay; time is the test's own.
+// Tests of `ingress` over real sockets: the handshake, connection limits, frame dispatch and timeouts.
+// Timeouts are triggered by passing explicit times, so no test has to sleep.
 #include <cstddef>
 #include <string>
 
@@ -14,428 +14,439 @@ using namespace troupe;
 using namespace troupe::server;
 using namespace troupe::server::test;
 
-bytes sized(std::size_t count) { return bytes(count, std::byte{5}); }
+bytes make_payload(std::size_t count) { return bytes(count, std::byte{5}); }
 
 }  // namespace
 
-TEST_CASE("a hello is welcomed, and its node is known from then on") {
-  ingress_fixture it;
-  auto& shop = it.dial();
-  REQUIRE(it.where.eventually([&] { return it.told().first.size() == 1; }));
-  CHECK(it.links()[0].state == "handshaking");
-  CHECK(it.links()[0].node.empty());
-  it.say(shop, control_frame_builder(sound_hello()));
-  const auto welcome = wire::read_welcome(*shop.next(it.where));
+TEST_CASE("a valid hello gets a welcome and identifies the node on the connection") {
+  ingress_fixture fixture;
+  auto& client = fixture.dial();
+  REQUIRE(fixture.io.eventually([&] { return fixture.collect_stats().first.size() == 1; }));
+  CHECK(fixture.connections()[0].state == "handshaking");
+  CHECK(fixture.connections()[0].node.empty());
+  fixture.send(client, control_frame_builder(valid_hello()));
+  const auto welcome = wire::read_welcome(*client.next_frame(fixture.io));
   REQUIRE(welcome);
   CHECK(welcome->name == "pay-2");
-  CHECK(welcome->from == it.shared.self);
+  CHECK(welcome->from == fixture.shared.self);
   CHECK(welcome->features == wire::feature_set::all());
-  CHECK(it.links()[0].state == "open");
-  CHECK(it.links()[0].node == "shop-1");
-  CHECK(it.counted("connections_accepted") == 1);
+  CHECK(fixture.connections()[0].state == "open");
+  CHECK(fixture.connections()[0].node == "shop-1");
+  CHECK(fixture.counter("connections_accepted") == 1);
 }
 
-TEST_CASE("a hello that cannot be agreed with is told why, and its link is closed") {
-  ingress_fixture it;
-  auto hello = sound_hello();
+TEST_CASE("an incompatible hello gets an error and its connection is closed") {
+  ingress_fixture fixture;
+  auto hello = valid_hello();
   auto expected = code::permission_denied;
-  SUBCASE("it is of another cluster") { hello.cluster = "staging"; }
-  SUBCASE("it is of another version") {
+  SUBCASE("the hello names another cluster") { hello.cluster = "staging"; }
+  SUBCASE("the hello has another protocol version") {
     hello.version = wire::protocol_version + 1;
     expected = code::failed_precondition;
   }
-  auto& shop = it.dial();
-  it.say(shop, control_frame_builder(hello));
-  const auto answer = wire::read_welcome(*shop.next(it.where));
-  REQUIRE_FALSE(answer);
-  CHECK(answer.error().code == expected);
-  CHECK_FALSE(answer.error().message.empty());
-  CHECK(it.is_closed(shop));
-  CHECK(it.links().empty());
-  CHECK(it.counted("handshakes_rejected") == 1);
+  auto& client = fixture.dial();
+  fixture.send(client, control_frame_builder(hello));
+  const auto response = wire::read_welcome(*client.next_frame(fixture.io));
+  REQUIRE_FALSE(response);
+  CHECK(response.error().code == expected);
+  CHECK_FALSE(response.error().message.empty());
+  CHECK(fixture.wait_until_closed(client));
+  CHECK(fixture.connections().empty());
+  CHECK(fixture.counter("handshakes_rejected") == 1);
 }
 
-TEST_CASE("who does not begin with a hello is no caller: the link is closed without a word") {
-  ingress_fixture it;
-  it.echo->core.life().began();
-  auto& stranger = it.dial();
-  SUBCASE("but with a request") { it.request(stranger, 1); }
-  SUBCASE("but with a ping") { it.say(stranger, control_frame_builder(wire::ping{1})); }
-  SUBCASE("but with the beginning of a sync") { it.say(stranger, wire::sync_frame(sized(10))); }
-  CHECK(it.is_closed(stranger));
-  CHECK(it.where.on_loop([&] { return stranger.heard.received.empty(); }));
-  CHECK(it.counted("bad_frames") == 1);
-  CHECK(it.where.on_loop([&] { return it.desk.in_flight(); }) == 0);
-  CHECK(it.syncs.empty());
+TEST_CASE("a connection that does not start with a hello is closed without a response") {
+  ingress_fixture fixture;
+  fixture.echo->admission.lifecycle().on_ready();
+  auto& pending_client = fixture.dial();
+  SUBCASE("the first frame is a request") { fixture.send_request(pending_client, 1); }
+  SUBCASE("the first frame is a ping") { fixture.send(pending_client, control_frame_builder(wire::ping{1})); }
+  SUBCASE("the first frame is a sync message") {
+    fixture.send(pending_client, wire::sync_frame(make_payload(10)));
+  }
+  CHECK(fixture.wait_until_closed(pending_client));
+  CHECK(fixture.io.on_loop([&] { return pending_client.events.received.empty(); }));
+  CHECK(fixture.counter("bad_frames") == 1);
+  CHECK(fixture.io.on_loop([&] { return fixture.dispatcher.in_flight(); }) == 0);
+  CHECK(fixture.syncs.empty());
 }
 
-TEST_CASE("a hello that is longer than any honest one is not read to its end") {
-  ingress_fixture it;
-  auto& stranger = it.dial();
-  auto long_hello = sound_hello();
-  long_hello.name = std::string(wire::hello_bytes_max, 'x');
-  it.say(stranger, control_frame_builder(long_hello));
-  CHECK(it.is_closed(stranger));
-  CHECK(it.where.on_loop([&] { return stranger.heard.received.empty(); }));
-  CHECK(it.counted("handshakes_incomplete") == 1);
-  CHECK(it.where.on_loop([&] { return it.desk.in_flight(); }) == 0);
-  CHECK(it.syncs.empty());
+TEST_CASE("an oversized hello closes the connection without being read in full") {
+  ingress_fixture fixture;
+  auto& pending_client = fixture.dial();
+  auto oversized_hello = valid_hello();
+  oversized_hello.name = std::string(wire::max_hello_bytes, 'x');
+  fixture.send(pending_client, control_frame_builder(oversized_hello));
+  CHECK(fixture.wait_until_closed(pending_client));
+  CHECK(fixture.io.on_loop([&] { return pending_client.events.received.empty(); }));
+  CHECK(fixture.counter("handshakes_incomplete") == 1);
+  CHECK(fixture.io.on_loop([&] { return fixture.dispatcher.in_flight(); }) == 0);
+  CHECK(fixture.syncs.empty());
 }
 
-TEST_CASE("who has not said hello makes room for others") {
-  ingress_fixture it({.max_pending_handshakes = 2});
-  auto& shop = it.join();
-  auto& first = it.dial();
-  auto& second = it.dial();
-  REQUIRE(it.where.eventually([&] { return it.told().first.size() == 3; }));
-  auto& third = it.dial();
-  CHECK(it.is_closed(first));
-  for (auto* each : {&shop, &second, &third})
-    CHECK_FALSE(it.where.on_loop([&] { return each->heard.closed; }));
+TEST_CASE("the oldest pending handshake is evicted when there are too many") {
+  ingress_fixture fixture({.max_pending_handshakes = 2});
+  auto& client = fixture.join();
+  auto& first = fixture.dial();
+  auto& second = fixture.dial();
+  REQUIRE(fixture.io.eventually([&] { return fixture.collect_stats().first.size() == 3; }));
+  auto& third = fixture.dial();
+  CHECK(fixture.wait_until_closed(first));
+  for (auto* survivor : {&client, &second, &third})
+    CHECK_FALSE(fixture.io.on_loop([&] { return survivor->events.closed; }));
 }
 
-TEST_CASE("what only the accepting side may say ends a caller's link") {
-  ingress_fixture it;
-  auto& shop = it.join();
-  SUBCASE("a pong") { it.say(shop, control_frame_builder(wire::pong{1})); }
-  SUBCASE("a word that it will stop") { it.say(shop, control_frame_builder(wire::go_away{"why"})); }
-  SUBCASE("and so does a second hello") { it.say(shop, control_frame_builder(sound_hello())); }
-  CHECK(it.is_closed(shop));
-  CHECK(it.counted("bad_frames") == 1);
+TEST_CASE("a frame that a client must not send closes its connection") {
+  ingress_fixture fixture;
+  auto& client = fixture.join();
+  SUBCASE("the frame is a pong") { fixture.send(client, control_frame_builder(wire::pong{1})); }
+  SUBCASE("the frame is a go-away notice") {
+    fixture.send(client, control_frame_builder(wire::go_away{"why"}));
+  }
+  SUBCASE("the frame is a second hello") { fixture.send(client, control_frame_builder(valid_hello())); }
+  CHECK(fixture.wait_until_closed(client));
+  CHECK(fixture.counter("bad_frames") == 1);
 }
 
-TEST_CASE("links beyond max_connections are turned away, until one of them has gone") {
-  ingress_fixture it({.max_connections = 2});
-  auto& first = it.join();
-  it.join(sound_hello(8));
-  CHECK(it.is_closed(it.dial()));
-  CHECK(it.counted("connections_rejected") == 1);
-  CHECK(it.links().size() == 2);
-  it.cut(first);
-  REQUIRE(it.where.eventually([&] { return it.told().first.size() == 1; }));
-  it.join(sound_hello(10));
-  CHECK(it.links().size() == 2);
+TEST_CASE("connections above max_connections are rejected until one closes") {
+  ingress_fixture fixture({.max_connections = 2});
+  auto& first = fixture.join();
+  fixture.join(valid_hello(8));
+  CHECK(fixture.wait_until_closed(fixture.dial()));
+  CHECK(fixture.counter("connections_rejected") == 1);
+  CHECK(fixture.connections().size() == 2);
+  fixture.disconnect(first);
+  REQUIRE(fixture.io.eventually([&] { return fixture.collect_stats().first.size() == 1; }));
+  fixture.join(valid_hello(10));
+  CHECK(fixture.connections().size() == 2);
 }
 
-TEST_CASE("an ingress that accepts no more keeps the links that it has, until it is closed") {
-  ingress_fixture it;
-  auto& shop = it.join();
-  it.where.on_loop([&] { it.door->stop_accepting(); });
-  it.sync_with(shop);
-  it.stop();
-  CHECK(it.is_closed(shop));
-  CHECK(it.links().empty());
+TEST_CASE("an ingress that stops accepting keeps its existing connections until it is closed") {
+  ingress_fixture fixture;
+  auto& client = fixture.join();
+  fixture.io.on_loop([&] { fixture.server_ingress->stop_accepting(); });
+  fixture.ping_and_wait(client);
+  fixture.stop();
+  CHECK(fixture.wait_until_closed(client));
+  CHECK(fixture.connections().empty());
 }
 
-TEST_CASE("a ping is answered by a pong of its number") {
-  ingress_fixture it;
-  auto& shop = it.join();
-  it.say(shop, control_frame_builder(wire::ping{42}));
-  const auto pong = shop.next(it.where);
+TEST_CASE("a ping gets a pong with the same number") {
+  ingress_fixture fixture;
+  auto& client = fixture.join();
+  fixture.send(client, control_frame_builder(wire::ping{42}));
+  const auto pong = client.next_frame(fixture.io);
   REQUIRE(pong->kind() == frame_kind::pong);
   CHECK(wire::read_pong(*pong).number == 42);
 }
 
-TEST_CASE("a load query is answered for a service that serves, and says what of its load is the asker's") {
-  ingress_fixture it;
-  it.echo->core.life().began();
-  auto& shop = it.join();
-  it.request(it.join(sound_hello(8)), 1);
-  it.request(shop, 1);
-  REQUIRE(it.wait_for_requests(2));
-  it.say(shop, control_frame_builder(wire::load_query{service_name}));
-  const auto answer = shop.next(it.where);
-  REQUIRE(answer->kind() == frame_kind::load_answer);
-  const auto said = wire::read_load_answer(*answer);
-  REQUIRE(said);
-  CHECK(said->service == service_name);
-  CHECK(said->load.in_flight == 2);
-  CHECK(said->load.yours == 1);
+TEST_CASE("the response to a load query has the total load and the share of the querying client") {
+  ingress_fixture fixture;
+  fixture.echo->admission.lifecycle().on_ready();
+  auto& client = fixture.join();
+  fixture.send_request(fixture.join(valid_hello(8)), 1);
+  fixture.send_request(client, 1);
+  REQUIRE(fixture.wait_for_requests(2));
+  fixture.send(client, control_frame_builder(wire::load_query{service_name}));
+  const auto response = client.next_frame(fixture.io);
+  REQUIRE(response->kind() == frame_kind::load_response);
+  const auto report = wire::read_load_response(*response);
+  REQUIRE(report);
+  CHECK(report->service == service_name);
+  CHECK(report->load.in_flight == 2);
+  CHECK(report->load.caller_in_flight == 1);
 }
 
-TEST_CASE("a load query gets no answer where there is nothing to say") {
-  ingress_fixture it;
-  auto& shop = it.join();
-  SUBCASE("the service has not begun") {
-    it.say(shop, control_frame_builder(wire::load_query{service_name}));
+TEST_CASE("a load query for an unavailable service gets no response") {
+  ingress_fixture fixture;
+  auto& client = fixture.join();
+  SUBCASE("the service has not started") {
+    fixture.send(client, control_frame_builder(wire::load_query{service_name}));
   }
-  SUBCASE("the service is not here") { it.say(shop, control_frame_builder(wire::load_query{"test.Other"})); }
-  it.sync_with(shop);
-  CHECK(it.counted("load_queries") == 1);
+  SUBCASE("the node does not host the service") {
+    fixture.send(client, control_frame_builder(wire::load_query{"test.Other"}));
+  }
+  fixture.ping_and_wait(client);
+  CHECK(fixture.counter("load_queries") == 1);
 }
 
-TEST_CASE("a load query on a link that was made without them ends it") {
-  ingress_fixture it;
-  it.echo->core.life().began();
-  SUBCASE("the caller did not name them") {
-    auto hello = sound_hello();
+TEST_CASE("a load query closes a connection that did not negotiate the feature") {
+  ingress_fixture fixture;
+  fixture.echo->admission.lifecycle().on_ready();
+  SUBCASE("the client does not support load queries") {
+    auto hello = valid_hello();
     hello.features = hello.features.without(wire::feature::load_queries);
-    auto& shop = it.join(hello);
-    it.say(shop, control_frame_builder(wire::load_query{service_name}));
-    CHECK(it.is_closed(shop));
+    auto& client = fixture.join(hello);
+    fixture.send(client, control_frame_builder(wire::load_query{service_name}));
+    CHECK(fixture.wait_until_closed(client));
   }
-  SUBCASE("this node did not") {
-    it.shared.features = wire::feature_set::all().without(wire::feature::load_queries);
-    auto& shop = it.join();
-    it.say(shop, control_frame_builder(wire::load_query{service_name}));
-    CHECK(it.is_closed(shop));
+  SUBCASE("the server does not support load queries") {
+    fixture.shared.features = wire::feature_set::all().without(wire::feature::load_queries);
+    auto& client = fixture.join();
+    fixture.send(client, control_frame_builder(wire::load_query{service_name}));
+    CHECK(fixture.wait_until_closed(client));
   }
-  CHECK(it.counted("load_queries") == 0);
+  CHECK(fixture.counter("load_queries") == 0);
 }
 
-TEST_CASE("a request reaches its service's queue, and its answer goes back by the link that it came by") {
-  ingress_fixture it;
-  it.echo->core.life().began();
-  auto& other = it.join(sound_hello(8));
-  auto& shop = it.join();
-  it.request(shop, 5);
-  REQUIRE(it.wait_for_requests(1));
-  CHECK(it.waiting[0]->caller_name() == "shop-1");
-  CHECK(it.waiting[0]->caller() == sound_hello().from);
-  it.where.on_loop([&] {
-    CHECK(it.waiting[0]->take_turn(nullptr, runtime::now()));
-    it.waiting[0]->complete(it.waiting[0]->began(), runtime::now());
-    it.waiting.clear();
+TEST_CASE("a request reaches its service's queue and the response returns on the same connection") {
+  ingress_fixture fixture;
+  fixture.echo->admission.lifecycle().on_ready();
+  auto& other_client = fixture.join(valid_hello(8));
+  auto& client = fixture.join();
+  fixture.send_request(client, 5);
+  REQUIRE(fixture.wait_for_requests(1));
+  CHECK(fixture.queued_requests[0]->caller_name() == "shop-1");
+  CHECK(fixture.queued_requests[0]->caller() == valid_hello().from);
+  fixture.io.on_loop([&] {
+    CHECK(fixture.queued_requests[0]->try_start(nullptr, runtime::now()));
+    fixture.queued_requests[0]->complete(fixture.queued_requests[0]->execution_start(), runtime::now());
+    fixture.queued_requests.clear();
   });
-  const auto answer = shop.next(it.where);
-  REQUIRE(answer->kind() == frame_kind::reply);
-  const auto reply = wire::read_reply(*answer);
+  const auto response = client.next_frame(fixture.io);
+  REQUIRE(response->kind() == frame_kind::reply);
+  const auto reply = wire::read_reply(*response);
   REQUIRE(reply);
   CHECK(reply->attempt == attempt_id{5});
   CHECK_FALSE(reply->failed);
-  it.sync_with(other);  // and nothing before that
+  // Check that `other_client` did not get the reply too: its next frame must be the pong.
+  fixture.ping_and_wait(other_client);
 }
 
-TEST_CASE("a request for a service that is not here is refused, and the link stays") {
-  ingress_fixture it;
-  auto& shop = it.join();
+TEST_CASE("a request for an unknown service is rejected and the connection stays open") {
+  ingress_fixture fixture;
+  auto& client = fixture.join();
   wire::request_envelope envelope;
   envelope.begin({.service = "test.Other"});
   envelope.stamp({.attempt = {5}, .remaining = 30s}, {});
-  it.say(shop, envelope.message());
-  const auto answer = shop.next(it.where);
-  const auto reply = wire::read_reply(*answer);
+  fixture.send(client, envelope.message());
+  const auto response = client.next_frame(fixture.io);
+  const auto reply = wire::read_reply(*response);
   REQUIRE(reply);
   REQUIRE(reply->failed);
-  CHECK(reply->failed->how == wire::ending::refused);
-  it.sync_with(shop);
+  CHECK(reply->failed->status == wire::execution_status::rejected);
+  fixture.ping_and_wait(client);
 }
 
-TEST_CASE("a cancel reaches the request that it names, on its own link alone") {
-  ingress_fixture it;
-  it.echo->core.life().began();
-  auto& shop = it.join();
-  auto& other = it.join(sound_hello(8));
-  it.request(shop, 5);
-  it.request(shop, 6);
-  REQUIRE(it.wait_for_requests(2));
-  it.say(other, control_frame_builder(wire::cancel{{6}}));
-  it.sync_with(other);
-  it.say(shop, control_frame_builder(wire::cancel{{5}}));
-  it.say(shop, control_frame_builder(wire::cancel{{77}}));  // has been answered, say
-  it.sync_with(shop);
-  CHECK(it.waiting[0]->attempt() == attempt_id{5});
-  CHECK(it.waiting[0]->cancelled());
-  CHECK_FALSE(it.waiting[1]->cancelled());
+TEST_CASE("a cancel frame affects only the named attempt on its own connection") {
+  ingress_fixture fixture;
+  fixture.echo->admission.lifecycle().on_ready();
+  auto& client = fixture.join();
+  auto& other_client = fixture.join(valid_hello(8));
+  fixture.send_request(client, 5);
+  fixture.send_request(client, 6);
+  REQUIRE(fixture.wait_for_requests(2));
+  fixture.send(other_client, control_frame_builder(wire::cancel{{6}}));
+  fixture.ping_and_wait(other_client);
+  fixture.send(client, control_frame_builder(wire::cancel{{5}}));
+  // The server ignores an unknown attempt id.
+  fixture.send(client, control_frame_builder(wire::cancel{{77}}));
+  fixture.ping_and_wait(client);
+  CHECK(fixture.queued_requests[0]->attempt() == attempt_id{5});
+  CHECK(fixture.queued_requests[0]->cancelled());
+  CHECK_FALSE(fixture.queued_requests[1]->cancelled());
 }
 
-TEST_CASE("a link that is cut cancels all that is under way by it") {
-  ingress_fixture it;
-  it.echo->core.life().began();
-  auto& shop = it.join();
-  auto& other = it.join(sound_hello(8));
-  it.request(shop, 5);
-  it.request(shop, 6);
-  REQUIRE(it.wait_for_requests(2));
-  it.request(other, 5);
-  REQUIRE(it.wait_for_requests(3));
-  it.cut(shop);
-  REQUIRE(it.where.eventually([&] { return it.told().first.size() == 1; }));
-  CHECK(it.waiting[0]->cancelled());
-  CHECK(it.waiting[1]->cancelled());
-  CHECK_FALSE(it.waiting[2]->cancelled());
-  it.where.on_loop([&] { it.waiting.clear(); });
-  CHECK(other.next(it.where)->kind() == frame_kind::reply);
-  CHECK(it.where.on_loop([&] { return it.desk.in_flight(); }) == 0);
+TEST_CASE("closing a connection cancels all of its requests in flight") {
+  ingress_fixture fixture;
+  fixture.echo->admission.lifecycle().on_ready();
+  auto& client = fixture.join();
+  auto& other_client = fixture.join(valid_hello(8));
+  fixture.send_request(client, 5);
+  fixture.send_request(client, 6);
+  REQUIRE(fixture.wait_for_requests(2));
+  fixture.send_request(other_client, 5);
+  REQUIRE(fixture.wait_for_requests(3));
+  fixture.disconnect(client);
+  REQUIRE(fixture.io.eventually([&] { return fixture.collect_stats().first.size() == 1; }));
+  CHECK(fixture.queued_requests[0]->cancelled());
+  CHECK(fixture.queued_requests[1]->cancelled());
+  CHECK_FALSE(fixture.queued_requests[2]->cancelled());
+  fixture.io.on_loop([&] { fixture.queued_requests.clear(); });
+  CHECK(other_client.next_frame(fixture.io)->kind() == frame_kind::reply);
+  CHECK(fixture.io.on_loop([&] { return fixture.dispatcher.in_flight(); }) == 0);
 }
 
-TEST_CASE("who does not say hello in time is not waited for any longer") {
-  ingress_fixture it;
+TEST_CASE("a connection that sends no hello is closed after the handshake timeout") {
+  ingress_fixture fixture;
   const auto before = runtime::now();
-  auto& mute = it.dial();
-  auto& shop = it.join();
+  auto& pending_client = fixture.dial();
+  auto& client = fixture.join();
   const auto after = runtime::now();
-  it.close_overdue(before + it.settings.handshake_timeout);
-  CHECK(it.links().size() == 2);
-  it.close_overdue(after + it.settings.handshake_timeout + 1ms);
-  CHECK(it.is_closed(mute));
-  CHECK(it.links().size() == 1);
-  it.sync_with(shop);
+  fixture.close_overdue(before + fixture.config.handshake_timeout);
+  CHECK(fixture.connections().size() == 2);
+  fixture.close_overdue(after + fixture.config.handshake_timeout + 1ms);
+  CHECK(fixture.wait_until_closed(pending_client));
+  CHECK(fixture.connections().size() == 1);
+  fixture.ping_and_wait(client);
 }
 
-TEST_CASE("a link on which nothing is heard is closed, one with a ping now and then stays") {
-  ingress_fixture it;
-  auto& shop = it.join();
-  const auto looked = runtime::now() + 1s;
-  it.close_overdue(looked);
-  it.close_overdue(looked + it.settings.idle_timeout);
-  CHECK(it.links().size() == 1);
-  it.sync_with(shop);
-  const auto again = looked + it.settings.idle_timeout + 1s;
-  it.close_overdue(again);
-  it.close_overdue(again + it.settings.idle_timeout);
-  CHECK(it.links().size() == 1);
-  it.close_overdue(again + it.settings.idle_timeout + 1ms);
-  CHECK(it.is_closed(shop));
+TEST_CASE("an idle connection is closed and a ping resets the idle timeout") {
+  ingress_fixture fixture;
+  auto& client = fixture.join();
+  const auto first_check = runtime::now() + 1s;
+  fixture.close_overdue(first_check);
+  fixture.close_overdue(first_check + fixture.config.idle_timeout);
+  CHECK(fixture.connections().size() == 1);
+  fixture.ping_and_wait(client);
+  const auto second_check = first_check + fixture.config.idle_timeout + 1s;
+  fixture.close_overdue(second_check);
+  fixture.close_overdue(second_check + fixture.config.idle_timeout);
+  CHECK(fixture.connections().size() == 1);
+  fixture.close_overdue(second_check + fixture.config.idle_timeout + 1ms);
+  CHECK(fixture.wait_until_closed(client));
 }
 
-TEST_CASE("a link in the middle of a transfer stays for as long as bytes come") {
-  ingress_fixture it;
-  auto fd = net::begin_connect(it.address);
+TEST_CASE("a connection is not idle while the bytes of a partial frame keep arriving") {
+  ingress_fixture fixture;
+  auto fd = net::begin_connect(fixture.address);
   REQUIRE(fd);
-  REQUIRE(it.where.eventually([&] { return it.told().first.size() == 1; }));
+  REQUIRE(fixture.io.eventually([&] { return fixture.collect_stats().first.size() == 1; }));
   std::uint64_t sent = 0;
-  const auto put = [&](const std::byte* from, std::size_t count) {
-    REQUIRE(::write(fd->get(), from, count) == static_cast<ssize_t>(count));
+  const auto write_bytes = [&](const std::byte* data, std::size_t count) {
+    REQUIRE(::write(fd->get(), data, count) == static_cast<ssize_t>(count));
     sent += count;
-    REQUIRE(it.where.eventually([&] { return it.told().first.at(0).received_bytes == sent; }));
+    REQUIRE(
+        fixture.io.eventually([&] { return fixture.collect_stats().first.at(0).received_bytes == sent; }));
   };
-  bytes text;
-  wire::append_frame(text, control_frame_builder(sound_hello()));
-  put(text.data(), text.size());
-  text.clear();
-  wire::append_frame(text, wire::sync_frame(sized(4000)));
+  bytes encoded;
+  wire::append_frame(encoded, control_frame_builder(valid_hello()));
+  write_bytes(encoded.data(), encoded.size());
+  encoded.clear();
+  wire::append_frame(encoded, wire::sync_frame(make_payload(4000)));
   auto now = runtime::now();
   for (std::size_t part = 0; part < 4; ++part) {
-    put(text.data() + part * 1000, 1000);
-    it.close_overdue(now += it.settings.idle_timeout);
-    REQUIRE(it.links().size() == 1);
+    write_bytes(encoded.data() + part * 1000, 1000);
+    fixture.close_overdue(now += fixture.config.idle_timeout);
+    REQUIRE(fixture.connections().size() == 1);
   }
-  it.close_overdue(now + it.settings.idle_timeout + 1ms);
-  CHECK(it.links().empty());
+  fixture.close_overdue(now + fixture.config.idle_timeout + 1ms);
+  CHECK(fixture.connections().empty());
 }
 
-TEST_CASE("those that said hello are told when the node will stop") {
-  ingress_fixture it;
-  auto& shop = it.join();
-  auto& stranger = it.dial();
-  REQUIRE(it.where.eventually([&] { return it.told().first.size() == 2; }));
-  it.where.on_loop([&] { it.door->say_go_away("new kernel"); });
-  const auto farewell = shop.next(it.where);
-  REQUIRE(farewell->kind() == frame_kind::go_away);
-  CHECK(wire::read_go_away(*farewell)->why == "new kernel");
-  it.say(stranger, control_frame_builder(sound_hello(8)));
-  CHECK(stranger.next(it.where)->kind() == frame_kind::welcome);
+TEST_CASE("a go-away notice is sent only to clients that have completed the handshake") {
+  ingress_fixture fixture;
+  auto& client = fixture.join();
+  auto& pending_client = fixture.dial();
+  REQUIRE(fixture.io.eventually([&] { return fixture.collect_stats().first.size() == 2; }));
+  fixture.io.on_loop([&] { fixture.server_ingress->send_go_away("new kernel"); });
+  const auto notice = client.next_frame(fixture.io);
+  REQUIRE(notice->kind() == frame_kind::go_away);
+  CHECK(wire::read_go_away(*notice)->reason == "new kernel");
+  fixture.send(pending_client, control_frame_builder(valid_hello(8)));
+  CHECK(pending_client.next_frame(fixture.io)->kind() == frame_kind::welcome);
 }
 
-TEST_CASE("the messages of a sync go in turns, and it is one sync") {
-  ingress_fixture it;
-  auto& shop = it.join();
-  for (std::size_t turn = 1; turn <= 3; ++turn) {
-    it.say(shop, wire::sync_frame(sized(turn)));
-    REQUIRE(it.where.eventually([&] { return it.syncs.size() == turn; }));
-    CHECK(it.syncs.back().message == sized(turn));
-    it.where.on_loop([&] { it.syncs.back().answer(sized(turn * 10), ""); });
-    const auto answer = shop.next(it.where);
-    REQUIRE(answer->kind() == frame_kind::item);
-    CHECK(wire::read_sync(*answer)->size() == turn * 10);
+TEST_CASE("several rounds of sync messages on one connection count as one sync") {
+  ingress_fixture fixture;
+  auto& client = fixture.join();
+  for (std::size_t round = 1; round <= 3; ++round) {
+    fixture.send(client, wire::sync_frame(make_payload(round)));
+    REQUIRE(fixture.io.eventually([&] { return fixture.syncs.size() == round; }));
+    CHECK(fixture.syncs.back().message == make_payload(round));
+    fixture.io.on_loop([&] { fixture.syncs.back().respond(make_payload(round * 10), ""); });
+    const auto response = client.next_frame(fixture.io);
+    REQUIRE(response->kind() == frame_kind::item);
+    CHECK(wire::read_sync(*response)->size() == round * 10);
   }
-  it.where.on_loop([&] { it.syncs.back().answer({}, ""); });  // nothing to say
-  it.sync_with(shop);
-  CHECK(it.counted("gossip_syncs_served") == 1);
-  CHECK(it.syncs_cut == 0);
+  fixture.io.on_loop([&] { fixture.syncs.back().respond({}, ""); });  // An empty response sends no frame.
+  fixture.ping_and_wait(client);
+  CHECK(fixture.counter("gossip_syncs_served") == 1);
+  CHECK(fixture.syncs_aborted == 0);
 }
 
-TEST_CASE("a sync's message before the answer to the one before ends the link, and the sync") {
-  ingress_fixture it;
-  auto& shop = it.join();
-  it.say(shop, wire::sync_frame(sized(1)));
-  it.say(shop, wire::sync_frame(sized(2)));
-  CHECK(it.is_closed(shop));
-  CHECK(it.where.on_loop([&] { return it.syncs.size(); }) == 1);
-  CHECK(it.where.on_loop([&] { return it.syncs_cut; }) == 1);
-  it.where.on_loop([&] { it.syncs[0].answer(sized(10), "too late"); });  // for nobody
+TEST_CASE("a sync message that arrives before the previous response closes the connection") {
+  ingress_fixture fixture;
+  auto& client = fixture.join();
+  fixture.send(client, wire::sync_frame(make_payload(1)));
+  fixture.send(client, wire::sync_frame(make_payload(2)));
+  CHECK(fixture.wait_until_closed(client));
+  CHECK(fixture.io.on_loop([&] { return fixture.syncs.size(); }) == 1);
+  CHECK(fixture.io.on_loop([&] { return fixture.syncs_aborted; }) == 1);
+  // Responding after the connection has closed must be harmless.
+  fixture.io.on_loop([&] { fixture.syncs[0].respond(make_payload(10), "too late"); });
 }
 
-TEST_CASE("a sync that membership has had enough of gets its last word before the link is closed") {
-  ingress_fixture it;
-  auto& shop = it.join();
-  auto& other = it.join(sound_hello(8));
-  it.say(shop, wire::sync_frame(sized(1)));
-  REQUIRE(it.where.eventually([&] { return it.syncs.size() == 1; }));
-  it.where.on_loop([&] { it.syncs[0].answer(sized(3), "it makes no sense"); });
-  CHECK(shop.next(it.where)->kind() == frame_kind::item);
-  CHECK(it.is_closed(shop));
-  CHECK(it.counted("bad_frames") == 1);
-  it.cut(other);  // which never asked for a sync
-  REQUIRE(it.where.eventually([&] { return it.told().first.empty(); }));
-  CHECK(it.syncs_cut == 1);
+TEST_CASE("a sync that membership rejects gets its last response before the connection closes") {
+  ingress_fixture fixture;
+  auto& client = fixture.join();
+  auto& other_client = fixture.join(valid_hello(8));
+  fixture.send(client, wire::sync_frame(make_payload(1)));
+  REQUIRE(fixture.io.eventually([&] { return fixture.syncs.size() == 1; }));
+  fixture.io.on_loop([&] { fixture.syncs[0].respond(make_payload(3), "it makes no sense"); });
+  CHECK(client.next_frame(fixture.io)->kind() == frame_kind::item);
+  CHECK(fixture.wait_until_closed(client));
+  CHECK(fixture.counter("bad_frames") == 1);
+  fixture.disconnect(other_client);  // Does not add to `syncs_aborted`: this client began no sync.
+  REQUIRE(fixture.io.eventually([&] { return fixture.collect_stats().first.empty(); }));
+  CHECK(fixture.syncs_aborted == 1);
 }
 
-TEST_CASE("a caller that does not read what it is answered is not read from either, until it does") {
-  ingress_fixture it;
-  auto& shop = it.join();
-  const auto link = [&] { return it.links().at(0); };
-  it.say(shop, wire::sync_frame(sized(1)));
-  REQUIRE(it.where.eventually([&] { return it.syncs.size() == 1; }));
-  it.where.on_loop([&] { shop.connection->pause_reading(); });
-  it.where.on_loop([&] { it.syncs[0].answer(sized(32u << 20), ""); });
-  REQUIRE(link().queued_bytes > it.shared.links.high_watermark);
-  const auto received = link().received_bytes;
-  it.say(shop, control_frame_builder(wire::ping{42}));
-  for (int round = 0; round < 100; ++round) it.where.on_loop([] {});
-  CHECK(link().received_bytes == received);
-  it.where.on_loop([&] { shop.connection->resume_reading(); });
-  CHECK(shop.next(it.where)->kind() == frame_kind::item);
-  CHECK(shop.next(it.where)->kind() == frame_kind::pong);
-  CHECK(link().received_bytes > received);
+TEST_CASE("the server stops reading from a client until that client reads its responses") {
+  ingress_fixture fixture;
+  auto& client = fixture.join();
+  const auto connection_stats = [&] { return fixture.connections().at(0); };
+  fixture.send(client, wire::sync_frame(make_payload(1)));
+  REQUIRE(fixture.io.eventually([&] { return fixture.syncs.size() == 1; }));
+  fixture.io.on_loop([&] { client.connection->pause_reading(); });
+  fixture.io.on_loop([&] { fixture.syncs[0].respond(make_payload(32u << 20), ""); });
+  REQUIRE(connection_stats().queued_bytes > fixture.shared.connection_limits.high_watermark);
+  const auto received = connection_stats().received_bytes;
+  fixture.send(client, control_frame_builder(wire::ping{42}));
+  for (int round = 0; round < 100; ++round) fixture.io.on_loop([] {});
+  CHECK(connection_stats().received_bytes == received);
+  fixture.io.on_loop([&] { client.connection->resume_reading(); });
+  CHECK(client.next_frame(fixture.io)->kind() == frame_kind::item);
+  CHECK(client.next_frame(fixture.io)->kind() == frame_kind::pong);
+  CHECK(connection_stats().received_bytes > received);
 }
 
-TEST_CASE("requests of this very process need no link, and neither do their cancels") {
-  ingress_fixture it;
-  it.echo->core.life().began();
-  const auto put = [&](capnp::MessageBuilder& what) {
-    auto frame = wire::copy_to_frame(what);
-    REQUIRE(it.door->local_requests()->put(frame));
+TEST_CASE("in-process requests and cancellations need no connection") {
+  ingress_fixture fixture;
+  fixture.echo->admission.lifecycle().on_ready();
+  const auto send_local = [&](capnp::MessageBuilder& message) {
+    auto frame = wire::copy_to_frame(message);
+    REQUIRE(fixture.server_ingress->local_requests()->put(frame));
   };
   wire::request_envelope envelope;
   envelope.begin({.service = service_name});
   envelope.stamp({.attempt = {5}, .remaining = 30s}, {});
-  put(envelope.message());
-  CHECK(it.local_wakes == 1);
-  it.where.on_loop([&] { it.door->read_local(runtime::now()); });
-  REQUIRE(it.wait_for_requests(1));
-  CHECK(it.waiting[0]->caller_name() == it.shared.name);
-  put(control_frame_builder(wire::cancel{{5}}));
-  it.where.on_loop([&] { it.door->read_local(runtime::now()); });
-  CHECK(it.waiting[0]->cancelled());
-  it.where.on_loop([&] { it.waiting.clear(); });
-  CHECK(it.local_answers.size() == 1);
+  send_local(envelope.message());
+  CHECK(fixture.local_wakes == 1);
+  fixture.io.on_loop([&] { fixture.server_ingress->read_local(runtime::now()); });
+  REQUIRE(fixture.wait_for_requests(1));
+  CHECK(fixture.queued_requests[0]->caller_name() == fixture.shared.name);
+  send_local(control_frame_builder(wire::cancel{{5}}));
+  fixture.io.on_loop([&] { fixture.server_ingress->read_local(runtime::now()); });
+  CHECK(fixture.queued_requests[0]->cancelled());
+  fixture.io.on_loop([&] { fixture.queued_requests.clear(); });
+  CHECK(fixture.local_responses.size() == 1);
 }
 
-TEST_CASE("the write timeout closes a link whose peer reads nothing, and no idle one") {
-  ingress_fixture it({.idle_timeout = 1h, .write_timeout = 10s});
-  auto& stalled = it.join();
-  auto& idle = it.join(sound_hello(8));
-  it.say(stalled, wire::sync_frame(sized(1)));
-  REQUIRE(it.where.eventually([&] { return it.syncs.size() == 1; }));
-  it.where.on_loop([&] { stalled.connection->pause_reading(); });
-  it.where.on_loop([&] { it.syncs[0].answer(sized(32u << 20), ""); });
+TEST_CASE("the write timeout closes a connection whose peer does not read but spares an idle one") {
+  ingress_fixture fixture({.idle_timeout = 1h, .write_timeout = 10s});
+  auto& stalled = fixture.join();
+  auto& idle = fixture.join(valid_hello(8));
+  fixture.send(stalled, wire::sync_frame(make_payload(1)));
+  REQUIRE(fixture.io.eventually([&] { return fixture.syncs.size() == 1; }));
+  fixture.io.on_loop([&] { stalled.connection->pause_reading(); });
+  fixture.io.on_loop([&] { fixture.syncs[0].respond(make_payload(32u << 20), ""); });
   auto now = runtime::now();
-  it.close_overdue(now);
-  it.close_overdue(now + 9s);
-  CHECK(it.links().size() == 2);
-  // The kernel may still take some bytes, which counts as progress.
-  for (int i = 0; i < 100 && it.links().size() == 2; ++i) it.close_overdue(now += 10s);
-  CHECK(it.links().size() == 1);
-  it.sync_with(idle);
+  fixture.close_overdue(now);
+  fixture.close_overdue(now + 9s);
+  CHECK(fixture.connections().size() == 2);
+  // The kernel may still accept a few bytes into the socket buffer, which restarts the write timeout. Keep
+  // advancing the time until the connection closes.
+  for (int i = 0; i < 100 && fixture.connections().size() == 2; ++i) fixture.close_overdue(now += 10s);
+  CHECK(fixture.connections().size() == 1);
+  fixture.ping_and_wait(idle);
 }
 
-TEST_CASE("one peer cannot take all links") {
-  ingress_fixture it({.max_connections = 8});
-  for (int i = 0; i < 4; ++i) it.join();
-  auto& surplus = it.dial();
-  it.say(surplus, control_frame_builder(sound_hello()));
-  CHECK(wire::read_welcome(*surplus.next(it.where)).error().code == code::resource_exhausted);
-  it.join(sound_hello(8));
+TEST_CASE("one peer cannot use up all connections") {
+  ingress_fixture fixture({.max_connections = 8});
+  for (int i = 0; i < 4; ++i) fixture.join();
+  auto& surplus = fixture.dial();
+  fixture.send(surplus, control_frame_builder(valid_hello()));
+  CHECK(wire::read_welcome(*surplus.next_frame(fixture.io)).error().code == code::resource_exhausted);
+  fixture.join(valid_hello(8));
 }

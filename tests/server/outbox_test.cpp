@@ -1,4 +1,5 @@
-// Where answers go: at once on the server's thread, through its inbox from others.
+// Tests of `outbox`, which hands finished requests back to the server actor. It does so directly on that
+// actor's thread, and through a queue from other threads.
 #include "server/outbox.hpp"
 
 #include <memory>
@@ -12,40 +13,40 @@
 
 using namespace troupe;
 using namespace troupe::server;
-using troupe::server::test::arrives;
+using troupe::server::test::make_request;
 
-TEST_CASE(
-    "an answer goes straight to the server on its own thread, and waits for its turn from another one") {
-  outbox it;
+TEST_CASE("a response is delivered directly on the server's thread and queued from other threads") {
+  outbox responses;
   int wakes = 0;
-  std::vector<outbox::item> straight, waiting;
-  std::vector<stream_part> said;
-  it.open([&] { ++wakes; }, [&](outbox::item answered) { straight.push_back(std::move(answered)); });
-  it.put(arrives({.attempt = 1}, {}));
-  REQUIRE(straight.size() == 1);
-  CHECK(straight[0]->attempt() == attempt_id{1});
+  std::vector<outbox::owned_request> direct, queued;
+  std::vector<stream_part> stream_events;
+  responses.open([&] { ++wakes; },
+                 [&](outbox::owned_request request) { direct.push_back(std::move(request)); });
+  responses.put(make_request({.attempt = 1}, {}));
+  REQUIRE(direct.size() == 1);
+  CHECK(direct[0]->attempt() == attempt_id{1});
   CHECK(wakes == 0);
   std::thread([&] {
-    it.put(arrives({.attempt = 2}, {}));
-    it.put(arrives({.attempt = 3}, {}));
+    responses.put(make_request({.attempt = 2}, {}));
+    responses.put(make_request({.attempt = 3}, {}));
   }).join();
-  CHECK(straight.size() == 1);
+  CHECK(direct.size() == 1);
   CHECK(wakes == 1);
-  it.take(said, waiting);
-  REQUIRE(waiting.size() == 2);
-  CHECK(waiting[1]->attempt() == attempt_id{3});
+  responses.take(stream_events, queued);
+  REQUIRE(queued.size() == 2);
+  CHECK(queued[1]->attempt() == attempt_id{3});
 }
 
-TEST_CASE("an answer that comes when the server has ended is dropped") {
-  outbox it;
-  int taken = 0;
-  it.open([] {}, [&](const outbox::item&) { ++taken; });
-  it.close();
-  it.put(arrives({}, {}));
-  std::thread([&] { it.put(arrives({}, {})); }).join();
-  CHECK(taken == 0);
-  std::vector<outbox::item> waiting;
-  std::vector<stream_part> said;
-  it.take(said, waiting);
-  CHECK(waiting.empty());
+TEST_CASE("a response is dropped if the server has already stopped") {
+  outbox responses;
+  int delivered = 0;
+  responses.open([] {}, [&](const outbox::owned_request&) { ++delivered; });
+  responses.close();
+  responses.put(make_request({}, {}));
+  std::thread([&] { responses.put(make_request({}, {})); }).join();
+  CHECK(delivered == 0);
+  std::vector<outbox::owned_request> queued;
+  std::vector<stream_part> stream_events;
+  responses.take(stream_events, queued);
+  CHECK(queued.empty());
 }

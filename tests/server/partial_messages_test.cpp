@@ -1,4 +1,5 @@
-// Large messages that arrive on several links at once, over real sockets.
+// Tests of the memory limits for large messages that arrive on several connections at once, over real
+// sockets.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -15,43 +16,47 @@ using namespace troupe;
 using namespace troupe::server;
 using namespace troupe::server::test;
 
-/// Links that each send one sync message of 1 MiB, as far as the test lets them.
+/// Clients that each send one 1 MiB membership message. The test controls how many of its bytes they send.
 struct large_senders {
   static constexpr std::size_t message_bytes = 1u << 20;
-  enum class peers : bool { one, many };
+  enum class peers : bool { single, many };
 
-  large_senders(ingress_fixture& fixture, std::size_t count, peers who) : node(fixture), sent(count) {
+  large_senders(ingress_fixture& fixture, std::size_t count, peers peer_count) : node(fixture), sent(count) {
     wire::append_frame(message, wire::sync_frame(bytes(message_bytes)));
     for (std::size_t i = 0; i < count; ++i)
-      links.push_back(&node.join(sound_hello(who == peers::one ? 7 : 7 + i)));
+      clients.push_back(&node.join(valid_hello(peer_count == peers::single ? 7 : 7 + i)));
   }
 
-  /// Does what the server's timer does, and writes what the sockets take of the first `limit` bytes.
+  /// Runs the server's periodic work, and then lets each client send up to 32 KiB more of its message. No
+  /// client sends more than `limit` bytes in total.
   void step(std::size_t limit) {
-    node.desk.deliver_due(runtime::now());
-    node.door->keep_waiting_links_alive(runtime::now());
-    for (std::size_t i = 0; i < links.size(); ++i) {
+    node.dispatcher.deliver_due(runtime::now());
+    node.server_ingress->keep_paused_connections_alive(runtime::now());
+    for (std::size_t i = 0; i < clients.size(); ++i) {
       const auto size = std::min<std::size_t>(limit - sent[i], 32u << 10);
       const auto written =
-          ::send(links[i]->connection->fd(), message.data() + sent[i], size, MSG_NOSIGNAL | MSG_DONTWAIT);
+          ::send(clients[i]->connection->fd(), message.data() + sent[i], size, MSG_NOSIGNAL | MSG_DONTWAIT);
       if (written > 0) sent[i] += static_cast<std::size_t>(written);
     }
   }
-  /// Sends all but the last byte, until all links but one wait. They get pongs without having sent a ping.
+  /// Sends all but the last byte of each message. Waits until the server has read all of those bytes on at
+  /// least one connection and has paused reading on the others, and returns false on timeout. A paused
+  /// connection is recognized by the keep-alive pongs that the server sends on it.
   bool stall() {
-    return node.where.eventually([&] {
+    return node.io.eventually([&] {
       step(message.size() - 1);
-      const auto reports = node.told().first;
-      const auto is_read = [&](const auto& link) {
-        return link.received_bytes == hello_bytes + message.size() - 1;
+      const auto reports = node.collect_stats().first;
+      const auto is_fully_read = [&](const auto& stats) {
+        return stats.received_bytes == hello_bytes + message.size() - 1;
       };
-      const auto has_pong = [](const dialler* link) { return link->heard.received.size() > 1; };
-      const auto read = std::count_if(reports.begin(), reports.end(), is_read);
-      return read > 0 && read + std::count_if(links.begin(), links.end(), has_pong) >= std::ssize(links);
+      const auto has_pong = [](const test_client* client) { return client->events.received.size() > 1; };
+      const auto fully_read = std::count_if(reports.begin(), reports.end(), is_fully_read);
+      return fully_read > 0 &&
+             fully_read + std::count_if(clients.begin(), clients.end(), has_pong) >= std::ssize(clients);
     });
   }
   bool finish(std::size_t expected) {
-    return node.where.eventually([&] {
+    return node.io.eventually([&] {
       step(message.size());
       return node.syncs.size() == expected;
     });
@@ -59,51 +64,51 @@ struct large_senders {
 
   ingress_fixture& node;
   bytes message;
-  std::vector<dialler*> links;
+  std::vector<test_client*> clients;
   std::vector<std::size_t> sent;
-  std::size_t hello_bytes = wire::frame_bytes(control_frame_builder(sound_hello()));
+  std::size_t hello_bytes = wire::frame_bytes(control_frame_builder(valid_hello()));
 };
 
 }  // namespace
 
-TEST_CASE("large messages that together exceed a limit all arrive, and small ones pass meanwhile") {
+TEST_CASE("large messages that together exceed a limit all arrive and do not block small ones") {
   server_options options;
-  auto who = large_senders::peers::one;
-  SUBCASE("the peer's limit") { options.max_peer_bytes = 8u << 20; }
-  SUBCASE("the node's limit") {
+  auto peer_count = large_senders::peers::single;
+  SUBCASE("the per-peer limit is exceeded") { options.max_peer_bytes = 8u << 20; }
+  SUBCASE("the per-node limit is exceeded") {
     options.max_request_bytes = 1u << 20;
-    who = large_senders::peers::many;
+    peer_count = large_senders::peers::many;
   }
-  ingress_fixture it(options);
-  large_senders senders(it, 12, who);
+  ingress_fixture fixture(options);
+  large_senders senders(fixture, 12, peer_count);
   REQUIRE(senders.stall());
   std::uint64_t received = 0;
-  for (const auto& link : it.links()) received += link.received_bytes;
+  for (const auto& stats : fixture.connections()) received += stats.received_bytes;
   CHECK(received < 4u << 20);
-  it.sync_with(it.join());
+  fixture.ping_and_wait(fixture.join());
   CHECK(senders.finish(12));
-  CHECK(it.counted("connections_closed") == 0);
+  CHECK(fixture.counter("connections_closed") == 0);
 }
 
-TEST_CASE("a stalled message is given up, and the links that waited for it are not") {
+TEST_CASE("a connection with a stalled message is closed but those that waited for it are not") {
   server_options options;
-  auto who = large_senders::peers::one;
-  duration patience = 1s;
-  SUBCASE("at the peer's limit, after the idle timeout") {
+  auto peer_count = large_senders::peers::single;
+  duration timeout = 1s;
+  SUBCASE("at the per-peer limit it is closed after the idle timeout") {
     options.max_peer_bytes = 8u << 20;
-    patience += options.idle_timeout;
+    timeout += options.idle_timeout;
   }
-  SUBCASE("at the node's limit, at the next check") {
+  SUBCASE("at the per-node limit it is closed at the next check") {
     options.max_request_bytes = 1u << 20;
-    who = large_senders::peers::many;
+    peer_count = large_senders::peers::many;
   }
-  ingress_fixture it(options);
-  large_senders senders(it, 12, who);
+  ingress_fixture fixture(options);
+  large_senders senders(fixture, 12, peer_count);
   REQUIRE(senders.stall());
   const auto now = runtime::now();
-  it.close_overdue(now);
-  CHECK(it.counted("connections_closed") == 0);
-  it.close_overdue(now + patience);
-  CHECK(it.counted("connections_closed") == 1);
+  fixture.close_overdue(now);
+  CHECK(fixture.counter("connections_closed") == 0);
+  fixture.close_overdue(now + timeout);
+  CHECK(fixture.counter("connections_closed") == 1);
   CHECK(senders.finish(11));
 }

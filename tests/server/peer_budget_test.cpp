@@ -1,4 +1,4 @@
-// Per-peer limits: the memory budget, the work that waits for it, and the number of links.
+// Tests of the per-peer limits: the memory budget, the backpressure queue, and the number of connections.
 #include <memory>
 #include <string>
 #include <vector>
@@ -23,7 +23,7 @@ std::shared_ptr<peer_budget> budget_of_64_mib(
 
 }  // namespace
 
-TEST_CASE("a budget applies backpressure before it discards anything, and recovers") {
+TEST_CASE("a budget applies backpressure before it discards responses and recovers afterwards") {
   const auto budget = budget_of_64_mib();
   memory_charge unsent(budget, memory_use::responses, 16 * mebibyte);
   CHECK_FALSE(budget->is_backlogged());
@@ -38,11 +38,13 @@ TEST_CASE("a budget applies backpressure before it discards anything, and recove
   CHECK(budget->used(memory_use::responses) == 0);
   const memory_charge partial(budget, memory_use::buffers, 65 * mebibyte);
   CHECK_FALSE(budget->may_read());
-  CHECK_FALSE(budget->is_backlogged());  // handlers must run, or nothing would be freed
+  // When the peer's receive buffers are full, the node stops reading from the peer. The handlers of the
+  // peer's requests must keep running, because otherwise no memory would ever be freed.
+  CHECK_FALSE(budget->is_backlogged());
   CHECK(budget->may_keep_response(mebibyte));
 }
 
-TEST_CASE("partial messages leave less room for responses") {
+TEST_CASE("partial messages reduce the memory available for responses") {
   const auto budget = budget_of_64_mib();
   const memory_charge unsent(budget, memory_use::responses, 2 * mebibyte);
   memory_charge partial(budget, memory_use::buffers, 30 * mebibyte);
@@ -53,7 +55,7 @@ TEST_CASE("partial messages leave less room for responses") {
   CHECK_FALSE(budget->may_keep_response(mebibyte + 1));
 }
 
-TEST_CASE("over the limit for partial messages, the largest link and links without one are still read") {
+TEST_CASE("above the partial message limit only the largest partial message continues to be read") {
   partial_messages partial;
   partial.update(1, 0, 50);
   partial.update(2, 0, 10);
@@ -68,90 +70,92 @@ TEST_CASE("over the limit for partial messages, the largest link and links witho
   CHECK(partial.bytes() == 20);
 }
 
-TEST_CASE("requests may take half of a budget, and a single message always fits") {
+TEST_CASE("requests may use half of a budget and a single message always fits") {
   const auto budget = budget_of_64_mib();
-  CHECK(budget->admits(100 * mebibyte));
+  CHECK(budget->can_admit(100 * mebibyte));
   const memory_charge held(budget, memory_use::requests, 31 * mebibyte);
-  CHECK(budget->admits(mebibyte));
-  CHECK_FALSE(budget->admits(mebibyte + 1));
+  CHECK(budget->can_admit(mebibyte));
+  CHECK_FALSE(budget->can_admit(mebibyte + 1));
   const auto small =
       std::make_shared<peer_budget>(8 * mebibyte, 64 * mebibyte, std::make_shared<node_backlog>(0));
   const memory_charge arriving(small, memory_use::buffers, 65 * mebibyte);
   CHECK(small->may_read());
 }
 
-TEST_CASE("when the node's backlog is full, only peers with unsent responses wait") {
+TEST_CASE("a full node backlog applies backpressure only to peers with unsent responses") {
   const auto node = std::make_shared<node_backlog>(10 * mebibyte);
   const auto first = budget_of_64_mib(node), second = budget_of_64_mib(node), idle = budget_of_64_mib(node);
-  const memory_charge one(first, memory_use::responses, 8 * mebibyte);
+  const memory_charge first_charge(first, memory_use::responses, 8 * mebibyte);
   CHECK_FALSE(first->is_backlogged());
-  const memory_charge two(second, memory_use::responses, 8 * mebibyte);
+  const memory_charge second_charge(second, memory_use::responses, 8 * mebibyte);
   CHECK(first->is_backlogged());
   CHECK(second->is_backlogged());
   CHECK_FALSE(idle->is_backlogged());
 }
 
-TEST_CASE("waiting producers resume oldest first, a batch at a time, and an empty queue does not poll") {
+TEST_CASE("waiting producers resume in batches starting with the oldest and polling then stops") {
   const auto budget = budget_of_64_mib();
-  const time_point began{1000s};
+  const time_point start_time{1000s};
   backpressure_queue queue;
   CHECK(queue.next_poll() == never);
   memory_charge unsent(budget, memory_use::responses, 20 * mebibyte);
   std::vector<int> resumed;
-  bool reads = false;
+  bool reader_resumed = false;
   for (int i = 99; i >= 0; --i)
     queue.add_producer(
-        budget, began + i * 1ms, [&, i] { resumed.push_back(i); }, began);
+        budget, start_time + i * 1ms, [&, i] { resumed.push_back(i); }, start_time);
   queue.add_reader(
-      budget, [&] { reads = true; }, began);
+      budget, [&] { reader_resumed = true; }, start_time);
   queue.poll(queue.next_poll());
   CHECK(resumed.empty());
-  CHECK_FALSE(reads);
+  CHECK_FALSE(reader_resumed);
   unsent.set(0);
   queue.poll(queue.next_poll());
-  CHECK(reads);
-  CHECK(resumed.size() == backpressure_queue::producers_per_poll);
+  CHECK(reader_resumed);
+  CHECK(resumed.size() == backpressure_queue::max_producers_per_poll);
   queue.poll(queue.next_poll());
   REQUIRE(resumed.size() == 100);
   for (int i = 0; i < 100; ++i) CHECK(resumed[i] == i);
   CHECK(queue.next_poll() == never);
 }
 
-TEST_CASE("one peer gets half of the links, and one address its own limit") {
-  const auto here = *parse_endpoint("10.0.0.1:1"), there = *parse_endpoint("10.0.0.2:1");
+TEST_CASE("a peer may use half of the connections and each address has a separate limit") {
+  const auto address = *parse_endpoint("10.0.0.1:1"), other_address = *parse_endpoint("10.0.0.2:1");
   peer_table peers({.max_connections = 20, .max_connections_per_address = 15}, mebibyte);
-  for (int i = 0; i < 10; ++i) REQUIRE(peers.add_link("greedy", here));
-  CHECK(peers.add_link("greedy", there).error().message.find("server.max_connections") != std::string::npos);
-  for (std::uint64_t node = 1; node <= 5; ++node)
-    CHECK(peers.add_link(peer_table::name_of(nullptr, {node}, here), here));
-  CHECK(peers.add_link("late", here).error().message.find("server.max_connections_per_address") !=
+  for (int i = 0; i < 10; ++i) REQUIRE(peers.add_connection("greedy", address));
+  CHECK(peers.add_connection("greedy", other_address).error().message.find("server.max_connections") !=
         std::string::npos);
-  CHECK(peers.add_link("late", there));
-  peers.remove_link("greedy", here);
-  CHECK(peers.add_link("greedy", here));
+  for (std::uint64_t node = 1; node <= 5; ++node)
+    CHECK(peers.add_connection(peer_table::name_of(nullptr, {node}, address), address));
+  CHECK(peers.add_connection("late", address).error().message.find("server.max_connections_per_address") !=
+        std::string::npos);
+  CHECK(peers.add_connection("late", other_address));
+  peers.remove_connection("greedy", address);
+  CHECK(peers.add_connection("greedy", address));
 }
 
-TEST_CASE("a peer cannot reset its budget by reconnecting, and is forgotten once it holds nothing") {
-  const auto here = *parse_endpoint("10.0.0.1:1");
+TEST_CASE("a peer's budget survives a reconnect and is removed once it is unused") {
+  const auto address = *parse_endpoint("10.0.0.1:1");
   const principal certificate{"shop", "client", "ann"};
-  const auto name = peer_table::name_of(&certificate, {1}, here);
+  const auto name = peer_table::name_of(&certificate, {1}, address);
   CHECK(name == peer_table::name_of(&certificate, {2}, *parse_endpoint("10.0.0.2:1")));
   peer_table peers({}, mebibyte);
-  memory_charge running(peers.add_link(name, here).value(), memory_use::requests, 5);
-  peers.remove_link(name, here);
+  memory_charge running(peers.add_connection(name, address).value(), memory_use::requests, 5);
+  peers.remove_connection(name, address);
   peers.prune();
-  CHECK(peers.add_link(name, here).value()->used(memory_use::requests) == 5);
-  peers.remove_link(name, here);
+  CHECK(peers.add_connection(name, address).value()->used(memory_use::requests) == 5);
+  peers.remove_connection(name, address);
   running = {};
   peers.prune();
   CHECK(peers.size() == 0);
 }
 
-TEST_CASE("made-up names of calling services are counted together, and not under a real name") {
-  askers totals;
-  ++totals.of("shop.Cart").ended;
-  ++totals.of("no name\n").ended;
-  for (int i = 0; i < 1000; ++i) ++totals.of("made.Up" + std::to_string(i)).ended;
-  CHECK(totals.all().size() <= askers::most + 1);
-  for (const auto& each : totals.all()) CHECK((each.ended == 1) == (each.service != askers::other));
+TEST_CASE("invalid and excess caller names are counted under one shared name") {
+  caller_metrics_table totals;
+  ++totals.get_or_add("shop.Cart").completed;
+  ++totals.get_or_add("no name\n").completed;
+  for (int i = 0; i < 1000; ++i) ++totals.get_or_add("made.Up" + std::to_string(i)).completed;
+  CHECK(totals.entries().size() <= caller_metrics_table::max_callers + 1);
+  for (const auto& caller : totals.entries())
+    CHECK((caller.completed == 1) == (caller.service != caller_metrics_table::other_label));
 }

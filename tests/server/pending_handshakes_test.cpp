@@ -1,4 +1,4 @@
-// Who gives way where too many strangers are connected.
+// Tests of which connection is evicted if too many have not completed the handshake.
 #include "server/pending_handshakes.hpp"
 
 #include <doctest/doctest.h>
@@ -6,28 +6,27 @@
 using namespace troupe;
 using troupe::server::pending_handshakes;
 
-TEST_CASE("whoever fills the place gives way, the oldest first, and the others stay") {
-  pending_handshakes all(5);
-  const auto crowd = *parse_endpoint("192.0.2.1:7000");
+TEST_CASE("the oldest connection of the address with the most pending handshakes is evicted") {
+  pending_handshakes pending(5);
+  const auto flooder = *parse_endpoint("192.0.2.1:7000");
   const auto other_port = *parse_endpoint("192.0.2.1:7001");
-  const auto guest = *parse_endpoint("198.51.100.1:7000");
-  CHECK_FALSE(all.add(1, guest));
-  for (std::uint64_t link = 2; link <= 5; ++link)
-    CHECK_FALSE(all.add(link, link % 2 == 0 ? crowd : other_port));
-  CHECK(all.add(6, crowd) == 2);
-  all.remove(2, crowd);
-  CHECK(all.size() == 5);
-  CHECK(all.add(7, guest) == 3);
-  all.remove(3, other_port);
-  all.remove(3, other_port);  // twice is once
-  all.remove(1, guest);
-  CHECK(all.size() == 4);
-  CHECK_FALSE(all.add(8, guest));
+  const auto normal_client = *parse_endpoint("198.51.100.1:7000");
+  CHECK_FALSE(pending.add(1, normal_client));
+  for (std::uint64_t id = 2; id <= 5; ++id) CHECK_FALSE(pending.add(id, id % 2 == 0 ? flooder : other_port));
+  CHECK(pending.add(6, flooder) == 2);
+  pending.remove(2, flooder);
+  CHECK(pending.size() == 5);
+  CHECK(pending.add(7, normal_client) == 3);
+  pending.remove(3, other_port);
+  pending.remove(3, other_port);  // Removing a connection twice is harmless.
+  pending.remove(1, normal_client);
+  CHECK(pending.size() == 4);
+  CHECK_FALSE(pending.add(8, normal_client));
 }
 
-TEST_CASE("where everybody has one link it is the oldest that gives way, not the newcomer") {
-  pending_handshakes all(2);
-  CHECK_FALSE(all.add(1, *parse_endpoint("192.0.2.3:7000")));
-  CHECK_FALSE(all.add(2, *parse_endpoint("192.0.2.2:7000")));
-  CHECK(all.add(3, *parse_endpoint("192.0.2.1:7000")) == 1);
+TEST_CASE("the oldest connection is evicted if every address has only one pending handshake") {
+  pending_handshakes pending(2);
+  CHECK_FALSE(pending.add(1, *parse_endpoint("192.0.2.3:7000")));
+  CHECK_FALSE(pending.add(2, *parse_endpoint("192.0.2.2:7000")));
+  CHECK(pending.add(3, *parse_endpoint("192.0.2.1:7000")) == 1);
 }

@@ -1,4 +1,4 @@
-// Requests as they arrive, without a link.
+// Helpers that build incoming requests without a connection.
 #pragma once
 
 #include <cstdint>
@@ -16,38 +16,40 @@
 
 namespace troupe::server::test {
 
-/// For a service with one unrestricted method, the one that `arrives` calls.
+/// Returns an authorizer for the service `test.Echo`. It allows any caller to use the method that
+/// `make_request` calls.
 inline security::authorizer echo_authorizer() {
   return {std::make_shared<const security::authorization_policy>(), "test.Echo", {{.name = "echo"}}};
 }
 
-struct request_text {
+struct request_params {
   std::uint64_t attempt = 1;
-  std::uint8_t number = 1;  // of the attempt, in its call
+  std::uint8_t number = 1;  // 1 for the first attempt of a call, 2 for the first retry, and so on.
   rpc::criticality criticality = rpc::criticality::normal;
-  std::uint32_t bounce_at = 0;
+  std::uint32_t redirect_threshold = 0;
   duration remaining = 1s;
   rpc::trace_context trace{};
 };
 
-inline std::unique_ptr<incoming_request> arrives(const request_text& what, time_point now) {
+inline std::unique_ptr<incoming_request> make_request(const request_params& params, time_point now) {
   wire::request_envelope envelope;
   envelope.begin({.service = "test.Echo"});
-  envelope.stamp({.attempt = {what.attempt},
-                  .number = what.number,
-                  .criticality = what.criticality,
-                  .bounce_at = what.bounce_at,
-                  .remaining = what.remaining},
-                 what.trace);
+  envelope.stamp({.attempt = {params.attempt},
+                  .number = params.number,
+                  .criticality = params.criticality,
+                  .redirect_threshold = params.redirect_threshold,
+                  .remaining = params.remaining},
+                 params.trace);
   return std::make_unique<incoming_request>(wire::copy_to_frame(envelope.message()), wire::frame_limits{},
                                             now);
 }
 
-/// What the reply to it says of its failure, but for the text. REQUIRES: it failed.
+/// Returns the error in the response to `request`, with the error text cleared. REQUIRES: the request has
+/// failed.
 inline wire::failure failure_of(incoming_request& request) {
   const wire::message message(wire::copy_to_frame(request.reply().message()), wire::frame_limits{});
   auto failed = wire::read_reply(message)->failed.value();
-  failed.text = {};
+  failed.message = {};
   return failed;
 }
 

@@ -1,4 +1,4 @@
-// A caller's requests that are under way.
+// Tests of `request_list`, which holds the in-flight requests of one client connection.
 #include "server/request_list.hpp"
 
 #include <cstdint>
@@ -11,37 +11,37 @@
 
 using namespace troupe;
 using namespace troupe::server;
-using troupe::server::test::arrives;
 using troupe::server::test::failure_of;
+using troupe::server::test::make_request;
 
-TEST_CASE("requests are found while they are in the list, wherever in it they are") {
+TEST_CASE("a request is found at any position in the list until it is removed") {
   const time_point now{1000s};
-  const auto one = arrives({.attempt = 1}, now), two = arrives({.attempt = 2}, now),
-             three = arrives({.attempt = 3}, now);
-  request_list it;
-  CHECK(it.find({1}) == nullptr);
-  CHECK(it.take_one() == nullptr);
-  for (const auto* each : {&one, &two, &three}) it.add(**each);
-  CHECK(it.find({1}) == one.get());
-  CHECK(it.find({2}) == two.get());
-  CHECK(it.find({3}) == three.get());
-  CHECK(it.find({4}) == nullptr);
-  it.remove(*two);  // in the middle
-  CHECK(it.find({2}) == nullptr);
-  CHECK(it.find({1}) == one.get());
-  it.remove(*one);  // at the end
-  it.add(*two);     // again
-  CHECK(it.take_one() == two.get());
-  it.remove(*three);  // the only one
-  CHECK(it.take_one() == nullptr);
+  const auto first = make_request({.attempt = 1}, now), second = make_request({.attempt = 2}, now),
+             third = make_request({.attempt = 3}, now);
+  request_list list;
+  CHECK(list.find({1}) == nullptr);
+  CHECK(list.pop_front() == nullptr);
+  for (const auto* request : {&first, &second, &third}) list.add(**request);
+  CHECK(list.find({1}) == first.get());
+  CHECK(list.find({2}) == second.get());
+  CHECK(list.find({3}) == third.get());
+  CHECK(list.find({4}) == nullptr);
+  list.remove(*second);  // Remove from the middle.
+  CHECK(list.find({2}) == nullptr);
+  CHECK(list.find({1}) == first.get());
+  list.remove(*first);  // Remove from the end.
+  list.add(*second);    // A removed request can be added again.
+  CHECK(list.pop_front() == second.get());
+  list.remove(*third);  // Remove the only element.
+  CHECK(list.pop_front() == nullptr);
 }
 
-TEST_CASE("a long list finds its requests while it grows and shrinks, also if attempt ids repeat") {
+TEST_CASE("a long list finds requests with duplicate attempt ids while it grows and shrinks") {
   const time_point now{1000s};
   std::vector<std::unique_ptr<incoming_request>> requests;
   request_list list;
   for (std::uint64_t i = 0; i < 200; ++i) {
-    list.add(*requests.emplace_back(arrives({.attempt = i / 2}, now)));
+    list.add(*requests.emplace_back(make_request({.attempt = i / 2}, now)));
     REQUIRE(list.find({i / 2}) != nullptr);
   }
   CHECK(list.find({100}) == nullptr);

@@ -1,5 +1,5 @@
-// The services of a node, with real actors: how they start, what is said of those that cannot, and when one
-// that has died is started again. When that is due is the test's own time.
+// Tests of `supervisor` with real actors: starting services, reporting startup errors, and restarting crashed
+// services with backoff. Restarts are triggered by passing explicit times.
 #include "server/supervisor.hpp"
 
 #include <future>
@@ -17,30 +17,30 @@
 
 #include "net/loop_fixture.hpp"
 #include "runtime/clock.hpp"
-#include "runtime/environment_fixture.hpp"
+#include "runtime/node_context_fixture.hpp"
 
 namespace {
 
 using namespace troupe;
 using namespace troupe::server;
-using phase = admission::lifecycle::phase;
+using phase = admission::service_lifecycle::phase;
 
 constexpr auto service_name = "test.Echo";
 
-/// Whose services they are.
+/// The actor that owns the supervisor.
 class host_actor final : public runtime::pinned_actor {
  public:
-  host_actor(caf::actor_config& config, caf::execution_unit* where, const runtime::node_context& shared)
-      : pinned_actor(config, where), services(*this, shared) {
-    set_down_handler([this](caf::scheduled_actor*, caf::down_msg& what) {
-      services.ended(what.source, what.reason);
-      ++ended;
+  host_actor(caf::actor_config& config, caf::execution_unit* executor, const runtime::node_context& shared)
+      : pinned_actor(config, executor), services(*this, shared) {
+    set_down_handler([this](caf::scheduled_actor*, caf::down_msg& down) {
+      services.on_actor_exit(down.source, down.reason);
+      ++exit_count;
     });
   }
   void end() { quit(); }
 
   supervisor services;
-  int ended = 0;
+  int exit_count = 0;
 };
 
 struct idle_handler final : request_handler {
@@ -52,257 +52,265 @@ struct idle_handler final : request_handler {
 
 class supervisor_fixture {
  public:
-  /// In a turn of the actor whose services they are.
-  template <class What>
-  auto in_turn(What what) {
-    using value = decltype(what());
+  /// Runs `function` inside the actor that owns the supervisor, waits for it, and returns its result.
+  template <class Function>
+  auto run_on_host(Function function) {
+    using value = decltype(function());
     std::promise<value> done;
     host.post([&] {
       if constexpr (std::is_void_v<value>) {
-        what();
+        function();
         done.set_value();
       } else {
-        done.set_value(what());
+        done.set_value(function());
       }
     });
     return done.get_future().get();
   }
   ~supervisor_fixture() {
-    in_turn([&] { services().stop(); });
-    CHECK(eventually([&] { return services().all_ended(); }));
-    in_turn([&] {
-      services().forget_all();
+    run_on_host([&] { services().stop(); });
+    CHECK(eventually([&] { return services().have_all_exited(); }));
+    run_on_host([&] {
+      services().remove_all();
       host.end();
     });
-    where.engine().wait_for_end({handle});
+    io.engine().wait_for_exit({handle});
   }
 
   template <class Condition>
-  bool eventually(Condition holds) {
-    return where.eventually(holds);
+  bool eventually(Condition condition) {
+    return io.eventually(condition);
   }
   supervisor& services() { return host.services; }
 
   service_spec spec(placement runs_on = placement::pool) {
-    return {.name = service_name, .how = {.runs_on = runs_on}, .make = [this] {
-              ran_on.push_back(std::this_thread::get_id());
-              if (broken) throw std::runtime_error("no disk");
+    return {.name = service_name, .config = {.runs_on = runs_on}, .make_handler = [this] {
+              constructor_threads.push_back(std::this_thread::get_id());
+              if (constructor_throws) throw std::runtime_error("no disk");
               return std::make_unique<idle_handler>();
             }};
   }
-  /// What is told once its first life has begun or failed to.
-  result<void> start(service_spec what) {
-    std::optional<result<void>> told;
-    in_turn([&] { services().host(std::move(what), [&told](result<void> how) { told = std::move(how); }); });
-    REQUIRE(eventually([&] { return told.has_value(); }));
-    return *told;
+  /// Adds `service` to the supervisor, waits for its first start, and returns whether that start succeeded.
+  result<void> start(service_spec service) {
+    std::optional<result<void>> start_result;
+    run_on_host([&] {
+      services().host(std::move(service),
+                      [&start_result](result<void> status) { start_result = std::move(status); });
+    });
+    REQUIRE(eventually([&] { return start_result.has_value(); }));
+    return *start_result;
   }
-  phase now() {
-    return in_turn([&] { return find_service(services().services(), service_name)->core.life().now(); });
+  phase current_phase() {
+    return run_on_host([&] {
+      return find_service(services().services(), service_name)->admission.lifecycle().current_phase();
+    });
   }
-  /// Its handler throws; gives between when and when that was.
-  std::pair<time_point, time_point> die() {
+  /// Crashes the service by throwing from its actor. Returns a lower and an upper bound for the time of the
+  /// crash.
+  std::pair<time_point, time_point> crash() {
     const auto before = runtime::now();
-    const int deaths = in_turn([&] { return host.ended; });
-    in_turn([&] {
+    const int previous_exits = run_on_host([&] { return host.exit_count; });
+    run_on_host([&] {
       find_service(services().services(), service_name)->instances[0].queue->post([] {
         throw std::runtime_error("a bug");
       });
     });
-    REQUIRE(eventually([&] { return host.ended == deaths + 1; }));
+    REQUIRE(eventually([&] { return host.exit_count == previous_exits + 1; }));
     return {before, runtime::now()};
   }
-  void restart_due(time_point at) {
-    in_turn([&] { services().restart_due(at); });
+  void restart_due(time_point time) {
+    run_on_host([&] { services().restart_due(time); });
   }
   time_point next_restart() {
-    return in_turn([&] { return services().next_restart(); });
+    return run_on_host([&] { return services().next_restart(); });
   }
-  std::vector<service_report> told() {
-    return in_turn([&] {
-      std::vector<service_report> all;
-      services().collect_stats(all, runtime::now());
-      return all;
+  std::vector<service_report> reports() {
+    return run_on_host([&] {
+      std::vector<service_report> collected;
+      services().collect_stats(collected, runtime::now());
+      return collected;
     });
   }
-  /// Its present life takes turns.
-  bool runs() {
+  /// Posts a task to the service's queue, and returns true if the service runs it before a timeout.
+  bool is_running() {
     auto ran = std::make_shared<std::promise<void>>();
-    in_turn([&] {
+    run_on_host([&] {
       find_service(services().services(), service_name)->instances[0].queue->post([ran] {
         ran->set_value();
       });
     });
-    return ran->get_future().wait_for(net::patience) == std::future_status::ready;
+    return ran->get_future().wait_for(net::wait_timeout) == std::future_status::ready;
   }
 
-  net::loop_fixture where;
-  runtime::node_context shared = troupe::test::environment_of(where.engine(), "pay-2");
-  bool broken = false;
-  std::vector<std::thread::id> ran_on;  // each life
+  net::loop_fixture io;
+  runtime::node_context shared = troupe::test::make_node_context(io.engine(), "pay-2");
+  bool constructor_throws = false;
+  std::vector<std::thread::id> constructor_threads;  // The thread on which each start ran the constructor.
 
   caf::actor handle =
-      runtime::spawn_pinned<host_actor>(where.engine().system(), where.engine().loop_unit(), shared);
+      runtime::spawn_pinned<host_actor>(io.engine().system(), io.engine().loop_unit(), shared);
   host_actor& host = runtime::object_of<host_actor>(handle);
 };
 
 }  // namespace
 
-TEST_CASE("a service serves once its first life has begun, wherever its turns run") {
-  supervisor_fixture it;
+TEST_CASE("a service starts on the thread that its placement selects") {
+  supervisor_fixture fixture;
   for (const auto runs_on : {placement::pool, placement::event_loop, placement::thread}) {
-    auto what = it.spec(runs_on);
-    what.name = to_string(runs_on);
-    CHECK(it.start(std::move(what)));
+    auto service = fixture.spec(runs_on);
+    service.name = to_string(runs_on);
+    CHECK(fixture.start(std::move(service)));
   }
-  const auto all = it.told();
-  REQUIRE(all.size() == 3);
-  for (const auto& each : all) {
-    CHECK(each.name == to_string(each.runs_on));
-    CHECK(each.restarts == 0);
+  const auto reports = fixture.reports();
+  REQUIRE(reports.size() == 3);
+  for (const auto& report : reports) {
+    CHECK(report.name == to_string(report.runs_on));
+    CHECK(report.restarts == 0);
   }
-  const auto loop = it.where.on_loop([] { return std::this_thread::get_id(); });
-  REQUIRE(it.ran_on.size() == 3);
-  CHECK(it.ran_on[0] != loop);
-  CHECK(it.ran_on[1] == loop);
-  CHECK(it.ran_on[2] != loop);
-  CHECK(it.ran_on[2] != it.ran_on[0]);
-  CHECK(it.next_restart() == never);
+  const auto loop_thread = fixture.io.on_loop([] { return std::this_thread::get_id(); });
+  REQUIRE(fixture.constructor_threads.size() == 3);
+  CHECK(fixture.constructor_threads[0] != loop_thread);
+  CHECK(fixture.constructor_threads[1] == loop_thread);
+  CHECK(fixture.constructor_threads[2] != loop_thread);
+  CHECK(fixture.constructor_threads[2] != fixture.constructor_threads[0]);
+  CHECK(fixture.next_restart() == never);
 }
 
-TEST_CASE("a second service of one name is refused, and the first one stays") {
-  supervisor_fixture it;
-  REQUIRE(it.start(it.spec()));
-  const auto again = it.start(it.spec());
-  REQUIRE_FALSE(again);
-  CHECK(again.error().code == code::already_exists);
-  CHECK(again.error().message.find(service_name) != std::string::npos);
-  CHECK(it.ran_on.size() == 1);
-  CHECK(it.runs());
+TEST_CASE("a second service with the same name is rejected and the first keeps running") {
+  supervisor_fixture fixture;
+  REQUIRE(fixture.start(fixture.spec()));
+  const auto duplicate = fixture.start(fixture.spec());
+  REQUIRE_FALSE(duplicate);
+  CHECK(duplicate.error().code == code::already_exists);
+  CHECK(duplicate.error().message.find(service_name) != std::string::npos);
+  CHECK(fixture.constructor_threads.size() == 1);
+  CHECK(fixture.is_running());
 }
 
-TEST_CASE("a service that cannot be constructed is forgotten, and its name is free") {
-  supervisor_fixture it;
-  it.broken = true;
+TEST_CASE("a service whose constructor throws is removed and its name can be reused") {
+  supervisor_fixture fixture;
+  fixture.constructor_throws = true;
   for (const auto runs_on : {placement::pool, placement::event_loop, placement::thread}) {
-    const auto told = it.start(it.spec(runs_on));
-    REQUIRE_FALSE(told);
-    CHECK(told.error().code == code::internal);
-    CHECK(told.error().message.find("no disk") != std::string::npos);
-    CHECK(it.told().empty());
-    CHECK(it.next_restart() == never);
+    const auto start_result = fixture.start(fixture.spec(runs_on));
+    REQUIRE_FALSE(start_result);
+    CHECK(start_result.error().code == code::internal);
+    CHECK(start_result.error().message.find("no disk") != std::string::npos);
+    CHECK(fixture.reports().empty());
+    CHECK(fixture.next_restart() == never);
   }
-  it.broken = false;
-  CHECK(it.start(it.spec()));
-  CHECK(it.now() == phase::serving);
+  fixture.constructor_throws = false;
+  CHECK(fixture.start(fixture.spec()));
+  CHECK(fixture.current_phase() == phase::serving);
 }
 
-TEST_CASE("a service that has died is down for 100 ms, then for twice as long") {
-  supervisor_fixture it;
-  REQUIRE(it.start(it.spec()));
+TEST_CASE("a crashed service restarts after 100 ms and the delay doubles with each crash") {
+  supervisor_fixture fixture;
+  REQUIRE(fixture.start(fixture.spec()));
   for (const auto delay : {100ms, 200ms, 400ms}) {
     CAPTURE(delay.count());
-    const auto [before, after] = it.die();
-    CHECK(it.now() == phase::waiting_to_restart);
-    const auto due = it.next_restart();
+    const auto [before, after] = fixture.crash();
+    CHECK(fixture.current_phase() == phase::waiting_to_restart);
+    const auto due = fixture.next_restart();
     CHECK(due >= before + delay);
     CHECK(due <= after + delay);
-    it.restart_due(due - 1ns);
-    CHECK(it.now() == phase::waiting_to_restart);
-    it.restart_due(due);
-    CHECK(it.now() == phase::serving);
-    CHECK(it.next_restart() == never);
-    REQUIRE(it.runs());
+    fixture.restart_due(due - 1ns);
+    CHECK(fixture.current_phase() == phase::waiting_to_restart);
+    fixture.restart_due(due);
+    CHECK(fixture.current_phase() == phase::serving);
+    CHECK(fixture.next_restart() == never);
+    REQUIRE(fixture.is_running());
   }
-  CHECK(it.told().at(0).restarts == 3);
-  CHECK(it.ran_on.size() == 4);
+  CHECK(fixture.reports().at(0).restarts == 3);
+  CHECK(fixture.constructor_threads.size() == 4);
 }
 
-TEST_CASE("a service with a thread of its own has the same one in all its lives") {
-  supervisor_fixture it;
-  REQUIRE(it.start(it.spec(placement::thread)));
-  it.die();
-  it.restart_due(it.next_restart());
-  REQUIRE(it.runs());
-  REQUIRE(it.ran_on.size() == 2);
-  CHECK(it.ran_on[0] == it.ran_on[1]);
+TEST_CASE("a service with a dedicated thread keeps that thread across restarts") {
+  supervisor_fixture fixture;
+  REQUIRE(fixture.start(fixture.spec(placement::thread)));
+  fixture.crash();
+  fixture.restart_due(fixture.next_restart());
+  REQUIRE(fixture.is_running());
+  REQUIRE(fixture.constructor_threads.size() == 2);
+  CHECK(fixture.constructor_threads[0] == fixture.constructor_threads[1]);
 }
 
-TEST_CASE("a service that has served is not forgotten when a later life cannot be constructed") {
-  supervisor_fixture it;
-  REQUIRE(it.start(it.spec()));
-  it.die();
-  it.broken = true;
-  it.restart_due(it.next_restart());
-  REQUIRE(it.eventually([&] { return it.host.ended == 2; }));
-  CHECK(it.now() == phase::waiting_to_restart);
-  it.broken = false;
-  it.restart_due(it.next_restart());
-  CHECK(it.runs());
+TEST_CASE("a service whose constructor throws during a restart is restarted again") {
+  supervisor_fixture fixture;
+  REQUIRE(fixture.start(fixture.spec()));
+  fixture.crash();
+  fixture.constructor_throws = true;
+  fixture.restart_due(fixture.next_restart());
+  REQUIRE(fixture.eventually([&] { return fixture.host.exit_count == 2; }));
+  CHECK(fixture.current_phase() == phase::waiting_to_restart);
+  fixture.constructor_throws = false;
+  fixture.restart_due(fixture.next_restart());
+  CHECK(fixture.is_running());
 }
 
-TEST_CASE("each life has its own queue, which takes nothing more once that life is over") {
-  supervisor_fixture it;
-  REQUIRE(it.start(it.spec()));
+TEST_CASE("a restarted service gets a new queue and the old queue rejects further items") {
+  supervisor_fixture fixture;
+  REQUIRE(fixture.start(fixture.spec()));
   const auto queue = [&] {
-    return it.in_turn(
-        [&] { return find_service(it.services().services(), service_name)->instances[0].queue; });
+    return fixture.run_on_host(
+        [&] { return find_service(fixture.services().services(), service_name)->instances[0].queue; });
   };
   const auto first = queue();
-  it.die();
+  fixture.crash();
   runtime::run_queue::item late = std::function<void()>([] {});
   CHECK_FALSE(first->put(late));
-  it.restart_due(it.next_restart());
+  fixture.restart_due(fixture.next_restart());
   CHECK(queue() != first);
 }
 
-TEST_CASE("a fault is set for a service that is here, and for no other") {
-  supervisor_fixture it;
-  REQUIRE(it.start(it.spec()));
-  CHECK(it.in_turn([&] { return it.services().set_fault(service_name, {.fail_percent = 50}); }));
-  const auto unknown = it.in_turn([&] { return it.services().set_fault("test.Other", {}); });
+TEST_CASE("a fault can be injected only into a service that the node hosts") {
+  supervisor_fixture fixture;
+  REQUIRE(fixture.start(fixture.spec()));
+  CHECK(
+      fixture.run_on_host([&] { return fixture.services().set_fault(service_name, {.fail_percent = 50}); }));
+  const auto unknown = fixture.run_on_host([&] { return fixture.services().set_fault("test.Other", {}); });
   REQUIRE_FALSE(unknown);
   CHECK(unknown.error().code == code::not_found);
   CHECK(unknown.error().message == "node pay-2 does not serve test.Other");
 }
 
-TEST_CASE("once stopped, all services end and none begins") {
-  supervisor_fixture it;
-  REQUIRE(it.start(it.spec()));
-  auto other = it.spec(placement::thread);
+TEST_CASE("a stopped supervisor stops all services and starts no new ones") {
+  supervisor_fixture fixture;
+  REQUIRE(fixture.start(fixture.spec()));
+  auto other = fixture.spec(placement::thread);
   other.name = "test.Dead";
-  REQUIRE(it.start(std::move(other)));
-  it.die();
-  CHECK_FALSE(it.in_turn([&] { return it.services().all_ended(); }));
-  it.in_turn([&] { it.services().stop(); });
-  CHECK(it.next_restart() == never);
-  REQUIRE(it.eventually([&] { return it.services().all_ended(); }));
-  it.restart_due(never - 1ns);
-  CHECK(it.in_turn([&] { return it.services().all_ended(); }));
-  CHECK(it.now() == phase::stopped);
-  const auto late = it.start(it.spec());
+  REQUIRE(fixture.start(std::move(other)));
+  fixture.crash();
+  CHECK_FALSE(fixture.run_on_host([&] { return fixture.services().have_all_exited(); }));
+  fixture.run_on_host([&] { fixture.services().stop(); });
+  CHECK(fixture.next_restart() == never);
+  REQUIRE(fixture.eventually([&] { return fixture.services().have_all_exited(); }));
+  fixture.restart_due(never - 1ns);
+  CHECK(fixture.run_on_host([&] { return fixture.services().have_all_exited(); }));
+  CHECK(fixture.current_phase() == phase::stopped);
+  const auto late = fixture.start(fixture.spec());
   REQUIRE_FALSE(late);
   CHECK(late.error().code == code::unavailable);
 }
 
-TEST_CASE("whoever waits for a service's start is told when the node is stopped before that") {
-  supervisor_fixture it;
-  std::promise<void> go;
-  const auto released = go.get_future().share();
-  std::optional<result<void>> told;
-  it.in_turn([&] {
-    auto slow = it.spec();
-    slow.make = [released] {
+TEST_CASE("the start of a service fails with unavailable if the node stops first") {
+  supervisor_fixture fixture;
+  std::promise<void> release;
+  const auto released = release.get_future().share();
+  std::optional<result<void>> start_result;
+  fixture.run_on_host([&] {
+    auto slow = fixture.spec();
+    slow.make_handler = [released] {
       released.wait();
       throw std::runtime_error("it took too long");
       return std::unique_ptr<request_handler>();
     };
-    it.services().host(std::move(slow), [&told](result<void> how) { told = std::move(how); });
-    it.services().stop();
+    fixture.services().host(std::move(slow),
+                            [&start_result](result<void> status) { start_result = std::move(status); });
+    fixture.services().stop();
   });
-  CHECK_FALSE(told);
-  go.set_value();
-  REQUIRE(it.eventually([&] { return told.has_value(); }));
-  REQUIRE_FALSE(*told);
-  CHECK(told->error().code == code::unavailable);
+  CHECK_FALSE(start_result);
+  release.set_value();
+  REQUIRE(fixture.eventually([&] { return start_result.has_value(); }));
+  REQUIRE_FALSE(*start_result);
+  CHECK(start_result->error().code == code::unavailable);
 }

@@ -1,4 +1,4 @@
-# Whole clusters of cores in virtual time.
+# The membership protocol and the router core, simulated in virtual time.
 troupe_add_test(simulation
   SOURCES
     membership_test.cpp
@@ -6,15 +6,15 @@ troupe_add_test(simulation
   LINKS troupe_simulator troupe_router_core troupe_membership_swim
   LABEL long OPTIMIZED SECONDS 180)
 
-# The simulator itself: its queues against theory, its baselines against their papers, its rules against who breaks
-# them.
+# Tests of the simulator itself: its queues must match queueing theory, its baseline policies must match their papers,
+# and its invariant checker must detect violations.
 troupe_add_test(simulator
   SOURCES
     baselines_test.cpp
     graphs_test.cpp
     membership_scenario_test.cpp
     option_names_test.cpp
-    published_figures_test.cpp
+    published_results_test.cpp
     recorded_test.cpp
     server_test.cpp
     simulator_test.cpp

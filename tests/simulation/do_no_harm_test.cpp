@@ -1,31 +1,34 @@
-// Overload control must not fail calls that plain FIFO servers would have answered with time to spare.
+// Checks that overload control does not fail calls that plain FIFO servers would complete well within their
+// timeouts.
 #include <algorithm>
 #include <cstdint>
 
 #include <doctest/doctest.h>
 
-#include "one_run.hpp"
 #include "random_workload.hpp"
+#include "simulation_helpers.hpp"
 
 using namespace troupe::simulator;
 
 namespace {
 
-/// Whether FIFO servers without overload control, behind the same router, would leave a fifth of each
-/// timeout.
+/// Returns true if FIFO servers without overload control, behind the same router, complete every call within
+/// 80% of its timeout.
 bool fits_fifo_servers(scenario workload, std::uint64_t seed) {
-  workload.servers.expired = server_model::overdue::served;  // they ignore deadlines, and so reject nothing
-  // These servers would still be working off an earlier overload, so it is left out.
+  // Make the servers ignore deadlines, so that they reject no request.
+  workload.servers.expired = server_model::expired_handling::served;
+  // Remove the overload phase that precedes some workloads, because FIFO servers would still be working
+  // through its backlog when the measurement starts.
   const auto start = workload.find_window("judged")->from;
-  std::erase_if(workload.arrivals.recorded, [&](const auto& call) { return call.arrives < start; });
+  std::erase_if(workload.arrivals.recorded, [&](const auto& call) { return call.arrival_time < start; });
   for (auto* calls : {&workload.arrivals.recorded, &workload.arrivals.follow_ups})
     for (auto& call : *calls) call.timeout = call.timeout * 4 / 5;
-  return test::play(workload, {"troupe"}, seed).figures.at("failed@judged") == 0;
+  return test::simulate(workload, {"troupe"}, seed).metrics.at("failed@judged") == 0;
 }
 
 }  // namespace
 
-TEST_CASE("on workloads that FIFO servers complete with a fifth to spare, at most 0.1% of the calls fail") {
+TEST_CASE("at most 0.1% of calls fail in workloads that FIFO servers complete within 80% of the timeout") {
   std::uint64_t feasible = 0;
   std::uint64_t worse_than_round_robin = 0;
   std::uint64_t seed = 0;
@@ -33,18 +36,20 @@ TEST_CASE("on workloads that FIFO servers complete with a fifth to spare, at mos
     const auto workload = test::make_random_workload(++seed);
     CAPTURE(seed);
     CAPTURE(workload.description);
-    const auto figures = test::play(workload.scenario, {"troupe"}, seed).figures;
-    const auto calls = figures.at("completed@judged");
+    const auto metrics = test::simulate(workload.scenario, {"troupe"}, seed).metrics;
+    const auto calls = metrics.at("completed@judged");
     REQUIRE(calls > 0);
-    const auto allowed = std::max(1.0, calls / 1000);
+    const auto max_failures = std::max(1.0, calls / 1000);
     if (fits_fifo_servers(workload.scenario, seed)) {
       ++feasible;
-      CHECK(figures.at("failed@judged") <= allowed);
-    } else if (figures.at("failed@judged") > allowed) {
+      CHECK(metrics.at("failed@judged") <= max_failures);
+    } else if (metrics.at("failed@judged") > max_failures) {
       ++worse_than_round_robin;
     }
   }
-  // The other workloads fit only if calls are assigned to replicas as round robin happened to assign them.
+  // Each workload was generated so that FIFO servers can complete it under one exact round-robin assignment.
+  // `worse_than_round_robin` counts those that FIFO servers cannot complete under Troupe's routing, and in
+  // which too many calls failed. At most one workload in 300 may be of that kind.
   MESSAGE(seed, " workloads, ", worse_than_round_robin, " of them worse than round robin");
   CHECK(worse_than_round_robin * 300 <= seed);
 }

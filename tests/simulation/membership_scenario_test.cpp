@@ -1,5 +1,5 @@
-// The membership simulator's scenarios: one seed is one run, what was written down is the same again, a
-// failure shrinks, and files, tables and charts are what they say.
+// Tests the membership simulator's scenarios: determinism, serialization, shrinking of failures, parsing and
+// reports.
 #include <algorithm>
 #include <cstdint>
 #include <filesystem>
@@ -15,57 +15,58 @@
 using namespace troupe;
 using namespace troupe::simulator;
 
-TEST_CASE("the same seed gives the same run, packet by packet") {
-  const auto ours = *find_mode("troupe");
+TEST_CASE("the same seed produces the same packet trace") {
+  const auto mode = *find_mode("troupe");
   for (std::uint64_t seed = 31; seed < 36; ++seed) {
-    const auto what = draw_schedule(seed);
-    const auto once = run_scenario(what, ours, seed);
-    const auto again = run_scenario(what, ours, seed);
-    CHECK(once.trace == again.trace);
-    CHECK(once.figures == again.figures);
-    CHECK(once.trace != run_scenario(what, ours, seed + 1000).trace);
+    const auto schedule = random_schedule(seed);
+    const auto first_run = run_scenario(schedule, mode, seed);
+    const auto second_run = run_scenario(schedule, mode, seed);
+    CHECK(first_run.trace_hash == second_run.trace_hash);
+    CHECK(first_run.metrics == second_run.metrics);
+    CHECK(first_run.trace_hash != run_scenario(schedule, mode, seed + 1000).trace_hash);
   }
 }
 
-TEST_CASE("a schedule that was written down is the same schedule") {
-  const auto ours = *find_mode("troupe");
+TEST_CASE("a fault schedule survives a round trip through TOML") {
+  const auto mode = *find_mode("troupe");
   for (std::uint64_t seed = 50; seed < 60; ++seed) {
-    const auto what = draw_schedule(seed);
-    const auto read = parse_cluster_scenario(text_of(what), "again.toml");
-    REQUIRE_MESSAGE(read, (read ? "" : read.error().message));
-    REQUIRE(read->size() == 1);
-    CHECK(read->front().seed == seed);
-    CHECK(read->front().faults == what.faults);
-    CHECK(run_scenario(read->front(), ours, seed).trace == run_scenario(what, ours, seed).trace);
+    const auto schedule = random_schedule(seed);
+    const auto parsed = parse_cluster_scenario(to_toml(schedule), "again.toml");
+    REQUIRE_MESSAGE(parsed, (parsed ? "" : parsed.error().message));
+    REQUIRE(parsed->size() == 1);
+    CHECK(parsed->front().seed == seed);
+    CHECK(parsed->front().faults == schedule.faults);
+    CHECK(run_scenario(parsed->front(), mode, seed).trace_hash ==
+          run_scenario(schedule, mode, seed).trace_hash);
   }
 }
 
-TEST_CASE("what fails shrinks to what makes it fail") {
-  auto what = draw_schedule(3);
-  while (what.faults.size() < 20) what.faults.push_back(what.faults[what.faults.size() % 3]);
-  what.nodes = 40;
-  for (auto& each : what.faults) each.kind = fault_kind::publish;
-  what.faults[11].kind = fault_kind::crash;
-  what.faults[11].nodes = {7};
-  what.faults[17].kind = fault_kind::pause;
-  what.faults[17].nodes = {2};
+TEST_CASE("a failing schedule shrinks to the faults that cause the failure") {
+  auto schedule = random_schedule(3);
+  while (schedule.faults.size() < 20) schedule.faults.push_back(schedule.faults[schedule.faults.size() % 3]);
+  schedule.nodes = 40;
+  for (auto& injected : schedule.faults) injected.kind = fault_kind::publish;
+  schedule.faults[11].kind = fault_kind::crash;
+  schedule.faults[11].nodes = {7};
+  schedule.faults[17].kind = fault_kind::pause;
+  schedule.faults[17].nodes = {2};
   int runs = 0;
-  const auto small = shrink(what, [&](const cluster_scenario& tried) {
+  const auto minimized = shrink(schedule, [&](const cluster_scenario& candidate) {
     ++runs;
-    bool crash = false, pause = false;
-    for (const auto& each : tried.faults) {
-      crash |= each.kind == fault_kind::crash && each.nodes == std::vector<std::uint32_t>{7};
-      pause |= each.kind == fault_kind::pause;
+    bool has_crash = false, has_pause = false;
+    for (const auto& injected : candidate.faults) {
+      has_crash |= injected.kind == fault_kind::crash && injected.nodes == std::vector<std::uint32_t>{7};
+      has_pause |= injected.kind == fault_kind::pause;
     }
-    return crash && pause && tried.nodes >= 8;
+    return has_crash && has_pause && candidate.nodes >= 8;
   });
-  CHECK(small.faults.size() == 2);
-  CHECK(small.nodes == 8);
-  CHECK(small.conditions.loss == 0);
+  CHECK(minimized.faults.size() == 2);
+  CHECK(minimized.nodes == 8);
+  CHECK(minimized.network.loss == 0);
   CHECK(runs <= 300);
 }
 
-TEST_CASE("every scenario of the table is read, and its figures are there when it is run") {
+TEST_CASE("every built-in membership scenario parses and produces the metrics that it lists") {
   const auto files = find_scenarios("membership", "");
   REQUIRE(files);
   CHECK(files->size() >= 15);
@@ -73,38 +74,43 @@ TEST_CASE("every scenario of the table is read, and its figures are there when i
     CAPTURE(file.string());
     const auto cells = read_cluster_scenario(file);
     REQUIRE_MESSAGE(cells, (cells ? "" : cells.error().message));
-    auto brief = cells->front();
-    if (!brief.shown_by.empty()) continue;
-    // The shape of the thing, not its size.
-    brief.nodes = std::min(brief.nodes, 40u);
-    brief.lasts = std::min<duration>(brief.lasts, 60s);
-    for (auto& each : brief.faults) {
-      std::erase_if(each.nodes, [](std::uint32_t node) { return node >= 40; });
-      if (each.nodes.empty() && each.kind == fault_kind::loss) each.nodes = {5};
-      each.lasts = std::min<duration>(each.lasts, 45s);
-      if (each.until > duration{0}) each.until = std::min<duration>(each.until, 50s);
+    auto shortened = cells->front();
+    if (!shortened.covered_by.empty()) continue;
+    // Scale the scenario down, because only the presence of the metrics is checked.
+    shortened.nodes = std::min(shortened.nodes, 40u);
+    shortened.run_duration = std::min<duration>(shortened.run_duration, 60s);
+    for (auto& injected : shortened.faults) {
+      std::erase_if(injected.nodes, [](std::uint32_t node) { return node >= 40; });
+      if (injected.nodes.empty() && injected.kind == fault_kind::loss) injected.nodes = {5};
+      injected.fault_duration = std::min<duration>(injected.fault_duration, 45s);
+      if (injected.until > duration{0}) injected.until = std::min<duration>(injected.until, 50s);
     }
-    auto came = run_scenario(brief, *find_mode("troupe"), 1);
-    add_quantiles(came.samples, came.figures);
-    for (const auto& figure : brief.figures)
-      if (!figure.starts_with("sum of")) CHECK_MESSAGE(came.figures.contains(figure), figure);
+    auto run_result = run_scenario(shortened, *find_mode("troupe"), 1);
+    add_quantiles(run_result.samples, run_result.metrics);
+    for (const auto& metric : shortened.metrics)
+      if (!metric.starts_with("sum of")) CHECK_MESSAGE(run_result.metrics.contains(metric), metric);
   }
 }
 
-TEST_CASE("a scenario file that is wrong is told so, with its line") {
-  const auto complaint = [](const std::string& text) {
-    const auto read = parse_cluster_scenario(text, "mine.toml");
-    return read ? std::string() : read.error().message;
+TEST_CASE("an invalid membership scenario is rejected with the line and the reason") {
+  const auto parse_error_message = [](const std::string& text) {
+    const auto parsed = parse_cluster_scenario(text, "mine.toml");
+    return parsed ? std::string() : parsed.error().message;
   };
-  CHECK(complaint("nodes = 0").find("mine.toml, line 1: nodes is a whole number from 1 to") !=
+  CHECK(parse_error_message("nodes = 0")
+            .find("mine.toml, line 1: invalid nodes: expected an integer from 1 to") != std::string::npos);
+  CHECK(parse_error_message("nodes = 5\nmodes = [\"theirs\"]").find("unknown mode 'theirs'") !=
         std::string::npos);
-  CHECK(complaint("nodes = 5\nmodes = [\"theirs\"]").find("no mode 'theirs'") != std::string::npos);
-  CHECK(complaint("[[fault]]\nat = \"1s\"").find("has no kind") != std::string::npos);
-  CHECK(complaint("[settings]\nsuspicion_multiplier = 99").find("suspicion_multiplier") != std::string::npos);
-  CHECK(complaint("speed = 1").find("speed means nothing") != std::string::npos);
+  CHECK(parse_error_message("[[fault]]\nat = \"1s\"").find("is missing the required key 'kind'") !=
+        std::string::npos);
+  CHECK(parse_error_message("[settings]\nsuspicion_multiplier = 99").find("suspicion_multiplier") !=
+        std::string::npos);
+  CHECK(parse_error_message("speed = 1").find("unknown key speed") != std::string::npos);
 }
 
-TEST_CASE("the table has figures, published ones, ratios and aims; JSON and pictures have the same runs") {
+TEST_CASE(
+    "membership results are reported as JSON and charts and as a table with published values and "
+    "thresholds") {
   auto cells = parse_cluster_scenario(R"(
     title = "a crash"
     modes = ["troupe", "memberlist"]
@@ -117,18 +123,18 @@ TEST_CASE("the table has figures, published ones, ratios and aims; JSON and pict
   )",
                                       "small.toml");
   REQUIRE_MESSAGE(cells, (cells ? "" : cells.error().message));
-  const trial_options how{.seeds = {1, 2}};
-  const auto results = hold_trials(std::move(*cells), how);
-  const auto text = table(results);
+  const trial_options options{.seeds = {1, 2}};
+  const auto results = run_trials(std::move(*cells), options);
+  const auto text = format_comparison(results);
   CAPTURE(text);
   for (const char* part : {"memberlist", "published", "troupe/published", "  met: troupe", "  missed: troupe",
                            "crash 2", "somebody"})
     CHECK_MESSAGE(text.find(part) != std::string::npos, part);
-  CHECK(json(results, how).find("\"by_seed\"") != std::string::npos);
-  const auto folder =
+  CHECK(format_comparison_json(results, options).find("\"by_seed\"") != std::string::npos);
+  const auto directory =
       std::filesystem::temp_directory_path() / ("troupe_pictures_" + std::to_string(::getpid()));
-  const auto written = write_charts(results, folder);
+  const auto written = write_charts(results, directory);
   CHECK(written);
-  CHECK(std::filesystem::exists(folder / "small_convergence.svg"));
-  std::filesystem::remove_all(folder);
+  CHECK(std::filesystem::exists(directory / "small_convergence.svg"));
+  std::filesystem::remove_all(directory);
 }

@@ -1,4 +1,4 @@
-// Whole clusters of membership cores in virtual time: what the cores do together.
+// Tests the membership protocol on whole clusters in virtual time.
 #include <cstdint>
 #include <simulator/membership/cluster.hpp>
 #include <simulator/membership/random_faults.hpp>
@@ -15,274 +15,282 @@ namespace {
 
 constexpr std::uint64_t seeds[] = {1, 2, 3, 4, 5};
 
-cluster_options calm_options(std::uint64_t seed) { return {.mode = *find_mode("troupe"), .seed = seed}; }
+cluster_options default_options(std::uint64_t seed) { return {.mode = *find_mode("troupe"), .seed = seed}; }
 
-/// A cluster with a rule broken is a failed test, wherever it ends.
-class watched_cluster : public cluster {
+/// A simulated cluster that fails the test on destruction if any invariant was violated.
+class checked_cluster : public cluster {
  public:
-  explicit watched_cluster(const cluster_options& how) : cluster(how) {}
-  explicit watched_cluster(std::uint64_t seed) : cluster(calm_options(seed)) {}
-  ~watched_cluster() {
-    const auto& broken = seen_by_all().broken();
-    CHECK_MESSAGE(!broken, (broken ? broken->text : ""));
+  explicit checked_cluster(const cluster_options& options) : cluster(options) {}
+  explicit checked_cluster(std::uint64_t seed) : cluster(default_options(seed)) {}
+  ~checked_cluster() {
+    const auto& first_violation = checker().first_violation();
+    CHECK_MESSAGE(!first_violation, (first_violation ? first_violation->text : ""));
   }
 
-  /// `size` nodes that start within a second, all with node 0 as their seed, until all agree.
-  void grow(std::uint32_t count) {
+  /// Starts `count` nodes over one second, each joining through node 0, and waits until all of them agree on
+  /// the membership.
+  void grow_to(std::uint32_t count) {
     for (std::uint32_t node = 0; node < count; ++node) {
-      if (node >= size()) add();
+      if (node >= size()) add_node();
       start(node, {0});
       run(duration(1s) / count);
     }
-    REQUIRE(run_until(15s, [&] { return agree(); }));
+    REQUIRE(run_until(15s, [&] { return has_converged(); }));
   }
-  std::uint64_t events(event_kind kind) const {
-    return seen_by_all().counted().events[static_cast<std::size_t>(kind)];
+  std::uint64_t event_count(event_kind kind) const {
+    return checker().stats().events[static_cast<std::size_t>(kind)];
   }
-  bool all_see(std::uint32_t subject, state wanted) const {
+  bool all_observe(std::uint32_t subject, state expected) const {
     for (const auto node : running_nodes())
-      if (node != subject && seen_by_all().seen(node, subject) != wanted) return false;
+      if (node != subject && checker().observed_state(node, subject) != expected) return false;
     return true;
   }
-  std::uint64_t false_deaths() const { return seen_by_all().counted().false_deaths; }
+  std::uint64_t false_deaths() const { return checker().stats().false_deaths; }
 };
 
-fault cut_off(std::uint32_t below) {
+fault partition_below(std::uint32_t boundary) {
   fault split{.kind = fault_kind::cut};
-  for (std::uint32_t node = 0; node < below; ++node) split.nodes.push_back(node);
+  for (std::uint32_t node = 0; node < boundary; ++node) split.nodes.push_back(node);
   return split;
 }
 
-fault lossy(double share) { return {.kind = fault_kind::loss, .amount = share}; }
+fault packet_loss(double loss_rate) { return {.kind = fault_kind::loss, .rate = loss_rate}; }
 
 }  // namespace
 
-TEST_CASE("joiners of one seed all know each other and their services within seconds") {
+TEST_CASE("nodes that join through one seed learn all members and services within seconds") {
   for (const std::uint32_t size : {2, 3, 5, 16, 64}) {
     for (const auto seed : seeds) {
       CAPTURE(seed);
       CAPTURE(size);
-      watched_cluster net(seed);
-      for (std::uint32_t node = 0; node < size; ++node) net.add();
-      for (std::uint32_t node = 0; node < size; ++node) net.start(node, {0});
-      CHECK(net.run_until(size <= 16 ? 3s : 12s, [&] { return net.agree(); }));
-      CHECK(net.counted().largest_packet <= membership::options{}.max_packet_bytes);
-      CHECK(net.events(event_kind::joined) == size * (size - 1));
+      checked_cluster sim(seed);
+      for (std::uint32_t node = 0; node < size; ++node) sim.add_node();
+      for (std::uint32_t node = 0; node < size; ++node) sim.start(node, {0});
+      CHECK(sim.run_until(size <= 16 ? 3s : 12s, [&] { return sim.has_converged(); }));
+      CHECK(sim.stats().largest_packet <= membership::options{}.max_packet_bytes);
+      CHECK(sim.event_count(event_kind::joined) == size * (size - 1));
     }
   }
 }
 
-TEST_CASE("nodes that name all of a list as seeds start in any order") {
+TEST_CASE("nodes that share a seed list can start in any order") {
   for (const auto seed : seeds) {
     CAPTURE(seed);
-    watched_cluster net(seed);
-    for (int node = 0; node < 4; ++node) net.add();
-    for (const std::uint32_t node : {3, 1}) net.start(node, {0, 1, 2, 3});
-    net.run(3s);
-    for (const std::uint32_t node : {2, 0}) net.start(node, {0, 1, 2, 3});
-    CHECK(net.run_until(15s, [&] { return net.agree(); }));
+    checked_cluster sim(seed);
+    for (int node = 0; node < 4; ++node) sim.add_node();
+    for (const std::uint32_t node : {3, 1}) sim.start(node, {0, 1, 2, 3});
+    sim.run(3s);
+    for (const std::uint32_t node : {2, 0}) sim.start(node, {0, 1, 2, 3});
+    CHECK(sim.run_until(15s, [&] { return sim.has_converged(); }));
   }
 }
 
-TEST_CASE("a calm cluster suspects nobody, and keeps no news") {
+TEST_CASE("a healthy cluster suspects no node and sends little traffic") {
   for (const auto seed : seeds) {
     CAPTURE(seed);
-    watched_cluster net(seed);
-    net.grow(16);
-    net.run(600s);
-    CHECK(net.events(event_kind::suspected) == 0);
-    CHECK(net.events(event_kind::died) == 0);
-    CHECK(net.agree());
-    const auto before = net.counted();
-    net.run(100s);
-    // A ping and an ack, with their envelopes, and a sync of no difference now and then.
-    const auto bytes = net.counted().packet_bytes + net.counted().stream_bytes;
+    checked_cluster sim(seed);
+    sim.grow_to(16);
+    sim.run(600s);
+    CHECK(sim.event_count(event_kind::suspected) == 0);
+    CHECK(sim.event_count(event_kind::died) == 0);
+    CHECK(sim.has_converged());
+    const auto before = sim.stats();
+    sim.run(100s);
+    // In the steady state, a node sends only pings, acks, and an occasional push-pull sync that finds no
+    // differences.
+    const auto bytes = sim.stats().packet_bytes + sim.stats().stream_bytes;
     CHECK((bytes - before.packet_bytes - before.stream_bytes) / (16 * 100) < 500);
-    net.compare_all();
+    sim.verify_views();
   }
 }
 
-TEST_CASE("5% of loss declares nobody dead, and all still agree") {
+TEST_CASE("5% packet loss causes no false deaths and the views converge afterwards") {
   for (const auto seed : seeds) {
     CAPTURE(seed);
-    watched_cluster net(seed);
-    net.grow(32);
-    net.set_faults({lossy(.05)});
-    net.run(300s);
-    CHECK(net.network_counters().lost > 100);
-    CHECK(net.false_deaths() == 0);
-    net.set_faults({});
-    CHECK(net.run_until(30s, [&] { return net.agree(); }));
+    checked_cluster sim(seed);
+    sim.grow_to(32);
+    sim.set_faults({packet_loss(.05)});
+    sim.run(300s);
+    CHECK(sim.network_counters().lost > 100);
+    CHECK(sim.false_deaths() == 0);
+    sim.set_faults({});
+    CHECK(sim.run_until(30s, [&] { return sim.has_converged(); }));
   }
 }
 
-TEST_CASE("a crash is known to all within the suspicion's bounds") {
+TEST_CASE("all nodes detect a crash within the bounds of the suspicion timeout") {
   for (const std::uint32_t size : {3, 5, 16, 64}) {
     for (const auto seed : seeds) {
       CAPTURE(seed);
       CAPTURE(size);
-      watched_cluster net(seed);
-      net.grow(size);
-      net.crash(1);
-      const auto bounds = bounds_of(membership::options{}, size);
-      // Two rounds until the first probe of it fails at worst, but the many probe in parallel.
-      const auto took = net.run_until(bounds.longest + 10s, [&] { return net.all_see(1, state::dead); });
-      REQUIRE(took);
-      CHECK(*took >= bounds.shortest);
-      if (size >= 16) CHECK(*took <= bounds.shortest + 8s);
-      CHECK(net.false_deaths() == 0);
+      checked_cluster sim(seed);
+      sim.grow_to(size);
+      sim.crash(1);
+      const auto bounds = suspicion_bounds_for(membership::options{}, size);
+      // Any one node may need two passes through its member list to probe the crashed node. But all nodes
+      // probe in parallel, so the crash is first noticed much sooner.
+      const auto elapsed =
+          sim.run_until(bounds.max_timeout + 10s, [&] { return sim.all_observe(1, state::dead); });
+      REQUIRE(elapsed);
+      CHECK(*elapsed >= bounds.min_timeout);
+      if (size >= 16) CHECK(*elapsed <= bounds.min_timeout + 8s);
+      CHECK(sim.false_deaths() == 0);
     }
   }
 }
 
-TEST_CASE("nine tenths of a cluster crash: the survivors know within a minute") {
+TEST_CASE("the survivors converge within 75 seconds after 90% of the nodes crash") {
   for (const auto seed : seeds) {
     CAPTURE(seed);
-    watched_cluster net(seed);
-    net.start_together(200);
-    net.run(5s);
-    for (std::uint32_t node = 20; node < 200; ++node) net.crash(node);
-    CHECK(net.run_until(75s, [&] { return net.agree(); }));
-    CHECK(net.false_deaths() == 0);
+    checked_cluster sim(seed);
+    sim.start_together(200);
+    sim.run(5s);
+    for (std::uint32_t node = 20; node < 200; ++node) sim.crash(node);
+    CHECK(sim.run_until(75s, [&] { return sim.has_converged(); }));
+    CHECK(sim.false_deaths() == 0);
   }
 }
 
-TEST_CASE("on one machine a crash is known to all within a few seconds") {
+TEST_CASE("the local preset detects a crash within a few seconds") {
   for (const auto seed : seeds) {
     CAPTURE(seed);
-    auto how = calm_options(seed);
-    how.mode.settings = membership::options::local();
-    watched_cluster net(how);
-    net.grow(6);
-    net.crash(2);
-    CHECK(net.run_until(4s, [&] { return net.all_see(2, state::dead); }));
-    CHECK(net.false_deaths() == 0);
+    auto options = default_options(seed);
+    options.mode.options = membership::options::local();
+    checked_cluster sim(options);
+    sim.grow_to(6);
+    sim.crash(2);
+    CHECK(sim.run_until(4s, [&] { return sim.all_observe(2, state::dead); }));
+    CHECK(sim.false_deaths() == 0);
   }
 }
 
-TEST_CASE("a leave is known to all within a second, without suspicion, also when it is cut short") {
+TEST_CASE("all nodes learn of a graceful leave within a second even if the process exits early") {
   for (const auto linger : {duration(2s), duration(20ms)}) {
     for (const auto seed : seeds) {
       CAPTURE(seed);
-      watched_cluster net(seed);
-      net.grow(32);
-      net.leave(5, linger);
-      CHECK(net.run_until(1s, [&] { return net.all_see(5, state::left); }));
-      net.run(60s);
-      CHECK(net.events(event_kind::suspected) == 0);
+      checked_cluster sim(seed);
+      sim.grow_to(32);
+      sim.leave(5, linger);
+      CHECK(sim.run_until(1s, [&] { return sim.all_observe(5, state::left); }));
+      sim.run(60s);
+      CHECK(sim.event_count(event_kind::suspected) == 0);
     }
   }
 }
 
 TEST_CASE(
-    "twenty nodes keep up with fifty joins and fifty leaves a second: no ghosts, and no memory of all") {
-  constexpr std::uint32_t hosts = 20, guests = 1500, at_once = 50;
+    "twenty nodes handle fifty joins and leaves per second with bounded member lists and no stale entries") {
+  constexpr std::uint32_t stable_nodes = 20, transient_nodes = 1500, concurrent_transients = 50;
   for (const auto seed : seeds) {
     CAPTURE(seed);
-    auto options = calm_options(seed);
-    options.mode.settings.max_members = 1000;
-    watched_cluster all(options);
-    all.grow(hosts);
-    for (std::uint32_t guest = 0; guest < guests + at_once; ++guest) {
-      if (guest < guests) all.start(all.add(), {guest % hosts});
-      if (guest >= at_once) all.leave(hosts + guest - at_once, 500ms);
-      all.run(20ms);
-      REQUIRE(all.brain(0).members().size() <= options.mode.settings.max_members);
+    auto options = default_options(seed);
+    options.mode.options.max_members = 1000;
+    checked_cluster sim(options);
+    sim.grow_to(stable_nodes);
+    for (std::uint32_t transient = 0; transient < transient_nodes + concurrent_transients; ++transient) {
+      if (transient < transient_nodes) sim.start(sim.add_node(), {transient % stable_nodes});
+      if (transient >= concurrent_transients)
+        sim.leave(stable_nodes + transient - concurrent_transients, 500ms);
+      sim.run(20ms);
+      REQUIRE(sim.protocol(0).members().size() <= options.mode.options.max_members);
     }
-    CHECK_MESSAGE(all.run_until(10s, [&] { return all.agree(); }), all.seen_by_all().disagreement());
-    CHECK(all.false_deaths() == 0);
+    CHECK_MESSAGE(sim.run_until(10s, [&] { return sim.has_converged(); }),
+                  sim.checker().describe_disagreement());
+    CHECK(sim.false_deaths() == 0);
   }
 }
 
-TEST_CASE("a restart is known to all within two seconds, long before its old life would have been dead") {
-  for (const auto where : {new_address::same, new_address::another}) {
-    for (const auto kept : {disk::kept, disk::lost}) {
+TEST_CASE("all nodes learn of a restart within seconds and do not declare the old process dead") {
+  for (const auto address : {new_address::same, new_address::another}) {
+    for (const auto disk_state : {disk::kept, disk::lost}) {
       for (const auto seed : seeds) {
         CAPTURE(seed);
-        watched_cluster net(seed);
-        net.grow(32);
-        net.crash(5);
-        net.run(500ms);
-        net.start(5, {0}, kept, where);
-        CHECK(net.run_until(3s, [&] { return net.agree(); }));
-        net.run(60s);
-        CHECK(net.events(event_kind::died) == 0);
-        CHECK(net.agree());
+        checked_cluster sim(seed);
+        sim.grow_to(32);
+        sim.crash(5);
+        sim.run(500ms);
+        sim.start(5, {0}, disk_state, address);
+        CHECK(sim.run_until(3s, [&] { return sim.has_converged(); }));
+        sim.run(60s);
+        CHECK(sim.event_count(event_kind::died) == 0);
+        CHECK(sim.has_converged());
       }
     }
   }
 }
 
-TEST_CASE("a split in halves heals without anybody asking a seed") {
+TEST_CASE("a partition into two halves heals without rejoining through a seed") {
   for (const auto seed : seeds) {
     CAPTURE(seed);
-    watched_cluster net(seed);
-    net.grow(24);
-    net.set_faults({cut_off(12)});
-    net.run(180s);
-    REQUIRE(net.seen_by_all().seen(0, 20) == state::dead);
-    REQUIRE(net.seen_by_all().seen(20, 0) == state::dead);
-    net.set_faults({});
-    CHECK(net.run_until(20s, [&] { return net.agree(); }));
-    const auto deaths = net.events(event_kind::died);
-    net.run(120s);
-    CHECK(net.events(event_kind::died) == deaths);
-    CHECK(net.agree());
+    checked_cluster sim(seed);
+    sim.grow_to(24);
+    sim.set_faults({partition_below(12)});
+    sim.run(180s);
+    REQUIRE(sim.checker().observed_state(0, 20) == state::dead);
+    REQUIRE(sim.checker().observed_state(20, 0) == state::dead);
+    sim.set_faults({});
+    CHECK(sim.run_until(20s, [&] { return sim.has_converged(); }));
+    const auto deaths = sim.event_count(event_kind::died);
+    sim.run(120s);
+    CHECK(sim.event_count(event_kind::died) == deaths);
+    CHECK(sim.has_converged());
   }
 }
 
-TEST_CASE("a node that was alone for long buried nobody, and is back within seconds") {
+TEST_CASE("an isolated node does not declare others dead and rejoins within seconds") {
   for (const auto seed : seeds) {
     CAPTURE(seed);
-    watched_cluster net(seed);
-    net.grow(16);
-    net.set_faults({cut_off(1)});
-    net.run(600s);
-    REQUIRE(net.seen_by_all().seen(7, 0) == state::dead);
-    CHECK(net.seen_by_all().seen(0, 7) != state::dead);
-    net.set_faults({});
-    CHECK(net.run_until(20s, [&] { return net.agree(); }));
+    checked_cluster sim(seed);
+    sim.grow_to(16);
+    sim.set_faults({partition_below(1)});
+    sim.run(600s);
+    REQUIRE(sim.checker().observed_state(7, 0) == state::dead);
+    CHECK(sim.checker().observed_state(0, 7) != state::dead);
+    sim.set_faults({});
+    CHECK(sim.run_until(20s, [&] { return sim.has_converged(); }));
   }
 }
 
-TEST_CASE("a paused node accuses nobody when it goes on, and is believed again") {
+TEST_CASE("a paused node rejoins after it resumes and does not suspect other nodes") {
   for (const auto pause : {1s, 3s, 10s, 30s}) {
     for (const auto seed : seeds) {
       CAPTURE(seed);
       CAPTURE(pause.count());
-      watched_cluster net(seed);
-      net.grow(16);
-      net.pause(3, pause);
-      net.run(pause - 1ms);
-      const auto deaths = net.events(event_kind::died);
-      net.run(1ms);
-      CHECK(net.run_until(10s, [&] { return net.agree(); }));
-      CHECK(net.events(event_kind::died) == deaths);
+      checked_cluster sim(seed);
+      sim.grow_to(16);
+      sim.pause(3, pause);
+      sim.run(pause - 1ms);
+      const auto deaths = sim.event_count(event_kind::died);
+      sim.run(1ms);
+      CHECK(sim.run_until(10s, [&] { return sim.has_converged(); }));
+      CHECK(sim.event_count(event_kind::died) == deaths);
       for (std::uint32_t node = 0; node < 16; ++node)
-        if (node != 3) CHECK(net.brain(node).self().incarnation == net.brain(0).self().incarnation);
+        if (node != 3) CHECK(sim.protocol(node).self().incarnation == sim.protocol(0).self().incarnation);
     }
   }
 }
 
-TEST_CASE("documents too large for a packet reach everybody by stream") {
+TEST_CASE("a registration that is too large for a packet reaches all nodes over streams") {
   for (const auto seed : seeds) {
     CAPTURE(seed);
-    watched_cluster net(seed);
-    net.grow(16);
-    net.publish(7, 80);
-    CHECK(!net.agree());
-    CHECK(net.run_until(10s, [&] { return net.agree(); }));
-    for (const auto node : net.running_nodes())
-      CHECK(net.brain(node).find(net.id(7))->registration.services.size() == 80);
-    CHECK(net.counted().largest_packet <= membership::options{}.max_packet_bytes);
+    checked_cluster sim(seed);
+    sim.grow_to(16);
+    sim.publish(7, 80);
+    CHECK(!sim.has_converged());
+    CHECK(sim.run_until(10s, [&] { return sim.has_converged(); }));
+    for (const auto node : sim.running_nodes())
+      CHECK(sim.protocol(node).find(sim.id(7))->registration.services.size() == 80);
+    CHECK(sim.stats().largest_packet <= membership::options{}.max_packet_bytes);
   }
 }
 
-TEST_CASE("two hundred schedules of random faults break no rule") {
-  const auto came = run_schedules(1, 200, 2);
-  CHECK_MESSAGE(!came.failing, came.complaint << "\n" << (came.failing ? text_of(*came.failing) : ""));
-  CHECK(came.runs == 200);
+TEST_CASE("two hundred random fault schedules violate no invariant") {
+  const auto summary = run_schedules(1, 200, 2);
+  CHECK_MESSAGE(!summary.failing, summary.failure_message
+                                      << "\n"
+                                      << (summary.failing ? to_toml(*summary.failing) : ""));
+  CHECK(summary.runs == 200);
   for (const char* kind : {"crash", "restart", "pause", "block", "cut", "loss", "delay", "leave", "join",
                            "publish", "packets duplicated", "packets late", "packets replayed", "disks lost"})
-    CHECK_MESSAGE(came.fired.contains(kind), kind);
+    CHECK_MESSAGE(summary.fired_faults.contains(kind), kind);
 }

@@ -1,4 +1,4 @@
-// Options by name, as --set and scenario files change them.
+// Tests overriding options by name, as --set and scenario files do.
 #include "simulator/option_names.hpp"
 
 #include <string>
@@ -15,87 +15,87 @@ using namespace troupe::simulator;
 
 namespace {
 
-std::string problem(const result<void>& done) {
-  REQUIRE_FALSE(done);
-  CHECK(done.error().code == code::invalid_argument);
-  return done.error().message;
+std::string error_message(const result<void>& status) {
+  REQUIRE_FALSE(status);
+  CHECK(status.error().code == code::invalid_argument);
+  return status.error().message;
 }
 
 }  // namespace
 
-TEST_CASE("an option is known by its whole name and by its last parts, and kept by the shortest") {
+TEST_CASE("an option is found by any suffix of its dotted name and stored under the shortest one") {
   for (const auto* name : {"base_ejection_time", "outlier_detection.base_ejection_time",
                            "balancing.outlier_detection.base_ejection_time"}) {
-    settings into;
-    REQUIRE(read_setting(name, "2", into));
-    CHECK(into == settings{{"base_ejection_time", 2.}});
-    CHECK(options_with(into)->balancing.outlier_detection.base_ejection_time == 2s);
+    settings overrides;
+    REQUIRE(read_setting(name, "2", overrides));
+    CHECK(overrides == settings{{"base_ejection_time", 2.}});
+    CHECK(make_router_options(overrides)->balancing.outlier_detection.base_ejection_time == 2s);
   }
 }
 
-TEST_CASE("values are numbers, times and flags") {
-  settings into;
-  REQUIRE(read_setting("cost_floor", "2ms", into));
-  REQUIRE(read_setting("load", "0.125", into));
-  REQUIRE(read_setting("max-attempts", "2", into));
-  REQUIRE(read_setting("min_stall_hedge_delay", ".05", into));
-  const auto all = options_with(into);
-  REQUIRE(all);
-  CHECK(all->balancing.cost_floor == 2ms);
-  CHECK(all->balancing.weight.load == .125);
-  CHECK(all->retry.max_attempts == 2);
-  CHECK(all->min_stall_hedge_delay == 50ms);
-  settings ours;
-  REQUIRE(read_setting_of_ours("partition_healing", "0", ours));
-  REQUIRE(read_setting_of_ours("digests", "false", ours));
-  REQUIRE(read_setting_of_ours("membership.push_pull_interval", "3600", ours));
-  const auto changed = with_settings({}, ours);
-  REQUIRE(changed);
-  CHECK_FALSE(changed->partition_healing);
-  CHECK_FALSE(changed->digests);
-  CHECK(changed->push_pull_interval == 1h);
+TEST_CASE("an option value can be a number or a duration or a boolean") {
+  settings overrides;
+  REQUIRE(read_setting("cost_floor", "2ms", overrides));
+  REQUIRE(read_setting("load", "0.125", overrides));
+  REQUIRE(read_setting("max-attempts", "2", overrides));
+  REQUIRE(read_setting("min_stall_hedge_delay", ".05", overrides));
+  const auto router_config = make_router_options(overrides);
+  REQUIRE(router_config);
+  CHECK(router_config->balancing.cost_floor == 2ms);
+  CHECK(router_config->balancing.weight.load == .125);
+  CHECK(router_config->retry.max_attempts == 2);
+  CHECK(router_config->min_stall_hedge_delay == 50ms);
+  settings membership_overrides;
+  REQUIRE(read_membership_setting("partition_healing", "0", membership_overrides));
+  REQUIRE(read_membership_setting("digests", "false", membership_overrides));
+  REQUIRE(read_membership_setting("membership.push_pull_interval", "3600", membership_overrides));
+  const auto membership_config = with_settings({}, membership_overrides);
+  REQUIRE(membership_config);
+  CHECK_FALSE(membership_config->partition_healing);
+  CHECK_FALSE(membership_config->digests);
+  CHECK(membership_config->push_pull_interval == 1h);
 }
 
-TEST_CASE("a name that is none proposes the nearest, and a value out of its bounds says them") {
-  settings into;
-  CHECK(problem(read_setting("cost_flor", "1", into)) ==
-        "there is no option 'cost_flor'; did you mean 'balancing.cost_floor'?");
-  CHECK(problem(read_setting("colour", "1", into))
-            .find("there is no option 'colour'; there are cost_floor, ") == 0);
-  CHECK(problem(read_setting("score_tolerance", "fast", into))
-            .find("option score_tolerance is 'fast': it must be a number, a time") == 0);
-  CHECK(problem(read_setting("score_tolerance", "2", into)) ==
+TEST_CASE("an unknown option gets a suggestion and an invalid value gets the valid range") {
+  settings overrides;
+  CHECK(error_message(read_setting("cost_flor", "1", overrides)) ==
+        "unknown option 'cost_flor'; did you mean 'balancing.cost_floor'?");
+  CHECK(error_message(read_setting("colour", "1", overrides))
+            .find("unknown option 'colour'; valid options are cost_floor, ") == 0);
+  CHECK(error_message(read_setting("score_tolerance", "fast", overrides))
+            .find("option score_tolerance is 'fast': it must be a number, a duration") == 0);
+  CHECK(error_message(read_setting("score_tolerance", "2", overrides)) ==
         "option score_tolerance is '2': it must be at least 0 and below 1");
-  settings ours;
-  CHECK(problem(read_setting_of_ours("suspicion_multipiler", "3", ours)).find("did you mean") !=
-        std::string::npos);
-  CHECK(problem(read_setting_of_ours("indirect_probes", "2.5", ours)).find("a whole number, 0 to 16") !=
-        std::string::npos);
+  settings membership_overrides;
+  CHECK(error_message(read_membership_setting("suspicion_multipiler", "3", membership_overrides))
+            .find("did you mean") != std::string::npos);
+  CHECK(error_message(read_membership_setting("indirect_probes", "2.5", membership_overrides))
+            .find("an integer, 0 to 16") != std::string::npos);
 }
 
-TEST_CASE("options that fit together only once all are set may be set in any order") {
-  settings into;
-  REQUIRE(read_setting("outlier_detection.base_ejection_time", "60s", into));
-  CHECK_FALSE(options_with(into));  // longer than the longest
-  REQUIRE(read_setting("outlier_detection.max_ejection_time", "90s", into));
-  CHECK(options_with(into));
+TEST_CASE("options that constrain each other can be set in any order") {
+  settings overrides;
+  REQUIRE(read_setting("outlier_detection.base_ejection_time", "60s", overrides));
+  CHECK_FALSE(make_router_options(overrides));  // exceeds `max_ejection_time`
+  REQUIRE(read_setting("outlier_detection.max_ejection_time", "90s", overrides));
+  CHECK(make_router_options(overrides));
 }
 
-TEST_CASE("scenario files set options of ours in the same way, and their mistakes have a line") {
-  const auto complaint = [](const std::string& text) {
-    const auto read = parse_scenario(text, "test.toml");
-    return read ? std::string() : read.error().message;
+TEST_CASE("scenario files override options by name and report errors with a line number") {
+  const auto parse_error_message = [](const std::string& text) {
+    const auto parsed = parse_scenario(text, "test.toml");
+    return parsed ? std::string() : parsed.error().message;
   };
-  const auto read = parse_scenario(
+  const auto parsed = parse_scenario(
       "[settings]\nload = 0.5\noutlier_detection.base_ejection_time = '2s'\nretry.max_attempts = 2\n",
       "test.toml");
-  REQUIRE_MESSAGE(read, read.error().message);
-  CHECK(read->front().ours == settings{{"max_attempts", 2.}, {"base_ejection_time", 2.}, {"load", .5}});
-  CHECK(complaint("[settings]\nlaod = 1")
-            .find("test.toml, line 2: settings: there is no option 'laod'; did you mean") == 0);
-  CHECK(complaint("[settings]\nload = -1").find("option load is '-1': it must be at least 0") !=
+  REQUIRE_MESSAGE(parsed, parsed.error().message);
+  CHECK(parsed->front().settings == settings{{"max_attempts", 2.}, {"base_ejection_time", 2.}, {"load", .5}});
+  CHECK(parse_error_message("[settings]\nlaod = 1")
+            .find("test.toml, line 2: settings: unknown option 'laod'; did you mean") == 0);
+  CHECK(parse_error_message("[settings]\nload = -1").find("option load is '-1': it must be at least 0") !=
         std::string::npos);
-  CHECK(complaint("[settings]\nload = 99").find("balancing.weight.ejected must be above") !=
+  CHECK(parse_error_message("[settings]\nload = 99").find("balancing.weight.ejected must be greater than") !=
         std::string::npos);
   const auto cluster =
       parse_cluster_scenario("[settings]\npartition_healing = 1\npush_pull_interval = '1m'\n", "test.toml");

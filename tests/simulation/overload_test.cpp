@@ -1,18 +1,19 @@
-// Goodput, criticality and fairness under overload, with the whole router in front of simulated replicas.
+// Tests goodput, criticality and fairness under overload, with the real router in front of simulated
+// replicas.
 #include <simulator/graphs/trial.hpp>
 #include <simulator/scenario_files.hpp>
 #include <string>
 
 #include <doctest/doctest.h>
 
-#include "one_run.hpp"
+#include "simulation_helpers.hpp"
 
 using namespace troupe;
 using namespace troupe::simulator;
 
 namespace {
 
-/// Each replica can execute 100 calls a second.
+/// Returns a scenario in which each replica can execute 100 calls per second.
 scenario overload_scenario(std::uint32_t replicas, double load, work_shape shape, duration deadline) {
   scenario result;
   result.servers.count = replicas;
@@ -21,15 +22,15 @@ scenario overload_scenario(std::uint32_t replicas, double load, work_shape shape
   result.arrivals.load = load;
   result.deadline = deadline;
   result.warm_up = 2s;
-  result.lasts = 2s + 30s / replicas;
+  result.run_duration = 2s + 30s / replicas;
   return result;
 }
 
 }  // namespace
 
-TEST_CASE("under overload, goodput is at least 90%, and critical calls and modest callers lose under 5%") {
-  // With exponential work, a deadline of ten times the mean is at least five times the work of 86% of the
-  // calls.
+TEST_CASE("goodput under overload is at least 90% and critical calls and light callers lose less than 5%") {
+  // Each case is a distribution of execution times and a deadline. The second is the hardest: its deadline is
+  // ten times the mean execution time, and only 86% of the calls execute within a fifth of the deadline.
   const std::pair<work_shape, duration> cases[] = {
       {work_shape::constant, 50ms}, {work_shape::exponential, 100ms}, {work_shape::exponential, 1s}};
   for (const auto& work_and_deadline : cases)
@@ -41,20 +42,21 @@ TEST_CASE("under overload, goodput is at least 90%, and critical calls and modes
         auto equal_callers =
             overload_scenario(replicas, load, work_and_deadline.first, work_and_deadline.second);
         auto one_greedy = equal_callers;
-        // In both cases the protected calls need 30% of the capacity.
+        // The calls that should not be shed use 30% of the capacity. In `equal_callers` these are the
+        // critical calls. In `one_greedy` they are the calls of all clients except the greedy first one.
         equal_callers.arrivals.critical = 0.3 / load;
         one_greedy.arrivals.shares = {1 - 0.3 / load};
 
-        auto figures = test::play(equal_callers, {"troupe"}).figures;
-        CHECK(figures.at("goodput") >= 90 * replicas);
-        CHECK(figures.at("critical_errors_percent") < 5);
-        figures = test::play(one_greedy, {"troupe"}).figures;
-        CHECK(figures.at("goodput") >= 90 * replicas);
-        CHECK(figures.at("light_clients_errors_percent") < 5);
+        auto metrics = test::simulate(equal_callers, {"troupe"}).metrics;
+        CHECK(metrics.at("goodput") >= 90 * replicas);
+        CHECK(metrics.at("critical_errors_percent") < 5);
+        metrics = test::simulate(one_greedy, {"troupe"}).metrics;
+        CHECK(metrics.at("goodput") >= 90 * replicas);
+        CHECK(metrics.at("light_clients_errors_percent") < 5);
       }
 }
 
-TEST_CASE("two seconds after an overload has ended and its queue has emptied, no call fails") {
+TEST_CASE("no call fails once the queue of a past overload has been empty for two seconds") {
   for (const duration deadline : {100ms, 1000ms, 5000ms})
     for (const std::uint32_t replicas : {1u, 4u})
       for (const double later_load : {0.01, 0.3}) {
@@ -64,15 +66,15 @@ TEST_CASE("two seconds after an overload has ended and its queue has emptied, no
         auto recovery = overload_scenario(replicas, 10, work_shape::constant, deadline);
         recovery.arrivals.steps = {10, later_load, later_load, later_load};
         recovery.arrivals.step = 6s;
-        recovery.lasts = 24s;
+        recovery.run_duration = 24s;
         recovery.windows = {{"overload", 0s, 6s}, {"after", 6s + deadline + 2s, 24s}};
-        const auto figures = test::play(recovery, {"troupe"}).figures;
-        CHECK(figures.at("errors_percent@overload") > 75);
-        CHECK(figures.at("failed@after") == 0);
+        const auto metrics = test::simulate(recovery, {"troupe"}).metrics;
+        CHECK(metrics.at("errors_percent@overload") > 75);
+        CHECK(metrics.at("failed@after") == 0);
       }
 }
 
-TEST_CASE("in call graphs under overload, goodput is at least 85%") {
+TEST_CASE("goodput in overloaded call graphs is at least 85%") {
   for (const char* name : {"chain", "social"})
     for (const double load : {1.5, 3.0, 10.0}) {
       CAPTURE(std::string(name));
@@ -80,7 +82,7 @@ TEST_CASE("in call graphs under overload, goodput is at least 85%") {
       auto graph = read_graph_scenario(find_scenarios("graphs", name).value().at(0)).value().at(0);
       graph.load = load;
       graph.warm_up = 2s;
-      graph.lasts = 6s;
+      graph.run_duration = 6s;
       CHECK(graph_world(graph, *find_graph_policy("troupe").value(), 1).run().goodput >= 0.85);
     }
 }

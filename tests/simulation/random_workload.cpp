@@ -16,7 +16,7 @@ namespace {
 enum class pattern : std::uint8_t { poisson, bursts, closed_loop };
 enum class work_distribution : std::uint8_t { constant, exponential, heavy_tail, sometimes_awaits };
 
-/// Calls with the same origin, arrival pattern, work distribution and timeout.
+/// A flow is a series of calls that share a client, arrival pattern, work distribution and timeout.
 struct flow {
   pattern arrivals = pattern::poisson;
   work_distribution distribution = work_distribution::constant;
@@ -24,11 +24,11 @@ struct flow {
   std::uint32_t router = 0;
   std::uint32_t method = 0;
   rpc::criticality criticality = rpc::criticality::normal;
-  duration longest_fifo_latency{0};
+  duration max_fifo_latency{0};
 };
 
 struct call {
-  recorded_request request;  // `follow_up` is an index into all calls
+  recorded_request request;  // its `follow_up` field is an index into `calls_`
   std::size_t flow = 0;
   bool is_follow_up = false;
 };
@@ -46,7 +46,8 @@ class generator {
     description_ << scenario.servers.count << " replicas, " << scenario.routers << " routers";
     if (one_in(3)) add_overload(base_work);
 
-    // The flows run side by side for this long, at a total load of up to 0.95.
+    // Add one to three series of calls (flows) that run concurrently for `length` seconds and together use up
+    // to 95% of the capacity.
     const double load = random_.between(0.05, 0.95);
     const double length = log_uniform(50, 1000) * base_work / scenario.servers.count / load;
     const auto flow_count = 1 + random_.below(3);
@@ -65,7 +66,7 @@ class generator {
   bool one_in(std::uint32_t n) { return random_.below(n) == 0; }
   double log_uniform(double low, double high) { return low * std::pow(high / low, random_.uniform()); }
 
-  /// The workload begins two seconds after the last of these calls has ended.
+  /// Adds a period of overload that ends two seconds before the workload starts.
   void add_overload(double base_work) {
     auto& scenario = result_.scenario;
     const double work = std::clamp(base_work * log_uniform(0.1, 10), 1e-4, 2.0);
@@ -74,8 +75,10 @@ class generator {
     duration time{0};
     for (int i = 0; i < 600; ++i) {
       time += from_seconds(random_.exponential(work / load / scenario.servers.count));
-      scenario.arrivals.recorded.push_back(
-          {.arrives = time, .work = work, .router = random_.below(scenario.routers), .timeout = timeout});
+      scenario.arrivals.recorded.push_back({.arrival_time = time,
+                                            .work = work,
+                                            .router = random_.below(scenario.routers),
+                                            .timeout = timeout});
     }
     start_ = time + timeout + from_seconds(work) + 2s;
     description_ << "; first " << load << "x overload of " << work << " s calls";
@@ -110,17 +113,17 @@ class generator {
   }
 
   recorded_request draw_request(const flow& source, double time) {
-    recorded_request request{.arrives = from_seconds(time),
+    recorded_request request{.arrival_time = from_seconds(time),
                              .work = source.mean_work,
                              .method = source.method,
                              .router = source.router,
                              .criticality = source.criticality};
     if (source.distribution == work_distribution::exponential) request.work *= random_.exponential(1);
-    // Pareto with shape 1.5 and mean 1.
+    // Scale the work by a sample from a Pareto distribution with shape 1.5 and mean 1.
     if (source.distribution == work_distribution::heavy_tail)
       request.work /= 3 * std::pow(1 - random_.uniform(), 1 / 1.5);
     if (source.distribution == work_distribution::sometimes_awaits && one_in(2))
-      request.awaits = from_seconds(40 * source.mean_work);
+      request.await_time = from_seconds(40 * source.mean_work);
     request.work = std::max(request.work, 1e-6);
     return request;
   }
@@ -128,8 +131,8 @@ class generator {
   void insert_idle_gap(double length) {
     const auto gap_start = from_seconds(length * random_.uniform());
     const auto gap = from_seconds(log_uniform(1, 30));
-    for (auto& each : calls_)
-      if (each.request.arrives > gap_start) each.request.arrives += gap;
+    for (auto& generated_call : calls_)
+      if (generated_call.request.arrival_time > gap_start) generated_call.request.arrival_time += gap;
     description_ << "; idle gap";
   }
 
@@ -138,13 +141,14 @@ class generator {
     description_ << "; cold start";
   }
 
-  /// FIFO servers that reject nothing. Each flow visits them round robin, in its own random order.
+  /// Simulates FIFO servers that reject nothing, and records the highest latency of each series of calls
+  /// (flow). Each flow uses round robin over its own random order of the servers.
   void run_fifo_reference() {
     const auto& scenario = result_.scenario;
     using arrival = std::pair<duration, std::size_t>;
     std::priority_queue<arrival, std::vector<arrival>, std::greater<>> arrivals;
     for (std::size_t i = 0; i < calls_.size(); ++i)
-      if (!calls_[i].is_follow_up) arrivals.emplace(calls_[i].request.arrives, i);
+      if (!calls_[i].is_follow_up) arrivals.emplace(calls_[i].request.arrival_time, i);
     std::vector<duration> free_at(scenario.servers.count);
     std::vector<std::vector<std::size_t>> orders(flows_.size(), std::vector<std::size_t>(free_at.size()));
     for (auto& order : orders) {
@@ -153,45 +157,46 @@ class generator {
         std::swap(order[i - 1], order[random_.below(i)]);
     }
     while (!arrivals.empty()) {
-      const auto sent = arrivals.top().first;
+      const auto send_time = arrivals.top().first;
       const auto& next = calls_[arrivals.top().second];
       arrivals.pop();
       auto& order = orders[next.flow];
       std::rotate(order.begin(), order.begin() + 1, order.end());
       auto& server_free_at = free_at[order.front()];
-      server_free_at = std::max(server_free_at, sent) + from_seconds(next.request.work);
-      const auto answered = server_free_at + next.request.awaits + scenario.network.round_trip;
-      auto& longest = flows_[next.flow].longest_fifo_latency;
-      longest = std::max(longest, answered - sent);
-      if (next.request.follow_up) arrivals.emplace(answered, *next.request.follow_up);
+      server_free_at = std::max(server_free_at, send_time) + from_seconds(next.request.work);
+      const auto response_time = server_free_at + next.request.await_time + scenario.network.round_trip;
+      auto& max_latency = flows_[next.flow].max_fifo_latency;
+      max_latency = std::max(max_latency, response_time - send_time);
+      if (next.request.follow_up) arrivals.emplace(response_time, *next.request.follow_up);
     }
   }
 
-  /// Each flow gets the shortest timeout that leaves a fifth to spare, or up to ten times that.
+  /// Assigns a random timeout to each series of calls (flow). The timeout is 1.25 to 12.5 times the highest
+  /// latency that those calls would have on servers that run requests in FIFO order.
   void assign_timeouts() {
     std::vector<duration> timeouts;
-    for (const auto& each : flows_) {
+    for (const auto& source : flows_) {
       const double factor = log_uniform(1, 10);
-      timeouts.push_back(from_seconds(to_seconds(each.longest_fifo_latency) * 1.25 * factor));
+      timeouts.push_back(from_seconds(to_seconds(source.max_fifo_latency) * 1.25 * factor));
       description_ << "; timeout " << format_duration(timeouts.back()) << " (x" << factor << ")";
     }
-    for (auto& each : calls_) each.request.timeout = timeouts[each.flow];
+    for (auto& generated_call : calls_) generated_call.request.timeout = timeouts[generated_call.flow];
   }
 
   void fill_scenario(double base_work) {
     auto& scenario = result_.scenario;
     auto& recorded = scenario.arrivals.recorded;
-    for (const auto& each : calls_) {
-      scenario.arrivals.follow_ups.push_back(each.request);
-      if (each.is_follow_up) continue;
-      recorded.push_back(each.request);
-      recorded.back().arrives += start_;
+    for (const auto& generated_call : calls_) {
+      scenario.arrivals.follow_ups.push_back(generated_call.request);
+      if (generated_call.is_follow_up) continue;
+      recorded.push_back(generated_call.request);
+      recorded.back().arrival_time += start_;
     }
     std::stable_sort(recorded.begin(), recorded.end(),
-                     [](const auto& a, const auto& b) { return a.arrives < b.arrives; });
+                     [](const auto& a, const auto& b) { return a.arrival_time < b.arrival_time; });
     scenario.work.mean = from_seconds(base_work);
     scenario.warm_up = duration::zero();
-    scenario.lasts = recorded.back().arrives + 1ms;
+    scenario.run_duration = recorded.back().arrival_time + 1ms;
     scenario.tick = 1h;
     scenario.calls = one_in(2) ? calls::idempotent : calls::non_idempotent;
     scenario.windows.push_back({"judged", start_ - 1s, 1000h});

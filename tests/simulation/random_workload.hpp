@@ -1,4 +1,4 @@
-// Random workloads that plain FIFO servers complete with time to spare.
+// Generates random workloads that plain FIFO servers can complete well within their timeouts.
 #pragma once
 
 #include <cstdint>
@@ -8,12 +8,14 @@
 namespace troupe::simulator::test {
 
 struct random_workload {
-  /// Its window "judged" holds the workload. An overload may come before that window.
+  /// The scenario to simulate. Results count only within its time window named "judged", which may be
+  /// preceded by a period of overload.
   simulator::scenario scenario;
   std::string description;
 };
 
-/// FIFO servers behind round robin answer every call of the result within four fifths of its timeout.
+/// Returns a random workload that a simple system can handle: with round-robin balancing over FIFO servers,
+/// every call completes within 80% of its timeout.
 random_workload make_random_workload(std::uint64_t seed);
 
 }  // namespace troupe::simulator::test

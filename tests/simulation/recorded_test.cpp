@@ -1,51 +1,54 @@
-// Recorded calls in the simulator.
+// Tests trace-driven simulation, which replays recorded calls to recommend a load-balancing policy.
 #include <simulator/balance/recorded.hpp>
 
 #include <doctest/doctest.h>
 
-#include "one_run.hpp"
+#include "simulation_helpers.hpp"
 
 using namespace troupe;
 using namespace troupe::simulator;
 
 namespace {
 
-/// A call of 1 ms every 2 ms, at three replicas in turn, of which the last one takes `slower` times as long.
-recorded_traffic recorded_in_turn(double slower) {
-  recorded_traffic made{.service = "test.Desk", .policy = "round_robin", .workers = {1, 1, 1}};
+/// Returns a recording with one 1 ms call every 2 ms, sent round robin to three replicas. The last replica
+/// takes `slowdown` times as long.
+recorded_traffic make_round_robin_recording(double slowdown) {
+  recorded_traffic recorded{.service = "test.Desk", .policy = "round_robin", .workers = {1, 1, 1}};
   for (std::uint32_t i = 0; i < 900; ++i)
-    made.requests.push_back(
-        {.arrives = 2ms * i, .work = i % 3 == 2 ? slower / 1000 : .001, .replica = i % 3});
-  return made;
+    recorded.requests.push_back(
+        {.arrival_time = 2ms * i, .work = i % 3 == 2 ? slowdown / 1000 : .001, .replica = i % 3});
+  return recorded;
 }
 
-std::string advice_on(const recorded_traffic& recorded) {
-  auto came = run_comparison({scenario_of(recorded, 1).value()},
-                             {.policies = {"troupe:round_robin", "troupe:dynamic_score"}, .seeds = {1}});
-  rank(came->front());
-  return advice(came->front(), recorded.policy);
+std::string recommendation_for(const recorded_traffic& recorded) {
+  auto results = run_comparison({make_replay_scenario(recorded, 1).value()},
+                                {.policies = {"troupe:round_robin", "troupe:dynamic_score"}, .seeds = {1}});
+  rank_policies(results->front());
+  return format_recommendation(results->front(), recorded.policy);
 }
 
 }  // namespace
 
-TEST_CASE("recorded requests arrive with their work, a sample at the rate of the whole") {
-  auto recorded = recorded_in_turn(1);
-  recorded.one_in = 4;
-  const auto came = test::play(scenario_of(recorded, .5).value(), {"round_robin"}).figures;
-  CHECK(came.at("requests") == 810);
-  CHECK(came.at("goodput") == doctest::Approx(1000).epsilon(.01));
-  CHECK(came.at("p99_ms") == doctest::Approx(1.5));  // with the round trip
+TEST_CASE("a sampled recording is replayed with its recorded work at the unsampled rate") {
+  auto recorded = make_round_robin_recording(1);
+  recorded.sample_interval = 4;
+  const auto metrics = test::simulate(make_replay_scenario(recorded, .5).value(), {"round_robin"}).metrics;
+  CHECK(metrics.at("requests") == 810);
+  CHECK(metrics.at("goodput") == doctest::Approx(1000).epsilon(.01));
+  CHECK(metrics.at("p99_ms") == doctest::Approx(1.5));  // includes the network round trip
 }
 
-TEST_CASE("another policy is advised where a replica was slow, and only there") {
-  CHECK(advice_on(recorded_in_turn(10)).find("troupe policy test.Desk dynamic_score") != std::string::npos);
-  CHECK(advice_on(recorded_in_turn(1)).find("none is more than 5% better") != std::string::npos);
+TEST_CASE("a different policy is recommended only if a replica was slow") {
+  CHECK(recommendation_for(make_round_robin_recording(10)).find("troupe policy test.Desk dynamic_score") !=
+        std::string::npos);
+  CHECK(recommendation_for(make_round_robin_recording(1)).find("no policy is more than 5% better") !=
+        std::string::npos);
 }
 
-TEST_CASE("a recording that cannot tell is refused") {
-  auto recorded = recorded_in_turn(1);
-  SUBCASE("too short") { recorded.requests.resize(99); }
-  SUBCASE("of virtual actors") { recorded.policy = "owner"; }
-  SUBCASE("of one replica") { recorded.workers.resize(1); }
-  CHECK_FALSE(scenario_of(recorded, 1));
+TEST_CASE("a recording that is unsuitable for comparing policies is rejected") {
+  auto recorded = make_round_robin_recording(1);
+  SUBCASE("the recording has too few calls") { recorded.requests.resize(99); }
+  SUBCASE("the service hosts virtual actors") { recorded.policy = "owner"; }
+  SUBCASE("the recording has only one replica") { recorded.workers.resize(1); }
+  CHECK_FALSE(make_replay_scenario(recorded, 1));
 }

@@ -1,10 +1,12 @@
-// The router against replicas that are queues: a small discrete-event simulation in virtual time.
+// Tests the router core against simulated replicas, using a small discrete-event simulation in virtual time.
 //
-// Poisson arrivals go through the real router core; each replica serves first in, first out, with so many
-// workers, exponential service times and a speed that a scenario may change, and drops what nobody waits for;
-// the network takes 100 us each way; reports, in replies and to probes, are what a server writes. What is
-// asserted are shares, losses and latencies, with wide margins: the figures of merit have their own
-// simulator.
+// Calls arrive as a Poisson process. Each replica is a FIFO queue with a fixed number of workers, exponential
+// service times and an adjustable speed. It drops cancelled and expired requests. Like a real server, it
+// attaches a load report to each response and responds to probes. The network latency is 100 us in each
+// direction.
+//
+// The tests check traffic shares, failures and latencies with wide margins. Precise comparisons are left to
+// tools/simulator.
 #include <algorithm>
 #include <deque>
 #include <functional>
@@ -25,15 +27,14 @@ using namespace troupe;
 using namespace troupe::router;
 using rpc::idempotency;
 
-constexpr duration network = 100us;
+constexpr duration one_way_latency = 100us;
 
 struct replica {
   double speed = 1;
   std::uint32_t workers = 1;
   bool frozen = false;
-  int missed = 0;         // keep-alives
-  bool sinkhole = false;  // fails everything at once
-  // what it holds
+  int missed_keepalives = 0;
+  bool sinkhole = false;  // fails every request immediately
   struct job {
     attempt_id attempt;
     duration work;
@@ -41,49 +42,48 @@ struct replica {
   };
   std::deque<job> queue;
   std::uint32_t busy = 0;
-  admission::service_time_estimator meter;
-  std::vector<std::function<void()>> thawing;
+  admission::service_time_estimator estimator;
+  std::vector<std::function<void()>> deferred_until_thaw;
 };
 
-class world {
+class routing_simulation {
  public:
-  world(std::uint64_t seed, std::uint32_t count, double calls_per_second, duration mean_work)
-      : random_(seed), core_({}, {1}, "eu/a", seed, now), rate_(calls_per_second), work_(mean_work) {
+  routing_simulation(std::uint64_t seed, std::uint32_t count, double calls_per_second, duration mean_work)
+      : random_(seed), core_({}, {1}, "eu/a", seed, now), rate_(calls_per_second), mean_work_(mean_work) {
     service_ = core_.intern("sim.Service");
     replicas.resize(count);
-    for (std::uint32_t i = 0; i < count; ++i) appear(i);
+    for (std::uint32_t i = 0; i < count; ++i) add_replica(i);
   }
 
   time_point now{100s};
   std::vector<replica> replicas;
-  // The links' keep-alive: every 250 ms a frame arrives; two that are missing are silence.
 
-  // What happened since `forget`.
+  // Statistics since the last call to `reset_stats`.
   std::map<std::uint32_t, int> first_attempts, attempts;
   int finished = 0, failed = 0;
   std::vector<double> latencies;
 
-  void appear(std::uint32_t i) {
+  void add_replica(std::uint32_t i) {
     if (i >= replicas.size()) replicas.resize(i + 1);
     node_view view;
     view.self = {id_of(i), {1}};
     view.name = "r" + std::to_string(i);
     view.zone = "eu/a";
     view.services.push_back({"sim.Service", 100});
-    core_.node_changed(view, now, out_);
-    core_.link_up(id_of(i), now, out_);
-    perform();
+    core_.on_node_changed(view, now, out_);
+    core_.on_link_up(id_of(i), now, out_);
+    perform_actions();
   }
-  void forget() {
+  void reset_stats() {
     first_attempts.clear();
     attempts.clear();
     finished = failed = 0;
     latencies.clear();
   }
   double share(std::uint32_t i) {
-    int all = 0;
-    for (const auto& [who, count] : attempts) all += count;
-    return static_cast<double>(attempts[i]) / all;
+    int total = 0;
+    for (const auto& [index, count] : attempts) total += count;
+    return static_cast<double>(attempts[i]) / total;
   }
   double percentile(double q) {
     std::sort(latencies.begin(), latencies.end());
@@ -91,28 +91,28 @@ class world {
   }
   void thaw(std::uint32_t i) {
     replicas[i].frozen = false;
-    auto held = std::move(replicas[i].thawing);
-    for (auto& each : held) each();
+    auto callbacks = std::move(replicas[i].deferred_until_thaw);
+    for (auto& callback : callbacks) callback();
     serve(i);
   }
-  const router_core::counters& counted() const { return core_.counted(); }
+  const router_core::counters& stats() const { return core_.stats(); }
 
   void run(duration time) {
     const time_point end = now + time;
     next_arrival_ = std::max(next_arrival_, now);
-    next_keep_alive_ = std::max(next_keep_alive_, now);
+    next_keepalive_ = std::max(next_keepalive_, now);
     for (;;) {
       const time_point tick = core_.next_deadline();
       const time_point due = events_.empty() ? never : events_.top().at;
-      const time_point next = std::min({tick, due, next_arrival_, next_keep_alive_});
+      const time_point next = std::min({tick, due, next_arrival_, next_keepalive_});
       if (next > end) break;
       now = std::max(now, next);
       if (next == due) {
-        auto what = events_.top().what;
+        auto callback = events_.top().callback;
         events_.pop();
-        what();
-      } else if (next == next_keep_alive_) {
-        keep_links_alive();
+        callback();
+      } else if (next == next_keepalive_) {
+        send_keepalives();
       } else if (next == next_arrival_) {
         next_arrival_ = now + from_seconds(random_.exponential(1 / rate_));
         core_.begin(
@@ -121,7 +121,7 @@ class world {
       } else {
         core_.tick(now, out_);
       }
-      perform();
+      perform_actions();
     }
     now = end;
   }
@@ -130,260 +130,276 @@ class world {
   struct event {
     time_point at;
     std::uint64_t order;
-    std::function<void()> what;
+    std::function<void()> callback;
     bool operator<(const event& other) const { return at != other.at ? at > other.at : order > other.order; }
   };
 
   static node_id id_of(std::uint32_t i) { return {10 + i}; }
-  void after(duration time, std::function<void()> what) {
-    events_.push({now + time, order_++, std::move(what)});
+  void schedule_after(duration time, std::function<void()> callback) {
+    events_.push({now + time, order_++, std::move(callback)});
   }
 
-  void keep_links_alive() {
-    next_keep_alive_ = now + 250ms;
+  // Simulates one round of keepalives, every 250 ms. A frozen replica is reported to the router as
+  // unresponsive when it misses its third one.
+  void send_keepalives() {
+    next_keepalive_ = now + 250ms;
     for (std::uint32_t i = 0; i < replicas.size(); ++i) {
-      replica& it = replicas[i];
-      it.missed = it.frozen ? it.missed + 1 : 0;
-      if (!it.frozen) {
-        core_.heard_from(id_of(i), now);
-      } else if (it.missed == 3) {
-        core_.fell_silent(id_of(i), now, out_);
+      replica& server = replicas[i];
+      server.missed_keepalives = server.frozen ? server.missed_keepalives + 1 : 0;
+      if (!server.frozen) {
+        core_.on_frame_received(id_of(i), now);
+      } else if (server.missed_keepalives == 3) {
+        core_.on_keepalive_timeout(id_of(i), now, out_);
       }
     }
   }
 
-  void perform() {
-    for (const auto& wanted : out_) {
-      if (const auto* sent = std::get_if<send_attempt>(&wanted)) {
-        const auto who = static_cast<std::uint32_t>(sent->to.value - 10);
-        ++attempts[who];
+  void perform_actions() {
+    for (const auto& next_action : out_) {
+      if (const auto* sent = std::get_if<send_attempt>(&next_action)) {
+        const auto index = static_cast<std::uint32_t>(sent->to.value - 10);
+        ++attempts[index];
         if (sent->number == 1) {
-          ++first_attempts[who];
+          ++first_attempts[index];
           started_[sent->call] = now;
         }
-        after(network,
-              [this, who, attempt = sent->attempt, by = now + sent->remaining] { arrive(who, attempt, by); });
-      } else if (const auto* off = std::get_if<cancel_attempt>(&wanted)) {
-        withdrawn_[off->attempt] = true;
-      } else if (const auto* done = std::get_if<finish>(&wanted)) {
+        schedule_after(one_way_latency,
+                       [this, index, attempt = sent->attempt, deadline = now + sent->remaining] {
+                         on_request(index, attempt, deadline);
+                       });
+      } else if (const auto* cancellation = std::get_if<cancel_attempt>(&next_action)) {
+        cancelled_[cancellation->attempt] = true;
+      } else if (const auto* completion = std::get_if<finish>(&next_action)) {
         ++finished;
-        if (!done->winner || failing_.contains(done->winner)) ++failed;
-        latencies.push_back(to_seconds(now - started_[done->call]));
-        started_.erase(done->call);
-      } else if (const auto* asked = std::get_if<probe>(&wanted)) {
-        after(network, [this, who = static_cast<std::uint32_t>(asked->to.value - 10)] { answer_probe(who); });
+        if (!completion->winner || failing_.contains(completion->winner)) ++failed;
+        latencies.push_back(to_seconds(now - started_[completion->call]));
+        started_.erase(completion->call);
+      } else if (const auto* probe_request = std::get_if<probe>(&next_action)) {
+        schedule_after(one_way_latency,
+                       [this, index = static_cast<std::uint32_t>(probe_request->to.value - 10)] {
+                         respond_to_probe(index);
+                       });
       }
     }
     out_.clear();
   }
 
-  void arrive(std::uint32_t who, attempt_id attempt, time_point deadline) {
-    replica& it = replicas[who];
-    if (it.frozen) {
-      it.thawing.emplace_back([this, who, attempt, deadline] { arrive(who, attempt, deadline); });
+  void on_request(std::uint32_t index, attempt_id attempt, time_point deadline) {
+    replica& server = replicas[index];
+    if (server.frozen) {
+      server.deferred_until_thaw.emplace_back(
+          [this, index, attempt, deadline] { on_request(index, attempt, deadline); });
       return;
     }
-    if (it.sinkhole) {
+    if (server.sinkhole) {
       failing_[attempt] = true;
-      return reply(who, attempt, code::internal);
+      return send_response(index, attempt, code::internal);
     }
-    it.queue.push_back({attempt, from_seconds(random_.exponential(to_seconds(work_))), now, deadline});
-    serve(who);
+    server.queue.push_back(
+        {attempt, from_seconds(random_.exponential(to_seconds(mean_work_))), now, deadline});
+    serve(index);
   }
 
-  void serve(std::uint32_t who) {
-    replica& it = replicas[who];
-    while (!it.frozen && it.busy < it.workers && !it.queue.empty()) {
-      const replica::job job = it.queue.front();
-      it.queue.pop_front();
-      // As a Troupe node does: nobody waits for it any more, so it is not executed.
-      if (withdrawn_.erase(job.attempt) > 0 || job.deadline <= now) continue;
-      ++it.busy;
-      it.meter.began(now - job.arrived, now);
-      after(from_seconds(to_seconds(job.work) / it.speed),
-            [this, who, job, began = now] { complete(who, job, began); });
+  void serve(std::uint32_t index) {
+    replica& server = replicas[index];
+    while (!server.frozen && server.busy < server.workers && !server.queue.empty()) {
+      const replica::job job = server.queue.front();
+      server.queue.pop_front();
+      // Like a real node, skip requests that were cancelled or have expired.
+      if (cancelled_.erase(job.attempt) > 0 || job.deadline <= now) continue;
+      ++server.busy;
+      server.estimator.on_start(now - job.arrived, now);
+      schedule_after(from_seconds(to_seconds(job.work) / server.speed),
+                     [this, index, job, started_at = now] { complete(index, job, started_at); });
     }
   }
 
-  void complete(std::uint32_t who, const replica::job& job, time_point began) {
-    replica& it = replicas[who];
-    if (it.frozen) {
-      it.thawing.emplace_back([this, who, job, began] { complete(who, job, began); });
+  void complete(std::uint32_t index, const replica::job& job, time_point started_at) {
+    replica& server = replicas[index];
+    if (server.frozen) {
+      server.deferred_until_thaw.emplace_back(
+          [this, index, job, started_at] { complete(index, job, started_at); });
       return;
     }
-    it.meter.ended(now - began, now);
-    reply(who, job.attempt, code::ok, {.waited = began - job.arrived, .worked = now - began});
-    --it.busy;
-    serve(who);
+    server.estimator.on_finish(now - started_at, now);
+    send_response(index, job.attempt, code::ok,
+                  {.queued = started_at - job.arrived, .executing = now - started_at});
+    --server.busy;
+    serve(index);
   }
 
-  rpc::load_report report(std::uint32_t who) const {
-    const replica& it = replicas[who];
+  rpc::load_report make_load_report(std::uint32_t index) const {
+    const replica& server = replicas[index];
     rpc::load_report load;
-    load.in_flight = it.busy + static_cast<std::uint32_t>(it.queue.size());
-    if (it.sinkhole) load.in_flight = 1;
-    load.workers = it.workers;
-    load.limit = it.workers * 50;
-    load.service_time = it.meter.service_time(now);
-    load.service_age = it.meter.service_age(now);
-    load.queue_delay = it.meter.queue_delay(now);
+    load.in_flight = server.busy + static_cast<std::uint32_t>(server.queue.size());
+    if (server.sinkhole) load.in_flight = 1;
+    load.workers = server.workers;
+    load.limit = server.workers * 50;
+    load.service_time = server.estimator.service_time(now);
+    load.service_time_age = server.estimator.service_age(now);
+    load.queue_delay = server.estimator.queue_delay(now);
     return load;
   }
 
-  void answer_probe(std::uint32_t who) {
-    if (replicas[who].frozen) return;
-    after(network, [this, who, load = report(who)] { core_.load_told(id_of(who), service_, load, now); });
+  void respond_to_probe(std::uint32_t index) {
+    if (replicas[index].frozen) return;
+    schedule_after(one_way_latency, [this, index, load = make_load_report(index)] {
+      core_.on_probe_response(id_of(index), service_, load, now);
+    });
   }
 
-  void reply(std::uint32_t who, attempt_id attempt, troupe::code code, const rpc::time_spent& spent = {}) {
-    auto said = report(who);
-    said.spent = spent;
-    after(network, [this, who, attempt, code, load = said] {
-      core_.heard_from(id_of(who), now);
-      core_.answered(attempt, {retry::attempt_outcome::responded, code, {}, &load}, now, out_);
+  void send_response(std::uint32_t index, attempt_id attempt, troupe::code code,
+                     const rpc::time_spent& spent = {}) {
+    auto current_load = make_load_report(index);
+    current_load.spent = spent;
+    schedule_after(one_way_latency, [this, index, attempt, code, load = current_load] {
+      core_.on_frame_received(id_of(index), now);
+      core_.on_response(attempt, {retry::attempt_outcome::responded, code, {}, &load}, now, out_);
     });
   }
 
   random_source random_;
   router_core core_;
   double rate_;
-  duration work_;
+  duration mean_work_;
   service_ref service_ = 0;
   actions out_;
   std::priority_queue<event> events_;
   std::uint64_t order_ = 0;
-  time_point next_arrival_{}, next_keep_alive_{};
+  time_point next_arrival_{}, next_keepalive_{};
   std::map<call_id, time_point> started_;
-  std::map<attempt_id, bool> failing_, withdrawn_;
+  std::map<attempt_id, bool> failing_, cancelled_;
 };
 
 constexpr std::uint64_t five_seeds[] = {1, 2, 3, 4, 5};
 
 }  // namespace
 
-// Ten replicas get ten seconds of 3,000 calls/s: over 30 other seeds the furthest share was 11.4% off, and 4
-// runs had one beyond 10%. What remains is the noise of measured speeds, so the margin says so.
-TEST_CASE("three equal replicas share within ten percent, ten within fifteen") {
+// Ten replicas get a wider margin, because the router's estimates of their speeds are noisy. In runs with 30
+// other random seeds, a replica's traffic share was off by up to 11.4%, and by over 10% in 4 runs.
+TEST_CASE("equal replicas get equal shares within 10% for three replicas and 15% for ten") {
   for (std::uint32_t count : {3u, 10u})
     for (std::uint64_t seed : five_seeds) {
       CAPTURE(count);
       CAPTURE(seed);
       const double margin = count == 3 ? .1 : .15;
-      world it(seed, count, 300. * count, 2ms);  // load .6
-      it.run(3s);
-      it.forget();
-      it.run(10s);
+      routing_simulation sim(seed, count, 300. * count, 2ms);  // 60% of capacity
+      sim.run(3s);
+      sim.reset_stats();
+      sim.run(10s);
       for (std::uint32_t i = 0; i < count; ++i) {
-        CHECK(it.share(i) > (1 - margin) / count);
-        CHECK(it.share(i) < (1 + margin) / count);
+        CHECK(sim.share(i) > (1 - margin) / count);
+        CHECK(sim.share(i) < (1 + margin) / count);
       }
-      CHECK(it.failed == 0);
+      CHECK(sim.failed == 0);
     }
 }
 
-TEST_CASE("a replica at a tenth of the speed gets a small share, and the tail stays near the others'") {
+TEST_CASE("a replica that is ten times slower gets a small share and tail latency stays low") {
   for (std::uint32_t count : {3u, 10u})
     for (std::uint64_t seed : five_seeds) {
       CAPTURE(count);
       CAPTURE(seed);
-      world it(seed, count, 150. * count, 2ms);
-      it.run(2s);
-      const double before = it.percentile(.99);
-      it.replicas[0].speed = .1;
-      it.run(1s);
-      it.forget();
-      it.run(10s);
-      CHECK(it.share(0) < .25 / count);
-      CHECK(it.failed == 0);
-      CHECK(it.percentile(.99) < before * 4);
-      it.replicas[0].speed = 1;
-      it.run(10s);
-      it.forget();
-      // Within 5 s the shares of equal replicas deviate by 13%: one in twenty is below the bound.
-      it.run(20s);
-      CHECK(it.share(0) > .75 / count);
+      routing_simulation sim(seed, count, 150. * count, 2ms);
+      sim.run(2s);
+      const double before = sim.percentile(.99);
+      sim.replicas[0].speed = .1;
+      sim.run(1s);
+      sim.reset_stats();
+      sim.run(10s);
+      CHECK(sim.share(0) < .25 / count);
+      CHECK(sim.failed == 0);
+      CHECK(sim.percentile(.99) < before * 4);
+      sim.replicas[0].speed = 1;
+      sim.run(10s);
+      sim.reset_stats();
+      // Measure for 20 s. Over only 5 s, a replica's traffic share varies by about 13%, so the check below
+      // would fail by chance in one run in twenty.
+      sim.run(20s);
+      CHECK(sim.share(0) > .75 / count);
     }
 }
 
-TEST_CASE("a frozen replica gets no new call after a second, costs no call, and returns when it thaws") {
+TEST_CASE(
+    "a frozen replica is avoided within a second without failed calls and is used again after it thaws") {
   for (std::uint32_t count : {3u, 10u})
     for (std::uint64_t seed : five_seeds) {
       CAPTURE(count);
       CAPTURE(seed);
-      world it(seed, count, 250. * count, 2ms);
-      it.run(2s);
-      it.replicas[0].frozen = true;
-      it.run(1s);
-      CHECK(it.failed == 0);
-      it.forget();
-      it.run(10s);
-      CHECK(it.attempts[0] == 0);
-      CHECK(it.failed == 0);
-      it.thaw(0);
-      it.run(10s);
-      it.forget();
-      it.run(5s);
-      CHECK(it.share(0) > .75 / count);
+      routing_simulation sim(seed, count, 250. * count, 2ms);
+      sim.run(2s);
+      sim.replicas[0].frozen = true;
+      sim.run(1s);
+      CHECK(sim.failed == 0);
+      sim.reset_stats();
+      sim.run(10s);
+      CHECK(sim.attempts[0] == 0);
+      CHECK(sim.failed == 0);
+      sim.thaw(0);
+      sim.run(10s);
+      sim.reset_stats();
+      sim.run(5s);
+      CHECK(sim.share(0) > .75 / count);
     }
 }
 
-TEST_CASE("a sinkhole that fails everything at once gets little") {
+TEST_CASE("a replica that fails every request immediately gets little traffic") {
   for (std::uint32_t count : {3u, 10u})
     for (std::uint64_t seed : five_seeds) {
       CAPTURE(count);
       CAPTURE(seed);
-      world it(seed, count, 200. * count, 2ms);
-      it.run(2s);
-      it.forget();
-      it.replicas[0].sinkhole = true;
-      it.run(20s);
-      CHECK(it.attempts[0] < 60);
-      CHECK(static_cast<double>(it.failed) / it.finished < .005);
+      routing_simulation sim(seed, count, 200. * count, 2ms);
+      sim.run(2s);
+      sim.reset_stats();
+      sim.replicas[0].sinkhole = true;
+      sim.run(20s);
+      CHECK(sim.attempts[0] < 60);
+      CHECK(static_cast<double>(sim.failed) / sim.finished < .005);
     }
 }
 
-TEST_CASE("a new replica gets its share within seconds, and a new slow one never floods") {
+TEST_CASE("a new replica gets its share within seconds and a slow new replica is not overloaded") {
   for (std::uint64_t seed : five_seeds) {
     CAPTURE(seed);
-    world it(seed, 3, 900, 2ms);
-    it.run(3s);
-    it.appear(3);
-    it.run(4s);
-    it.forget();
-    it.run(5s);
-    CHECK(it.share(3) > .2);
-    CHECK(it.share(3) < .3);
+    routing_simulation sim(seed, 3, 900, 2ms);
+    sim.run(3s);
+    sim.add_replica(3);
+    sim.run(4s);
+    sim.reset_stats();
+    sim.run(5s);
+    CHECK(sim.share(3) > .2);
+    CHECK(sim.share(3) < .3);
   }
   for (std::uint64_t seed : five_seeds) {
     CAPTURE(seed);
-    world it(seed, 3, 600, 2ms);
-    it.run(3s);
-    it.replicas.resize(4);
-    it.replicas[3].speed = .1;
-    it.forget();
-    it.appear(3);
-    it.run(5s);
-    CHECK(it.share(3) < .1);
-    CHECK(it.failed == 0);
+    routing_simulation sim(seed, 3, 600, 2ms);
+    sim.run(3s);
+    sim.replicas.resize(4);
+    sim.replicas[3].speed = .1;
+    sim.reset_stats();
+    sim.add_replica(3);
+    sim.run(5s);
+    CHECK(sim.share(3) < .1);
+    CHECK(sim.failed == 0);
   }
 }
 
-TEST_CASE("when half of the capacity is gone for ten seconds, repeats stay within the budget") {
+TEST_CASE("retries stay within the budget while half of the replicas are frozen") {
   for (std::uint64_t seed : five_seeds) {
     CAPTURE(seed);
-    world it(seed, 10, 4000, 2ms);  // load .8
-    it.run(3s);
-    const auto before = it.counted();
-    for (std::uint32_t i = 0; i < 5; ++i) it.replicas[i].frozen = true;
-    it.run(10s);
-    const auto after = it.counted();
+    routing_simulation sim(seed, 10, 4000, 2ms);  // 80% of capacity
+    sim.run(3s);
+    const auto before = sim.stats();
+    for (std::uint32_t i = 0; i < 5; ++i) sim.replicas[i].frozen = true;
+    sim.run(10s);
+    const auto after = sim.stats();
     const double amplification = static_cast<double>(after.attempts - before.attempts) /
                                  static_cast<double>(after.calls - before.calls);
-    CHECK(amplification < 1.16);  // a tenth of the traffic, and what had been saved up
-    for (std::uint32_t i = 0; i < 5; ++i) it.thaw(i);
-    it.run(15s);
-    it.forget();
-    it.run(5s);
-    CHECK(static_cast<double>(it.failed) / it.finished < .001);
+    CHECK(amplification < 1.16);  // retries may add 10%, plus the budget saved up earlier
+    for (std::uint32_t i = 0; i < 5; ++i) sim.thaw(i);
+    sim.run(15s);
+    sim.reset_stats();
+    sim.run(5s);
+    CHECK(static_cast<double>(sim.failed) / sim.finished < .001);
   }
 }

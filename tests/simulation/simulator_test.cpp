@@ -1,5 +1,5 @@
-// The balancing simulator: its queues against queueing theory, its promises (the same seed is the same run,
-// every request ends exactly once), and its files.
+// Tests the load-balancing simulator. Its queues must match queueing theory, its runs must be deterministic,
+// and every request must complete exactly once. Also covers scenario files, thresholds and charts.
 #include <cmath>
 #include <cstdlib>
 #include <filesystem>
@@ -11,7 +11,7 @@
 
 #include <doctest/doctest.h>
 
-#include "one_run.hpp"
+#include "simulation_helpers.hpp"
 
 using namespace troupe;
 using namespace troupe::simulator;
@@ -19,34 +19,34 @@ using namespace troupe::simulator::test;
 
 namespace {
 
-/// Holds every request back for a millisecond, and probes.
-class hesitant : public at_random {
+/// A policy that delays every request by a millisecond and probes server 0.
+class delaying_policy : public uniform_random_policy {
  public:
-  using at_random::at_random;
-  std::optional<server_index> choose(const pick_request& what, time_point now) override {
-    if (now >= until_ && std::exchange(held_, false)) return at_random::choose(what, now);
+  using uniform_random_policy::uniform_random_policy;
+  std::optional<server_index> choose(const pick_request& request, time_point now) override {
+    if (now >= until_ && std::exchange(held_, false)) return uniform_random_policy::choose(request, now);
     if (!std::exchange(held_, true)) until_ = now + 1ms;
     return std::nullopt;
   }
   time_point held_until() const override { return until_; }
-  void probe(time_point, std::vector<server_index>& out) override { out.push_back(0); }
+  void collect_probe_targets(time_point, std::vector<server_index>& out) override { out.push_back(0); }
 
  private:
   bool held_ = false;
   time_point until_{};
 };
 
-std::string complaint(const std::string& text) {
-  const auto read = parse_scenario(text, "test.toml");
-  REQUIRE(!read);
-  return read.error().message;
+std::string parse_error_message(const std::string& text) {
+  const auto parsed = parse_scenario(text, "test.toml");
+  REQUIRE(!parsed);
+  return parsed.error().message;
 }
 
 constexpr const char* one_server =
     "routers = 1\n[run]\nduration = '400s'\nwarm_up = '10s'\ndeadline = '60s'\n[network]\nround_trip = "
     "'2us'\n";
 
-/// Mean wait in an M/M/c queue, in mean services (Erlang's C formula).
+/// Returns the mean wait in an M/M/c queue, in units of the mean service time (Erlang C formula).
 double erlang_wait(int servers, double load) {
   const double offered = servers * load;
   double term = 1, sum = 1;
@@ -55,8 +55,8 @@ double erlang_wait(int servers, double load) {
   return busy / (sum + busy) / (servers * (1 - load));
 }
 
-// Everything at once that can go wrong.
-constexpr const char* all_troubles = R"(
+// A scenario with many overlapping incidents.
+constexpr const char* all_incidents = R"(
 routers = 5
 [run]
 duration = '12s'
@@ -128,8 +128,8 @@ until = '9s'
 speed = 0.3
 )";
 
-std::string troubles(const std::string& discipline) {
-  std::string text = all_troubles;
+std::string incident_scenario(const std::string& discipline) {
+  std::string text = all_incidents;
   text.erase(text.find("incident = []\n"), 14);
   text.replace(text.find("workers = 2"), 11, "workers = 2\ndiscipline = '" + discipline + "'");
   return text;
@@ -137,44 +137,44 @@ std::string troubles(const std::string& discipline) {
 
 }  // namespace
 
-TEST_CASE("a single server with one worker waits as M/M/1 does") {
+TEST_CASE("a server with one worker has the latency of an M/M/1 queue") {
   for (const double load : {.5, .8}) {
     CAPTURE(load);
-    const auto what =
-        read_one(std::string(one_server) + "[servers]\ncount = 1\nworkers = 1\n[work]\nmean = '1ms'\n" +
-                 "[arrivals]\nload = " + std::to_string(load));
-    CHECK(play(what).figures["mean_ms"] == doctest::Approx(1 / (1 - load)).epsilon(.03));
+    const auto config = parse_one_scenario(std::string(one_server) +
+                                           "[servers]\ncount = 1\nworkers = 1\n[work]\nmean = '1ms'\n" +
+                                           "[arrivals]\nload = " + std::to_string(load));
+    CHECK(simulate(config).metrics["mean_ms"] == doctest::Approx(1 / (1 - load)).epsilon(.03));
   }
 }
 
-TEST_CASE("a server with four workers waits as Erlang's formula says") {
-  const auto what =
-      read_one(std::string(one_server) +
-               "[servers]\ncount = 1\nworkers = 4\n[work]\nmean = '4ms'\n[arrivals]\nload = 0.8");
-  CHECK(play(what).figures["mean_ms"] == doctest::Approx(4 * (1 + erlang_wait(4, .8))).epsilon(.03));
+TEST_CASE("a server with four workers has the latency given by the Erlang C formula") {
+  const auto config =
+      parse_one_scenario(std::string(one_server) +
+                         "[servers]\ncount = 1\nworkers = 4\n[work]\nmean = '4ms'\n[arrivals]\nload = 0.8");
+  CHECK(simulate(config).metrics["mean_ms"] == doctest::Approx(4 * (1 + erlang_wait(4, .8))).epsilon(.03));
 }
 
-TEST_CASE("random choice over many servers is as many queues of their own") {
-  const auto what =
-      read_one(std::string(one_server) +
-               "[servers]\ncount = 5\nworkers = 1\n[work]\nmean = '2ms'\n[arrivals]\nload = 0.6");
-  CHECK(play(what).figures["mean_ms"] == doctest::Approx(2 / (1 - .6)).epsilon(.03));
+TEST_CASE("random choice makes each server an independent M/M/1 queue") {
+  const auto config =
+      parse_one_scenario(std::string(one_server) +
+                         "[servers]\ncount = 5\nworkers = 1\n[work]\nmean = '2ms'\n[arrivals]\nload = 0.6");
+  CHECK(simulate(config).metrics["mean_ms"] == doctest::Approx(2 / (1 - .6)).epsilon(.03));
 }
 
-TEST_CASE("processor sharing takes the same mean time whatever the distribution of work is") {
+TEST_CASE("mean latency under processor sharing does not depend on the work distribution") {
   for (const char* shape :
        {"shape = 'exponential'", "shape = 'constant'", "shape = 'lognormal'\ndeviation = 2"}) {
     CAPTURE(shape);
     std::string text(one_server);
     text += "[servers]\ncount = 1\nworkers = 1\ndiscipline = 'processor_sharing'\n";
     text += "[arrivals]\nload = 0.7\n[work]\nmean = '1ms'\n";
-    const auto what = read_one(text + shape);
-    CHECK(play(what).figures["mean_ms"] == doctest::Approx(1 / (1 - .7)).epsilon(.05));
+    const auto config = parse_one_scenario(text + shape);
+    CHECK(simulate(config).metrics["mean_ms"] == doctest::Approx(1 / (1 - .7)).epsilon(.05));
   }
 }
 
-TEST_CASE("a speed that changes in the middle of a shared request changes the rest of it alone") {
-  const auto what = read_one(R"(
+TEST_CASE("a slowdown under processor sharing stretches the remaining work of each request") {
+  const auto config = parse_one_scenario(R"(
 routers = 1
 [run]
 duration = '3s'
@@ -197,47 +197,49 @@ from = '0s'
 until = '100s'
 speed = 0.5
 )");
-  CHECK(play(what).figures["mean_ms"] == doctest::Approx(2000).epsilon(.001));
+  CHECK(simulate(config).metrics["mean_ms"] == doctest::Approx(2000).epsilon(.001));
 }
 
-TEST_CASE("the same seed is the same run, and another seed another one") {
-  const auto what = read_one(troubles("fifo"));
-  for (const auto& who : {entry<at_random>("at_random"), entrant{"troupe"}}) {
-    CHECK(play(what, who, 3) == play(what, who, 3));
-    CHECK(!(play(what, who, 3) == play(what, who, 4)));
+TEST_CASE("the same seed reproduces a run and a different seed does not") {
+  const auto config = parse_one_scenario(incident_scenario("fifo"));
+  for (const auto& spec : {make_spec<uniform_random_policy>("at_random"), policy_spec{"troupe"}}) {
+    CHECK(simulate(config, spec, 3) == simulate(config, spec, 3));
+    CHECK(!(simulate(config, spec, 3) == simulate(config, spec, 4)));
   }
 }
 
-TEST_CASE("every request ends exactly once, whatever goes wrong, and everybody meets the same requests") {
+TEST_CASE("every request completes exactly once despite incidents and all policies see the same requests") {
   for (const char* discipline : {"fifo", "processor_sharing"}) {
-    const auto what = read_one(troubles(discipline));
+    const auto config = parse_one_scenario(incident_scenario(discipline));
     for (std::uint64_t seed = 1; seed <= 5; ++seed) {
       CAPTURE(discipline);
       CAPTURE(seed);
-      const double requests = play(what, entry<at_random>("at_random"), seed).figures["requests"];
-      for (const auto& who :
-           {entry<at_random>("at_random"), entry<hesitant>("hesitant"), entrant{"troupe"}}) {
-        CAPTURE(who.name);
-        auto came = play(what, who, seed);
-        CHECK(came.figures["requests"] == requests);
-        CHECK(std::abs(came.figures["completed"] - requests) <= 1);  // one at the very edge of the warm-up
-        CHECK(came.figures["attempts_per_request"] <= 3.01);
+      const double requests =
+          simulate(config, make_spec<uniform_random_policy>("at_random"), seed).metrics["requests"];
+      for (const auto& spec : {make_spec<uniform_random_policy>("at_random"),
+                               make_spec<delaying_policy>("hesitant"), policy_spec{"troupe"}}) {
+        CAPTURE(spec.name);
+        auto run_result = simulate(config, spec, seed);
+        CHECK(run_result.metrics["requests"] == requests);
+        // The counts may differ by one, because a request can be in flight when the warm-up ends.
+        CHECK(std::abs(run_result.metrics["completed"] - requests) <= 1);
+        CHECK(run_result.metrics["attempts_per_request"] <= 3.01);
       }
     }
   }
 }
 
-TEST_CASE("non-idempotent calls of the router are never executed twice") {
-  auto what = read_one(troubles("fifo"));
-  what.calls = calls::non_idempotent;
+TEST_CASE("the router never executes a non-idempotent call twice") {
+  auto config = parse_one_scenario(incident_scenario("fifo"));
+  config.calls = calls::non_idempotent;
   for (std::uint64_t seed = 1; seed <= 5; ++seed) {
     CAPTURE(seed);
-    CHECK(play(what, {"troupe"}, seed).figures["retries"] == 0);
+    CHECK(simulate(config, {"troupe"}, seed).metrics["retries"] == 0);
   }
 }
 
-TEST_CASE("where news is old, requests that bounce cut the tail, within the allowance of probes") {
-  const auto what = read_one(R"(
+TEST_CASE("redirects reduce tail latency within the probe budget if load reports are stale") {
+  const auto config = parse_one_scenario(R"(
 routers = 60
 [run]
 duration = '12s'
@@ -255,20 +257,22 @@ capacity = 'mean'
 )");
   for (std::uint64_t seed = 1; seed <= 2; ++seed) {
     CAPTURE(seed);
-    auto bouncing = play(what, {"dynamic_score"}, seed);
-    auto patient = play(what, {"dynamic_score", {{"redirect_cost", 36000}}}, seed);
-    CHECK(bouncing.figures["p99_ms"] < .9 * patient.figures["p99_ms"]);
-    CHECK(bouncing.figures["probes_and_redirects_per_request"] <= .505);
-    CHECK(bouncing.figures["probes_and_redirects_per_request"] >
-          bouncing.figures["probes_per_request"] + .02);
-    CHECK(patient.figures["probes_and_redirects_per_request"] == patient.figures["probes_per_request"]);
-    CHECK(bouncing.figures["attempts_per_request"] == doctest::Approx(1).epsilon(.001));
-    CHECK(play(what, {"troupe"}, seed).figures["p99_ms"] < .9 * patient.figures["p99_ms"]);
+    auto with_redirects = simulate(config, {"dynamic_score"}, seed);
+    auto without_redirects = simulate(config, {"dynamic_score", {{"redirect_cost", 36000}}}, seed);
+    CHECK(with_redirects.metrics["p99_ms"] < .9 * without_redirects.metrics["p99_ms"]);
+    CHECK(with_redirects.metrics["probes_and_redirects_per_request"] <= .505);
+    CHECK(with_redirects.metrics["probes_and_redirects_per_request"] >
+          with_redirects.metrics["probes_per_request"] + .02);
+    CHECK(without_redirects.metrics["probes_and_redirects_per_request"] ==
+          without_redirects.metrics["probes_per_request"]);
+    CHECK(with_redirects.metrics["attempts_per_request"] == doctest::Approx(1).epsilon(.001));
+    CHECK(simulate(config, {"troupe"}, seed).metrics["p99_ms"] < .9 * without_redirects.metrics["p99_ms"]);
   }
 }
 
-TEST_CASE("a sinkhole costs random choice its share of the requests, and no latency") {
-  const auto what = read_one(R"(
+TEST_CASE(
+    "a sinkhole fails its share of the requests under random choice without lowering the median latency") {
+  const auto config = parse_one_scenario(R"(
 routers = 2
 [servers]
 count = 10
@@ -281,31 +285,35 @@ duration = '60s'
 kind = 'sinkhole'
 servers = [0, 0]
 )");
-  auto came = play(what);
-  CHECK(came.figures["errors_percent"] == doctest::Approx(10).epsilon(.05));
-  CHECK(came.figures["share_percent"] == doctest::Approx(10).epsilon(.05));
-  CHECK(came.figures["p50_ms"] > 5);
+  auto run_result = simulate(config);
+  CHECK(run_result.metrics["errors_percent"] == doctest::Approx(10).epsilon(.05));
+  CHECK(run_result.metrics["share_percent"] == doctest::Approx(10).epsilon(.05));
+  CHECK(run_result.metrics["p50_ms"] > 5);
 }
 
-TEST_CASE("a wrong scenario is answered with file, line, key and bound") {
-  CHECK(complaint("[servers]\ncount = 0") ==
-        "test.toml, line 2: servers.count is a whole number from 1 to 10000");
-  CHECK(complaint("[work]\nmean = 4").starts_with("test.toml, line 2: work.mean is a time such as \"40ms\""));
-  CHECK(complaint("[work]\nshape = 'flat'").find("one of exponential, truncated_normal") !=
+TEST_CASE("an error in a balancing scenario names the file and line and the key with its valid range") {
+  CHECK(parse_error_message("[servers]\ncount = 0") ==
+        "test.toml, line 2: invalid servers.count: expected an integer from 1 to 10000");
+  CHECK(parse_error_message("[work]\nmean = 4")
+            .starts_with("test.toml, line 2: invalid work.mean: expected a duration such as \"40ms\""));
+  CHECK(parse_error_message("[work]\nshape = 'flat'").find("one of exponential, truncated_normal") !=
         std::string::npos);
-  CHECK(complaint("sevrers = 3").find("sevrers means nothing; there are title, ") != std::string::npos);
-  CHECK(complaint("[[incident]]\nfrom = '1s'").find("has no kind") != std::string::npos);
-  CHECK(complaint("[[incident]]\nkind = 'slow'\nservers = [3, 10]").find("incident.servers") !=
+  CHECK(parse_error_message("sevrers = 3").find("unknown key sevrers; valid keys are title, ") !=
         std::string::npos);
-  CHECK(complaint("metrics = ['p99_ms@then']").find("no window 'then'") != std::string::npos);
-  CHECK(complaint("[grid]\nrouters = 4").find("grid.routers is a list") != std::string::npos);
-  CHECK(complaint("routers = = 4").starts_with("test.toml, line 1: "));
-  CHECK(complaint("[run]\nduration = '5s'\nwarm_up = '5s'").find("run.warm_up must be less") !=
+  CHECK(parse_error_message("[[incident]]\nfrom = '1s'").find("has no 'kind'") != std::string::npos);
+  CHECK(parse_error_message("[[incident]]\nkind = 'slow'\nservers = [3, 10]").find("incident.servers") !=
+        std::string::npos);
+  CHECK(parse_error_message("metrics = ['p99_ms@then']").find("no [[window]] named 'then'") !=
+        std::string::npos);
+  CHECK(parse_error_message("[grid]\nrouters = 4").find("invalid grid.routers: expected a non-empty list") !=
+        std::string::npos);
+  CHECK(parse_error_message("routers = = 4").starts_with("test.toml, line 1: "));
+  CHECK(parse_error_message("[run]\nduration = '5s'\nwarm_up = '5s'").find("run.warm_up must be less") !=
         std::string::npos);
 }
 
-TEST_CASE("cells and grids override the file's keys, in all combinations") {
-  const auto read = parse_scenario(R"(
+TEST_CASE("cells and grids override the top-level keys in every combination") {
+  const auto parsed = parse_scenario(R"(
 routers = 3
 [arrivals]
 load = 0.5
@@ -317,18 +325,18 @@ name = 'large'
 [grid]
 arrivals.load = [0.6, 0.7]
 )",
-                                   "x/test.toml");
-  REQUIRE(read);
-  REQUIRE(read->size() == 4);
-  CHECK((*read)[0].cell == "small, load 0.6");
-  CHECK((*read)[1].servers.count == 2);
-  CHECK((*read)[3].cell == "large, load 0.7");
-  CHECK((*read)[3].arrivals.load == .7);
-  CHECK((*read)[3].file == "test");
-  CHECK((*read)[3].servers.count == 10);
+                                     "x/test.toml");
+  REQUIRE(parsed);
+  REQUIRE(parsed->size() == 4);
+  CHECK((*parsed)[0].cell == "small, load 0.6");
+  CHECK((*parsed)[1].servers.count == 2);
+  CHECK((*parsed)[3].cell == "large, load 0.7");
+  CHECK((*parsed)[3].arrivals.load == .7);
+  CHECK((*parsed)[3].file == "test");
+  CHECK((*parsed)[3].servers.count == 10);
 }
 
-TEST_CASE("every scenario in the tree can be read, and only names figures that there are") {
+TEST_CASE("every built-in balancing scenario parses and produces the metrics that it lists") {
   const auto files = find_scenarios("balance", "");
   REQUIRE(files);
   CHECK(files->size() >= 18);
@@ -336,47 +344,48 @@ TEST_CASE("every scenario in the tree can be read, and only names figures that t
     CAPTURE(file.string());
     auto cells = read_scenario(file);
     REQUIRE_MESSAGE(cells, (cells ? "" : cells.error().message));
-    scenario brief = cells->front();
-    brief.routers = std::min(brief.routers, 10u);
-    brief.arrivals.steps.clear();
-    brief.arrivals.shares.clear();
-    brief.arrivals.rate = 20;
-    brief.warm_up = brief.lasts / 10;
-    const auto came = play(brief);
-    for (const auto& each : brief.figures) CHECK_MESSAGE(came.figures.contains(each), each);
-    for (const auto& each : brief.thresholds) CHECK_MESSAGE(came.figures.contains(each.figure), each.figure);
+    scenario shortened = cells->front();
+    shortened.routers = std::min(shortened.routers, 10u);
+    shortened.arrivals.steps.clear();
+    shortened.arrivals.shares.clear();
+    shortened.arrivals.rate = 20;
+    shortened.warm_up = shortened.run_duration / 10;
+    const auto run_result = simulate(shortened);
+    for (const auto& metric : shortened.metrics) CHECK_MESSAGE(run_result.metrics.contains(metric), metric);
+    for (const auto& spec : shortened.thresholds)
+      CHECK_MESSAGE(run_result.metrics.contains(spec.metric), spec.metric);
   }
   CHECK(!find_scenarios("balance", "nonsense"));
 }
 
-TEST_CASE("aims are judged against another policy, the best published one, and another cell") {
+TEST_CASE("a threshold can be relative to another policy or the best published one or another cell") {
   cell_result calm{{.cell = "calm"}, {}}, busy{{.cell = "busy"}, {}};
-  calm.standings = {{.policy = "dynamic_score", .figures = {{"p99_ms", 100.}}},
-                    {.policy = "c3", .figures = {{"p99_ms", 120.}}},
-                    {.policy = "oracle", .figures = {{"p99_ms", 50.}}}};
-  busy.standings = {{.policy = "dynamic_score", .figures = {{"p99_ms", 106.}}}};
+  calm.policy_results = {{.policy = "dynamic_score", .metrics = {{"p99_ms", 100.}}},
+                         {.policy = "c3", .metrics = {{"p99_ms", 120.}}},
+                         {.policy = "oracle", .metrics = {{"p99_ms", 50.}}}};
+  busy.policy_results = {{.policy = "dynamic_score", .metrics = {{"p99_ms", 106.}}}};
   const std::vector<const cell_result*> file{&calm, &busy};
   using state = enum threshold_result::state;
-  const auto verdict = [&](const cell_result& cell, const threshold& wanted) {
-    return judge(file, cell, wanted).state;
+  const auto evaluate = [&](const cell_result& cell, const threshold& spec) {
+    return evaluate_threshold(file, cell, spec).state;
   };
-  CHECK(verdict(calm, {.figure = "p99_ms", .factor = .85, .times = "best_published"}) == state::met);
-  CHECK(verdict(calm, {.figure = "p99_ms", .factor = .8, .times = "best_published"}) == state::missed);
-  CHECK(verdict(calm, {.figure = "p99_ms", .factor = 1.5, .times = "oracle"}) == state::missed);
-  CHECK(verdict(calm, {.figure = "p99_ms", .factor = 1, .times = "nobody"}) == state::unknown);
-  CHECK(verdict(busy, {.figure = "p99_ms", .factor = 1.05, .times = "dynamic_score", .cell = "calm"}) ==
+  CHECK(evaluate(calm, {.metric = "p99_ms", .factor = .85, .baseline = "best_published"}) == state::met);
+  CHECK(evaluate(calm, {.metric = "p99_ms", .factor = .8, .baseline = "best_published"}) == state::missed);
+  CHECK(evaluate(calm, {.metric = "p99_ms", .factor = 1.5, .baseline = "oracle"}) == state::missed);
+  CHECK(evaluate(calm, {.metric = "p99_ms", .factor = 1, .baseline = "nobody"}) == state::unknown);
+  CHECK(evaluate(busy, {.metric = "p99_ms", .factor = 1.05, .baseline = "dynamic_score", .cell = "calm"}) ==
         state::missed);
-  CHECK(verdict(busy, {.figure = "p99_ms", .factor = 100, .is = threshold::side::at_least}) == state::met);
+  CHECK(evaluate(busy, {.metric = "p99_ms", .factor = 100, .bound = threshold::bound_kind::at_least}) ==
+        state::met);
 }
 
-TEST_CASE("a picture has a curve and a legend for each of its series") {
-  const auto drawn = draw(
-      {.title = "a < b", .y = scale::logarithmic, .curves = {{"one", {{1, 10}, {2, 1000}}}, {"two", {}}}});
-  CHECK(drawn.starts_with("<svg"));
-  CHECK(drawn.find("a &lt; b") != std::string::npos);
-  CHECK(drawn.find(">one<") != std::string::npos);
-  CHECK(drawn.find("nan") == std::string::npos);
-  CHECK(draw({}).find("nan") == std::string::npos);
+TEST_CASE("a chart escapes its title and labels its curves and tolerates empty data") {
+  const auto svg = render_svg({.title = "a < b",
+                               .y_scale = scale::logarithmic,
+                               .curves = {{"one", {{1, 10}, {2, 1000}}}, {"two", {}}}});
+  CHECK(svg.starts_with("<svg"));
+  CHECK(svg.find("a &lt; b") != std::string::npos);
+  CHECK(svg.find(">one<") != std::string::npos);
+  CHECK(svg.find("nan") == std::string::npos);
+  CHECK(render_svg({}).find("nan") == std::string::npos);
 }
-
-// --- The servers' own code -----------------------------------------------------------------------------

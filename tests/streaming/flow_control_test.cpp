@@ -1,4 +1,4 @@
-// How far a stream's writer may be ahead of its reader.
+// Tests credit-based flow control, which limits how far a stream's sender can get ahead of its receiver.
 #include <cstddef>
 #include <cstdint>
 
@@ -8,75 +8,76 @@
 
 using namespace troupe::streaming;
 
-TEST_CASE("an item of any length passes while there is any credit, and then none") {
+TEST_CASE("an item of any size may be sent while some credit remains") {
   stream_window window;
-  window.sent(stream_window::first - 1);
-  CHECK(window.is_open());
-  window.sent(100u << 20);
-  CHECK_FALSE(window.is_open());
-  for (int i = 0; i < 24; ++i) window.credited(4u << 20);
-  CHECK_FALSE(window.is_open());
-  window.credited(4u << 20);
-  CHECK(window.is_open());
+  window.consume(stream_window::default_initial_size - 1);
+  CHECK(window.has_credit());
+  window.consume(100u << 20);
+  CHECK_FALSE(window.has_credit());
+  for (int i = 0; i < 24; ++i) window.add_credit(4u << 20);
+  CHECK_FALSE(window.has_credit());
+  window.add_credit(4u << 20);
+  CHECK(window.has_credit());
 }
 
-TEST_CASE("credit is not saved up without end") {
+TEST_CASE("a sender cannot accumulate more credit than the maximum window") {
   stream_window window;
-  for (int i = 0; i < 100; ++i) window.credited(100u << 20);
-  window.sent(stream_window::most);
-  CHECK_FALSE(window.is_open());
+  for (int i = 0; i < 100; ++i) window.add_credit(100u << 20);
+  window.consume(stream_window::max_size);
+  CHECK_FALSE(window.has_credit());
 }
 
-TEST_CASE("what was read is told in halves of the window, and nothing is left out") {
-  receive_window notes;
-  std::size_t read = 0;
-  std::size_t told = 0;
+TEST_CASE("the receiver returns all credit in batches of half a window") {
+  receive_window receiver;
+  std::size_t bytes_read = 0;
+  std::size_t bytes_credited = 0;
   for (int i = 0; i < 1000; ++i) {
-    read += 1000;
-    told += notes.read(1000);
-    CHECK(read - told < stream_window::first / 2);
+    bytes_read += 1000;
+    bytes_credited += receiver.on_read(1000);
+    CHECK(bytes_read - bytes_credited < stream_window::default_initial_size / 2);
   }
-  CHECK(notes.read(5u << 20) == read - told + (5u << 20));
+  CHECK(receiver.on_read(5u << 20) == bytes_read - bytes_credited + (5u << 20));
 }
 
-TEST_CASE("a reader that keeps waiting for a quick writer widens the window, up to a bound") {
-  receive_window notes;
-  std::size_t more = 0;
+TEST_CASE("the window grows up to a limit if the receiver keeps waiting for a fast sender") {
+  receive_window receiver;
+  std::size_t extra_credit = 0;
   for (int i = 0; i < 100; ++i) {
-    (void)notes.read(4u << 20);
-    more += notes.waits();
+    (void)receiver.on_read(4u << 20);
+    extra_credit += receiver.on_drained();
   }
-  CHECK(more == (1u << 20) - stream_window::first);
-  receive_window calm;
+  CHECK(extra_credit == (1u << 20) - stream_window::default_initial_size);
+  receive_window slow_stream_receiver;
   for (int i = 0; i < 100; ++i) {
-    (void)calm.read(1000);
-    CHECK(calm.waits() == 0);  // its writer has no more
+    (void)slow_stream_receiver.on_read(1000);
+    CHECK(slow_stream_receiver.on_drained() == 0);  // the sender is the bottleneck, not the window
   }
 }
 
-TEST_CASE("one of many streams begins with less, so that all of them together take a bounded room") {
-  CHECK(stream_window::beside(0) == stream_window::first);
-  CHECK(stream_window::beside(63) == stream_window::first);
-  CHECK(stream_window::beside(127) == stream_window::first / 2);
-  CHECK(stream_window::beside(1'000'000) == 16u << 10);
-  std::size_t given = 0;
-  for (std::size_t open = 0; open < 10'000; ++open) given += stream_window::beside(open);
-  CHECK(given < 256u << 20);
+TEST_CASE("the initial window shrinks as more streams are open so that total memory stays bounded") {
+  CHECK(stream_window::initial_size(0) == stream_window::default_initial_size);
+  CHECK(stream_window::initial_size(63) == stream_window::default_initial_size);
+  CHECK(stream_window::initial_size(127) == stream_window::default_initial_size / 2);
+  CHECK(stream_window::initial_size(1'000'000) == 16u << 10);
+  std::size_t total_window = 0;
+  for (std::size_t open_streams = 0; open_streams < 10'000; ++open_streams)
+    total_window += stream_window::initial_size(open_streams);
+  CHECK(total_window < 256u << 20);
 }
 
-TEST_CASE("whatever a stream begins with, its writer never waits for a reader that waits") {
-  for (const std::uint32_t first : {16u << 10, 100u << 10, 256u << 10}) {
-    CAPTURE(first);
-    stream_window window(first);
-    receive_window notes(first);
-    std::size_t passed = 0;
-    while (passed < 100u << 20) {
-      std::size_t under_way = 0;
-      for (; window.is_open(); under_way += 700) window.sent(700);
-      REQUIRE(under_way > 0);
-      passed += under_way;
-      for (; under_way > 0; under_way -= 700) window.credited(notes.read(700));
-      window.credited(notes.waits());
+TEST_CASE("sender and receiver never deadlock with any initial window") {
+  for (const std::uint32_t initial_size : {16u << 10, 100u << 10, 256u << 10}) {
+    CAPTURE(initial_size);
+    stream_window window(initial_size);
+    receive_window receiver(initial_size);
+    std::size_t transferred = 0;
+    while (transferred < 100u << 20) {
+      std::size_t in_flight = 0;
+      for (; window.has_credit(); in_flight += 700) window.consume(700);
+      REQUIRE(in_flight > 0);
+      transferred += in_flight;
+      for (; in_flight > 0; in_flight -= 700) window.add_credit(receiver.on_read(700));
+      window.add_credit(receiver.on_drained());
     }
   }
 }

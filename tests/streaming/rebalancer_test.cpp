@@ -1,4 +1,4 @@
-// Which streams move, and when. Time is virtual.
+// Tests, in virtual time, which streams the rebalancer moves to another replica or connection, and when.
 #include "streaming/rebalancer.hpp"
 
 #include <cstdint>
@@ -15,7 +15,7 @@ const identity new_replica{node_id{9}, {}};
 
 }  // namespace
 
-TEST_CASE("a new replica gets its share of the streams, spread over the window") {
+TEST_CASE("a new replica receives its share of the streams evenly over the rebalance window") {
   rebalancer schedule(30s, 1);
   for (std::uint64_t stream = 1; stream <= 4000; ++stream)
     schedule.on_replica_added({stream}, new_replica, 4, rebalance_start);
@@ -28,7 +28,7 @@ TEST_CASE("a new replica gets its share of the streams, spread over the window")
   CHECK_FALSE(schedule.has_moves());
 }
 
-TEST_CASE("a window of zero disables rebalancing, but streams still leave a replaced connection") {
+TEST_CASE("a window of zero disables rebalancing but streams still leave a replaced connection") {
   rebalancer schedule(0s, 1);
   schedule.on_replica_added({1}, new_replica, 1, rebalance_start);
   CHECK_FALSE(schedule.has_moves());

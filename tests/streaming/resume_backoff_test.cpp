@@ -1,4 +1,4 @@
-// When a stream is asked for again.
+// Tests the exponential backoff between attempts to resume a stream.
 #include "streaming/resume_backoff.hpp"
 
 #include <doctest/doctest.h>
@@ -6,22 +6,22 @@
 using namespace troupe;
 using streaming::resume_backoff;
 
-TEST_CASE("a lost stream goes on at once, then later, and is given up where nothing comes of it") {
+TEST_CASE("a lost stream is resumed immediately and then with backoff until the attempts run out") {
   resume_backoff backoff;
   const time_point now{1h};
-  CHECK(backoff.lost(now) == duration{0});
-  CHECK(backoff.lost(now) == 100ms);
-  CHECK(backoff.lost(now) == 200ms);
-  CHECK(backoff.lost(now) == 400ms);
-  CHECK_FALSE(backoff.lost(now));
+  CHECK(backoff.on_lost(now) == duration{0});
+  CHECK(backoff.on_lost(now) == 100ms);
+  CHECK(backoff.on_lost(now) == 200ms);
+  CHECK(backoff.on_lost(now) == 400ms);
+  CHECK_FALSE(backoff.on_lost(now));
 }
 
-TEST_CASE("an item, or a long time, is forgiveness") {
+TEST_CASE("the backoff resets after an item or after a long time without a loss") {
   resume_backoff backoff;
   const time_point now{1h};
   for (int i = 0; i < 20; ++i) {
-    CHECK(backoff.lost(now) == duration{0});
-    backoff.progressed();
+    CHECK(backoff.on_lost(now) == duration{0});
+    backoff.on_progress();
   }
-  for (int i = 0; i < 20; ++i) CHECK(backoff.lost(now + i * 11s) == duration{0});
+  for (int i = 0; i < 20; ++i) CHECK(backoff.on_lost(now + i * 11s) == duration{0});
 }

@@ -12,7 +12,7 @@ troupe_add_test(testing
   LINKS troupe_tested_shop
   SECONDS 180)
 
-# Other people's test libraries, where they are installed: tools/test --all sees to that.
+# Tests the integration with a third-party test framework if it is installed. `tools/test --all` installs them.
 function(troupe_try_test_library name target)
   if(TARGET ${target})
     troupe_add_tool(troupe_test_${name} SOURCES ${name}_test.cpp LINKS troupe_tested_shop ${target})

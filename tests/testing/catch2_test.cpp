@@ -1,20 +1,21 @@
+// Checks that the testing library works with Catch2.
 #include <catch2/catch.hpp>
 
 #include <troupe/testing/simulate.hpp>
 
 #include "shop/office.hpp"
 
-TEST_CASE("risk answers after a drain") {
-  troupe::testing::cluster in;
-  in.has_failed = [] { return !Catch::getResultCapture().lastAssertionPassed(); };
-  const auto risk = in.host<shop::risk_service>(2);
-  in.drain(0);
+TEST_CASE("the risk service responds after a replica is drained") {
+  troupe::testing::cluster cluster;
+  cluster.has_failed = [] { return !Catch::getResultCapture().lastAssertionPassed(); };
+  const auto risk = cluster.host<shop::risk_service>(2);
+  cluster.drain(0);
   CHECK(risk.assess(1).timeout(std::chrono::seconds(10)).wait());
 }
 
-TEST_CASE("risk answers in any order") {
-  const auto verdict = troupe::testing::simulate(3, [](troupe::testing::simulation& in) {
-    in.check(in.host<shop::risk_service>(2).assess(1).wait(), "it answers");
+TEST_CASE("the risk service responds under every simulated schedule") {
+  const auto result = troupe::testing::simulate(3, [](troupe::testing::simulation& sim) {
+    sim.check(sim.host<shop::risk_service>(2).assess(1).wait(), "the call succeeds");
   });
-  CHECK(verdict);
+  CHECK(result);
 }

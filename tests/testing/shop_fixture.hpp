@@ -1,4 +1,4 @@
-// examples/shop on three nodes, with any of its services replaced.
+// Runs examples/shop on three nodes of a test cluster. A test can replace the cart and inventory services.
 #pragma once
 
 #include <functional>
@@ -15,30 +15,31 @@
 namespace troupe::test {
 
 template <class Cart = shop::cart_service, class Inventory = shop::inventory_service>
-client<shop::Cart> open_shop(testing::cluster& in) {
-  in.add("inventory", 1, [](node& on) {
-    on.host<Inventory>({}, on.client<shop::Catalog>());
-    on.host<shop::risk_service>();
+client<shop::Cart> start_shop(testing::cluster& cluster) {
+  cluster.add("inventory", 1, [](node& server) {
+    server.host<Inventory>({}, server.client<shop::Catalog>());
+    server.host<shop::risk_service>();
   });
-  in.add("payment", 1, [](node& on) {
-    on.host<shop::payment_service>({}, on.client<shop::Risk>());
-    on.host<shop::catalog_service>();
+  cluster.add("payment", 1, [](node& server) {
+    server.host<shop::payment_service>({}, server.client<shop::Risk>());
+    server.host<shop::catalog_service>();
   });
-  return in.host<Cart>(1, testing::client_of<shop::Inventory>, testing::client_of<shop::Payment>,
-                       testing::node_name);
+  return cluster.host<Cart>(1, testing::client_of<shop::Inventory>, testing::client_of<shop::Payment>,
+                            testing::node_name);
 }
 
-/// Each user buys a tea so often, about once a second. Gives the number of purchases that succeeded.
-inline unsigned go_shopping(testing::cluster& in, std::size_t users, int times) {
-  const auto cart = in.client<shop::Cart>();
+/// Runs concurrent users who each buy one tea about once per second. Returns the number of successful
+/// purchases.
+inline unsigned run_shoppers(testing::cluster& cluster, std::size_t user_count, int purchases_per_user) {
+  const auto cart = cluster.client<shop::Cart>();
   unsigned bought = 0;
-  in.run(users, [&](std::size_t number) -> task<> {
-    const auto user = "user-" + std::to_string(number);
-    for (int i = 0; i < times; ++i) {
-      co_await in.sleep(in.random.below(2000) * 1ms);
-      (void)co_await cart.add([&](auto to) {
-        to.setUser(user);
-        to.initItem().setName("tea");
+  cluster.run(user_count, [&](std::size_t user_index) -> task<> {
+    const auto user = "user-" + std::to_string(user_index);
+    for (int i = 0; i < purchases_per_user; ++i) {
+      co_await cluster.sleep(cluster.random.below(2000) * 1ms);
+      (void)co_await cart.add([&](auto params) {
+        params.setUser(user);
+        params.initItem().setName("tea");
       });
       const auto paid = co_await cart.checkout(user);
       if (paid) ++bought;
@@ -47,19 +48,19 @@ inline unsigned go_shopping(testing::cluster& in, std::size_t users, int times) 
   return bought;
 }
 
-/// Does what the test says, and accepts.
+/// A risk service that accepts every charge and runs a handler that the test supplies.
 class scripted_risk final : public shop::RiskService {
  public:
   using script = std::function<task<>(context&, std::uint64_t cents)>;
-  explicit scripted_risk(script what) : what_(std::move(what)) {}
+  explicit scripted_risk(script handler) : handler_(std::move(handler)) {}
 
   task<> assess(context& ctx, AssessParams::Reader params, AssessResults::Builder results) override {
     results.setAccepted(true);
-    return what_(ctx, params.getCents());
+    return handler_(ctx, params.getCents());
   }
 
  private:
-  script what_;
+  script handler_;
 };
 
 }  // namespace troupe::test

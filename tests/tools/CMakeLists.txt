@@ -1,4 +1,4 @@
-# The schema compiler's plugin and the command.
+# Tests of the capnpc-troupe plugin and of the libraries behind the troupe command.
 troupe_add_test(tools
   SOURCES
     capnpc_troupe/capnpc_troupe_test.cpp

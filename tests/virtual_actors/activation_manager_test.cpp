@@ -1,4 +1,5 @@
-// The life of one virtual actor, in virtual time.
+// Tests the lifecycle of a virtual actor in virtual time: executing calls one at a time (turns), saving
+// state, deactivation, handoff to another node, and reminders.
 #include <algorithm>
 #include <set>
 
@@ -12,407 +13,422 @@ using namespace troupe;
 using namespace troupe::test;
 using virtual_actors::activation;
 
-/// What hooks were run, and which of them throw.
-struct diary {
-  std::vector<std::string> lines;
-  std::set<std::string> failing;
-  bool reminds_itself = false;
-  bool saves_at_its_end = false;
+/// Records which of the actor's callbacks have run, and configures their behavior. An event is "+KEY" for
+/// `on_activate`, "-KEY" for `on_deactivate`, or the name of a timer or reminder that fired.
+struct hook_log {
+  std::vector<std::string> events;
+  std::set<std::string> failing_events;
+  bool sets_reminder_on_activate = false;
+  bool saves_on_deactivate = false;
 };
 
-class watched_cell final : public cell {
+class recording_cell final : public cell {
  public:
-  watched_cell(const actor_key& key, state<State> kept, diary* notes)
-      : cell(key, kept, ""), key_(key.text), notes_(*notes) {}
+  recording_cell(const actor_key& key, state<State> actor_state, hook_log* hooks)
+      : cell(key, actor_state, ""), key_(key.text), hooks_(*hooks) {}
 
   task<> on_activate() override {
-    if (notes_.reminds_itself) set_reminder("regular", {1min, 1min});
-    co_return note("+" + key_);
+    if (hooks_.sets_reminder_on_activate) set_reminder("regular", {1min, 1min});
+    co_return record_event("+" + key_);
   }
   task<> on_deactivate() override {
-    note("-" + key_);
-    if (notes_.saves_at_its_end) co_await write(value() + 100);
+    record_event("-" + key_);
+    if (hooks_.saves_on_deactivate) co_await write(value() + 100);
   }
-  task<> on_timer(const std::string& name) override { co_return note(name); }
-  task<> on_reminder(const std::string& name) override { co_return note(name); }
+  task<> on_timer(const std::string& name) override { co_return record_event(name); }
+  task<> on_reminder(const std::string& name) override { co_return record_event(name); }
 
  private:
-  void note(const std::string& what) {
-    notes_.lines.push_back(what);
-    if (notes_.failing.contains(what)) throw std::runtime_error(what + " fails");
+  void record_event(const std::string& event) {
+    hooks_.events.push_back(event);
+    if (hooks_.failing_events.contains(event)) throw std::runtime_error(event + " fails");
   }
 
   std::string key_;
-  diary& notes_;
+  hook_log& hooks_;
 };
 
-task<> nothing() { co_return; }
+task<> do_nothing() { co_return; }
 task<> increment(activation& actor) { return cell_of(actor).write(cell_of(actor).value() + 1); }
 
-task<> dawdle(world_fixture& in, duration time) {
-  co_await ask<bool>([&](auto over) { in.after(time, [over] { over(true); }); });
+task<> sleep_for(world_fixture& world, duration delay) {
+  co_await await_callback<bool>(
+      [&](auto on_elapsed) { world.run_after(delay, [on_elapsed] { on_elapsed(true); }); });
 }
 
-struct manager_fixture : diary, world_fixture {
+struct manager_fixture : hook_log, world_fixture {
   explicit manager_fixture(sharding::options settings = {}, std::size_t count = 1)
-      : world_fixture(count, settings, actor_class::of<watched_cell>(static_cast<diary*>(this))) {
+      : world_fixture(count, settings, actor_class::of<recording_cell>(static_cast<hook_log*>(this))) {
     start_all();
   }
 
   machine& owner(std::uint32_t key = 1) { return *owners_of(key).at(0); }
-  /// Why it was not done; empty: it was.
-  std::string run(const work& what, std::uint32_t key = 1, machine* at = nullptr) {
-    std::optional<outcome> ended;
-    call(at != nullptr ? *at : owner(key), key, what, [&](const outcome& how) { ended = how; });
-    while (!ended) pass(1ms);
-    if (const auto* const moved = as<virtual_actors::redirection>(*ended)) return moved->why;
-    if (const auto* const lost = as<virtual_actors::abandoned>(*ended)) return lost->why;
-    return ended->index() == 0 ? "" : std::get<std::string>(*ended);
+  /// Runs `turn_work` as one call to the actor `key`, on the machine `target` or, if that is null, on the
+  /// actor's owner. Returns an empty string on success, or the reason for the failure.
+  std::string run(const work& turn_work, std::uint32_t key = 1, machine* target = nullptr) {
+    std::optional<outcome> turn_result;
+    call(target != nullptr ? *target : owner(key), key, turn_work,
+         [&](const outcome& reported) { turn_result = reported; });
+    while (!turn_result) advance(1ms);
+    if (const auto* const moved = outcome_as<virtual_actors::redirection>(*turn_result)) return moved->reason;
+    if (const auto* const lost = outcome_as<virtual_actors::abandoned>(*turn_result)) return lost->reason;
+    return turn_result->index() == 0 ? "" : std::get<std::string>(*turn_result);
   }
   std::uint64_t value(std::uint32_t key = 1) {
-    std::uint64_t seen = 0;
-    CHECK(run([&](activation& actor) { return seen = cell_of(actor).value(), nothing(); }, key) == "");
-    return seen;
+    std::uint64_t current_value = 0;
+    CHECK(run([&](activation& actor) { return current_value = cell_of(actor).value(), do_nothing(); }, key) ==
+          "");
+    return current_value;
   }
-  void remind(const char* name, std::optional<schedule> when, std::uint32_t key = 1) {
-    CHECK(run([&](activation& actor) { return actor.set_reminder(name, when), nothing(); }, key) == "");
+  void set_reminder(const char* name, std::optional<schedule> timing, std::uint32_t key = 1) {
+    CHECK(run([&](activation& actor) { return actor.set_reminder(name, timing), do_nothing(); }, key) == "");
   }
-  void restart(duration down_for = 0s) {
+  void restart(duration downtime = 0s) {
     kill(machines[0]);
-    pass(down_for);
+    advance(downtime);
     start(machines[0]);
-    pass(2500ms);
+    advance(2500ms);
   }
-  auto times(const std::string& line) const { return std::count(lines.begin(), lines.end(), line); }
+  auto event_count(const std::string& event) const { return std::count(events.begin(), events.end(), event); }
 };
 
 }  // namespace
 
-// --- Turns and state -----------------------------------------------------------------------------------
+// --- Executing calls and saving state ------------------------------------------------------------------
 
-TEST_CASE("calls of one key come one after the other, and too many of them cost other keys nothing") {
-  manager_fixture it({.max_queued_calls = 50});
-  int refused = 0;
+TEST_CASE("calls to one key run sequentially and a full queue does not affect other keys") {
+  manager_fixture world({.max_queued_calls = 50});
+  int rejected = 0;
   for (int i = 0; i < 60; ++i)
-    it.call(it.owner(), 1, increment, [&](const auto& how) { refused += how.index() == 1; });
-  const auto began = it.now;
-  CHECK(it.run(increment, 2) == "");
-  CHECK(it.now - began <= 5ms);
-  it.pass(1s);
-  CHECK(refused == 9);
-  CHECK(it.value() == 51);
-  CHECK(it.times("+1") == 1);
+    world.call(world.owner(), 1, increment, [&](const auto& outcome) { rejected += outcome.index() == 1; });
+  const auto start_time = world.now;
+  CHECK(world.run(increment, 2) == "");
+  CHECK(world.now - start_time <= 5ms);
+  world.advance(1s);
+  CHECK(rejected == 9);
+  CHECK(world.value() == 51);
+  CHECK(world.event_count("+1") == 1);
 }
 
-TEST_CASE("a key with twice the calls that it can answer goes on answering in time, and executes no others") {
-  manager_fixture it;
+TEST_CASE("an actor at twice its capacity executes only calls that will meet their deadline") {
+  manager_fixture world;
   int in_time = 0, late = 0;
-  for (int i = 0; i < 400; ++i, it.pass(250ms))
-    it.call(
-        it.owner(), 1, [&](auto&) { return dawdle(it, 500ms); },
-        [&, deadline = it.now + 10s](const auto& how) {
-          if (as<virtual_actors::done>(how) != nullptr) ++(it.now < deadline ? in_time : late);
+  for (int i = 0; i < 400; ++i, world.advance(250ms))
+    world.call(
+        world.owner(), 1, [&](auto&) { return sleep_for(world, 500ms); },
+        [&, deadline = world.now + 10s](const auto& outcome) {
+          if (outcome_as<virtual_actors::done>(outcome) != nullptr) ++(world.now < deadline ? in_time : late);
         });
   CHECK(in_time >= 195);
   CHECK(late == 0);
 }
 
-TEST_CASE("the log tells of a turn that hangs, of a minority, and of another cluster's store") {
-  manager_fixture it({}, 3);
-  for (int i = 0; i < 2; ++i, it.pass(11s))
-    it.call(
-        it.owner(), 1, [&](auto&) { return dawdle(it, 1h); }, [](const auto&) {});
-  CHECK(it.complaints.at(0).starts_with("calls wait for '1', whose turn began 11"));
+TEST_CASE("a stuck turn and a minority partition and another cluster's store are logged") {
+  manager_fixture world({}, 3);
+  for (int i = 0; i < 2; ++i, world.advance(11s))
+    world.call(
+        world.owner(), 1, [&](auto&) { return sleep_for(world, 1h); }, [](const auto&) {});
+  CHECK(world.logged_errors.at(0).starts_with(
+      "calls are queued for actor '1', whose current handler or hook started 11"));
   for (const std::size_t other : {1u, 2u})
-    world_fixture::tell(it.machines[0], it.machines[other], sharding::presence::dead);
-  it.pass(30s);
-  CHECK(it.complaints.size() == 2);
-  CHECK(it.complaints.back().find("reaches 1 of the 3") != std::string::npos);
-  CHECK(it.machines[0].counted.trouble.starts_with("it reaches 1 of the 3"));
-  it.cluster = "another";
-  it.restart();
-  CHECK(it.complaints.back().starts_with("its store is in use by the cluster one"));
+    world_fixture::set_member_state(world.machines[0], world.machines[other], sharding::member_state::dead);
+  world.advance(30s);
+  CHECK(world.logged_errors.size() == 2);
+  CHECK(world.logged_errors.back().find("can reach only 1 of the 3") != std::string::npos);
+  CHECK(world.machines[0].stats.health_problem.starts_with("this node can reach only 1 of the 3"));
+  world.cluster = "another";
+  world.restart();
+  CHECK(world.logged_errors.back().starts_with("the actor store is in use by cluster one"));
 }
 
-TEST_CASE("a handler that catches the failure of its save gives no answer all the same") {
-  manager_fixture it;
-  it.value();
-  it.owner().store_loss = 1;
-  const auto careless = [](activation& actor) -> task<> {
+TEST_CASE("a turn is abandoned after a failed save even if the handler catches the exception") {
+  manager_fixture world;
+  world.value();
+  world.owner().store_failure_rate = 1;
+  const auto ignore_save_failure = [](activation& actor) -> task<> {
     try {
       co_await increment(actor);
     } catch (...) {
     }
   };
-  CHECK(it.run(careless) == "test.Cell '1': the store is out of reach");
-  CHECK(it.run(increment) == "test.Cell '1' cannot be activated: the store is out of reach");
+  CHECK(world.run(ignore_save_failure) == "test.Cell '1': the store is out of reach");
+  CHECK(world.run(increment) == "test.Cell '1' cannot be activated: the store is out of reach");
 }
 
-TEST_CASE("a second save that was made of the same state is refused") {
-  manager_fixture it;
-  const auto hasty = [](activation& actor) -> task<> {
+TEST_CASE("a second concurrent save is rejected") {
+  manager_fixture world;
+  const auto save_twice = [](activation& actor) -> task<> {
     auto first = increment(actor), second = increment(actor);
     co_await std::move(first);
     co_await std::move(second);
   };
-  CHECK(it.run(hasty).ends_with("await each save"));
-  CHECK(it.value() == 1);
+  CHECK(world.run(save_twice).ends_with("await each save before starting the next"));
+  CHECK(world.value() == 1);
 }
 
-TEST_CASE("without its store an owner goes on reading, but with leases it is not sure to own") {
-  for (const auto promised : {consistency::fence, consistency::lease}) {
-    manager_fixture it({.consistency = promised});
-    it.value();
-    it.machines[0].store_loss = 1;
-    it.pass(2s);
-    CHECK(it.run([](auto&) { return nothing(); }, 1, it.machines.data()) ==
-          (promised == consistency::lease ? "not sure to own the key: the store is out of reach" : ""));
+TEST_CASE("an owner that cannot reach the store serves reads with fencing but not with leases") {
+  for (const auto mode : {consistency::fence, consistency::lease}) {
+    manager_fixture world({.consistency = mode});
+    world.value();
+    world.machines[0].store_failure_rate = 1;
+    world.advance(2s);
+    CHECK(
+        world.run([](auto&) { return do_nothing(); }, 1, world.machines.data()) ==
+        (mode == consistency::lease ? "cannot confirm ownership of the key: the store is out of reach" : ""));
   }
 }
 
 TEST_CASE("leases are renewed while the eviction of a dead replica hangs in the store") {
-  manager_fixture it({.consistency = consistency::lease}, 3);
-  it.pass(10s);
-  auto& dying = it.machines[&it.owner() == &it.machines[0] ? 1 : 0];
-  it.kill(dying);
-  for (auto& each : it.machines) {
-    each.saves_hang_until = it.now + 10s;
-    world_fixture::tell(each, dying, sharding::presence::dead);
+  manager_fixture world({.consistency = consistency::lease}, 3);
+  world.advance(10s);
+  auto& dying = world.machines[&world.owner() == &world.machines[0] ? 1 : 0];
+  world.kill(dying);
+  for (auto& machine : world.machines) {
+    machine.saves_hang_until = world.now + 10s;
+    world_fixture::set_member_state(machine, dying, sharding::member_state::dead);
   }
-  for (int i = 0; i < 12; ++i, it.pass(1s)) CHECK(it.value() == 0);
-  for (std::uint32_t key = 0; key < world_fixture::shards; ++key) CHECK(it.owners_of(key).size() == 1);
+  for (int i = 0; i < 12; ++i, world.advance(1s)) CHECK(world.value() == 0);
+  for (std::uint32_t key = 0; key < world_fixture::total_shards; ++key)
+    CHECK(world.owners_of(key).size() == 1);
 }
 
-TEST_CASE("an actor that fails to activate, or asks for it, is made anew, and no other is") {
-  manager_fixture it;
-  it.value(2);
-  it.failing = {"+1"};
-  CHECK(it.run(increment) == "+1 fails");
-  it.failing = {};
-  CHECK(it.run([](auto&) -> task<> { throw restart_service("confused"); }).ends_with("made anew: confused"));
-  CHECK(it.value(1) + it.value(2) == 0);
-  CHECK(it.lines == std::vector<std::string>{"+2", "+1", "+1", "+1"});
+TEST_CASE("an actor that fails to activate or requests a restart is recreated without affecting others") {
+  manager_fixture world;
+  world.value(2);
+  world.failing_events = {"+1"};
+  CHECK(world.run(increment) == "+1 fails");
+  world.failing_events = {};
+  CHECK(world.run([](auto&) -> task<> { throw restart_service("confused"); })
+            .ends_with("is being restarted: confused"));
+  CHECK(world.value(1) + world.value(2) == 0);
+  CHECK(world.events == std::vector<std::string>{"+2", "+1", "+1", "+1"});
 }
 
-TEST_CASE("a later schema reads an earlier state, and an earlier one keeps what it does not know") {
-  manager_fixture it;
-  using later = state<cells::LaterCellState>;
-  it.run(increment);
-  it.restart();
-  CHECK(it.run([](activation& actor) {
-    CHECK(later(actor)->getLimit() == 7);
-    return later(actor).save([](auto next) { next.setNote("kept"); });
+TEST_CASE("a newer schema reads older state and an older schema preserves unknown fields") {
+  manager_fixture world;
+  using later_state = state<cells::LaterCellState>;
+  world.run(increment);
+  world.restart();
+  CHECK(world.run([](activation& actor) {
+    CHECK(later_state(actor)->getLimit() == 7);
+    return later_state(actor).save([](auto next) { next.setNote("kept"); });
   }) == "");
-  it.restart();
-  it.run(increment);
-  CHECK(it.value() == 2);
-  CHECK(it.run([](activation& actor) {
-    CHECK(later(actor)->getNote() == "kept");
-    return later(actor).clear();
+  world.restart();
+  world.run(increment);
+  CHECK(world.value() == 2);
+  CHECK(world.run([](activation& actor) {
+    CHECK(later_state(actor)->getNote() == "kept");
+    return later_state(actor).clear();
   }) == "");
-  it.restart();
-  CHECK(it.value() == 0);
+  world.restart();
+  CHECK(world.value() == 0);
 }
 
-TEST_CASE("a state that is too large is not saved, and a row that is damaged or of another struct not used") {
-  manager_fixture it;
-  CHECK(it.run([](activation& actor) {
-            return state<cells::LaterCellState>(actor).save([](auto next) { next.initNote(17 << 20); });
-          }).ends_with("share it among several actors"));
-  CHECK(it.run(increment) == "");
+TEST_CASE("an oversized state is not saved and a corrupt or mistyped row is not loaded") {
+  manager_fixture world;
+  CHECK(world
+            .run([](activation& actor) {
+              return state<cells::LaterCellState>(actor).save([](auto next) { next.initNote(17 << 20); });
+            })
+            .ends_with("split it across several actors"));
+  CHECK(world.run(increment) == "");
   capnp::MallocMessageBuilder other;
   other.initRoot<stored::Actor>().getState().initAs<cells::LaterCellState>();
-  const std::string foreign(virtual_actors::actor_record::of(other)->bytes());
-  for (const auto& each :
-       {storage::row{it.service, "2", 1, 2, 0, "no message at all"},
-        storage::row{it.service, "3", 1, 3, 0, ""}, storage::row{it.service, "4", 1, 4, 0, foreign}})
-    it.store->save(each, [](const auto&) {});
-  CHECK(it.run(increment, 2).starts_with("test.Cell '2': its row in the store is damaged"));
-  CHECK(it.run(increment, 3).starts_with("test.Cell '3': its row in the store is damaged"));
-  CHECK(it.run(increment, 4).starts_with("test.Cell '4': its state was saved as another struct"));
+  const std::string foreign(virtual_actors::actor_record::from_builder(other)->bytes());
+  for (const auto& bad_row :
+       {storage::row{world.service, "2", 1, 2, 0, "no message at all"},
+        storage::row{world.service, "3", 1, 3, 0, ""}, storage::row{world.service, "4", 1, 4, 0, foreign}})
+    world.store->save(bad_row, [](const auto&) {});
+  CHECK(world.run(increment, 2).starts_with("test.Cell '2': the stored row is corrupt"));
+  CHECK(world.run(increment, 3).starts_with("test.Cell '3': the stored row is corrupt"));
+  CHECK(world.run(increment, 4).starts_with("test.Cell '4': the stored state has a different struct type"));
 }
 
-// --- Leaving -------------------------------------------------------------------------------------------
+// --- Deactivation and handoff --------------------------------------------------------------------------
 
-TEST_CASE("an idle actor leaves with its timers, and comes back with its state") {
-  manager_fixture it({.idle_timeout = 10500ms});
-  it.run([](activation& actor) { return actor.set_timer("tick", {{1s, 1s}}), increment(actor); });
-  for (int i = 0; i < 10; ++i) it.value(2), it.pass(3s);
-  CHECK(it.times("tick") == 10);
-  CHECK(it.times("-1") == 1);
-  CHECK(it.times("-2") == 0);
-  CHECK(it.value() == 1);
+TEST_CASE("an idle actor is deactivated with its timers and is reactivated with its state") {
+  manager_fixture world({.idle_timeout = 10500ms});
+  world.run([](activation& actor) { return actor.set_timer("tick", {{1s, 1s}}), increment(actor); });
+  for (int i = 0; i < 10; ++i) world.value(2), world.advance(3s);
+  CHECK(world.event_count("tick") == 10);
+  CHECK(world.event_count("-1") == 1);
+  CHECK(world.event_count("-2") == 0);
+  CHECK(world.value() == 1);
 }
 
-TEST_CASE("where there are too many, or they take too much, the idlest leave") {
-  for (const sharding::options& bound :
+TEST_CASE("the least recently used actors are deactivated at the activation or memory limit") {
+  for (const sharding::options& limits :
        {sharding::options{.max_activations = 20}, sharding::options{.max_memory_bytes = 10'000}}) {
-    manager_fixture it(bound);
-    for (std::uint32_t key = 2; key < 200; ++key) it.value(key), it.value(1);
-    it.pass(100ms);
-    CHECK((it.owner().counted.live >= 15 && it.owner().counted.live <= 25));
-    CHECK(it.times("-1") == 0);
+    manager_fixture world(limits);
+    for (std::uint32_t key = 2; key < 200; ++key) world.value(key), world.value(1);
+    world.advance(100ms);
+    CHECK((world.owner().stats.live >= 15 && world.owner().stats.live <= 25));
+    CHECK(world.event_count("-1") == 0);
   }
 }
 
-TEST_CASE("among thousands, too, one that is called stays when there are too many") {
-  manager_fixture it({.max_activations = 5000});
+TEST_CASE("a frequently called actor stays active while thousands of others are deactivated") {
+  manager_fixture world({.max_activations = 5000});
   for (std::uint32_t key = 2; key < 12'000; ++key) {
-    it.call(
-        it.owner(key), key, [](auto&) { return nothing(); }, [](const auto&) {});
-    if (key % 100 == 2) it.value(1), it.pass(10ms);
+    world.call(
+        world.owner(key), key, [](auto&) { return do_nothing(); }, [](const auto&) {});
+    if (key % 100 == 2) world.value(1), world.advance(10ms);
   }
-  it.pass(1s);
-  CHECK(it.times("+1") == 1);
-  CHECK(it.machines[0].counted.live == 5000);
+  world.advance(1s);
+  CHECK(world.event_count("+1") == 1);
+  CHECK(world.machines[0].stats.live == 5000);
 }
 
-TEST_CASE("an owner that drains finishes the turn, lets the actor save, and sends those who wait on") {
-  manager_fixture it({}, 2);
-  it.saves_at_its_end = true;
-  auto& former = it.owner();
-  former.store_delay = 20ms;
-  std::uint64_t executed = 0, sent_on = 0;
+TEST_CASE("a draining owner finishes the current turn and the final save and redirects queued calls") {
+  manager_fixture world({}, 2);
+  world.saves_on_deactivate = true;
+  auto& old_owner = world.owner();
+  old_owner.store_delay = 20ms;
+  std::uint64_t executed = 0, redirected = 0;
   for (int i = 0; i < 100; ++i)
-    it.call(former, 1, increment, [&](const auto& how) {
-      executed += as<virtual_actors::done>(how) != nullptr;
-      sent_on += as<virtual_actors::redirection>(how) != nullptr;
+    world.call(old_owner, 1, increment, [&](const auto& outcome) {
+      executed += outcome_as<virtual_actors::done>(outcome) != nullptr;
+      redirected += outcome_as<virtual_actors::redirection>(outcome) != nullptr;
     });
-  it.drain(former, [] {});
-  it.pass(3s);
-  CHECK(&it.owner() != &former);
-  CHECK(sent_on > 0);
-  CHECK(executed + sent_on == 100);
-  CHECK(it.value() == executed + 100);
+  world.drain(old_owner, [] {});
+  world.advance(3s);
+  CHECK(&world.owner() != &old_owner);
+  CHECK(redirected > 0);
+  CHECK(executed + redirected == 100);
+  CHECK(world.value() == executed + 100);
 }
 
-TEST_CASE("an owner drains though its actors always have long turns, and its store is far away") {
-  manager_fixture it({}, 2);
-  auto& former = it.owner();
-  former.store_delay = 30ms;
-  for (const std::uint32_t key : {1u, 1 + world_fixture::shards}) {
+TEST_CASE("an owner finishes draining despite long turns and a slow store") {
+  manager_fixture world({}, 2);
+  auto& old_owner = world.owner();
+  old_owner.store_delay = 30ms;
+  for (const std::uint32_t key : {1u, 1 + world_fixture::total_shards}) {
     for (int i = 0; i < 9; ++i)
-      it.call(
-          former, key, [&](auto&) { return dawdle(it, 1s); },
-          [](const auto& how) { CHECK(as<virtual_actors::abandoned>(how) == nullptr); });
-    it.pass(500ms);
+      world.call(
+          old_owner, key, [&](auto&) { return sleep_for(world, 1s); },
+          [](const auto& outcome) { CHECK(outcome_as<virtual_actors::abandoned>(outcome) == nullptr); });
+    world.advance(500ms);
   }
-  it.drain(former, [] {});
-  it.pass(4s);
-  CHECK(former.manager == nullptr);
+  world.drain(old_owner, [] {});
+  world.advance(4s);
+  CHECK(old_owner.manager == nullptr);
 }
 
-TEST_CASE(
-    "an owner that was evicted sends those who wait on at once, and its successor has all that it answered") {
+TEST_CASE("an evicted owner redirects queued calls and its successor sees every acknowledged write") {
   for (duration delay = 0s; delay < 200ms; delay += 20ms) {
-    manager_fixture it({}, 2);
-    auto &former = it.owner(), &next = it.machines[2 - former.id.value];
-    int sent_on = 0;
+    manager_fixture world({}, 2);
+    auto &old_owner = world.owner(), &new_owner = world.machines[2 - old_owner.id.value];
+    int redirected = 0;
     for (int i = 0; i < 5; ++i)
-      it.call(
-          former, 1 + world_fixture::shards, [&](auto&) { return dawdle(it, 1min); },
-          [&](const auto&) { ++sent_on; });
-    former.store_delay = delay;
-    world_fixture::tell(next, former, sharding::presence::dead);
-    std::uint64_t answered = 0;
-    for (; it.run(increment, 1, &former).empty(); ++answered)
-      it.call(
-          next, 1, [](auto&) { return nothing(); }, [](const auto&) {});
-    it.pass(2s);
-    CHECK(it.value() >= answered);
-    CHECK(sent_on == 4);
+      world.call(
+          old_owner, 1 + world_fixture::total_shards, [&](auto&) { return sleep_for(world, 1min); },
+          [&](const auto&) { ++redirected; });
+    old_owner.store_delay = delay;
+    world_fixture::set_member_state(new_owner, old_owner, sharding::member_state::dead);
+    std::uint64_t acknowledged = 0;
+    for (; world.run(increment, 1, &old_owner).empty(); ++acknowledged)
+      world.call(
+          new_owner, 1, [](auto&) { return do_nothing(); }, [](const auto&) {});
+    world.advance(2s);
+    CHECK(world.value() >= acknowledged);
+    CHECK(redirected == 4);
   }
 }
 
-TEST_CASE("an owner drains though one of its actors is always waiting for another of the same shard") {
-  manager_fixture it({}, 2);
-  auto& former = it.owner();
-  bool is_busy_too = false;
-  SUBCASE("which is idle, without a context") {}
-  SUBCASE("which is always busy, with a context") { is_busy_too = true; }
-  const auto asks_neighbour = [&](activation&) -> task<> {
-    const auto since = is_busy_too ? it.now : never;
-    co_await dawdle(it, 100ms);
+TEST_CASE("an owner finishes draining while one actor keeps calling another in the same shard") {
+  manager_fixture world({}, 2);
+  auto& old_owner = world.owner();
+  bool is_callee_busy = false;
+  SUBCASE("the callee is idle and the calls have no context") {}
+  SUBCASE("the callee is always busy and the calls have a context") { is_callee_busy = true; }
+  const auto call_neighbor = [&](activation&) -> task<> {
+    const auto chain_started = is_callee_busy ? world.now : never;
+    co_await sleep_for(world, 100ms);
     for (bool is_done = false; !is_done;)
-      is_done = co_await ask<bool>([&](auto told) {
-        it.call(
-            former, 1 + world_fixture::shards, increment,
-            [&it, told](const auto& how) {
-              it.after(1ms, [told, was = as<virtual_actors::done>(how) != nullptr] { told(was); });
+      is_done = co_await await_callback<bool>([&](auto on_result) {
+        world.call(
+            old_owner, 1 + world_fixture::total_shards, increment,
+            [&world, on_result](const auto& outcome) {
+              world.run_after(1ms, [on_result, succeeded = outcome_as<virtual_actors::done>(outcome) !=
+                                                           nullptr] { on_result(succeeded); });
             },
-            since);
+            chain_started);
       });
   };
-  for (int i = 0; i < 100; ++i, it.pass(50ms)) {
-    it.call(former, 1, asks_neighbour, [](const auto&) {});
-    if (is_busy_too)
-      it.call(
-          former, 1 + world_fixture::shards, [&](auto&) { return dawdle(it, 50ms); }, [](const auto&) {});
-    if (i == 80) it.drain(former, [] {});
+  for (int i = 0; i < 100; ++i, world.advance(50ms)) {
+    world.call(old_owner, 1, call_neighbor, [](const auto&) {});
+    if (is_callee_busy)
+      world.call(
+          old_owner, 1 + world_fixture::total_shards, [&](auto&) { return sleep_for(world, 50ms); },
+          [](const auto&) {});
+    if (i == 80) world.drain(old_owner, [] {});
   }
-  CHECK(former.manager == nullptr);
+  CHECK(old_owner.manager == nullptr);
 }
 
-// --- Alarms --------------------------------------------------------------------------------------------
+// --- Reminders -----------------------------------------------------------------------------------------
 
-TEST_CASE("a reminder fires on time, once, at whoever owns its key by then") {
-  manager_fixture it({.idle_timeout = 1s}, 2);
-  it.remind("due", {{1min}});
-  it.remind("cancelled", {{1min}});
-  it.remind("cancelled", {});
-  auto& former = it.owner();
-  it.kill(former);
-  for (auto& each : it.machines) world_fixture::tell(each, former, sharding::presence::dead);
-  it.pass(59900ms);
-  CHECK(it.times("due") == 0);
-  it.pass(150ms);
-  CHECK(it.times("due") == 1);
-  it.pass(1min);
-  CHECK(it.times("due") + it.times("cancelled") == 1);
+TEST_CASE("a reminder fires once and on time after its key moves to another owner") {
+  manager_fixture world({.idle_timeout = 1s}, 2);
+  world.set_reminder("due", {{1min}});
+  world.set_reminder("cancelled", {{1min}});
+  world.set_reminder("cancelled", {});
+  auto& old_owner = world.owner();
+  world.kill(old_owner);
+  for (auto& machine : world.machines)
+    world_fixture::set_member_state(machine, old_owner, sharding::member_state::dead);
+  world.advance(59900ms);
+  CHECK(world.event_count("due") == 0);
+  world.advance(150ms);
+  CHECK(world.event_count("due") == 1);
+  world.advance(1min);
+  CHECK(world.event_count("due") + world.event_count("cancelled") == 1);
 }
 
-TEST_CASE("reminders that were missed fire as each says") {
-  manager_fixture it;
-  it.remind("once", {{1min, 1min}});
-  it.remind("each", {{1min, 1min, missed_policy::catch_up}});
-  it.remind("skip", {{1min, 1min, missed_policy::skip}});
-  it.restart(210s);
-  CHECK(std::tuple(it.times("once"), it.times("each"), it.times("skip")) == std::tuple(1, 3, 0));
-  it.pass(30s);
-  CHECK(std::tuple(it.times("once"), it.times("each"), it.times("skip")) == std::tuple(2, 4, 1));
+TEST_CASE("missed reminders fire according to their missed_policy") {
+  manager_fixture world;
+  world.set_reminder("once", {{1min, 1min}});
+  world.set_reminder("each", {{1min, 1min, missed_policy::catch_up}});
+  world.set_reminder("skip", {{1min, 1min, missed_policy::skip}});
+  world.restart(210s);
+  CHECK(std::tuple(world.event_count("once"), world.event_count("each"), world.event_count("skip")) ==
+        std::tuple(1, 3, 0));
+  world.advance(30s);
+  CHECK(std::tuple(world.event_count("once"), world.event_count("each"), world.event_count("skip")) ==
+        std::tuple(2, 4, 1));
 }
 
-TEST_CASE("a reminder that throws is tried again ever more seldom, and holds no other up") {
-  manager_fixture it;
-  it.failing = {"bad"};
-  it.remind("bad", {{1s}});
-  for (std::uint32_t key = 1; key <= 1000; ++key) it.remind("good", {{5s}}, key);
-  it.restart(10s);
-  CHECK(it.times("good") == 1000);
-  it.pass(1min);
-  CHECK((it.times("bad") > 3 && it.times("bad") < 15));
-  CHECK(it.complaints.back().ends_with("bad fails"));
+TEST_CASE("a reminder that throws is retried with backoff and does not delay other reminders") {
+  manager_fixture world;
+  world.failing_events = {"bad"};
+  world.set_reminder("bad", {{1s}});
+  for (std::uint32_t key = 1; key <= 1000; ++key) world.set_reminder("good", {{5s}}, key);
+  world.restart(10s);
+  CHECK(world.event_count("good") == 1000);
+  world.advance(1min);
+  CHECK((world.event_count("bad") > 3 && world.event_count("bad") < 15));
+  CHECK(world.logged_errors.back().ends_with("bad fails"));
 }
 
-TEST_CASE("a handler that throws sets no reminder, and what one spawns is a later turn") {
-  manager_fixture it;
-  it.run([](activation& actor) -> task<> {
+TEST_CASE("a handler that throws sets no reminder and a spawned task runs as a later turn") {
+  manager_fixture world;
+  world.run([](activation& actor) -> task<> {
     actor.set_reminder("never", {{1s}});
     throw std::runtime_error("no");
   });
-  it.run([](activation& actor) {
-    actor.spawn([](activation& own) -> task<> { co_await increment(own); }(actor));
+  world.run([](activation& actor) {
+    actor.spawn([](activation& self) -> task<> { co_await increment(self); }(actor));
     return increment(actor);
   });
-  it.pass(5s);
-  CHECK(it.times("never") == 0);
-  CHECK(it.value() == 2);
+  world.advance(5s);
+  CHECK(world.event_count("never") == 0);
+  CHECK(world.value() == 2);
 }
 
-TEST_CASE("a reminder that each activation sets is neither put off by that, nor lost with the first call") {
-  manager_fixture it({.idle_timeout = 5s});
-  it.reminds_itself = true;
-  it.run([](auto&) -> task<> { throw std::runtime_error("no"); });
-  it.pass(190s);
-  CHECK(it.times("regular") == 3);
+TEST_CASE("a reminder set in on_activate is not postponed by reactivation or lost if the first call fails") {
+  manager_fixture world({.idle_timeout = 5s});
+  world.sets_reminder_on_activate = true;
+  world.run([](auto&) -> task<> { throw std::runtime_error("no"); });
+  world.advance(190s);
+  CHECK(world.event_count("regular") == 3);
 }

@@ -4,7 +4,7 @@ using Troupe = import "/troupe/annotations.capnp";
 $Cxx.namespace("cells");
 
 interface Cell $Troupe.service("test.Cell") $Troupe.virtualActor $Troupe.timeout("20s") {
-  # A register.
+  # A read/write register that stores one integer per key.
 
   get @0 (key :Int64 $Troupe.affinityKey) -> (value :UInt64, node :Text) $Troupe.idempotency(readOnly);
   swap @1 (key :Int64 $Troupe.affinityKey, value :UInt64) -> (before :UInt64);

@@ -1,4 +1,4 @@
-// A register as a virtual actor.
+// A virtual actor that stores one integer (a read/write register), for tests and benchmarks.
 #pragma once
 
 #include <string>
@@ -12,7 +12,8 @@ class cell : public cells::CellService {
  public:
   using State = cells::CellState;
 
-  cell(const actor_key&, state<State> kept, std::string node) : state_(kept), node_(std::move(node)) {}
+  cell(const actor_key&, state<State> actor_state, std::string node)
+      : state_(actor_state), node_(std::move(node)) {}
 
   task<> get(context&, GetParams::Reader, GetResults::Builder results) override {
     results.setValue(value());

@@ -1,10 +1,16 @@
-// Is what callers saw of one register linearizable? Each write has a value of its own, so each read says
-// which write it saw, and no search is needed (Gibbons and Korach, "Testing shared memories", 1997).
+// A linearizability checker for the history of one register. Every write has a unique value, so each read
+// identifies the write that it observed and no search is needed (Gibbons and Korach, "Testing shared
+// memories", 1997).
 //
-// A value, the reads of it, the swap that replaced it, the reads of that, and so on, form a chain, in this
-// order and with nothing between. A swap without an answer took effect if its value was seen, at any time
-// after it began; what it replaced is not known, so it begins a chain. The history is linearizable if no
-// chain goes against time, and of no two chains each has to come first.
+// Writes are swaps, which return the value that they replaced. The checker groups operations into chains: a
+// write, the reads of its value, the swap that replaced the value, the reads of the new value, and so on. A
+// chain must take effect in this order, with no other operation in between.
+//
+// A swap that got no response starts a new chain, because the value that it replaced is unknown. If another
+// operation observed its value, the swap took effect at some time after it began.
+//
+// The history is linearizable if the order within each chain agrees with the operations' start and end times,
+// and the chains can be ordered one after another.
 #pragma once
 
 #include <algorithm>
@@ -18,16 +24,18 @@
 
 namespace troupe::test {
 
+/// A read or a swap, as its caller observed it.
 struct operation {
   time_point began{};
-  time_point ended = never;  // never: it has no answer, and has seen nothing
-  std::uint64_t saw = 0;     // the register begins with 0
-  std::uint64_t wrote = 0;   // 0: it is a read
+  time_point ended = never;         // `never` if there was no response
+  std::uint64_t value_read = 0;     // the register's initial value is 0
+  std::uint64_t value_written = 0;  // 0 for a read
 };
 
 namespace history {
 
-struct witnesses {
+/// The operations that saw one register value: the reads that returned it, and the swap that replaced it.
+struct observers {
   std::vector<const operation*> reads;
   const operation* swap = nullptr;
 };
@@ -36,13 +44,15 @@ struct chain {
   std::uint64_t first_value = 0;
   time_point first_end = never, last_begin = time_point::min();
 
-  /// Behind all that it has, in any order among themselves. False where one has ended too early for that.
-  bool append(const std::vector<const operation*>& next) {
+  /// Appends `group` to this sequence of operations. The operations within `group` may take effect in any
+  /// order. Returns false if that is impossible, because one of them ended before an operation that is
+  /// already in the sequence began.
+  bool append(const std::vector<const operation*>& group) {
     const auto not_before = last_begin;
-    for (const auto* const each : next) {
-      if (each->ended < not_before) return false;
-      first_end = std::min(first_end, each->ended);
-      last_begin = std::max(last_begin, each->began);
+    for (const auto* const op : group) {
+      if (op->ended < not_before) return false;
+      first_end = std::min(first_end, op->ended);
+      last_begin = std::max(last_begin, op->began);
     }
     return true;
   }
@@ -50,39 +60,42 @@ struct chain {
 
 }  // namespace history
 
-/// Why it is not; empty: it is.
-inline std::string violation_in(const std::vector<operation>& all) {
+/// Returns a description of a linearizability violation, or an empty string if there is none.
+inline std::string find_violation(const std::vector<operation>& operations) {
   const operation creation{time_point::min(), time_point::min()};
-  std::map<std::uint64_t, history::witnesses> of_value;
-  std::vector<const operation*> heads{&creation};
-  for (const auto& each : all) {
-    if (each.ended == never) {
-      if (each.wrote != 0) heads.push_back(&each);
-    } else if (each.wrote == 0) {
-      of_value[each.saw].reads.push_back(&each);
-    } else if (std::exchange(of_value[each.saw].swap, &each) != nullptr) {
-      return "two writes have replaced " + std::to_string(each.saw);
+  std::map<std::uint64_t, history::observers> observers_by_value;
+  std::vector<const operation*> chain_starts{&creation};
+  for (const auto& op : operations) {
+    if (op.ended == never) {
+      if (op.value_written != 0) chain_starts.push_back(&op);
+    } else if (op.value_written == 0) {
+      observers_by_value[op.value_read].reads.push_back(&op);
+    } else if (std::exchange(observers_by_value[op.value_read].swap, &op) != nullptr) {
+      return "two writes replaced the value " + std::to_string(op.value_read);
     }
   }
   std::vector<history::chain> chains;
-  for (const auto* write : heads) {
-    history::chain made{write->wrote};
+  for (const auto* write : chain_starts) {
+    history::chain current_chain{write->value_written};
     while (write != nullptr) {
-      const auto value = write->wrote;
-      const auto seen = std::move(of_value[value]);
-      of_value.erase(value);
-      if (!made.append({write}) || !made.append(seen.reads))
-        return std::to_string(value) + " was seen too early, or the value before it too late";
-      write = seen.swap;
+      const auto value = write->value_written;
+      const auto value_observers = std::move(observers_by_value[value]);
+      observers_by_value.erase(value);
+      if (!current_chain.append({write}) || !current_chain.append(value_observers.reads))
+        return "the value " + std::to_string(value) +
+               " was read before it was written, or the previous value was read after it was replaced";
+      write = value_observers.swap;
     }
-    if (made.first_end == never) continue;
+    if (current_chain.first_end == never) continue;
     for (const auto& other : chains)
-      if (made.first_end < other.last_begin && other.first_end < made.last_begin)
-        return "what followed " + std::to_string(made.first_value) + " and what followed " +
-               std::to_string(other.first_value) + " were there at once";
-    chains.push_back(made);
+      if (current_chain.first_end < other.last_begin && other.first_end < current_chain.last_begin)
+        return "the chains that start with the values " + std::to_string(current_chain.first_value) +
+               " and " + std::to_string(other.first_value) + " overlap in time";
+    chains.push_back(current_chain);
   }
-  return of_value.empty() ? "" : std::to_string(of_value.begin()->first) + " was seen, and never written";
+  return observers_by_value.empty()
+             ? ""
+             : std::to_string(observers_by_value.begin()->first) + " was read but never written";
 }
 
 }  // namespace troupe::test

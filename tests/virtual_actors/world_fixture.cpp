@@ -7,58 +7,63 @@ namespace troupe::test {
 
 namespace {
 
-duration scaled(duration time, double by) { return std::chrono::ceil<duration>(time * by); }
+duration scaled(duration time, double factor) { return std::chrono::ceil<duration>(time * factor); }
 
-task<> take_and_tell(virtual_actors::activation_manager& at, virtual_actors::turn what,
-                     std::function<void(world_fixture::outcome)> told) {
-  const auto own = std::move(what);
-  const auto tell = std::move(told);
+task<> run_turn_and_report(virtual_actors::activation_manager& manager, virtual_actors::turn turn_request,
+                           std::function<void(world_fixture::outcome)> on_outcome) {
+  const auto owned_request = std::move(turn_request);
+  const auto owned_callback = std::move(on_outcome);
   try {
-    auto outcome = co_await at.take(own, at.in().now());
-    tell(std::move(outcome));
-  } catch (const std::exception& problem) {
-    tell(problem.what());
+    auto outcome = co_await manager.run_turn(owned_request, manager.runtime().now());
+    owned_callback(std::move(outcome));
+  } catch (const std::exception& failure) {
+    owned_callback(failure.what());
   }
 }
 
 }  // namespace
 
-class world_fixture::far_store final : public storage::store {
+// Forwards requests to the shared store with the latency and loss rate of one machine.
+class world_fixture::remote_store final : public storage::store {
  public:
-  far_store(world_fixture& in, machine& from) : in_(in), from_(from) {}
+  remote_store(world_fixture& world, machine& host) : world_(world), host_(host) {}
 
-  void load(storage::row known, storage::callback<storage::row> done) override {
-    send(&store::load, known, done);
+  void load(storage::row cached, storage::callback<storage::row> done) override {
+    send(&store::load, cached, done);
   }
   void save(storage::row next, storage::callback<storage::save_result> done) override {
     send(&store::save, next, done);
   }
-  void scan(storage::scan_range which, storage::callback<std::vector<storage::row>> done) override {
-    send(&store::scan, which, done);
+  void scan(storage::scan_range range, storage::callback<std::vector<storage::row>> done) override {
+    send(&store::scan, range, done);
   }
 
  private:
-  template <class Question, class Answer>
-  void send(void (store::*verb)(Question, storage::callback<Answer>), const Question& what,
-            const storage::callback<Answer>& done) {
-    const bool is_lost = in_.random.uniform() < from_.store_loss;
-    const auto there = scaled(is_lost ? 2s : from_.store_delay, in_.random.uniform());
-    const auto back = scaled(from_.store_delay, in_.random.uniform());
-    if (is_lost) in_.after(20ms, [done] { done(error{code::unavailable, "the store is out of reach"}); });
-    if (is_lost && in_.random.below(2) == 0) return;  // else it is done all the same, perhaps much later
-    const auto hangs = std::is_same_v<Answer, storage::save_result>
-                           ? std::max(from_.saves_hang_until, in_.now) - in_.now
-                           : 0s;
-    in_.after(there + hangs, [=, &in = in_] {
-      const auto answer = ask_actor<result<Answer>>([&](auto told) { (*in.store.*verb)(what, told); });
-      if constexpr (std::is_same_v<Answer, storage::save_result>)
-        if (in.committed && answer.value() == storage::save_result::ok) in.committed(what);
-      if (!is_lost) in.after(back, [done, answer] { done(answer); });
+  template <class Request, class Response>
+  void send(void (store::*method)(Request, storage::callback<Response>), const Request& request,
+            const storage::callback<Response>& done) {
+    const bool is_lost = world_.random.uniform() < host_.store_failure_rate;
+    const auto request_delay = scaled(is_lost ? 2s : host_.store_delay, world_.random.uniform());
+    const auto response_delay = scaled(host_.store_delay, world_.random.uniform());
+    if (is_lost)
+      world_.run_after(20ms, [done] { done(error{code::unavailable, "the store is out of reach"}); });
+    // Half of the requests that are reported as failed never reach the store. The other half are still
+    // executed, up to 2 s later.
+    if (is_lost && world_.random.below(2) == 0) return;
+    const auto hang_time = std::is_same_v<Response, storage::save_result>
+                               ? std::max(host_.saves_hang_until, world_.now) - world_.now
+                               : 0s;
+    world_.run_after(request_delay + hang_time, [=, &world = world_] {
+      const auto response = ask_actor<result<Response>>(
+          [&](auto on_response) { (*world.store.*method)(request, on_response); });
+      if constexpr (std::is_same_v<Response, storage::save_result>)
+        if (world.on_commit && response.value() == storage::save_result::ok) world.on_commit(request);
+      if (!is_lost) world.run_after(response_delay, [done, response] { done(response); });
     });
   }
 
-  world_fixture& in_;
-  machine& from_;
+  world_fixture& world_;
+  machine& host_;
 };
 
 world_fixture::world_fixture(std::size_t count, sharding::options settings, actor_class actors,
@@ -73,59 +78,63 @@ world_fixture::world_fixture(std::size_t count, sharding::options settings, acto
 }
 
 world_fixture::~world_fixture() {
-  for (auto& each : machines) kill(each);
+  for (auto& host : machines) kill(host);
 }
 
-time_point world_fixture::clock_of(const machine& it) const {
-  return time_point(scaled(now.time_since_epoch(), it.clock_rate));
+time_point world_fixture::clock_of(const machine& host) const {
+  return time_point(scaled(now.time_since_epoch(), host.clock_rate));
 }
 
-void world_fixture::start(machine& it) {
-  ++it.life.value;
-  tell(it, it, sharding::presence::alive);
-  it.turns = std::make_shared<runtime::run_queue>();
-  it.turns->items().open([this, &it] { after(1us, [this, &it] { run_turns(it); }); });
-  const runtime::run_queue::scope here(it.turns);
-  virtual_actors::runtime_context in{
-      service, it.id, actors_, settings_, std::make_shared<far_store>(*this, it), shards};
-  in.cluster = cluster;
-  in.now = [this, &it] { return clock_of(it); };
-  in.wall = [this, &it] { return to_micros(clock_of(it).time_since_epoch() + 1000h + it.wall_ahead); };
-  in.after = [this, &it](duration wait, std::function<void()> what) {
-    after(scaled(std::max<duration>(wait, 0s), 1 / it.clock_rate),
-          [turns = it.turns, what = std::move(what)] { turns->post(what); });
+void world_fixture::start(machine& host) {
+  ++host.current_epoch.value;
+  set_member_state(host, host, sharding::member_state::alive);
+  host.queue = std::make_shared<runtime::run_queue>();
+  host.queue->items().open([this, &host] { run_after(1us, [this, &host] { run_turns(host); }); });
+  const runtime::run_queue::scope queue_scope(host.queue);
+  virtual_actors::runtime_context host_context{
+      service, host.id, actors_, settings_, std::make_shared<remote_store>(*this, host), total_shards};
+  host_context.cluster = cluster;
+  host_context.now = [this, &host] { return clock_of(host); };
+  host_context.wall_micros = [this, &host] {
+    return to_micros(clock_of(host).time_since_epoch() + 1000h + host.wall_clock_offset);
   };
-  in.ask_view = [&it](const auto& told) { told(it.seen); };
-  in.complain = [this](const std::string& what) { complaints.push_back(what); };
-  it.manager = std::make_unique<virtual_actors::activation_manager>(
-      in, [&it](const auto& counted) { it.counted = counted; });
+  host_context.run_after = [this, &host](duration wait, std::function<void()> callback) {
+    run_after(scaled(std::max<duration>(wait, 0s), 1 / host.clock_rate),
+              [queue = host.queue, callback = std::move(callback)] { queue->post(callback); });
+  };
+  host_context.fetch_membership = [&host](const auto& on_view) { on_view(host.view); };
+  host_context.log_error = [this](const std::string& message) { logged_errors.push_back(message); };
+  host.manager = std::make_unique<virtual_actors::activation_manager>(
+      host_context, [&host](const auto& stats) { host.stats = stats; });
 }
 
 void world_fixture::start_all() {
-  for (auto& each : machines) start(each);
-  for (auto& each : machines)
-    for (const auto& other : machines) tell(each, other, sharding::presence::alive);
-  pass(1s);
+  for (auto& host : machines) start(host);
+  for (auto& host : machines)
+    for (const auto& other : machines) set_member_state(host, other, sharding::member_state::alive);
+  advance(1s);
 }
 
-void world_fixture::kill(machine& it) {
-  if (!it.manager) return;
-  const runtime::run_queue::scope here(it.turns);
-  it.turns->items().close();
-  it.manager.reset();
+void world_fixture::kill(machine& host) {
+  if (!host.manager) return;
+  const runtime::run_queue::scope queue_scope(host.queue);
+  host.queue->items().close();
+  host.manager.reset();
 }
 
-void world_fixture::drain(machine& it, std::function<void()> ended) {
-  const auto end = [this, &it, ended = std::move(ended)] { kill(it), ended(); };
-  it.turns->post([this, &it, end] { it.manager->leave([this, end] { after(0s, end); }); });
+void world_fixture::drain(machine& host, std::function<void()> on_drained) {
+  const auto finish = [this, &host, on_drained = std::move(on_drained)] { kill(host), on_drained(); };
+  host.queue->post([this, &host, finish] { host.manager->leave([this, finish] { run_after(0s, finish); }); });
 }
 
-void world_fixture::tell(machine& whom, const machine& of, sharding::presence is) {
-  whom.seen.members[of.id] = {of.life, "n" + std::to_string(of.id.value), is, 100};
+void world_fixture::set_member_state(machine& observer, const machine& subject,
+                                     sharding::member_state new_state) {
+  observer.view.members[subject.id] = {subject.current_epoch, "n" + std::to_string(subject.id.value),
+                                       new_state, 100};
 }
 
-void world_fixture::pass(duration time) {
-  const auto end = now + time;
+void world_fixture::advance(duration elapsed) {
+  const auto end = now + elapsed;
   while (!events_.empty() && events_.begin()->first <= end) {
     const auto next = events_.extract(events_.begin());
     now = next.key();
@@ -134,31 +143,32 @@ void world_fixture::pass(duration time) {
   now = end;
 }
 
-void world_fixture::run_turns(machine& it) {
-  if (now < it.frozen_until) return after(it.frozen_until - now, [this, &it] { run_turns(it); });
-  const runtime::run_queue::scope here(it.turns);
-  std::vector<runtime::run_queue::item> taken;
-  it.turns->items().take(taken);
-  for (const auto& each : taken) std::get<std::function<void()>>(each)();
+void world_fixture::run_turns(machine& host) {
+  if (now < host.frozen_until) return run_after(host.frozen_until - now, [this, &host] { run_turns(host); });
+  const runtime::run_queue::scope queue_scope(host.queue);
+  std::vector<runtime::run_queue::item> items;
+  host.queue->items().take(items);
+  for (const auto& item : items) std::get<std::function<void()>>(item)();
 }
 
-void world_fixture::call(machine& at, std::uint32_t key, work what, std::function<void(outcome)> told,
-                         time_point awaited_since) {
-  const virtual_actors::turn made{
-      actor_key_of(key), key % shards,
-      std::move(what),   [deadline = clock_of(at) + 10s](time_point until) { return until < deadline; },
-      &usual_,           awaited_since};
-  at.turns->post(
-      [&at, made, told = std::move(told)] { at.manager->start(take_and_tell(*at.manager, made, told)); });
+void world_fixture::call(machine& host, std::uint32_t key, work turn_work,
+                         std::function<void(outcome)> on_outcome, time_point chain_started) {
+  const virtual_actors::turn turn_request{
+      actor_key_of(key),    key % total_shards,
+      std::move(turn_work), [deadline = clock_of(host) + 10s](time_point until) { return until < deadline; },
+      &mean_turn_duration_, chain_started};
+  host.queue->post([&host, turn_request, on_outcome = std::move(on_outcome)] {
+    host.manager->start_background_task(run_turn_and_report(*host.manager, turn_request, on_outcome));
+  });
 }
 
 std::vector<world_fixture::machine*> world_fixture::owners_of(std::uint32_t key) {
-  std::vector<machine*> all;
-  for (auto& each : machines)
-    if (each.manager &&
-        each.manager->leases().standing_of(key % shards, clock_of(each)) == sharding::shard_status::serving)
-      all.push_back(&each);
-  return all;
+  std::vector<machine*> owners;
+  for (auto& host : machines)
+    if (host.manager && host.manager->leases().status_of(key % total_shards, clock_of(host)) ==
+                            sharding::shard_status::serving)
+      owners.push_back(&host);
+  return owners;
 }
 
 }  // namespace troupe::test

@@ -1,5 +1,6 @@
-// Real activation managers in virtual time. Each has its own clocks, its own view, and its own way to one
-// store, on which questions and answers are late, overtake each other, or are lost.
+// A discrete-event simulation of machines that host virtual actors, each with a real `activation_manager`.
+// Each machine has its own clocks, its own membership view and its own connection to a shared store. Store
+// requests and responses can be delayed, reordered or lost.
 #pragma once
 
 #include <functional>
@@ -18,44 +19,51 @@ namespace troupe::test {
 
 class world_fixture {
  public:
-  static constexpr std::uint32_t shards = 16;
+  static constexpr std::uint32_t total_shards = 16;
 
   struct machine {
     node_id id;
-    epoch life;
-    std::shared_ptr<runtime::run_queue> turns;
-    std::unique_ptr<virtual_actors::activation_manager> manager;  // null: it is down
-    virtual_actors::totals counted;
-    sharding::membership_snapshot seen;
-    double clock_rate = 1;  // REQUIRES of a change: it is down
-    duration wall_ahead{0};
+    epoch current_epoch;
+    std::shared_ptr<runtime::run_queue> queue;
+    std::unique_ptr<virtual_actors::activation_manager> manager;  // null while the machine is down
+    virtual_actors::actor_totals stats;
+    sharding::membership_snapshot view;
+    double clock_rate = 1;  // may be changed only while the machine is down
+    duration wall_clock_offset{0};
     time_point frozen_until{};
-    duration store_delay = 1ms;  // each way, at most
-    double store_loss = 0;
+    duration store_delay = 1ms;  // maximum one-way latency to the store
+    /// The probability that a store request fails. A failed request may still be executed.
+    double store_failure_rate = 0;
     time_point saves_hang_until{};
   };
-  /// Or what was thrown.
+  /// The outcome of one call to an actor, or the message of the exception that the call threw.
   using outcome = std::variant<virtual_actors::turn_outcome, std::string>;
   using work = std::function<task<>(virtual_actors::activation&)>;
 
-  /// None of the machines runs yet.
+  /// Creates `count` machines without starting them.
   world_fixture(std::size_t count, sharding::options settings, actor_class actors, std::uint64_t seed = 1);
   world_fixture(const world_fixture&) = delete;
   ~world_fixture();
 
-  /// It knows of itself; nobody else does yet.
-  void start(machine& it);
+  /// Starts `host` as a new process, with a higher epoch (restart number) than its previous one. Other
+  /// machines do not see the new process until the test calls `set_member_state`.
+  void start(machine& host);
   void start_all();
-  void kill(machine& it);
-  void drain(machine& it, std::function<void()> ended);
-  static void tell(machine& whom, const machine& of, sharding::presence is);
+  void kill(machine& host);
+  void drain(machine& host, std::function<void()> on_drained);
+  /// Sets the state of `subject` in the membership view of `observer`.
+  static void set_member_state(machine& observer, const machine& subject, sharding::member_state new_state);
 
-  void after(duration time, std::function<void()> what) { events_.emplace(now + time, std::move(what)); }
-  void pass(duration time);
-  /// `told` is not, where the machine is down or dies.
-  void call(machine& at, std::uint32_t key, work what, std::function<void(outcome)> told,
-            time_point awaited_since = never);
-  /// Those that would answer for it now.
+  void run_after(duration delay, std::function<void()> callback) {
+    events_.emplace(now + delay, std::move(callback));
+  }
+  /// Advances virtual time, running all events that become due.
+  void advance(duration elapsed);
+  /// Queues `turn_work` as one call to the actor `key` on `host`, and passes the result to `on_outcome`.
+  /// `on_outcome` is not called if the machine is down or is killed before the call finishes.
+  void call(machine& host, std::uint32_t key, work turn_work, std::function<void(outcome)> on_outcome,
+            time_point chain_started = never);
+  /// Returns the machines that currently consider themselves the serving owner of `key`.
   std::vector<machine*> owners_of(std::uint32_t key);
 
   time_point now{1000s};
@@ -63,26 +71,27 @@ class world_fixture {
   std::vector<machine> machines;
   std::string service = "test.Cell", cluster = "one";
   std::shared_ptr<storage::store> store;
-  std::function<void(const storage::row&)> committed;
-  std::vector<std::string> complaints;
+  std::function<void(const storage::row&)> on_commit;
+  std::vector<std::string> logged_errors;
 
  private:
-  class far_store;
+  class remote_store;
 
-  time_point clock_of(const machine& it) const;
-  void run_turns(machine& it);
+  time_point clock_of(const machine& host) const;
+  void run_turns(machine& host);
 
   sharding::options settings_;
-  duration usual_{0};
+  duration mean_turn_duration_{0};
   actor_class actors_;
   std::multimap<time_point, std::function<void()>> events_;
 };
 
 inline cell& cell_of(const virtual_actors::activation& actor) { return static_cast<cell&>(*actor.object()); }
 
+/// Returns a pointer to the `Kind` alternative in `turn_result`, or null if `turn_result` holds another one.
 template <class Kind>
-const Kind* as(const world_fixture::outcome& of) {
-  return std::get_if<Kind>(std::get_if<virtual_actors::turn_outcome>(&of));
+const Kind* outcome_as(const world_fixture::outcome& turn_result) {
+  return std::get_if<Kind>(std::get_if<virtual_actors::turn_outcome>(&turn_result));
 }
 
 }  // namespace troupe::test

@@ -16,5 +16,5 @@ troupe_add_test(wire
   LINKS troupe_wire
   OPTIMIZED)
 target_compile_definitions(troupe_test_wire PRIVATE TROUPE_IDL="${PROJECT_SOURCE_DIR}/idl/troupe")
-# It has an operator new of its own.
+# call_test.cpp replaces the global operator new, so it is compiled separately.
 set_source_files_properties(call_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -1,4 +1,5 @@
-// Builds a message that no Cap'n Proto builder would: one whose pointers share an object.
+// Builds a malicious message in which many pointers refer to the same object. The Cap'n Proto builder API
+// cannot produce such a message.
 #pragma once
 
 #include <cstdint>
@@ -8,16 +9,20 @@
 
 namespace troupe::wire::test {
 
-/// A list of `count` pointers to one text of 8 KiB. Both must fit into the builder's current segment.
+/// Sets `target` to a list of `count` pointers to one 8 KiB string. The list and the string must both fit
+/// into the builder's current segment.
 inline void fill_aliased(capnp::AnyPointer::Builder target, capnp::uint count = 1000) {
   auto texts = target.initAs<capnp::List<capnp::Text>>(count);
   auto text = texts.init(0, 8191);
-  // The text follows the list directly.
+  // The builder allocated the string directly after the list, so the list's pointers end where the string
+  // begins.
   auto* const pointers = text.begin() - count * sizeof(capnp::word);
   std::uint64_t pointer = 0;
   std::memcpy(&pointer, pointers, sizeof pointer);
   for (capnp::uint i = 1; i < count; ++i) {
-    pointer -= 4;  // the offset, in bits 2 to 31, is one word shorter
+    // Each list element is one word closer to the string, so decrement the pointer's offset field (bits 2 to
+    // 31).
+    pointer -= 4;
     std::memcpy(pointers + i * sizeof(capnp::word), &pointer, sizeof pointer);
   }
 }

@@ -1,4 +1,5 @@
-// Long messages in pieces: whatever their order and their segments, the same messages come together.
+// Tests of splitting large messages into chunks and reassembling them, for any interleaving and segment
+// layout.
 #include "wire/chunks.hpp"
 
 #include <algorithm>
@@ -19,7 +20,7 @@
 #include <troupe/detail/wire/stream.hpp>
 #include <troupe/wire/frame.hpp>
 
-#include "wire/chunk_offers.hpp"
+#include "wire/chunk_helpers.hpp"
 
 using namespace troupe;
 using wire::chunk_writer;
@@ -28,8 +29,9 @@ using wire::test::append_next;
 
 namespace {
 
-struct letter {
-  explicit letter(std::size_t bytes, std::uint8_t mark, capnp::uint segment = 64)
+// A request whose call id is `mark`, and whose parameters are `bytes` copies of `mark`.
+struct test_message {
+  explicit test_message(std::size_t bytes, std::uint8_t mark, capnp::uint segment = 64)
       : message(
             std::make_shared<capnp::MallocMessageBuilder>(segment, capnp::AllocationStrategy::FIXED_SIZE)) {
     auto request = message->initRoot<wire::idl::Frame>().initRequest();
@@ -40,299 +42,303 @@ struct letter {
   std::shared_ptr<capnp::MallocMessageBuilder> message;
 };
 
-struct seen {
+struct message_summary {
   std::uint64_t id = 0;
   std::size_t bytes = 0;
 };
 
-/// What the frame holds; no bytes where one of them is another than its id.
-seen read(const frame& what) {
-  capnp::FlatArrayMessageReader reader(kj::arrayPtr(what.words.data(), what.words.size()));
+/// Returns the id and payload size of a `test_message`. The size is 0 if the payload is corrupt.
+message_summary summarize(const frame& received) {
+  capnp::FlatArrayMessageReader reader(kj::arrayPtr(received.words.data(), received.words.size()));
   const auto request = reader.getRoot<wire::idl::Frame>().getRequest();
   const auto body = request.getParams().getAs<capnp::Data>();
-  const bool is_whole =
-      std::all_of(body.begin(), body.end(), [&](kj::byte each) { return each == request.getCallId(); });
-  return {request.getCallId(), is_whole ? body.size() : 0};
+  const bool is_intact =
+      std::all_of(body.begin(), body.end(), [&](kj::byte value) { return value == request.getCallId(); });
+  return {request.getCallId(), is_intact ? body.size() : 0};
 }
 
-/// The other end of a link.
-struct other_end {
-  explicit other_end(const wire::frame_limits& limits = {}) : splitter(limits) {
+/// The receiving end of a connection. It reassembles the bytes passed to `feed` into `frames`.
+struct chunk_receiver {
+  explicit chunk_receiver(const wire::frame_limits& limits = {}) : splitter(limits) {
     splitter.complete_handshake(wire::feature_set::all());
   }
-  result<void> take(std::span<const std::byte> bytes, std::size_t at_most = ~std::size_t{0}) {
+  result<void> feed(std::span<const std::byte> bytes, std::size_t read_size = ~std::size_t{0}) {
     while (!bytes.empty()) {
-      const auto space = splitter.read_buffer();
-      const auto size = std::min({space.size(), bytes.size(), at_most});
-      std::memcpy(space.data(), bytes.data(), size);
+      const auto buffer = splitter.read_buffer();
+      const auto size = std::min({buffer.size(), bytes.size(), read_size});
+      std::memcpy(buffer.data(), bytes.data(), size);
       bytes = bytes.subspan(size);
-      if (auto done = splitter.commit(size, arrived); !done) return done;
+      if (auto status = splitter.commit(size, frames); !status) return status;
     }
     return {};
   }
   wire::frame_splitter splitter;
-  std::vector<frame> arrived;
+  std::vector<frame> frames;
 };
 
-std::vector<std::byte> chunk(std::uint32_t words, std::uint32_t number, std::uint32_t message,
-                             std::size_t payload) {
-  const std::uint32_t head[4] = {words, wire::chunk_magic, number, message};
+std::vector<std::byte> make_chunk(std::uint32_t words, std::uint32_t number, std::uint32_t message_words,
+                                  std::size_t payload) {
+  const std::uint32_t header_fields[4] = {words, wire::chunk_magic, number, message_words};
   std::vector<std::byte> bytes(16 + payload);
-  std::memcpy(bytes.data(), head, sizeof head);
+  std::memcpy(bytes.data(), header_fields, sizeof header_fields);
   return bytes;
 }
 
 }  // namespace
 
-TEST_CASE("the long message with the least left goes first, and short ones go between its chunks") {
-  chunk_writer out;
-  std::vector<std::byte> link;
-  const letter first(300'000, 1), second(1'000'000, 2, 100'000), third(70'000, 3);
-  for (const auto* each : {&first, &second, &third}) out.add(*each->message, each->message, 0);
-  CHECK(out.bytes() > 1'370'000);
-  for (std::uint8_t mark = 100; !out.empty(); ++mark) {
-    append_next(out, link);
-    wire::append_frame(link, *letter(10, mark).message);
+TEST_CASE("the message with the fewest unsent bytes goes first and small frames go between chunks") {
+  chunk_writer writer;
+  std::vector<std::byte> stream;
+  const test_message first(300'000, 1), second(1'000'000, 2, 100'000), third(70'000, 3);
+  for (const auto* pending : {&first, &second, &third}) writer.add(*pending->message, pending->message, 0);
+  CHECK(writer.bytes() > 1'370'000);
+  for (std::uint8_t mark = 100; !writer.empty(); ++mark) {
+    append_next(writer, stream);
+    wire::append_frame(stream, *test_message(10, mark).message);
   }
-  CHECK(out.bytes() == 0);
-  for (const std::size_t at_most : {std::size_t{1} << 20, std::size_t{4099}, std::size_t{7}}) {
-    CAPTURE(at_most);
-    other_end end;
-    REQUIRE(end.take(link, at_most));
-    std::map<std::uint64_t, std::size_t> place;
-    for (const auto& each : end.arrived) {
-      const auto what = read(each);
-      CHECK(what.bytes == (what.id == 1 ? 300'000 : what.id == 2 ? 1'000'000 : what.id == 3 ? 70'000 : 10));
-      place.emplace(what.id, place.size());
+  CHECK(writer.bytes() == 0);
+  for (const std::size_t read_size : {std::size_t{1} << 20, std::size_t{4099}, std::size_t{7}}) {
+    CAPTURE(read_size);
+    chunk_receiver receiver;
+    REQUIRE(receiver.feed(stream, read_size));
+    std::map<std::uint64_t, std::size_t> position;
+    for (const auto& received : receiver.frames) {
+      const auto summary = summarize(received);
+      CHECK(summary.bytes == (summary.id == 1   ? 300'000
+                              : summary.id == 2 ? 1'000'000
+                              : summary.id == 3 ? 70'000
+                                                : 10));
+      position.emplace(summary.id, position.size());
     }
-    CHECK(place[100] == 0);      // before all of them
-    CHECK(place[3] < place[1]);  // though it came last
-    CHECK(place[1] < place[2]);
+    CHECK(position[100] == 0);         // The first small frame precedes all large messages.
+    CHECK(position[3] < position[1]);  // Message 3 was added last, but is the smallest.
+    CHECK(position[1] < position[2]);
   }
 }
 
-TEST_CASE("a sender's partial messages together stay smaller than its largest message") {
-  chunk_writer out;
-  other_end end;
-  for (std::uint64_t i = 0; i < 40 || !out.empty(); ++i) {
+TEST_CASE("the total size of a sender's partial messages stays below that of its largest message") {
+  chunk_writer writer;
+  chunk_receiver receiver;
+  for (std::uint64_t i = 0; i < 40 || !writer.empty(); ++i) {
     if (i < 40) {
-      const letter next(1'000'000 - i % 8 * 120'000, 1);
-      out.add(*next.message, next.message, i);
+      const test_message next(1'000'000 - i % 8 * 120'000, 1);
+      writer.add(*next.message, next.message, i);
     }
-    std::vector<std::byte> link;
-    for (int chunks = 0; chunks < 2 && !out.empty(); ++chunks) append_next(out, link);
-    REQUIRE(end.take(link, link.size()));
-    REQUIRE(end.splitter.partial_bytes() < 1'001'000);
+    std::vector<std::byte> stream;
+    for (int chunks = 0; chunks < 2 && !writer.empty(); ++chunks) append_next(writer, stream);
+    REQUIRE(receiver.feed(stream, stream.size()));
+    REQUIRE(receiver.splitter.partial_bytes() < 1'001'000);
   }
-  CHECK(end.arrived.size() == 40);
+  CHECK(receiver.frames.size() == 40);
 }
 
-TEST_CASE("a discarded message is not counted or delivered, and the messages around it are intact") {
-  chunk_writer out;
-  std::vector<std::byte> link;
-  const letter discarded(1'000'000, 1), kept(300'000, 2);
-  out.add(*discarded.message, discarded.message, 1);
-  for (int i = 0; i < 3; ++i) append_next(out, link);
-  out.add(*kept.message, kept.message, 2);
-  for (int i = 0; i < 7; ++i) append_next(out, link);
+TEST_CASE("a discarded message is neither counted nor delivered and the other messages are intact") {
+  chunk_writer writer;
+  std::vector<std::byte> stream;
+  const test_message discarded(1'000'000, 1), kept(300'000, 2);
+  writer.add(*discarded.message, discarded.message, 1);
+  for (int i = 0; i < 3; ++i) append_next(writer, stream);
+  writer.add(*kept.message, kept.message, 2);
+  for (int i = 0; i < 7; ++i) append_next(writer, stream);
   SUBCASE("the sender completes it") {
-    while (!out.empty()) append_next(out, link);
+    while (!writer.empty()) append_next(writer, stream);
   }
-  SUBCASE("the sender cancels it") { REQUIRE(out.withdraw(1, link)); }
-  wire::append_frame(link, *letter(10, 3).message);
-  for (const std::size_t at_most : {std::size_t{1} << 20, std::size_t{4099}, std::size_t{7}}) {
-    CAPTURE(at_most);
-    other_end end;
-    const auto start = std::span(link).first(100'001);  // ends in the middle of a chunk
-    REQUIRE(end.take(start, at_most));
-    CHECK(end.splitter.partial_bytes() > 90'000);
-    end.splitter.filter_partial_messages([](auto, std::size_t bytes) { return bytes < 1'000'000; });
-    CHECK(end.splitter.partial_bytes() == 0);
-    REQUIRE(end.take(std::span(link).subspan(start.size()), at_most));
-    REQUIRE(end.arrived.size() == 2);
-    CHECK(read(end.arrived[0]).bytes == 300'000);
-    CHECK(read(end.arrived[1]).bytes == 10);
-    CHECK(end.splitter.partial_bytes() == 0);
+  SUBCASE("the sender cancels it") { REQUIRE(writer.cancel(1, stream)); }
+  wire::append_frame(stream, *test_message(10, 3).message);
+  for (const std::size_t read_size : {std::size_t{1} << 20, std::size_t{4099}, std::size_t{7}}) {
+    CAPTURE(read_size);
+    chunk_receiver receiver;
+    const auto start = std::span(stream).first(100'001);  // This prefix ends in the middle of a chunk.
+    REQUIRE(receiver.feed(start, read_size));
+    CHECK(receiver.splitter.partial_bytes() > 90'000);
+    receiver.splitter.filter_partial_messages([](auto, std::size_t bytes) { return bytes < 1'000'000; });
+    CHECK(receiver.splitter.partial_bytes() == 0);
+    REQUIRE(receiver.feed(std::span(stream).subspan(start.size()), read_size));
+    REQUIRE(receiver.frames.size() == 2);
+    CHECK(summarize(receiver.frames[0]).bytes == 300'000);
+    CHECK(summarize(receiver.frames[1]).bytes == 10);
+    CHECK(receiver.splitter.partial_bytes() == 0);
   }
 }
 
-TEST_CASE("the attempt of a reply or an item is read from its beginning, and never from beyond it") {
+TEST_CASE("the attempt id of a reply or item is read from a prefix without reading past its end") {
   const auto check_prefixes = [](capnp::MessageBuilder& message) {
-    const auto whole = wire::copy_to_frame(message);
+    const auto full_frame = wire::copy_to_frame(message);
     for (std::size_t words = 0; words < 64; ++words) {
-      // A copy, so that the address sanitizer notices a read past its end.
+      // Copy the prefix so that AddressSanitizer detects a read past its end.
       const auto prefix = std::make_unique<capnp::word[]>(words);
-      std::memcpy(static_cast<void*>(prefix.get()), whole.words.data(), words * sizeof(capnp::word));
+      std::memcpy(static_cast<void*>(prefix.get()), full_frame.words.data(), words * sizeof(capnp::word));
       CHECK(wire::peek_attempt({prefix.get(), words}).value_or(attempt_id{42}).value == 42);
     }
-    CHECK(wire::peek_attempt(whole.words.first(64)).has_value());
+    CHECK(wire::peek_attempt(full_frame.words.first(64)).has_value());
   };
   wire::reply_envelope reply;
-  reply.answers({42});
+  reply.set_attempt_id({42});
   reply.results().initAs<capnp::Data>(100'000);
   check_prefixes(reply.message());
-  for (const std::size_t usual_words : {0, 20'000}) {
-    wire::item_envelope item({42}, usual_words);
+  for (const std::size_t expected_words : {0, 20'000}) {
+    wire::item_envelope item({42}, expected_words);
     item.content().initAs<capnp::Data>(100'000);
     check_prefixes(item.message());
   }
-  CHECK_FALSE(wire::peek_attempt(wire::copy_to_frame(*letter(10, 1).message).words).has_value());
+  CHECK_FALSE(wire::peek_attempt(wire::copy_to_frame(*test_message(10, 1).message).words).has_value());
 }
 
-TEST_CASE("what is a little longer than some chunks takes no further one") {
-  const auto chunks_of = [](std::size_t bytes) {
-    chunk_writer out;
-    const letter one(bytes, 1);
-    out.add(*one.message, one.message, 0);
+TEST_CASE("a message slightly larger than a multiple of the chunk size needs no extra chunk") {
+  const auto count_chunks = [](std::size_t bytes) {
+    chunk_writer writer;
+    const test_message large(bytes, 1);
+    writer.add(*large.message, large.message, 0);
     int chunks = 0;
-    std::vector<std::byte> link;
-    for (; !out.empty(); ++chunks) append_next(out, link);
-    other_end end;
-    REQUIRE(end.take(link));
-    CHECK(read(end.arrived.at(0)).bytes == bytes);
+    std::vector<std::byte> stream;
+    for (; !writer.empty(); ++chunks) append_next(writer, stream);
+    chunk_receiver receiver;
+    REQUIRE(receiver.feed(stream));
+    CHECK(summarize(receiver.frames.at(0)).bytes == bytes);
     return chunks;
   };
-  CHECK(chunks_of(4 * wire::chunk_bytes) == 4);
-  CHECK(chunks_of(4 * wire::chunk_bytes + 5000) == 5);
+  CHECK(count_chunks(4 * wire::chunk_bytes) == 4);
+  CHECK(count_chunks(4 * wire::chunk_bytes + 5000) == 5);
 }
 
-TEST_CASE("of chunks that are offered together, those that have not begun are overtaken") {
-  constexpr auto one = wire::chunk_bytes;
-  using taken_and_gone = std::pair<std::size_t, std::size_t>;
-  for (const auto& each : {taken_and_gone{0, one},
-                           {7, one},
-                           {one, one},
-                           {one + 1, 2 * one},
-                           {3 * one + 16, 4 * one},
-                           {5 * one, 4 * one}}) {
-    CAPTURE(each.first);
-    chunk_writer out;
-    std::vector<std::byte> link;
-    const letter slow(1'000'000, 1);
-    out.add(*slow.message, slow.message, 0);
-    CHECK(append_next(out, link, 4, each.first) == each.second);
-    wire::append_frame(link, *letter(10, 2).message);
-    while (!out.empty()) append_next(out, link, 4);
-    other_end end;
-    REQUIRE(end.take(link));
-    CHECK(read(end.arrived.at(0)).bytes == 10);
-    CHECK(read(end.arrived.at(1)).bytes == 1'000'000);
+TEST_CASE("a small frame overtakes the chunks of a batch that have not started to be written") {
+  constexpr auto chunk_size = wire::chunk_bytes;
+  using accepted_and_appended = std::pair<std::size_t, std::size_t>;
+  for (const auto& sizes : {accepted_and_appended{0, chunk_size},
+                            {7, chunk_size},
+                            {chunk_size, chunk_size},
+                            {chunk_size + 1, 2 * chunk_size},
+                            {3 * chunk_size + 16, 4 * chunk_size},
+                            {5 * chunk_size, 4 * chunk_size}}) {
+    CAPTURE(sizes.first);
+    chunk_writer writer;
+    std::vector<std::byte> stream;
+    const test_message large(1'000'000, 1);
+    writer.add(*large.message, large.message, 0);
+    CHECK(append_next(writer, stream, 4, sizes.first) == sizes.second);
+    wire::append_frame(stream, *test_message(10, 2).message);
+    while (!writer.empty()) append_next(writer, stream, 4);
+    chunk_receiver receiver;
+    REQUIRE(receiver.feed(stream));
+    CHECK(summarize(receiver.frames.at(0)).bytes == 10);
+    CHECK(summarize(receiver.frames.at(1)).bytes == 1'000'000);
   }
 }
 
-TEST_CASE("a message of very many segments arrives whole, however many chunks are offered") {
-  for (std::size_t chunks = 1; chunks <= wire::write_batch::chunks_max; ++chunks) {
+TEST_CASE("a message with very many segments arrives intact for every batch size") {
+  for (std::size_t chunks = 1; chunks <= wire::write_batch::max_chunks; ++chunks) {
     const auto message =
         std::make_shared<capnp::MallocMessageBuilder>(100, capnp::AllocationStrategy::FIXED_SIZE);
-    for (auto each : message->initRoot<wire::idl::Frame>().initRequest().initMetadata(400))
-      each.setValue(std::string(700 * chunks * chunks, 'v'));
-    chunk_writer out;
-    std::vector<std::byte> link;
-    out.add(*message, message, 0);
-    while (!out.empty()) append_next(out, link, chunks);
-    other_end end;
-    REQUIRE(end.take(link));
-    const auto got = std::as_bytes(end.arrived.at(0).words);
-    CHECK(std::ranges::equal(got, std::as_bytes(wire::copy_to_frame(*message).words)));
+    for (auto entry : message->initRoot<wire::idl::Frame>().initRequest().initMetadata(400))
+      entry.setValue(std::string(700 * chunks * chunks, 'v'));
+    chunk_writer writer;
+    std::vector<std::byte> stream;
+    writer.add(*message, message, 0);
+    while (!writer.empty()) append_next(writer, stream, chunks);
+    chunk_receiver receiver;
+    REQUIRE(receiver.feed(stream));
+    const auto received = std::as_bytes(receiver.frames.at(0).words);
+    CHECK(std::ranges::equal(received, std::as_bytes(wire::copy_to_frame(*message).words)));
   }
 }
 
-TEST_CASE("a message may change in its first segment while it leaves, and is held until it has left") {
-  chunk_writer out;
-  std::vector<std::byte> link;
-  letter one(200'000, 7);
-  const std::weak_ptr<capnp::MallocMessageBuilder> held = one.message;
-  out.add(*one.message, one.message, 5);
-  append_next(out, link);
-  one.message->getRoot<wire::idl::Frame>().getRequest().setCallId(8);
-  one.message = nullptr;
-  CHECK_FALSE(held.expired());
-  while (!out.empty()) append_next(out, link);
-  CHECK(held.expired());
-  other_end end;
-  REQUIRE(end.take(link));
-  REQUIRE(end.arrived.size() == 1);
-  CHECK(read(end.arrived[0]).bytes == 200'000);
+TEST_CASE("a message is kept alive until it is sent and its first segment may change meanwhile") {
+  chunk_writer writer;
+  std::vector<std::byte> stream;
+  test_message large(200'000, 7);
+  const std::weak_ptr<capnp::MallocMessageBuilder> weak_message = large.message;
+  writer.add(*large.message, large.message, 5);
+  append_next(writer, stream);
+  large.message->getRoot<wire::idl::Frame>().getRequest().setCallId(8);
+  large.message = nullptr;
+  CHECK_FALSE(weak_message.expired());
+  while (!writer.empty()) append_next(writer, stream);
+  CHECK(weak_message.expired());
+  chunk_receiver receiver;
+  REQUIRE(receiver.feed(stream));
+  REQUIRE(receiver.frames.size() == 1);
+  CHECK(summarize(receiver.frames[0]).bytes == 200'000);
 }
 
-TEST_CASE("what is withdrawn does not arrive, and costs the other end nothing") {
-  chunk_writer out;
-  std::vector<std::byte> link;
+TEST_CASE("a cancelled message is not delivered and the other messages are intact") {
+  chunk_writer writer;
+  std::vector<std::byte> stream;
   for (std::uint8_t i = 1; i <= 20; ++i) {
-    const letter each(100'000, i);
-    out.add(*each.message, each.message, i);
+    const test_message pending(100'000, i);
+    writer.add(*pending.message, pending.message, i);
   }
-  append_next(out, link);
-  for (const std::uint64_t tag : {1, 12, 20}) CHECK(out.withdraw(tag, link));
-  CHECK_FALSE(out.withdraw(1, link));
-  while (!out.empty()) append_next(out, link);
-  other_end end;
-  REQUIRE(end.take(link));
-  CHECK(end.arrived.size() == 17);
-  for (const auto& each : end.arrived) CHECK(read(each).bytes == 100'000);
+  append_next(writer, stream);
+  for (const std::uint64_t tag : {1, 12, 20}) CHECK(writer.cancel(tag, stream));
+  CHECK_FALSE(writer.cancel(1, stream));
+  while (!writer.empty()) append_next(writer, stream);
+  chunk_receiver receiver;
+  REQUIRE(receiver.feed(stream));
+  CHECK(receiver.frames.size() == 17);
+  for (const auto& received : receiver.frames) CHECK(summarize(received).bytes == 100'000);
 }
 
-TEST_CASE("chunks that make no sense end the link") {
-  struct wrong {
+TEST_CASE("an invalid chunk is a connection error") {
+  struct invalid_chunk {
     std::vector<std::byte> bytes;
-    const char* why;
+    const char* expected_error;
   };
-  const wrong all[] = {
-      {chunk(0, 1, 100, 0), "does not fit"},
-      {chunk(1, 1, 100, 0), "does not fit"},
-      {chunk(12, 1, 10, 88), "does not fit"},
-      {chunk(wire::whole_bytes_max / 8, 1, 1u << 20, 0), "does not fit"},
-      {chunk(2, 1, ~std::uint32_t{0}, 8), "over the limit"},
+  const invalid_chunk cases[] = {
+      {make_chunk(0, 1, 100, 0), "its size is out of range or inconsistent"},
+      {make_chunk(1, 1, 100, 0), "its size is out of range or inconsistent"},
+      {make_chunk(12, 1, 10, 88), "its size is out of range or inconsistent"},
+      {make_chunk(wire::max_unchunked_bytes / 8, 1, 1u << 20, 0), "its size is out of range or inconsistent"},
+      {make_chunk(2, 1, ~std::uint32_t{0}, 8), "over the limit"},
   };
-  for (const auto& each : all) {
-    CAPTURE(each.why);
-    other_end end;
-    const auto refused = end.take(each.bytes);
-    REQUIRE_FALSE(refused);
-    CHECK(refused.error().message.find(each.why) != std::string::npos);
+  for (const auto& test_case : cases) {
+    CAPTURE(test_case.expected_error);
+    chunk_receiver receiver;
+    const auto status = receiver.feed(test_case.bytes);
+    REQUIRE_FALSE(status);
+    CHECK(status.error().message.find(test_case.expected_error) != std::string::npos);
   }
-  other_end crowded;
-  for (std::uint32_t i = 0; i < wire::chunked_messages_max; ++i) REQUIRE(crowded.take(chunk(2, i, 10, 8)));
-  CHECK(crowded.take(chunk(2, 3, 10, 8)));
-  CHECK_FALSE(crowded.take(chunk(2, 99, 10, 8)));
-  other_end changed;
-  REQUIRE(changed.take(chunk(2, 1, 10, 8)));
-  CHECK_FALSE(changed.take(chunk(2, 1, 11, 8)));
-  // Who has not agreed on them gets none.
-  wire::frame_splitter plain(wire::frame_limits{});
-  std::vector<frame> none;
-  const auto bytes = chunk(2, 1, 10, 8);
-  std::memcpy(plain.read_buffer().data(), bytes.data(), bytes.size());
-  CHECK_FALSE(plain.commit(bytes.size(), none));
+  chunk_receiver too_many_messages;
+  for (std::uint32_t i = 0; i < wire::max_chunked_messages; ++i)
+    REQUIRE(too_many_messages.feed(make_chunk(2, i, 10, 8)));
+  CHECK(too_many_messages.feed(make_chunk(2, 3, 10, 8)));
+  CHECK_FALSE(too_many_messages.feed(make_chunk(2, 99, 10, 8)));
+  chunk_receiver size_changed;
+  REQUIRE(size_changed.feed(make_chunk(2, 1, 10, 8)));
+  CHECK_FALSE(size_changed.feed(make_chunk(2, 1, 11, 8)));
+  // A receiver rejects chunks unless both peers agreed on chunking in the handshake.
+  wire::frame_splitter unnegotiated(wire::frame_limits{});
+  std::vector<frame> frames;
+  const auto bytes = make_chunk(2, 1, 10, 8);
+  std::memcpy(unnegotiated.read_buffer().data(), bytes.data(), bytes.size());
+  CHECK_FALSE(unnegotiated.commit(bytes.size(), frames));
 }
 
-TEST_CASE("2,000 random mixtures of long and short messages arrive whole") {
+TEST_CASE("random mixtures of large and small messages arrive intact") {
   for (std::uint64_t seed = 1; seed <= 2000; ++seed) {
     CAPTURE(seed);
     random_source random(seed);
-    chunk_writer out;
-    std::vector<std::byte> link;
+    chunk_writer writer;
+    std::vector<std::byte> stream;
     std::map<std::uint64_t, std::size_t> sent;
     for (std::uint8_t mark = 1; mark < 12; ++mark) {
       const auto bytes = random.below(seed % 8 == 0 ? 600'000 : 200'000);
-      const letter each(bytes, mark, 1 + random.below(3000));
+      const test_message pending(bytes, mark, 1 + random.below(3000));
       if (random.below(3) == 0) {
-        wire::append_frame(link, *each.message);
+        wire::append_frame(stream, *pending.message);
       } else {
-        out.add(*each.message, each.message, mark);
+        writer.add(*pending.message, pending.message, mark);
       }
       sent[mark] = bytes;
-      for (auto left = random.below(4); left > 0 && !out.empty(); --left)
-        append_next(out, link, 1 + random.below(wire::write_batch::chunks_max), random.below(300'000));
-      if (random.below(8) == 0 && out.withdraw(mark, link)) sent.erase(mark);
+      for (auto writes_left = random.below(4); writes_left > 0 && !writer.empty(); --writes_left)
+        append_next(writer, stream, 1 + random.below(wire::write_batch::max_chunks), random.below(300'000));
+      if (random.below(8) == 0 && writer.cancel(mark, stream)) sent.erase(mark);
     }
-    while (!out.empty()) append_next(out, link);
-    other_end end;
-    REQUIRE(end.take(link, 1 + random.below(100'000)));
-    CHECK(end.arrived.size() == sent.size());
-    for (const auto& each : end.arrived) {
-      const auto what = read(each);
-      CHECK(what.bytes == sent[what.id]);
+    while (!writer.empty()) append_next(writer, stream);
+    chunk_receiver receiver;
+    REQUIRE(receiver.feed(stream, 1 + random.below(100'000)));
+    CHECK(receiver.frames.size() == sent.size());
+    for (const auto& received : receiver.frames) {
+      const auto summary = summarize(received);
+      CHECK(summary.bytes == sent[summary.id]);
     }
   }
 }

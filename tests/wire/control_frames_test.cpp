@@ -1,4 +1,4 @@
-// The short frames beside calls arrive as they were said.
+// Tests of encoding and decoding control frames: cancel, ping, pong, go-away and load queries.
 #include "wire/control_frames.hpp"
 
 #include <string>
@@ -9,58 +9,62 @@
 
 using namespace troupe;
 using namespace troupe::wire;
-using test::arrived;
-using test::arrived_as;
+using test::round_trip;
+using test::round_trip_frame;
 
-TEST_CASE("cancels, pings and pongs arrive as they were said") {
-  const auto given_up = arrived_as(cancel{{~std::uint64_t{0}}});
-  REQUIRE(given_up->kind() == frame_kind::cancel);
-  CHECK(read_cancel(*given_up).attempt.value == ~std::uint64_t{0});
-  const auto asked = arrived_as(ping{7});
-  REQUIRE(asked->kind() == frame_kind::ping);
-  CHECK(read_ping(*asked).number == 7);
-  const auto answered = arrived_as(pong{8});
-  REQUIRE(answered->kind() == frame_kind::pong);
-  CHECK(read_pong(*answered).number == 8);
+TEST_CASE("cancellations and keep-alive frames survive a round trip") {
+  const auto cancel_frame = round_trip_frame(cancel{{~std::uint64_t{0}}});
+  REQUIRE(cancel_frame->kind() == frame_kind::cancel);
+  CHECK(read_cancel(*cancel_frame).attempt.value == ~std::uint64_t{0});
+  const auto ping_frame = round_trip_frame(ping{7});
+  REQUIRE(ping_frame->kind() == frame_kind::ping);
+  CHECK(read_ping(*ping_frame).number == 7);
+  const auto pong_frame = round_trip_frame(pong{8});
+  REQUIRE(pong_frame->kind() == frame_kind::pong);
+  CHECK(read_pong(*pong_frame).number == 8);
 }
 
-TEST_CASE("a farewell says why, and not for longer than a line of a log") {
-  const auto brief = arrived_as(go_away{"it stops"});
-  REQUIRE(brief->kind() == frame_kind::go_away);
-  CHECK(read_go_away(*brief)->why == "it stops");
-  const std::string endless(100'000, 'x');
-  CHECK(read_go_away(*arrived_as(go_away{endless}))->why.size() == 1024);
+TEST_CASE("a go-away frame carries a reason that is truncated to 1024 bytes") {
+  const auto notice = round_trip_frame(go_away{"it stops"});
+  REQUIRE(notice->kind() == frame_kind::go_away);
+  CHECK(read_go_away(*notice)->reason == "it stops");
+  const std::string long_reason(100'000, 'x');
+  CHECK(read_go_away(*round_trip_frame(go_away{long_reason}))->reason.size() == 1024);
 }
 
-TEST_CASE("a load query names a service, and its answer tells the load") {
-  const auto asked = arrived_as(load_query{"shop.Cart"});
-  REQUIRE(asked->kind() == frame_kind::load_query);
-  CHECK(read_load_query(*asked)->service == "shop.Cart");
-  const auto told = arrived_as(load_answer{"shop.Cart", {.in_flight = 3, .limit = 7}});
-  REQUIRE(told->kind() == frame_kind::load_answer);
-  const auto heard = read_load_answer(*told);
-  REQUIRE(heard);
-  CHECK(heard->service == "shop.Cart");
-  CHECK(heard->load.in_flight == 3);
-  CHECK(heard->load.limit == 7);
+TEST_CASE("a load query names a service and its response carries the load report") {
+  const auto query = round_trip_frame(load_query{"shop.Cart"});
+  REQUIRE(query->kind() == frame_kind::load_query);
+  CHECK(read_load_query(*query)->service == "shop.Cart");
+  const auto response = round_trip_frame(load_response{"shop.Cart", {.in_flight = 3, .limit = 7}});
+  REQUIRE(response->kind() == frame_kind::load_response);
+  const auto decoded = read_load_response(*response);
+  REQUIRE(decoded);
+  CHECK(decoded->service == "shop.Cart");
+  CHECK(decoded->load.in_flight == 3);
+  CHECK(decoded->load.limit == 7);
 }
 
-TEST_CASE("texts that lead out of their frame are errors") {
-  const auto each_altered = [](capnp::MessageBuilder& message, auto read) {
+TEST_CASE("a string pointer that points outside its frame is an error") {
+  const auto check_corrupt_pointers = [](capnp::MessageBuilder& message, auto decodes) {
     const auto frame = copy_to_frame(message);
-    int refused = 0;
-    for (std::size_t place = 1; place < frame.words.size(); ++place) {
-      // A list pointer to bytes beyond the frame, wherever the text's pointer is.
-      const auto broken = open(test::altered(frame, place, 0x00000052'7ffffff1ull), frame_limits{});
-      if (!broken || (*broken)->kind() != open(frame, frame_limits{}).value()->kind()) continue;
-      refused += read(**broken) ? 0 : 1;
+    int rejected = 0;
+    for (std::size_t index = 1; index < frame.words.size(); ++index) {
+      // Overwrite one word of the frame with an out-of-bounds list pointer. The loop tries every word, so one
+      // iteration hits the pointer to the string.
+      const auto corrupt = open(test::replace_word(frame, index, 0x00000052'7ffffff1ull), frame_limits{});
+      if (!corrupt || (*corrupt)->kind() != open(frame, frame_limits{}).value()->kind()) continue;
+      rejected += decodes(**corrupt) ? 0 : 1;
     }
-    CHECK(refused > 0);
+    CHECK(rejected > 0);
   };
-  control_frame_builder farewell(go_away{"it stops"});
-  each_altered(farewell, [](const message& from) { return static_cast<bool>(read_go_away(from)); });
+  control_frame_builder notice(go_away{"it stops"});
+  check_corrupt_pointers(notice,
+                         [](const message& source) { return static_cast<bool>(read_go_away(source)); });
   control_frame_builder query(load_query{"shop.Cart"});
-  each_altered(query, [](const message& from) { return static_cast<bool>(read_load_query(from)); });
-  control_frame_builder answer(load_answer{"shop.Cart", {}});
-  each_altered(answer, [](const message& from) { return static_cast<bool>(read_load_answer(from)); });
+  check_corrupt_pointers(query,
+                         [](const message& source) { return static_cast<bool>(read_load_query(source)); });
+  control_frame_builder response(load_response{"shop.Cart", {}});
+  check_corrupt_pointers(response,
+                         [](const message& source) { return static_cast<bool>(read_load_response(source)); });
 }

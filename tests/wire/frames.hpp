@@ -1,4 +1,4 @@
-// Frames for the tests of the codec: what was written, as the other side reads it.
+// Helpers for codec tests. They turn a message builder into the message that the receiver would see.
 #pragma once
 
 #include <cstddef>
@@ -17,34 +17,35 @@
 
 namespace troupe::wire::test {
 
-inline message_ptr arrived(capnp::MessageBuilder& what) {
-  auto read = open(copy_to_frame(what), frame_limits{});
-  REQUIRE(read);
-  return std::move(*read);
+inline message_ptr round_trip(capnp::MessageBuilder& builder) {
+  auto opened = open(copy_to_frame(builder), frame_limits{});
+  REQUIRE(opened);
+  return std::move(*opened);
 }
 
-/// Of anything that the codec can write.
-template <class What>
-message_ptr arrived_as(const What& what) {
-  control_frame_builder frame(what);
-  return arrived(frame);
+/// Encodes `payload` as a control frame, and returns the frame parsed as a receiver would parse it.
+template <class Payload>
+message_ptr round_trip_frame(const Payload& payload) {
+  control_frame_builder frame(payload);
+  return round_trip(frame);
 }
 
-/// What only a stranger writes: `fill` gets the frame's builder.
+/// Builds a frame by hand, so that a test can set values that the encoder never writes. Calls `fill` with the
+/// frame's Cap'n Proto builder, and returns the frame parsed as a receiver would parse it.
 template <class Fill>
-message_ptr forged(Fill&& fill) {
+message_ptr forge_message(Fill&& fill) {
   capnp::MallocMessageBuilder message;
   fill(message.initRoot<idl::Frame>());
-  return arrived(message);
+  return round_trip(message);
 }
 
-/// The frame with another word at `place`.
-inline frame altered(const frame& what, std::size_t place, std::uint64_t word) {
-  auto slab = std::make_shared_for_overwrite<capnp::word[]>(what.words.size());
-  std::memcpy(slab.get(), what.words.data(), what.words.size_bytes());
-  std::memcpy(reinterpret_cast<std::byte*>(slab.get() + place), &word, sizeof word);
+/// Returns a copy of `original` in which the word at `index` is replaced by `word`.
+inline frame replace_word(const frame& original, std::size_t index, std::uint64_t word) {
+  auto slab = std::make_shared_for_overwrite<capnp::word[]>(original.words.size());
+  std::memcpy(slab.get(), original.words.data(), original.words.size_bytes());
+  std::memcpy(reinterpret_cast<std::byte*>(slab.get() + index), &word, sizeof word);
   const capnp::word* first = slab.get();
-  return {std::move(slab), {first, what.words.size()}};
+  return {std::move(slab), {first, original.words.size()}};
 }
 
 }  // namespace troupe::wire::test

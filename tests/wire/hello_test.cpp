@@ -1,5 +1,5 @@
-// Introductions: what is said is what is read, whatever strangers say has bounds, and what two sides agree
-// on.
+// Tests of the handshake frames (the client's hello, and the server's welcome or rejection): round trips,
+// validation of untrusted fields, and the negotiation of version, cluster and features.
 #include "wire/hello.hpp"
 
 #include <string>
@@ -10,185 +10,195 @@
 
 using namespace troupe;
 using namespace troupe::wire;
-using test::arrived_as;
-using test::forged;
+using test::forge_message;
+using test::round_trip_frame;
 
 namespace {
 
-const identity somebody{{0x1234567890abcdefull}, {1'700'000'000'000'000}};
+const identity test_identity{{0x1234567890abcdefull}, {1'700'000'000'000'000}};
 
-hello sound() { return {.cluster = "shop", .from = somebody, .name = "cart-1"}; }
+hello valid_hello() { return {.cluster = "shop", .from = test_identity, .name = "cart-1"}; }
 
-bool says(const error& problem, const std::string& what) {
-  return problem.message.find(what) != std::string::npos;
+bool message_contains(const error& failure, const std::string& text) {
+  return failure.message.find(text) != std::string::npos;
 }
 
 }  // namespace
 
-TEST_CASE("a hello arrives as it was said") {
-  for (const auto spoken : {feature_set::all(), feature_set{feature::redirects}, feature_set{}}) {
-    auto said = sound();
-    said.features = spoken;
-    const auto heard = read_hello(*arrived_as(said));
-    REQUIRE(heard);
-    CHECK(heard->version == protocol_version);
-    CHECK(heard->cluster == said.cluster);
-    CHECK(heard->from == said.from);
-    CHECK(heard->name == said.name);
-    CHECK(heard->features == spoken);
+TEST_CASE("a hello survives a round trip") {
+  for (const auto features : {feature_set::all(), feature_set{feature::redirects}, feature_set{}}) {
+    auto sent = valid_hello();
+    sent.features = features;
+    const auto received = read_hello(*round_trip_frame(sent));
+    REQUIRE(received);
+    CHECK(received->version == protocol_version);
+    CHECK(received->cluster == sent.cluster);
+    CHECK(received->from == sent.from);
+    CHECK(received->name == sent.name);
+    CHECK(received->features == features);
   }
 }
 
-TEST_CASE("a welcome arrives as it was said") {
-  auto own = sound();
-  own.features = feature_set::all().without(feature::load_queries);
-  const auto heard = read_welcome(*arrived_as(welcome_of(own)));
-  REQUIRE(heard);
-  CHECK(heard->version == own.version);
-  CHECK(heard->from == own.from);
-  CHECK(heard->name == own.name);
-  CHECK(heard->features == own.features);
+TEST_CASE("a welcome survives a round trip") {
+  auto local = valid_hello();
+  local.features = feature_set::all().without(feature::load_queries);
+  const auto received = read_welcome(*round_trip_frame(make_welcome(local)));
+  REQUIRE(received);
+  CHECK(received->version == local.version);
+  CHECK(received->from == local.from);
+  CHECK(received->name == local.name);
+  CHECK(received->features == local.features);
 }
 
-TEST_CASE("a refusal is the error that it tells") {
-  const auto heard = read_welcome(*arrived_as(refusal{{code::permission_denied, "another cluster"}}));
-  REQUIRE_FALSE(heard);
-  CHECK(heard.error() == error{code::permission_denied, "another cluster"});
+TEST_CASE("a rejection is decoded as the error that it carries") {
+  const auto received =
+      read_welcome(*round_trip_frame(rejection{{code::permission_denied, "another cluster"}}));
+  REQUIRE_FALSE(received);
+  CHECK(received.error() == error{code::permission_denied, "another cluster"});
 }
 
-TEST_CASE("a refusal with a code that is none, or that is no refusal, and a long text, is still one") {
+TEST_CASE("a rejection with an invalid code becomes unknown and its long message is truncated") {
   for (const std::uint16_t number : {std::uint16_t{0}, std::uint16_t{17}, std::uint16_t{65535}}) {
-    const auto heard = read_welcome(*forged([&](auto frame) {
+    const auto received = read_welcome(*forge_message([&](auto frame) {
       frame.initRejection().setCode(number);
       frame.getRejection().setMessage(std::string(100'000, 'x'));
     }));
-    REQUIRE_FALSE(heard);
-    CHECK(heard.error().code == code::unknown);
-    CHECK(heard.error().message.size() == 1024);
+    REQUIRE_FALSE(received);
+    CHECK(received.error().code == code::unknown);
+    CHECK(received.error().message.size() == 1024);
   }
 }
 
-TEST_CASE("who says nothing of features speaks those that there were before anybody did") {
-  const auto caller = read_hello(*forged([](auto frame) {
+TEST_CASE("a peer that lists no features is assumed to support the baseline features") {
+  const auto caller = read_hello(*forge_message([](auto frame) {
     frame.initHello().setVersion(protocol_version);
     frame.getHello().getFrom().setNode(1);
     frame.getHello().setName("old");
   }));
   REQUIRE(caller);
   CHECK(caller->features == feature_set::baseline());
-  const auto answer = read_welcome(*forged([](auto frame) {
+  const auto response = read_welcome(*forge_message([](auto frame) {
     frame.initWelcome().setVersion(protocol_version);
     frame.getWelcome().getFrom().setNode(1);
     frame.getWelcome().setName("old");
   }));
-  REQUIRE(answer);
-  CHECK(answer->features == feature_set::baseline());
+  REQUIRE(response);
+  CHECK(response->features == feature_set::baseline());
 }
 
-TEST_CASE("features that this release does not know, and the same ones again, are ignored") {
-  const auto heard = read_hello(*forged([](auto frame) {
-    auto said = frame.initHello();
-    said.setVersion(protocol_version);
-    said.getFrom().setNode(1);
-    said.setName("new");
-    auto list = said.initFeatures(5);
+TEST_CASE("unknown and duplicate features are ignored") {
+  const auto received = read_hello(*forge_message([](auto frame) {
+    auto builder = frame.initHello();
+    builder.setVersion(protocol_version);
+    builder.getFrom().setNode(1);
+    builder.setName("new");
+    auto list = builder.initFeatures(5);
     list.set(0, static_cast<idl::Feature>(feature_count));
     list.set(1, static_cast<idl::Feature>(64));
     list.set(2, static_cast<idl::Feature>(65535));
     list.set(3, idl::Feature::REDIRECTS);
     list.set(4, idl::Feature::REDIRECTS);
   }));
-  REQUIRE(heard);
-  CHECK(heard->features == feature_set{feature::redirects});
+  REQUIRE(received);
+  CHECK(received->features == feature_set{feature::redirects});
 }
 
-TEST_CASE("of another version nothing but that is read") {
-  const auto heard = read_hello(*forged([](auto frame) {
-    auto said = frame.initHello();
-    said.setVersion(99);
-    said.setName(std::string(1000, 'x'));
+TEST_CASE("only the version is decoded from a handshake frame of another protocol version") {
+  const auto received = read_hello(*forge_message([](auto frame) {
+    auto builder = frame.initHello();
+    builder.setVersion(99);
+    builder.setName(std::string(1000, 'x'));
   }));
-  REQUIRE(heard);
-  CHECK(heard->version == 99);
-  CHECK(heard->name.empty());
-  const auto answer = read_welcome(*forged([](auto frame) { frame.initWelcome().setVersion(3); }));
-  REQUIRE(answer);
-  CHECK(answer->version == 3);
+  REQUIRE(received);
+  CHECK(received->version == 99);
+  CHECK(received->name.empty());
+  const auto response = read_welcome(*forge_message([](auto frame) { frame.initWelcome().setVersion(3); }));
+  REQUIRE(response);
+  CHECK(response->version == 3);
 }
 
-TEST_CASE("names that are none are refused with what a name is") {
+TEST_CASE("an invalid name is rejected with an error that describes valid names") {
   for (const auto& name : {std::string(65, 'n'), std::string("zero\0within", 11), std::string("a\nb"),
                            std::string(".."), std::string("-x"), std::string("\x1b[2J")}) {
-    auto said = sound();
-    said.cluster = name;
-    CHECK(says(read_hello(*arrived_as(said)).error(), "a cluster's name is not 1 to 64 characters of A-Z"));
-    said = sound();
-    said.name = name;
-    CHECK(says(read_hello(*arrived_as(said)).error(), "a node's name is not 1 to 64"));
-    CHECK(says(read_welcome(*arrived_as(welcome_of(said))).error(), "a node's name is not 1 to 64"));
+    auto sent = valid_hello();
+    sent.cluster = name;
+    CHECK(message_contains(read_hello(*round_trip_frame(sent)).error(),
+                           "the cluster name must consist of 1 to 64 characters from A-Z"));
+    sent = valid_hello();
+    sent.name = name;
+    CHECK(message_contains(read_hello(*round_trip_frame(sent)).error(),
+                           "the node name must consist of 1 to 64"));
+    CHECK(message_contains(read_welcome(*round_trip_frame(make_welcome(sent))).error(),
+                           "the node name must consist of 1 to 64"));
   }
-  auto said = sound();
-  said.name.clear();
-  CHECK(says(read_hello(*arrived_as(said)).error(), "a node's name is not 1 to 64"));
+  auto sent = valid_hello();
+  sent.name.clear();
+  CHECK(
+      message_contains(read_hello(*round_trip_frame(sent)).error(), "the node name must consist of 1 to 64"));
 }
 
-TEST_CASE("an introduction is somebody's") {
-  auto said = sound();
-  said.from.node = {};
-  CHECK(says(read_hello(*arrived_as(said)).error(), "a hello from nobody"));
-  CHECK(says(read_welcome(*arrived_as(welcome_of(said))).error(), "a welcome from nobody"));
+TEST_CASE("a hello or welcome without a node id is rejected") {
+  auto sent = valid_hello();
+  sent.from.node = {};
+  CHECK(
+      message_contains(read_hello(*round_trip_frame(sent)).error(), "the handshake request has no node id"));
+  CHECK(message_contains(read_welcome(*round_trip_frame(make_welcome(sent))).error(),
+                         "the handshake response has no node id"));
 }
 
-TEST_CASE("a frame of another kind is no introduction") {
-  const auto ping = forged([](auto frame) { frame.setPing(1); });
+TEST_CASE("a frame of another kind is not accepted as a hello or welcome") {
+  const auto ping = forge_message([](auto frame) { frame.setPing(1); });
   REQUIRE_FALSE(read_hello(*ping));
-  CHECK(read_hello(*ping).error() == error{code::invalid_argument, "the peer did not begin with a hello"});
-  CHECK(says(read_welcome(*ping).error(), "the peer did not answer hello with welcome"));
-  CHECK_FALSE(read_welcome(*arrived_as(sound())));
+  CHECK(read_hello(*ping).error() ==
+        error{code::invalid_argument, "the peer did not begin with a hello (the first handshake message)"});
+  CHECK(message_contains(read_welcome(*ping).error(), "the peer's first frame is not a handshake response"));
+  CHECK_FALSE(read_welcome(*round_trip_frame(valid_hello())));
 }
 
-TEST_CASE("both sides agree on the same features") {
-  auto caller = sound();
-  auto own = sound();
-  own.name = "cart-2";
+TEST_CASE("both sides negotiate the same features") {
+  auto caller = valid_hello();
+  auto local = valid_hello();
+  local.name = "cart-2";
   caller.features = {feature::load_queries, feature::sync_pings};
-  own.features = {feature::load_queries, feature::redirects};
-  const auto here = agree(caller, own);
-  const auto there = agree(welcome_of(own), caller);
-  REQUIRE(here);
-  REQUIRE(there);
-  CHECK(*here == *there);
-  CHECK(*here == feature_set{feature::load_queries});
+  local.features = {feature::load_queries, feature::redirects};
+  const auto server_features = negotiate(caller, local);
+  const auto client_features = negotiate(make_welcome(local), caller);
+  REQUIRE(server_features);
+  REQUIRE(client_features);
+  CHECK(*server_features == *client_features);
+  CHECK(*server_features == feature_set{feature::load_queries});
 }
 
-TEST_CASE("another version is refused with both, and with who is to follow") {
-  auto caller = sound();
-  auto own = sound();
-  own.name = "cart-2";
+TEST_CASE("a version mismatch is rejected with both versions and the node to upgrade") {
+  auto caller = valid_hello();
+  auto local = valid_hello();
+  local.name = "cart-2";
   caller.version = protocol_version + 1;
-  const auto newer = agree(caller, own);
+  const auto newer = negotiate(caller, local);
   REQUIRE_FALSE(newer);
   CHECK(newer.error().code == code::failed_precondition);
   CHECK(newer.error().message ==
-        "node cart-2 speaks protocol version 2, the calling node version 3: bring node cart-2 to the release "
-        "of the calling node");
+        "node cart-2 uses protocol version 2, but the calling node uses version 3; upgrade node cart-2 to "
+        "the release of the calling node");
   caller.version = 1;
-  CHECK(says(agree(caller, own).error(),
-             "the calling node version 1: bring the calling node to the release of node cart-2"));
-  own.version = protocol_version + 1;
-  const auto answer = agree(welcome_of(own), sound());
-  REQUIRE_FALSE(answer);
-  CHECK(answer.error().code == code::failed_precondition);
-  CHECK(answer.error().message ==
-        "the node that answers speaks protocol version 3, node cart-1 version 2: bring node cart-1 to the "
-        "release of the node that answers");
+  CHECK(message_contains(
+      negotiate(caller, local).error(),
+      "the calling node uses version 1; upgrade the calling node to the release of node cart-2"));
+  local.version = protocol_version + 1;
+  const auto response = negotiate(make_welcome(local), valid_hello());
+  REQUIRE_FALSE(response);
+  CHECK(response.error().code == code::failed_precondition);
+  CHECK(response.error().message ==
+        "the remote node uses protocol version 3, but node cart-1 uses version 2; upgrade node cart-1 to the "
+        "release of the remote node");
 }
 
-TEST_CASE("another cluster is refused with both names") {
-  auto caller = sound();
+TEST_CASE("a cluster mismatch is rejected with both cluster names") {
+  auto caller = valid_hello();
   caller.cluster = "elsewhere";
-  const auto refused = agree(caller, sound());
-  REQUIRE_FALSE(refused);
-  CHECK(refused.error().code == code::permission_denied);
-  CHECK(says(refused.error(), "belongs to cluster 'shop', the caller to 'elsewhere'"));
+  const auto rejected = negotiate(caller, valid_hello());
+  REQUIRE_FALSE(rejected);
+  CHECK(rejected.error().code == code::permission_denied);
+  CHECK(
+      message_contains(rejected.error(), "belongs to cluster 'shop', but the caller belongs to 'elsewhere'"));
 }

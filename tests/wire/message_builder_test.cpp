@@ -1,4 +1,5 @@
-// What messages are built in: zeroed, whatever their length and whatever was there before.
+// Tests of `message_builder`. Its memory must be zeroed for every message size, even if that memory is
+// reused.
 #include <algorithm>
 #include <array>
 #include <cstring>
@@ -13,7 +14,7 @@ using namespace troupe;
 
 namespace {
 
-struct envelope {
+struct builder_fixture {
   std::array<capnp::word, 24> scratch{};
   wire::message_builder message{kj::arrayPtr(scratch.data(), scratch.size())};
 };
@@ -25,44 +26,45 @@ capnp::Data::Builder body_of(wire::message_builder& message, std::size_t bytes) 
 
 }  // namespace
 
-TEST_CASE("results that a handler does not write to are zero, short and long ones") {
+TEST_CASE("results that a handler does not write are zero at every size") {
   for (const std::size_t bytes : {std::size_t{8}, std::size_t{100}, std::size_t{70'000}, std::size_t{3} << 20,
                                   std::size_t{5} << 20, (std::size_t{16} << 20) + 1}) {
     CAPTURE(bytes);
-    for (int again = 0; again < 2; ++again) {
-      envelope made;
-      auto body = body_of(made.message, bytes);
+    for (int round = 0; round < 2; ++round) {
+      builder_fixture fixture;
+      auto body = body_of(fixture.message, bytes);
       REQUIRE(body.size() == bytes);
-      CHECK(std::all_of(body.begin(), body.end(), [](kj::byte each) { return each == 0; }));
+      CHECK(std::all_of(body.begin(), body.end(), [](kj::byte value) { return value == 0; }));
       std::memset(body.begin(), 0xff, body.size());
     }
   }
 }
 
-TEST_CASE("a short message takes its envelope's room alone") {
-  envelope made;
-  body_of(made.message, 64);
-  const auto segments = made.message.getSegmentsForOutput();
+TEST_CASE("a small message uses only the inline buffer") {
+  builder_fixture fixture;
+  body_of(fixture.message, 64);
+  const auto segments = fixture.message.getSegmentsForOutput();
   REQUIRE(segments.size() == 1);
-  CHECK(segments[0].begin() == made.scratch.data());
+  CHECK(segments[0].begin() == fixture.scratch.data());
 }
 
-TEST_CASE("a message that is made bit by bit arrives whole, and in few pieces") {
+TEST_CASE("a message that grows incrementally is intact and has few segments") {
   constexpr capnp::uint items = 60'000;
-  envelope made;
+  builder_fixture fixture;
   auto list =
-      made.message.initRoot<wire::idl::Frame>().initReply().getResults().initAs<capnp::List<capnp::Data>>(
+      fixture.message.initRoot<wire::idl::Frame>().initReply().getResults().initAs<capnp::List<capnp::Data>>(
           items);
   for (capnp::uint i = 0; i < items; ++i)
     std::memset(list.init(i, 200).begin(), static_cast<int>(i % 251), 200);
-  CHECK(made.message.getSegmentsForOutput().size() < 50);
-  const auto flat = capnp::messageToFlatArray(made.message);
+  CHECK(fixture.message.getSegmentsForOutput().size() < 50);
+  const auto flat = capnp::messageToFlatArray(fixture.message);
   capnp::FlatArrayMessageReader reader(flat, {.traversalLimitInWords = 1 << 27});
-  const auto read =
+  const auto decoded =
       reader.getRoot<wire::idl::Frame>().getReply().getResults().getAs<capnp::List<capnp::Data>>();
-  REQUIRE(read.size() == items);
+  REQUIRE(decoded.size() == items);
   for (capnp::uint i = 0; i < items; ++i) {
-    const auto each = read[i];
-    if (each.size() != 200 || each[0] != i % 251 || each[199] != i % 251) FAIL("item ", i, " is another one");
+    const auto item = decoded[i];
+    if (item.size() != 200 || item[0] != i % 251 || item[199] != i % 251)
+      FAIL("item ", i, " has the wrong contents");
   }
 }

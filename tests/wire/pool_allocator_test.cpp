@@ -9,51 +9,51 @@
 
 #include <troupe/detail/wire/pool_allocator.hpp>
 
-using troupe::wire::recycled;
-using troupe::wire::recycling_allocator;
-using troupe::wire::spare_memory;
+using troupe::wire::block_pool;
+using troupe::wire::pool_allocated;
+using troupe::wire::pool_allocator;
 
 namespace {
 
-struct note : recycled {
+struct pooled_object : pool_allocated {
   std::size_t words[8] = {};
 };
 
 }  // namespace
 
-TEST_CASE("objects that live at once never share their memory, however many were freed before") {
+TEST_CASE("live objects never share memory even after many were freed") {
   for (int round = 0; round < 3; ++round) {
-    std::vector<std::unique_ptr<note>> alive;
-    std::set<const note*> places;
-    for (std::size_t i = 0; i < 2000; ++i) {  // more than a thread keeps
-      alive.push_back(std::make_unique<note>());
+    std::vector<std::unique_ptr<pooled_object>> alive;
+    std::set<const pooled_object*> addresses;
+    for (std::size_t i = 0; i < 2000; ++i) {  // More objects than a thread's pool can hold.
+      alive.push_back(std::make_unique<pooled_object>());
       alive.back()->words[0] = i;
-      places.insert(alive.back().get());
+      addresses.insert(alive.back().get());
     }
-    CHECK(places.size() == alive.size());
+    CHECK(addresses.size() == alive.size());
     for (std::size_t i = 0; i < alive.size(); ++i) CHECK(alive[i]->words[0] == i);
   }
 }
 
-TEST_CASE("an object may be freed by another thread, and after its own has ended") {
-  std::vector<std::unique_ptr<note>> made;
+TEST_CASE("an object can be freed by another thread after the allocating thread has exited") {
+  std::vector<std::unique_ptr<pooled_object>> objects;
   std::thread([&] {
-    for (int i = 0; i < 100; ++i) made.push_back(std::make_unique<note>());
+    for (int i = 0; i < 100; ++i) objects.push_back(std::make_unique<pooled_object>());
   }).join();
-  std::thread([&] { made.resize(50); }).join();
-  made.clear();
+  std::thread([&] { objects.resize(50); }).join();
+  objects.clear();
 }
 
-TEST_CASE("memory is as large as was asked for, whatever the size, and whoever asked for it before") {
+TEST_CASE("a new or reused block has at least the requested size") {
   for (int round = 0; round < 2; ++round)
     for (std::size_t size = 1; size < 3000; ++size) {
-      auto* const piece = static_cast<unsigned char*>(spare_memory::take(size));
-      std::fill_n(piece, size, static_cast<unsigned char>(size));
-      CHECK(piece[size - 1] == static_cast<unsigned char>(size));
-      spare_memory::give(piece, size);
+      auto* const block = static_cast<unsigned char*>(block_pool::allocate(size));
+      std::fill_n(block, size, static_cast<unsigned char>(size));
+      CHECK(block[size - 1] == static_cast<unsigned char>(size));
+      block_pool::deallocate(block, size);
     }
-  std::list<int, recycling_allocator<int>> numbers = {1, 2, 3};
+  std::list<int, pool_allocator<int>> numbers = {1, 2, 3};
   numbers.pop_front();
   numbers.push_back(4);
-  CHECK(numbers == std::list<int, recycling_allocator<int>>{2, 3, 4});
+  CHECK(numbers == std::list<int, pool_allocator<int>>{2, 3, 4});
 }

@@ -1,4 +1,4 @@
-// Items and credits, as the other side reads them.
+// Tests of encoding and decoding stream items, flow-control credits and sync messages.
 #include <cstddef>
 #include <vector>
 
@@ -13,58 +13,59 @@
 using namespace troupe;
 using namespace troupe::wire::test;
 
-TEST_CASE("an item says which attempt it is of, and holds anything") {
+TEST_CASE("an item carries its attempt id and content of any type") {
   wire::item_envelope item(attempt_id{7});
   item.content().setAs<capnp::Text>("now");
-  const auto message = arrived(item.message());
+  const auto message = round_trip(item.message());
   REQUIRE(message->kind() == wire::frame_kind::item);
-  const auto said = wire::read_item(*message);
-  REQUIRE(said);
-  CHECK(said->of == attempt_id{7});
-  CHECK(said->content.getAs<capnp::Text>() == "now");
+  const auto decoded = wire::read_item(*message);
+  REQUIRE(decoded);
+  CHECK(decoded->attempt == attempt_id{7});
+  CHECK(decoded->content.getAs<capnp::Text>() == "now");
 }
 
-TEST_CASE("a long item is built in its frame, where its length was foreseen") {
-  for (const std::size_t foreseen : {0, 100, 1100, 2000, 5000}) {
-    CAPTURE(foreseen);
-    wire::item_envelope item(attempt_id{7}, foreseen);
+TEST_CASE("a large item is built directly in its frame if its expected size is large enough") {
+  for (const std::size_t expected_words : {0, 100, 1100, 2000, 5000}) {
+    CAPTURE(expected_words);
+    wire::item_envelope item(attempt_id{7}, expected_words);
     auto bytes = item.content().initAs<capnp::Data>(10'000);
     bytes[9999] = 'x';
     const auto words = wire::message_words(item.message());
     auto frame = item.take_frame();
-    CHECK(frame.empty() == (foreseen < 1300));
+    CHECK(frame.empty() == (expected_words < 1300));
     if (frame.empty()) continue;
     CHECK(frame.size() == wire::header_bytes + words * sizeof(capnp::word));
-    const auto read = wire::open(wire::frames_in(frame).at(0), {});
-    REQUIRE(read);
-    const auto said = wire::read_item(**read);
-    CHECK(said->of == attempt_id{7});
-    CHECK(said->content.getAs<capnp::Data>()[9999] == 'x');
+    const auto opened = wire::open(wire::frames_in(frame).at(0), {});
+    REQUIRE(opened);
+    const auto decoded = wire::read_item(**opened);
+    CHECK(decoded->attempt == attempt_id{7});
+    CHECK(decoded->content.getAs<capnp::Data>()[9999] == 'x');
   }
 }
 
-TEST_CASE("a credit says how much was read") {
-  const auto message = arrived_as(wire::credit{attempt_id{7}, 4096});
+TEST_CASE("a credit frame carries the attempt id and a byte count") {
+  const auto message = round_trip_frame(wire::credit{attempt_id{7}, 4096});
   REQUIRE(message->kind() == wire::frame_kind::credit);
-  const auto said = wire::read_credit(*message);
-  REQUIRE(said);
-  CHECK(said->of == attempt_id{7});
-  CHECK(said->bytes == 4096);
+  const auto decoded = wire::read_credit(*message);
+  REQUIRE(decoded);
+  CHECK(decoded->attempt == attempt_id{7});
+  CHECK(decoded->bytes == 4096);
 }
 
-TEST_CASE("a reply says whether it opens a stream, and with what credit") {
+TEST_CASE("a reply indicates whether it opens a stream and carries the initial credit") {
   for (const bool opens : {false, true}) {
     wire::reply_envelope reply;
     if (opens) reply.open_stream(1000);
-    const auto message = arrived(reply.message());
-    const auto said = wire::read_reply(*message);
-    CHECK(said->opens == opens);
-    CHECK(said->stream_credit ==
-          (opens ? 1000 : streaming::stream_window::first));  // as of releases that say nothing
+    const auto message = round_trip(reply.message());
+    const auto decoded = wire::read_reply(*message);
+    CHECK(decoded->opens_stream == opens);
+    // A reply that sets no flow-control credit, such as one from an older release, implies the default window
+    // size.
+    CHECK(decoded->stream_credit == (opens ? 1000 : streaming::stream_window::default_initial_size));
   }
 }
 
-TEST_CASE("a sync's message travels in one segment, however long it is") {
+TEST_CASE("a sync message of any size is encoded in one segment") {
   for (const std::size_t size : {0, 1, 8, 1000, 256 << 10}) {
     CAPTURE(size);
     std::vector<std::byte> bytes(size);
@@ -72,19 +73,19 @@ TEST_CASE("a sync's message travels in one segment, however long it is") {
     wire::sync_frame frame(bytes);
     capnp::MessageBuilder& message = frame;
     CHECK(message.getSegmentsForOutput().size() == 1);
-    const auto read = arrived(message);
-    REQUIRE(read->kind() == wire::frame_kind::item);
-    const auto heard = wire::read_sync(*read);
-    REQUIRE(heard);
-    CHECK(std::vector(heard->begin(), heard->end()) == bytes);
+    const auto opened = round_trip(message);
+    REQUIRE(opened->kind() == wire::frame_kind::item);
+    const auto decoded = wire::read_sync(*opened);
+    REQUIRE(decoded);
+    CHECK(std::vector(decoded->begin(), decoded->end()) == bytes);
   }
 }
 
-TEST_CASE("an item of a call is no sync's message, and neither is nonsense") {
+TEST_CASE("a stream item or an item of the wrong type is not accepted as a sync message") {
   wire::item_envelope item(attempt_id{7});
   item.content().setAs<capnp::Text>("now");
-  CHECK_FALSE(wire::read_sync(*arrived(item.message())));
-  wire::item_envelope other(attempt_id{0});
-  (void)other.content().initAs<wire::idl::Credit>();
-  CHECK_FALSE(wire::read_sync(*arrived(other.message())));
+  CHECK_FALSE(wire::read_sync(*round_trip(item.message())));
+  wire::item_envelope wrong_type(attempt_id{0});
+  (void)wrong_type.content().initAs<wire::idl::Credit>();
+  CHECK_FALSE(wire::read_sync(*round_trip(wrong_type.message())));
 }

@@ -1,5 +1,6 @@
-// Message validation: a message that expands beyond its size is found, and every other one reads without
-// limit.
+// Tests of message validation against amplification attacks. Validation must detect a message that expands
+// beyond its wire size when it is read. Every other message must be safe to read without Cap'n Proto's
+// traversal limit.
 #include <cstdint>
 #include <cstring>
 #include <string>
@@ -23,7 +24,8 @@ namespace {
 
 using text_list = capnp::List<capnp::Text>;
 
-/// Reads everything as a generic copy would, but through the traversal limit.
+/// Visits every object reachable from `pointer`, as a deep copy would, so that each one counts against Cap'n
+/// Proto's traversal limit.
 void traverse(capnp::AnyPointer::Reader pointer) {
   if (pointer.isStruct()) {
     for (const auto child : pointer.getAs<capnp::AnyStruct>().getPointerSection()) traverse(child);
@@ -35,7 +37,8 @@ void traverse(capnp::AnyPointer::Reader pointer) {
   }
 }
 
-/// Has every kind of pointer if the segments are small.
+/// Builds a message that contains every kind of Cap'n Proto pointer. Far (cross-segment) pointers occur only
+/// if `message` uses small segments.
 void fill_varied(capnp::MessageBuilder& message) {
   auto request = message.initRoot<wire::idl::Frame>().initRequest();
   request.setService("shop.Cart");
@@ -51,46 +54,46 @@ void fill_varied(capnp::MessageBuilder& message) {
 
 }  // namespace
 
-TEST_CASE("what Cap'n Proto builds is valid, however it is divided into segments") {
+TEST_CASE("a message built by Cap'n Proto is valid for any segment size") {
   for (const capnp::uint words : {1u, 3u, 8u, 32u, 1024u}) {
     capnp::MallocMessageBuilder message(words, capnp::AllocationStrategy::FIXED_SIZE);
     fill_varied(message);
-    CHECK(wire::test::arrived(message)->defect() == message_defect::none);
+    CHECK(wire::test::round_trip(message)->defect() == message_defect::none);
   }
 }
 
-TEST_CASE("a list of 200,000 texts can be fetched again for each of its elements") {
+TEST_CASE("a large list can be fetched once per element without reaching a traversal limit") {
   constexpr capnp::uint count = 200'000;
-  const auto message = wire::test::forged([](auto frame) {
+  const auto message = wire::test::forge_message([](auto frame) {
     auto texts = frame.initRequest().getParams().template initAs<text_list>(count);
     for (capnp::uint i = 0; i < count; ++i) texts.set(i, "x");
   });
-  const auto params = wire::head_of(*message).params;
+  const auto params = wire::read_request_head(*message).params;
   std::size_t bytes = 0;
   for (capnp::uint i = 0; i < count; ++i) bytes += params.getAs<text_list>()[i].size();
   CHECK(bytes == count);
 }
 
-TEST_CASE("aliased pointers are a defect, and the message cannot be copied") {
+TEST_CASE("a message with aliased pointers is flagged and cannot be copied") {
   capnp::MallocMessageBuilder builder(8192);
   wire::test::fill_aliased(builder.initRoot<wire::idl::Frame>().initItem().getContent());
-  const auto message = wire::test::arrived(builder);
+  const auto message = wire::test::round_trip(builder);
   CHECK(message->defect() == message_defect::aliased);
   const auto item = wire::read_item(*message);
   REQUIRE(item);
   capnp::MallocMessageBuilder copy;
   const auto copied =
-      wire::catching_kj("an item", [&] { copy.getRoot<capnp::AnyPointer>().set(item->content); });
+      wire::catch_kj_errors("an item", [&] { copy.getRoot<capnp::AnyPointer>().set(item->content); });
   REQUIRE_FALSE(copied);
   CHECK(copied.error().message.find("aliased pointers") != std::string::npos);
 }
 
-TEST_CASE("a reply with aliased results is the failure of its own call") {
+TEST_CASE("a reply with aliased results fails only its own call") {
   capnp::MallocMessageBuilder builder(8192);
   auto built = builder.initRoot<wire::idl::Frame>().initReply();
   built.setAttemptId(7);
   wire::test::fill_aliased(built.getResults());
-  const auto reply = wire::read_reply(*wire::test::arrived(builder));
+  const auto reply = wire::read_reply(*wire::test::round_trip(builder));
   REQUIRE(reply);
   CHECK(reply->attempt.value == 7);
   REQUIRE(reply->failed);
@@ -100,12 +103,12 @@ TEST_CASE("a reply with aliased results is the failure of its own call") {
 TEST_CASE("zero-sized list elements are limited by the size of the message") {
   for (const capnp::uint count : {4'000u, 1'000'000u}) {
     const auto expected =
-        count <= wire::free_empty_elements ? message_defect::none : message_defect::empty_elements;
-    const auto voids = wire::test::forged([&](auto frame) {
+        count <= wire::base_empty_element_budget ? message_defect::none : message_defect::empty_elements;
+    const auto voids = wire::test::forge_message([&](auto frame) {
       frame.initRequest().getParams().template initAs<capnp::List<capnp::Void>>(count);
     });
     CHECK(voids->defect() == expected);
-    const auto structs = wire::test::forged(
+    const auto structs = wire::test::forge_message(
         [&](auto frame) { frame.initRequest().getParams().initAsListOfAnyStruct(0, 0, count); });
     CHECK(structs->defect() == expected);
   }
@@ -121,10 +124,10 @@ TEST_CASE("aliasing is found at every depth that a reader can reach") {
     const auto frame = wire::copy_to_frame(builder);
     capnp::FlatArrayMessageReader reader(kj::arrayPtr(frame.words.data(), frame.words.size()),
                                          {.nestingLimit = max_nesting_depth});
-    const auto reached = wire::catching_kj("texts", [&] {
-      auto read = reader.getRoot<capnp::AnyPointer>();
-      for (int i = 0; i < depth; ++i) read = read.getAs<capnp::AnyStruct>().getPointerSection()[0];
-      (void)read.getAs<text_list>()[1];
+    const auto reached = wire::catch_kj_errors("texts", [&] {
+      auto cursor = reader.getRoot<capnp::AnyPointer>();
+      for (int i = 0; i < depth; ++i) cursor = cursor.getAs<capnp::AnyStruct>().getPointerSection()[0];
+      (void)cursor.getAs<text_list>()[1];
     });
     CAPTURE(depth);
     CHECK((wire::validate(frame.words, max_nesting_depth) == message_defect::aliased) ==
@@ -132,15 +135,15 @@ TEST_CASE("aliasing is found at every depth that a reader can reach") {
   }
 }
 
-TEST_CASE("a message with too many segments is rejected before they are indexed") {
+TEST_CASE("a message with too many segments is rejected before the segments are indexed") {
   const std::vector<std::uint64_t> table(4096, 0);
   auto frame = wire::frame{nullptr, {reinterpret_cast<const capnp::word*>(table.data()), table.size()}};
-  const auto opened = wire::open(wire::test::altered(frame, 0, wire::segments_max), {});
+  const auto opened = wire::open(wire::test::replace_word(frame, 0, wire::max_segments), {});
   REQUIRE_FALSE(opened);
   CHECK(opened.error().message.find("too many segments") != std::string::npos);
 }
 
-TEST_CASE("Cap'n Proto's own traversal limit agrees with validation about mutated messages") {
+TEST_CASE("a mutated message that passes validation stays within Cap'n Proto's traversal limit") {
   random_source random(5);
   int valid = 0, aliased = 0;
   for (int round = 0; round < 6000; ++round) {
@@ -148,24 +151,25 @@ TEST_CASE("Cap'n Proto's own traversal limit agrees with validation about mutate
     fill_varied(builder);
     auto frame = wire::copy_to_frame(builder);
     const auto size = static_cast<std::uint32_t>(frame.words.size());
-    const auto place = random.below(size);
+    const auto index = random.below(size);
     std::uint64_t word = 0;
-    std::memcpy(&word, &frame.words[round % 3 == 0 ? random.below(size) : place], sizeof word);
-    frame = wire::test::altered(frame, place, word ^ (std::uint64_t{1} << random.below(64)));
+    std::memcpy(&word, &frame.words[round % 3 == 0 ? random.below(size) : index], sizeof word);
+    frame = wire::test::replace_word(frame, index, word ^ (std::uint64_t{1} << random.below(64)));
     auto defect = message_defect::invalid_pointer;
-    (void)wire::catching_kj("mutated", [&] { defect = wire::validate(frame.words, 64); });
+    (void)wire::catch_kj_errors("mutated", [&] { defect = wire::validate(frame.words, 64); });
     aliased += defect == message_defect::aliased ? 1 : 0;
     if (defect != message_defect::none) continue;
     ++valid;
-    // Cap'n Proto counts a word for each zero-sized element. Looking up a pointer's type reads its landing
-    // pad.
-    const auto limit = std::uint64_t{size} * (3 + sizeof(capnp::word)) + wire::free_empty_elements;
-    const auto read = wire::catching_kj("mutated", [&] {
+    // The traversal limit must exceed the message size for two reasons. Cap'n Proto charges one word for each
+    // zero-sized list element. It also charges for a far (cross-segment) pointer's landing pad each time the
+    // pointer's type is queried.
+    const auto limit = std::uint64_t{size} * (3 + sizeof(capnp::word)) + wire::base_empty_element_budget;
+    const auto status = wire::catch_kj_errors("mutated", [&] {
       capnp::FlatArrayMessageReader reader(kj::arrayPtr(frame.words.data(), size), {limit, 64});
       traverse(reader.getRoot<capnp::AnyPointer>());
       CHECK(reader.getRoot<capnp::AnyPointer>().targetSize().wordCount <= size);
     });
-    if (!read) CHECK(read.error().message.find("expands") == std::string::npos);
+    if (!status) CHECK(status.error().message.find("expands") == std::string::npos);
   }
   CHECK(valid > 1000);
   CHECK(aliased > 10);

@@ -1,5 +1,5 @@
-# The benchmarks (TROUPE_BENCHMARKS): tools/bench configures, builds and runs them. Peers and libraries
-# that are not installed are left out; nothing else in the build needs them.
+# Benchmarks, enabled by TROUPE_BENCHMARKS. Use tools/bench to configure, build and run them. Benchmarks whose
+# optional dependencies are not installed are skipped; the rest of the build does not need those dependencies.
 add_custom_target(benchmarks)
 
 find_package(benchmark QUIET)
@@ -8,10 +8,11 @@ if(benchmark_FOUND)
   troupe_add_tool(encryption_bench SOURCES encryption_bench.cpp LINKS troupe_security benchmark::benchmark)
   add_dependencies(benchmarks routing_bench encryption_bench)
 else()
-  message(STATUS "routing_bench and encryption_bench are left out: libbenchmark-dev is not installed")
+  message(STATUS "Skipping routing_bench and encryption_bench: libbenchmark-dev is not installed")
 endif()
 
-# A schema, its replicas (the server of that name), and the program that starts and calls them.
+# Adds a benchmark that consists of the schema <name>.capnp, the replica bench_<name>_server, and the driver
+# bench_<name>, which starts the replicas and calls them.
 function(troupe_add_replica_benchmark name)
   add_library(${name}_idl STATIC)
   troupe_add_idl(${name}_idl ${name}.capnp)
@@ -24,7 +25,7 @@ function(troupe_add_replica_benchmark name)
   add_dependencies(benchmarks bench_${name})
 endfunction()
 
-# A program that starts the example hello and calls it.
+# Adds a benchmark that starts examples/hello and calls it.
 function(troupe_add_hello_benchmark name)
   troupe_add_tool(${name}
     SOURCES ${name}.cpp
@@ -35,7 +36,7 @@ function(troupe_add_hello_benchmark name)
   add_dependencies(benchmarks ${name})
 endfunction()
 
-# gRPC's side of a benchmark.
+# gRPC is optional, and is used only for comparison.
 find_package(PkgConfig QUIET)
 if(PkgConfig_FOUND)
   pkg_check_modules(GRPC QUIET IMPORTED_TARGET grpc++ protobuf)
@@ -45,11 +46,11 @@ find_program(GRPC_CPP_PLUGIN_EXECUTABLE grpc_cpp_plugin)
 if(GRPC_FOUND AND PROTOC_EXECUTABLE AND GRPC_CPP_PLUGIN_EXECUTABLE)
   set(TROUPE_GRPC ON)
 else()
-  message(STATUS "gRPC is left out of the benchmarks: not installed "
+  message(STATUS "Skipping the gRPC benchmarks: gRPC is not installed "
     "(libgrpc++-dev libprotobuf-dev protobuf-compiler protobuf-compiler-grpc)")
 endif()
 
-# A library of what `schema`, a .proto file of the same folder, declares.
+# Adds a library with the code generated from `schema`, a .proto file in the current source directory.
 function(troupe_add_grpc name schema)
   set(generated "${CMAKE_CURRENT_BINARY_DIR}/grpc")
   file(MAKE_DIRECTORY "${generated}")

@@ -1,6 +1,9 @@
-// What the choice of a replica costs among 10 to 10,000: the pick alone, a whole call's statistics (picked,
-// began, ended with a load report), the memory that a replica takes, and a call's way through the router core
-// (begin, answered) without any input or output. Google Benchmark.
+// Microbenchmarks of load balancing and routing (Google Benchmark), with up to 10,000 replicas:
+//
+// - `pick` measures only the choice of a replica.
+// - `whole_call` also updates the replica's statistics when the call starts and when its response arrives.
+// - `memory` measures heap usage per replica.
+// - `call` measures a call's path through the router's state machine, without any I/O.
 #include <memory>
 #include <string>
 #include <vector>
@@ -18,50 +21,50 @@ namespace {
 using namespace troupe;
 using balancing::policy_kind;
 
-constexpr duration between_calls = 2us;
+constexpr duration call_interval = 2us;
 constexpr duration service_time = 100us;
 
-/// A replica set where everybody is reachable, and known, and warm.
-class crowd {
+/// A replica set in which every replica is reachable, has latency statistics, and is past slow start.
+class replica_fixture {
  public:
-  crowd(std::uint32_t count, policy_kind kind) : policy_(balancing::make_policy(kind)) {
+  replica_fixture(std::uint32_t count, policy_kind kind) : policy_(balancing::make_policy(kind)) {
     for (std::uint32_t i = 0; i < count; ++i) {
-      balancing::replica_info facts;
-      facts.node = {i + 1};
-      replicas_.set(replicas_.add(facts), balancing::health_flag::unreachable, false);
+      balancing::replica_info info;
+      info.node = {i + 1};
+      replicas_.set_flag(replicas_.add(info), balancing::health_flag::unreachable, false);
     }
     for (std::uint32_t i = 0; i < 5 * count; ++i) {
-      balancing::pick_args what;
-      const balancing::replica_index next[] = {i % count};
-      what.subset = next;
-      const balancing::picked_replica picked = *replicas_.pick(*policy_, what, random_, now_);
-      replicas_.began(picked, now_);
+      balancing::pick_args args;
+      const balancing::replica_index subset[] = {i % count};
+      args.subset = subset;
+      const balancing::picked_replica picked = *replicas_.pick(*policy_, args, random_, now_);
+      replicas_.on_attempt_start(picked, now_);
       now_ += service_time;
-      end(picked, now_ - service_time);
+      end_attempt(picked, now_ - service_time);
     }
     now_ += 5s;
   }
 
-  enum class keys : bool { none, different };
-  balancing::picked_replica pick(keys with, std::uint32_t group = 0) {
-    now_ += between_calls;
-    balancing::pick_args what;
-    what.group = group;
-    if (with == keys::different) what.key = ++key_;
-    return *replicas_.pick(*policy_, what, random_, now_);
+  enum class keys : bool { none, distinct };
+  balancing::picked_replica pick(keys key_mode, std::uint32_t group = 0) {
+    now_ += call_interval;
+    balancing::pick_args args;
+    args.group = group;
+    if (key_mode == keys::distinct) args.key = ++key_;
+    return *replicas_.pick(*policy_, args, random_, now_);
   }
-  void begin(const balancing::picked_replica& picked) { replicas_.began(picked, now_); }
-  void end(const balancing::picked_replica& picked, time_point started) {
+  void start_attempt(const balancing::picked_replica& picked) { replicas_.on_attempt_start(picked, now_); }
+  void end_attempt(const balancing::picked_replica& picked, time_point started) {
     rpc::load_report load;
     load.in_flight = 1;
     load.workers = load.limit = 4;
     load.service_time = service_time;
-    balancing::attempt_result how;
-    how.group = picked.group;
-    how.started = started;
-    how.depth = picked.depth;
-    how.load = &load;
-    replicas_.ended(picked.replica, picked.generation, how, now_);
+    balancing::attempt_result attempt;
+    attempt.group = picked.group;
+    attempt.started = started;
+    attempt.depth = picked.depth;
+    attempt.load = &load;
+    replicas_.on_attempt_end(picked.replica, picked.generation, attempt, now_);
   }
   time_point now() const { return now_; }
 
@@ -74,84 +77,89 @@ class crowd {
   std::uint64_t key_ = 0;
 };
 
-std::uint32_t count_of(const benchmark::State& state) { return static_cast<std::uint32_t>(state.range(0)); }
-
-void pick(benchmark::State& state, policy_kind kind, crowd::keys with) {
-  crowd all(count_of(state), kind);
-  (void)all.pick(with);  // builds tables
-  for (auto each : state) benchmark::DoNotOptimize(all.pick(with));
+std::uint32_t replica_count(const benchmark::State& state) {
+  return static_cast<std::uint32_t>(state.range(0));
 }
 
-/// As many calls in flight as a busy router has: each round, one begins and the oldest ends.
-void whole_call(benchmark::State& state, policy_kind kind, crowd::keys with) {
-  struct sent {
-    balancing::picked_replica what;
-    time_point at;
+void pick(benchmark::State& state, policy_kind kind, replica_fixture::keys key_mode) {
+  replica_fixture replicas(replica_count(state), kind);
+  (void)replicas.pick(key_mode);  // The first pick builds the lookup tables.
+  for (auto _ : state) benchmark::DoNotOptimize(replicas.pick(key_mode));
+}
+
+/// Measures choosing a replica and updating its statistics, with 64 calls in flight as in a busy client. Each
+/// iteration completes the oldest call and starts a new one.
+void whole_call(benchmark::State& state, policy_kind kind, replica_fixture::keys key_mode) {
+  struct sent_call {
+    balancing::picked_replica picked;
+    time_point start_time;
   };
-  crowd all(count_of(state), kind);
-  std::vector<sent> under_way(64);
-  for (sent& each : under_way) {
-    each = {all.pick(with), all.now()};
-    all.begin(each.what);
+  replica_fixture replicas(replica_count(state), kind);
+  std::vector<sent_call> in_flight(64);
+  for (sent_call& slot : in_flight) {
+    slot = {replicas.pick(key_mode), replicas.now()};
+    replicas.start_attempt(slot.picked);
   }
   std::size_t oldest = 0;
-  for (auto each : state) {
-    sent& it = under_way[oldest];
-    all.end(it.what, it.at);
-    it = {all.pick(with), all.now()};
-    all.begin(it.what);
-    oldest = (oldest + 1) % under_way.size();
+  for (auto _ : state) {
+    sent_call& slot = in_flight[oldest];
+    replicas.end_attempt(slot.picked, slot.start_time);
+    slot = {replicas.pick(key_mode), replicas.now()};
+    replicas.start_attempt(slot.picked);
+    oldest = (oldest + 1) % in_flight.size();
   }
 }
 
 #define TROUPE_AMONG(bench, name, ...) \
   BENCHMARK_CAPTURE(bench, name, __VA_ARGS__)->RangeMultiplier(10)->Range(10, 10'000)
-TROUPE_AMONG(pick, dynamic_score, policy_kind::dynamic_score, crowd::keys::none);
-TROUPE_AMONG(pick, dynamic_score_keyed, policy_kind::dynamic_score, crowd::keys::different);
-TROUPE_AMONG(pick, consistent_hash, policy_kind::consistent_hash, crowd::keys::different);
-TROUPE_AMONG(pick, maglev, policy_kind::maglev, crowd::keys::different);
-TROUPE_AMONG(pick, least_loaded, policy_kind::least_loaded, crowd::keys::none);
-TROUPE_AMONG(pick, prequal, policy_kind::prequal, crowd::keys::none);
+TROUPE_AMONG(pick, dynamic_score, policy_kind::dynamic_score, replica_fixture::keys::none);
+TROUPE_AMONG(pick, dynamic_score_keyed, policy_kind::dynamic_score, replica_fixture::keys::distinct);
+TROUPE_AMONG(pick, consistent_hash, policy_kind::consistent_hash, replica_fixture::keys::distinct);
+TROUPE_AMONG(pick, maglev, policy_kind::maglev, replica_fixture::keys::distinct);
+TROUPE_AMONG(pick, least_loaded, policy_kind::least_loaded, replica_fixture::keys::none);
+TROUPE_AMONG(pick, prequal, policy_kind::prequal, replica_fixture::keys::none);
 TROUPE_AMONG(pick, by_load, policy_kind::by_load,
-             crowd::keys::none);  // a scan, as all that compare everybody
-TROUPE_AMONG(whole_call, dynamic_score, policy_kind::dynamic_score, crowd::keys::none);
-TROUPE_AMONG(whole_call, dynamic_score_keyed, policy_kind::dynamic_score, crowd::keys::different);
-TROUPE_AMONG(whole_call, consistent_hash, policy_kind::consistent_hash, crowd::keys::different);
-TROUPE_AMONG(whole_call, maglev, policy_kind::maglev, crowd::keys::different);
-TROUPE_AMONG(whole_call, least_loaded, policy_kind::least_loaded, crowd::keys::none);
+             replica_fixture::keys::none);  // This policy scans all replicas for every pick.
+TROUPE_AMONG(whole_call, dynamic_score, policy_kind::dynamic_score, replica_fixture::keys::none);
+TROUPE_AMONG(whole_call, dynamic_score_keyed, policy_kind::dynamic_score, replica_fixture::keys::distinct);
+TROUPE_AMONG(whole_call, consistent_hash, policy_kind::consistent_hash, replica_fixture::keys::distinct);
+TROUPE_AMONG(whole_call, maglev, policy_kind::maglev, replica_fixture::keys::distinct);
+TROUPE_AMONG(whole_call, least_loaded, policy_kind::least_loaded, replica_fixture::keys::none);
 #undef TROUPE_AMONG
 
 std::size_t heap_in_use() {
-  const auto all = mallinfo2();
-  return all.uordblks + all.hblkhd;
+  const auto heap = mallinfo2();
+  return heap.uordblks + heap.hblkhd;
 }
 
-/// What a set of `range(0)` replicas holds on the heap, for each of them, with `range(1)` method groups
-/// used.
+/// Measures the load balancer's heap bytes per replica, with `range(0)` replicas and separate statistics for
+/// `range(1)` groups of methods.
 void memory(benchmark::State& state) {
   double bytes = 0;
-  for (auto each : state) {
+  for (auto _ : state) {
     const std::size_t before = heap_in_use();
-    const auto all = std::make_unique<crowd>(count_of(state), policy_kind::dynamic_score);
-    for (std::uint32_t group = 0; group < state.range(1); ++group) (void)all->pick(crowd::keys::none, group);
+    const auto replicas = std::make_unique<replica_fixture>(replica_count(state), policy_kind::dynamic_score);
+    for (std::uint32_t group = 0; group < state.range(1); ++group)
+      (void)replicas->pick(replica_fixture::keys::none, group);
     bytes = static_cast<double>(heap_in_use() - before);
   }
   state.counters["bytes_per_replica"] = bytes / static_cast<double>(state.range(0));
 }
 BENCHMARK(memory)->ArgsProduct({{100, 1'000, 10'000}, {1, 4}})->Iterations(1)->Unit(benchmark::kMillisecond);
 
-/// `range(1)` calls are always in flight; the oldest is answered, a new one begins.
+/// Measures the router's CPU time per call, with `range(0)` replicas and `range(1)` calls in flight. Each
+/// iteration completes the oldest call and starts a new one.
 void call(benchmark::State& state) {
   time_point now{1000s};
   router::router_core core({}, {1}, "", 7, now);
-  router::actions out;
+  router::actions actions;
   const router::service_ref service = core.intern("bench.Service");
   for (std::uint64_t i = 0; i < static_cast<std::uint64_t>(state.range(0)); ++i) {
     router::node_view node;
     node.self = {{i + 10}, {1}};
     node.services.push_back({"bench.Service", 100});
-    core.node_changed(node, now, out);
-    core.link_up(node.self.node, now, out);
+    core.on_node_changed(node, now, actions);
+    core.on_link_up(node.self.node, now, actions);
   }
   rpc::load_report load;
   load.in_flight = 1;
@@ -159,25 +167,26 @@ void call(benchmark::State& state) {
   load.service_time = 50us;
   std::vector<attempt_id> in_flight(static_cast<std::size_t>(state.range(1)));
   std::size_t next = 0;
-  const auto round = [&] {
-    now += between_calls;
+  const auto step = [&] {
+    now += call_interval;
     if (in_flight[next])
-      core.answered(in_flight[next], {retry::attempt_outcome::responded, code::ok, {}, &load}, now, out);
-    out.clear();
+      core.on_response(in_flight[next], {retry::attempt_outcome::responded, code::ok, {}, &load}, now,
+                       actions);
+    actions.clear();
     core.begin({.service = service,
                 .traits = {.idempotency = rpc::idempotency::idempotent},
                 .deadline = now + 1s,
                 .affinity = {},
                 .pinned_node = {}},
-               now, out);
-    for (const auto& each : out)
-      if (const auto* sent = std::get_if<router::send_attempt>(&each)) in_flight[next] = sent->attempt;
+               now, actions);
+    for (const auto& action : actions)
+      if (const auto* sent = std::get_if<router::send_attempt>(&action)) in_flight[next] = sent->attempt;
     next = (next + 1) % in_flight.size();
-    if (core.next_deadline() <= now) core.tick(now, out);
-    out.clear();
+    if (core.next_deadline() <= now) core.tick(now, actions);
+    actions.clear();
   };
-  for (int i = 0; i < 100'000; ++i) round();
-  for (auto each : state) round();
+  for (int i = 0; i < 100'000; ++i) step();
+  for (auto _ : state) step();
 }
 BENCHMARK(call)->Args({3, 64})->Args({10, 64})->Args({10, 1024})->Args({100, 64});
 

@@ -1,5 +1,5 @@
-# The schema compiler's plugin: `capnp compile -ocapnpc-troupe`. It links modules without CAF only, as the module
-# `node` is built with what it generates.
+# The code generator, a plugin for the schema compiler (`capnp compile -ocapnpc-troupe`). It links only modules that do
+# not depend on CAF, because the module `node` is built from the generator's output.
 troupe_add_tool(capnpc-troupe
   SOURCES
     capabilities.cpp
@@ -10,7 +10,7 @@ troupe_add_tool(capnpc-troupe
     types.cpp
   LINKS troupe_security_authorization troupe_balancing troupe_wire troupe_rpc troupe_base CapnProto::capnp)
 troupe_optimize_lightly(capnpc-troupe)
-# What troupe_add_idl calls it, here as in an outside project.
+# troupe_add_idl uses this name, so that it works both in this tree and with the installed package.
 add_executable(troupe::capnpc-troupe ALIAS capnpc-troupe)
 
 troupe_install(TARGETS capnpc-troupe EXPORT troupe RUNTIME DESTINATION "${CMAKE_INSTALL_BINDIR}")

@@ -1,41 +1,44 @@
 # troupe_add_idl(<target> <file.capnp>... [IMPORT_DIRS <dir>...])
 #
-# Compiles Cap'n Proto schemas into <target>: cart.capnp gives cart.capnp.h (Cap'n Proto's own) and
-# cart.troupe.hpp (service bases and client stubs), also for targets that link this one. <target> is a program or a
-# library of any kind, of any folder; an INTERFACE library shares one compiled copy among those who link it.
+# Compiles Cap'n Proto schemas into <target>. For cart.capnp, it generates cart.capnp.h (the Cap'n Proto types) and
+# cart.troupe.hpp (service base classes and client stubs). Targets that link <target> can include these headers too.
+# <target> can be an executable or any kind of library, defined in any directory. With an INTERFACE library, all
+# dependent targets share one compiled copy.
 #
-# IMPORT_DIRS are searched for `import "/..."`, after Troupe's own schemas and before the system's. A schema is
-# included by its path from the import folder that it is in, else from the current source folder:
-# "shop/cart.troupe.hpp"; and by its name alone, "cart.troupe.hpp", where that is the only one.
+# IMPORT_DIRS are searched for `import "/..."`, after Troupe's own schemas and before the system's. Include a generated
+# header by the schema's path relative to its import directory, or otherwise to the current source directory, such as
+# "shop/cart.troupe.hpp". The file name alone, "cart.troupe.hpp", also works if it is unique.
 #
 #   find_package(troupe REQUIRED)
 #   add_executable(cart cart.cpp)
 #   troupe_add_idl(cart cart.capnp)
 #   target_link_libraries(cart PRIVATE troupe::troupe)
 #
-# What a schema imports is found by reading it when CMake runs, as the schema compiler writes no dependency
-# files; a change of any of these files runs CMake again.
+# The schema compiler does not write dependency files, so imports are found by scanning the schemas at configure time.
+# Changing a schema or one of its imports therefore reruns CMake.
 
-# Where /troupe/annotations.capnp is: set by the installed package; else this is the source tree.
-# A global property, as functions are visible in folders where the including one's variables are not.
+# TROUPE_IDL_DIR is the directory that contains /troupe/annotations.capnp. The installed package sets it, and it
+# defaults to the source tree. It is stored in a global property, because the functions below can be called from
+# directories in which this file's variables are not visible.
 if(NOT DEFINED TROUPE_IDL_DIR)
   cmake_path(ABSOLUTE_PATH CMAKE_CURRENT_LIST_DIR NORMALIZE OUTPUT_VARIABLE TROUPE_IDL_DIR)
   cmake_path(SET TROUPE_IDL_DIR NORMALIZE "${TROUPE_IDL_DIR}/../../idl")
 endif()
 set_property(GLOBAL PROPERTY TROUPE_IDL_DIR "${TROUPE_IDL_DIR}")
 
-# The files that <file> imports or embeds, itself included, by the schema compiler's rules: "/x" is searched
-# in <import_dirs>, everything else is relative. What is not found is the schema compiler's to report.
+# Sets <result> to <file> and all files that it imports or embeds, directly or indirectly. As in the schema compiler,
+# paths that start with "/" are searched in <import_dirs>, and other paths are relative to the importing file. Missing
+# files are skipped, because the schema compiler reports them.
 function(_troupe_idl_imports result file import_dirs)
   set(found)
-  set(waiting "${file}")
-  while(waiting)
-    list(POP_FRONT waiting current)
+  set(pending "${file}")
+  while(pending)
+    list(POP_FRONT pending current)
     if(current IN_LIST found)
       continue()
     endif()
     list(APPEND found "${current}")
-    cmake_path(GET current PARENT_PATH folder)
+    cmake_path(GET current PARENT_PATH directory)
     file(STRINGS "${current}" lines REGEX "(import|embed)[ \t]*\"" ENCODING UTF-8)
     string(REGEX MATCHALL "(import|embed)[ \t]*\"[^\"]+\"" imports "${lines}")
     foreach(import IN LISTS imports)
@@ -43,12 +46,12 @@ function(_troupe_idl_imports result file import_dirs)
       if(name MATCHES "^/(.*)")
         list(TRANSFORM import_dirs APPEND "/${CMAKE_MATCH_1}" OUTPUT_VARIABLE candidates)
       else()
-        set(candidates "${folder}/${name}")
+        set(candidates "${directory}/${name}")
       endif()
       foreach(candidate IN LISTS candidates)
         if(EXISTS "${candidate}")
           cmake_path(NORMAL_PATH candidate)
-          list(APPEND waiting "${candidate}")
+          list(APPEND pending "${candidate}")
           break()
         endif()
       endforeach()
@@ -57,22 +60,23 @@ function(_troupe_idl_imports result file import_dirs)
   set(${result} "${found}" PARENT_SCOPE)
 endfunction()
 
-# The folder that <file>'s generated files are relative to: an import folder that it is in, as `import "/..."`
-# becomes an include of that path; else this source folder; else what all of <others>, which are in neither, are in.
+# Sets <result> to the directory that the paths of <file>'s generated files are relative to. An import directory that
+# contains <file> takes priority, because `import "/..."` becomes an #include of the same path. Next come the current
+# binary and source directories. The fallback is the closest common ancestor of all files in <others>.
 function(_troupe_idl_prefix result file import_dirs others)
   foreach(root IN LISTS import_dirs ITEMS "${CMAKE_CURRENT_BINARY_DIR}" "${CMAKE_CURRENT_SOURCE_DIR}")
-    cmake_path(IS_PREFIX root "${file}" NORMALIZE inside)
-    if(inside)
+    cmake_path(IS_PREFIX root "${file}" NORMALIZE is_inside)
+    if(is_inside)
       set(${result} "${root}" PARENT_SCOPE)
       return()
     endif()
   endforeach()
   cmake_path(GET file PARENT_PATH prefix)
   foreach(other IN LISTS others)
-    cmake_path(IS_PREFIX prefix "${other}" NORMALIZE inside)
-    while(NOT inside)
+    cmake_path(IS_PREFIX prefix "${other}" NORMALIZE is_inside)
+    while(NOT is_inside)
       cmake_path(GET prefix PARENT_PATH prefix)
-      cmake_path(IS_PREFIX prefix "${other}" NORMALIZE inside)
+      cmake_path(IS_PREFIX prefix "${other}" NORMALIZE is_inside)
     endwhile()
   endforeach()
   set(${result} "${prefix}" PARENT_SCOPE)
@@ -82,10 +86,10 @@ function(troupe_add_idl target)
   cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "IMPORT_DIRS")
   set(schemas ${arg_UNPARSED_ARGUMENTS})
   if(NOT TARGET ${target})
-    message(FATAL_ERROR "troupe_add_idl: there is no target ${target}; add it first")
+    message(FATAL_ERROR "troupe_add_idl: target ${target} does not exist; define it before calling troupe_add_idl")
   endif()
   if(NOT schemas)
-    message(FATAL_ERROR "troupe_add_idl(${target}): name at least one schema, such as cart.capnp")
+    message(FATAL_ERROR "troupe_add_idl(${target}): no schema given; pass at least one, such as cart.capnp")
   endif()
   find_program(CAPNP_EXECUTABLE capnp REQUIRED)
   find_program(CAPNPC_CXX_EXECUTABLE capnpc-c++ REQUIRED)
@@ -102,12 +106,13 @@ function(troupe_add_idl target)
   endif()
   list(TRANSFORM import_dirs PREPEND "-I" OUTPUT_VARIABLE import_options)
 
-  # Sources that are generated in one folder are unknown to targets of another, and an INTERFACE library has none.
+  # Use a helper library if <target> cannot compile the generated sources itself. An INTERFACE library has no sources,
+  # and a custom command is visible only to targets in the same directory.
   get_target_property(kind ${target} TYPE)
-  get_target_property(home ${target} SOURCE_DIR)
+  get_target_property(target_source_dir ${target} SOURCE_DIR)
   set(compiled ${target})
   set(scope PUBLIC)
-  if(kind STREQUAL "INTERFACE_LIBRARY" OR NOT home STREQUAL CMAKE_CURRENT_SOURCE_DIR)
+  if(kind STREQUAL "INTERFACE_LIBRARY" OR NOT target_source_dir STREQUAL CMAKE_CURRENT_SOURCE_DIR)
     set(compiled "${target}_idl")
     if(kind STREQUAL "INTERFACE_LIBRARY")
       set(scope INTERFACE)
@@ -122,46 +127,46 @@ function(troupe_add_idl target)
 
   set(out "${CMAKE_CURRENT_BINARY_DIR}/${target}.idl")
   file(MAKE_DIRECTORY "${out}")
-  # Nobody lints generated code, but clang-tidy wants one check left.
+  # Disable linting of generated code. One harmless check remains, because clang-tidy requires at least one.
   file(CONFIGURE OUTPUT "${out}/.clang-tidy" CONTENT "Checks: '-*,llvm-twine-local'\n")
 
-  set(absolute)
+  set(schema_paths)
   foreach(schema IN LISTS schemas)
     cmake_path(ABSOLUTE_PATH schema NORMALIZE)
     if(NOT EXISTS "${schema}")
-      message(FATAL_ERROR "troupe_add_idl(${target}): there is no ${schema}")
+      message(FATAL_ERROR "troupe_add_idl(${target}): schema ${schema} does not exist")
     endif()
-    list(APPEND absolute "${schema}")
+    list(APPEND schema_paths "${schema}")
   endforeach()
-  set(folders "${out}")
-  foreach(schema IN LISTS absolute)
-    _troupe_idl_prefix(prefix "${schema}" "${own_import_dirs}" "${absolute}")
+  set(include_dirs "${out}")
+  foreach(schema IN LISTS schema_paths)
+    _troupe_idl_prefix(prefix "${schema}" "${own_import_dirs}" "${schema_paths}")
     cmake_path(RELATIVE_PATH schema BASE_DIRECTORY "${prefix}" OUTPUT_VARIABLE name)
     cmake_path(REMOVE_EXTENSION name LAST_ONLY OUTPUT_VARIABLE stem)
-    cmake_path(GET name PARENT_PATH folder)
-    list(APPEND folders "${out}/${folder}")
-    _troupe_idl_imports(read "${schema}" "${import_dirs}")
+    cmake_path(GET name PARENT_PATH directory)
+    list(APPEND include_dirs "${out}/${directory}")
+    _troupe_idl_imports(dependencies "${schema}" "${import_dirs}")
     set(generated "${out}/${name}.h" "${out}/${stem}.troupe.hpp"
       "${out}/${name}.c++" "${out}/${stem}.troupe.cpp")
-    # The plugin that may refuse goes first: then nothing is written.
+    # Run capnpc-troupe first, so that no files are written if it rejects the schema.
     add_custom_command(
       OUTPUT ${generated}
-      COMMAND "${CMAKE_COMMAND}" -E env --unset=PWD  # make leaves a stale one, of which each run would warn
+      COMMAND "${CMAKE_COMMAND}" -E env --unset=PWD  # make leaves PWD stale, which makes capnp print a warning.
         "${CAPNP_EXECUTABLE}" compile "-o$<TARGET_FILE:troupe::capnpc-troupe>:${out}"
         "-o${CAPNPC_CXX_EXECUTABLE}:${out}" "--src-prefix=${prefix}" ${import_options} "${schema}"
-      DEPENDS ${read} troupe::capnpc-troupe
+      DEPENDS ${dependencies} troupe::capnpc-troupe
       COMMENT "Compiling ${name}"
       VERBATIM)
-    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${read})
-    # A user's warnings and precompiled headers are not for generated code.
+    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${dependencies})
+    # Do not apply the user's warning flags, precompiled headers or unity builds to generated code.
     set_source_files_properties(${generated} PROPERTIES
       COMPILE_OPTIONS -w SKIP_PRECOMPILE_HEADERS ON SKIP_UNITY_BUILD_INCLUSION ON)
     target_sources(${compiled} PRIVATE ${generated})
   endforeach()
-  list(TRANSFORM folders REPLACE "/$" "")
-  list(REMOVE_DUPLICATES folders)
+  list(TRANSFORM include_dirs REPLACE "/$" "")
+  list(REMOVE_DUPLICATES include_dirs)
   if(NOT compiled STREQUAL target)
     set(scope PUBLIC)
   endif()
-  target_include_directories(${compiled} SYSTEM ${scope} "$<BUILD_INTERFACE:${folders}>")
+  target_include_directories(${compiled} SYSTEM ${scope} "$<BUILD_INTERFACE:${include_dirs}>")
 endfunction()

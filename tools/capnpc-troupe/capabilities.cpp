@@ -4,60 +4,64 @@
 
 namespace troupe::capnpc {
 
-std::optional<std::string> capability_search::find(schema::Field::Reader field, const std::string& what) {
-  return ended(in_field(field, what));
+std::optional<std::string> capability_search::find(schema::Field::Reader field, const std::string& label) {
+  return finish_search(search_field(field, label));
 }
 
-std::optional<std::string> capability_search::find(schema::Type::Reader type, const std::string& what) {
-  return ended(in_type(type, what));
+std::optional<std::string> capability_search::find(schema::Type::Reader type, const std::string& label) {
+  return finish_search(search_type(type, label));
 }
 
-std::optional<std::string> capability_search::ended(std::optional<std::string> found) {
-  if (!found) harmless_.merge(visited_);
+std::optional<std::string> capability_search::finish_search(std::optional<std::string> found) {
+  if (!found) capability_free_.merge(visited_);
   visited_.clear();
   return found;
 }
 
-std::optional<std::string> capability_search::in_type(schema::Type::Reader type, const std::string& what) {
+std::optional<std::string> capability_search::search_type(schema::Type::Reader type,
+                                                          const std::string& label) {
   switch (type.which()) {
     case schema::Type::INTERFACE:
       if (type.getInterface().getTypeId() == wire::stream_id)
-        return what + " is a stream, which only a method itself can have";
-      return what + " is of the interface type " + names_->path(type.getInterface().getTypeId());
+        return label + " is a stream, which is allowed only directly in a method's parameters or results";
+      return label + " has the interface type " + names_->path(type.getInterface().getTypeId());
     case schema::Type::LIST:
-      return in_type(type.getList().getElementType(), "an element of " + what);
+      return search_type(type.getList().getElementType(), "an element of " + label);
     case schema::Type::STRUCT:
-      // The brand first: what a generic struct is bound to differs from one use to the next.
-      if (auto found = in_brand(type.getStruct().getBrand(), what)) return found;
-      return in_struct(type.getStruct().getTypeId());
+      // Search the generic arguments first. `search_struct` caches its result by struct ID, which is the same
+      // for all instantiations of a generic struct.
+      if (auto found = search_brand(type.getStruct().getBrand(), label)) return found;
+      return search_struct(type.getStruct().getTypeId());
     case schema::Type::ANY_POINTER:
       if (type.getAnyPointer().isUnconstrained() && type.getAnyPointer().getUnconstrained().isCapability())
-        return what + " is of the type Capability";
+        return label + " has the type Capability";
       return std::nullopt;
     default:
       return std::nullopt;
   }
 }
 
-std::optional<std::string> capability_search::in_field(schema::Field::Reader field, const std::string& what) {
-  if (field.isGroup()) return in_struct(field.getGroup().getTypeId());
-  return in_type(field.getSlot().getType(), what);
+std::optional<std::string> capability_search::search_field(schema::Field::Reader field,
+                                                           const std::string& label) {
+  if (field.isGroup()) return search_struct(field.getGroup().getTypeId());
+  return search_type(field.getSlot().getType(), label);
 }
 
-std::optional<std::string> capability_search::in_struct(std::uint64_t id) {
-  if (harmless_.contains(id) || !visited_.insert(id).second) return std::nullopt;
+std::optional<std::string> capability_search::search_struct(std::uint64_t id) {
+  if (capability_free_.contains(id) || !visited_.insert(id).second) return std::nullopt;
   const auto owner = names_->path(id);
   for (const auto field : names_->node(id).getStruct().getFields())
-    if (auto found = in_field(field, owner + "." + field.getName().cStr())) return found;
+    if (auto found = search_field(field, owner + "." + field.getName().cStr())) return found;
   return std::nullopt;
 }
 
-std::optional<std::string> capability_search::in_brand(schema::Brand::Reader brand, const std::string& what) {
+std::optional<std::string> capability_search::search_brand(schema::Brand::Reader brand,
+                                                           const std::string& label) {
   for (const auto scope : brand.getScopes()) {
     if (!scope.isBind()) continue;
     for (const auto binding : scope.getBind())
       if (binding.isType())
-        if (auto found = in_type(binding.getType(), "a type argument of " + what)) return found;
+        if (auto found = search_type(binding.getType(), "a type argument of " + label)) return found;
   }
   return std::nullopt;
 }

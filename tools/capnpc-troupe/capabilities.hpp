@@ -1,5 +1,7 @@
-// Looks for capabilities in what a method takes or gives. A capability is a reference to an object in one
-// process; Troupe sends values between replicas that come and go, so there is nothing that it could refer to.
+// Finds capabilities in a method's parameters and results, so that the generator can reject them.
+//
+// A capability refers to an object in one process. Troupe balances calls over replicas that can stop at any
+// time, so it cannot keep such a reference valid.
 #pragma once
 
 #include <optional>
@@ -10,27 +12,27 @@
 
 namespace troupe::capnpc {
 
-/// Where the first capability is that a value of one type can hold: "Item.callback is of the interface type
-/// Callback", or nothing. Recursive types end, and a struct that holds none is looked through once for all
-/// methods.
+/// Searches a type depth-first for capabilities (references to interfaces), and handles recursive types.
+/// Structs found to hold none are remembered and skipped in later searches.
 class capability_search {
  public:
   explicit capability_search(const node_names& names) : names_(&names) {}
 
-  /// `what` names the field in the answer.
-  std::optional<std::string> find(schema::Field::Reader field, const std::string& what);
-  std::optional<std::string> find(schema::Type::Reader type, const std::string& what);
+  /// Describes the first capability that the field or type can hold, such as "Item.callback has the interface
+  /// type Callback". Returns nullopt if it holds none. `label` names the field or type in the description.
+  std::optional<std::string> find(schema::Field::Reader field, const std::string& label);
+  std::optional<std::string> find(schema::Type::Reader type, const std::string& label);
 
  private:
-  std::optional<std::string> ended(std::optional<std::string> found);
-  std::optional<std::string> in_type(schema::Type::Reader type, const std::string& what);
-  std::optional<std::string> in_field(schema::Field::Reader field, const std::string& what);
-  std::optional<std::string> in_struct(std::uint64_t id);
-  std::optional<std::string> in_brand(schema::Brand::Reader brand, const std::string& what);
+  std::optional<std::string> finish_search(std::optional<std::string> found);
+  std::optional<std::string> search_type(schema::Type::Reader type, const std::string& label);
+  std::optional<std::string> search_field(schema::Field::Reader field, const std::string& label);
+  std::optional<std::string> search_struct(std::uint64_t id);
+  std::optional<std::string> search_brand(schema::Brand::Reader brand, const std::string& label);
 
   const node_names* names_;
-  std::set<std::uint64_t> visited_;   // in this search
-  std::set<std::uint64_t> harmless_;  // structs, with all that they can hold
+  std::set<std::uint64_t> visited_;          // The structs that the current search has visited.
+  std::set<std::uint64_t> capability_free_;  // The structs that are known to hold no capability.
 };
 
 }  // namespace troupe::capnpc

@@ -1,9 +1,12 @@
-// From the model to the text of the two generated files.
+// The generator's back end, which turns the model of a schema file into a C++ header and source file.
 //
-// What they hold, for an interface Cart: a class CartService to derive from, with one virtual method for each
-// method and the dispatcher; troupe::client<Cart>, with plain and builder forms of each method; the
-// descriptor that the runtime reads. Every name from outside is written from the global namespace on
-// (::troupe, ::capnp), so that a user's own namespace `acme::troupe` does no harm.
+// For an interface `Cart`, it generates:
+// - `CartService`, a base class with a virtual function for each method, and the dispatcher;
+// - `troupe::client<Cart>`, the client stub, with overloads that take plain arguments or a builder callback;
+// - the interface descriptor, which the runtime reads.
+//
+// External names are fully qualified (`::troupe`, `::capnp`), so that a user's namespace such as
+// `acme::troupe` cannot hide them.
 #pragma once
 
 #include <string>
@@ -12,9 +15,9 @@
 
 namespace troupe::capnpc {
 
-/// "shop/cart.troupe.hpp" for "shop/cart.capnp".
+/// Returns "shop/cart.troupe.hpp" for "shop/cart.capnp".
 std::string header_path(const schema_file& file);
-/// "shop/cart.troupe.cpp".
+/// Returns "shop/cart.troupe.cpp" for "shop/cart.capnp".
 std::string source_path(const schema_file& file);
 
 std::string emit_header(const schema_file& file);

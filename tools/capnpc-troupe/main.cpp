@@ -1,13 +1,13 @@
-// capnpc-troupe: the schema compiler's plugin that makes service bases and client stubs.
+// capnpc-troupe: a plugin for the Cap'n Proto compiler that generates service base classes and client stubs.
 //
 //   capnp compile -oc++ -o./capnpc-troupe -I idl cart.capnp
 //
-// writes cart.troupe.hpp and cart.troupe.cpp beside what capnpc-c++ writes (cart.capnp.h, cart.capnp.c++),
-// for the interfaces that carry $Troupe.service; `-o./capnpc-troupe:DIR` and --src-prefix decide where to, as
-// for every plugin. In CMake, troupe_add_idl(TARGET cart.capnp) does all of it.
+// This command writes cart.troupe.hpp and cart.troupe.cpp next to the output of capnpc-c++. They cover the
+// interfaces that are annotated with `$Troupe.service`. As with any plugin, `-o./capnpc-troupe:DIR` and
+// `--src-prefix` select the output directory. In CMake, use `troupe_add_idl(TARGET cart.capnp)` instead.
 //
-// The compiler sends the parsed schema to standard input. A schema that cannot be served is refused with a
-// line for each problem on standard error, exit code 1, and nothing written.
+// The compiler sends the parsed schema to standard input. If the schema is not valid for Troupe, the plugin
+// prints one line per error to standard error, writes no files, and exits with status 1.
 #include <cstdio>
 #include <filesystem>
 #include <fstream>
@@ -26,9 +26,9 @@ namespace {
 namespace capnpc = troupe::capnpc;
 
 bool write_file(const std::string& path, const std::string& text) {
-  const auto folder = std::filesystem::path(path).parent_path();
+  const auto directory = std::filesystem::path(path).parent_path();
   std::error_code failure;
-  if (!folder.empty()) std::filesystem::create_directories(folder, failure);
+  if (!directory.empty()) std::filesystem::create_directories(directory, failure);
   std::ofstream out(path, std::ios::binary | std::ios::trunc);
   out << text;
   out.close();
@@ -38,11 +38,11 @@ bool write_file(const std::string& path, const std::string& text) {
 
 int generate(int input) {
   capnp::ReaderOptions options;
-  options.traversalLimitInWords = 1ULL << 30;  // of our own compiler: large schemas are welcome
+  options.traversalLimitInWords = 1ULL << 30;  // The input is trusted, so allow large schemas.
   capnp::StreamFdMessageReader message(input, options);
   const auto model = capnpc::read_model(message.getRoot<capnp::schema::CodeGeneratorRequest>());
-  for (const auto& problem : model.problems) std::fprintf(stderr, "%s\n", problem.c_str());
-  if (!model.problems.empty()) return 1;
+  for (const auto& diagnostic : model.errors) std::fprintf(stderr, "%s\n", diagnostic.c_str());
+  if (!model.errors.empty()) return 1;
   for (const auto& file : model.files)
     if (!write_file(capnpc::header_path(file), capnpc::emit_header(file)) ||
         !write_file(capnpc::source_path(file), capnpc::emit_source(file)))
@@ -55,7 +55,7 @@ int generate(int input) {
 int main(int argc, char**) {
   if (argc > 1 || isatty(STDIN_FILENO) == 1) {
     std::fputs(
-        "capnpc-troupe is a plugin of Cap'n Proto's schema compiler, which calls it:\n"
+        "capnpc-troupe is a plugin for the Cap'n Proto schema compiler. Run it through capnp:\n"
         "  capnp compile -oc++ -o/path/to/capnpc-troupe -I /path/to/troupe/idl cart.capnp\n",
         stderr);
     return 1;
@@ -63,7 +63,7 @@ int main(int argc, char**) {
   try {
     return generate(STDIN_FILENO);
   } catch (const kj::Exception& failure) {
-    std::fprintf(stderr, "capnpc-troupe: standard input is not a schema compiler's request: %s\n",
+    std::fprintf(stderr, "capnpc-troupe: standard input is not a valid CodeGeneratorRequest: %s\n",
                  failure.getDescription().cStr());
     return 1;
   }

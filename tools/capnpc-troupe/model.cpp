@@ -23,27 +23,27 @@ namespace {
 
 using wire::known_annotation;
 
-// `-> stream` is this struct of /capnp/stream.capnp.
+// The id of `StreamResult` in /capnp/stream.capnp, the result type of methods declared with `-> stream`.
 constexpr std::uint64_t stream_result_id = 0x995f9a3377c0b16eULL;
 
-// Names that the generated classes need for themselves.
-constexpr std::array<std::string_view, 5> taken_methods = {"client", "descriptor", "dispatch", "interface",
-                                                           "start"};
-constexpr std::array<std::string_view, 5> taken_arguments = {"client", "ctx", "descriptor", "params",
-                                                             "start"};
+// Names that the generated classes use themselves. Schema names that collide get a trailing underscore.
+constexpr std::array<std::string_view, 5> reserved_methods = {"client", "descriptor", "dispatch", "interface",
+                                                              "start"};
+constexpr std::array<std::string_view, 5> reserved_arguments = {"client", "ctx", "descriptor", "params",
+                                                                "start"};
 
 template <class Names>
-std::string identifier(const std::string& name, const Names& taken) {
-  const bool clashes = std::find(taken.begin(), taken.end(), name) != taken.end();
+std::string identifier(const std::string& name, const Names& reserved) {
+  const bool clashes = std::find(reserved.begin(), reserved.end(), name) != reserved.end();
   return clashes ? name + "_" : safe_identifier(name);
 }
 
 std::string in_quotes(std::string_view text) { return "'" + std::string(text) + "'"; }
 
-// One method's place: what its problems are reported against.
+// The source location of an interface or method, for diagnostics.
 struct declaration {
   std::uint64_t file = 0;
-  std::string path;  // "Cart.add"
+  std::string path;  // For example, "Cart.add".
 
   std::string parameter(std::string_view name) const { return path + "(" + std::string(name) + ")"; }
   std::string result(std::string_view name) const { return path + " -> (" + std::string(name) + ")"; }
@@ -59,35 +59,35 @@ class schema_reader {
     for (const auto file : request.getRequestedFiles()) read_file(file);
   }
 
-  model take() { return std::move(answer_); }
+  model take() { return std::move(model_); }
 
  private:
-  static bool has(wire::annotation_list all, std::uint64_t id) {
-    return wire::find_annotation(all, id).has_value();
+  static bool has(wire::annotation_list annotations, std::uint64_t id) {
+    return wire::find_annotation(annotations, id).has_value();
   }
 
-  // Once, however many ways lead to the same declaration.
-  void report(std::uint64_t file, const std::string& where, const std::string& what) {
-    auto line = std::string(names_.node(file).getDisplayName().cStr()) + ": " + where + ": " + what;
-    if (reported_.insert(line).second) answer_.problems.push_back(std::move(line));
+  // Records an error once, even if several services inherit the declaration that causes it.
+  void report(std::uint64_t file, const std::string& location, const std::string& message) {
+    auto line = std::string(names_.node(file).getDisplayName().cStr()) + ": " + location + ": " + message;
+    if (reported_.insert(line).second) model_.errors.push_back(std::move(line));
   }
 
-  // The interface, then its superclasses, depth first, each once.
+  // Returns the interface and its ancestors in depth-first order, without duplicates.
   std::vector<std::uint64_t> lineage(std::uint64_t id) const {
-    std::vector<std::uint64_t> answer;
-    append_lineage(id, answer);
-    return answer;
+    std::vector<std::uint64_t> ids;
+    append_lineage(id, ids);
+    return ids;
   }
 
-  void append_lineage(std::uint64_t id, std::vector<std::uint64_t>& answer) const {
-    if (std::find(answer.begin(), answer.end(), id) != answer.end()) return;
-    answer.push_back(id);
-    for (const auto super : names_.node(id).getInterface().getSuperclasses())
-      append_lineage(super.getId(), answer);
+  void append_lineage(std::uint64_t id, std::vector<std::uint64_t>& ids) const {
+    if (std::find(ids.begin(), ids.end(), id) != ids.end()) return;
+    ids.push_back(id);
+    for (const auto superclass : names_.node(id).getInterface().getSuperclasses())
+      append_lineage(superclass.getId(), ids);
   }
 
   void read_file(schema::CodeGeneratorRequest::RequestedFile::Reader file) {
-    schema_file& out = answer_.files.emplace_back();
+    schema_file& out = model_.files.emplace_back();
     out.path = file.getFilename().cStr();
     out.cpp_namespace = names_.cpp_namespace(file.getId());
     read_nested(file.getId(), out);
@@ -103,199 +103,202 @@ class schema_reader {
 
   void read_interface(schema::Node::Reader node, schema_file& out) {
     const auto id = node.getId();
-    const declaration self{names_.file_of(id), names_.path(id)};
-    if (!has(node.getAnnotations(), wire::service_annotation.id)) return check_unserved(node, self);
-    const auto line_up = lineage(id);
-    bool generic = false;
-    for (const auto one : line_up) {
-      if (!names_.node(one).getIsGeneric()) continue;
-      generic = true;
-      report(self.file, self.path,
-             one == id ? "a generic interface cannot be a service; write one interface for each type"
-                       : "it inherits " + names_.path(one) +
-                             ", a generic interface, which cannot be a service; declare its methods here");
+    const declaration decl{names_.file_of(id), names_.path(id)};
+    if (!has(node.getAnnotations(), wire::service_annotation.id)) return check_non_service(node, decl);
+    const auto interface_ids = lineage(id);
+    bool is_generic = false;
+    for (const auto ancestor : interface_ids) {
+      if (!names_.node(ancestor).getIsGeneric()) continue;
+      is_generic = true;
+      report(decl.file, decl.path,
+             ancestor == id ? "a generic interface cannot be a service; declare one interface for each type"
+                            : "a service cannot inherit from the generic interface " + names_.path(ancestor) +
+                                  "; declare its methods directly");
     }
-    if (generic) return;
+    if (is_generic) return;
 
-    service_interface made;
-    made.id = id;
-    made.cpp_type = names_.qualified(id);
-    made.class_base = names_.joined(id);
-    made.cpp_class = names_.qualified(self.file) + "::" + made.class_base + "Service";
-    made.service = read_service_name(node, self);
-    made.policy = read_policy(node, self);
-    check_class_name(made, self);
-    for (const auto one : line_up) read_methods(one, made);
-    check_method_names(made, self);
-    if (has(node.getAnnotations(), wire::virtual_annotation.id)) check_virtual(node, made, self);
-    out.interfaces.push_back(std::move(made));
+    service_interface service;
+    service.id = id;
+    service.cpp_type = names_.qualified(id);
+    service.class_base = names_.joined(id);
+    service.cpp_class = names_.qualified(decl.file) + "::" + service.class_base + "Service";
+    service.name = read_service_name(node, decl);
+    service.policy = read_policy(node, decl);
+    check_class_name(service, decl);
+    for (const auto ancestor : interface_ids) read_methods(ancestor, service);
+    check_method_names(service, decl);
+    if (has(node.getAnnotations(), wire::virtual_annotation.id)) check_virtual(node, service, decl);
+    out.interfaces.push_back(std::move(service));
   }
 
-  std::string read_service_name(schema::Node::Reader node, const declaration& self) {
-    check_repeated(node.getAnnotations(), wire::service_annotation, self);
-    const auto said = wire::text_annotation(node.getAnnotations(), wire::service_annotation.id);
-    std::string name(said.value_or(""));
-    if (!is_name(name, service_name_bytes_max))
-      report(self.file, self.path,
-             "$Troupe.service: " + in_quotes(name) + " is not a service name; write 1 to 128 characters of " +
+  std::string read_service_name(schema::Node::Reader node, const declaration& decl) {
+    check_repeated(node.getAnnotations(), wire::service_annotation, decl);
+    const auto annotation = wire::text_annotation(node.getAnnotations(), wire::service_annotation.id);
+    std::string name(annotation.value_or(""));
+    if (!is_valid_name(name, max_service_name_bytes))
+      report(decl.file, decl.path,
+             "$Troupe.service: " + in_quotes(name) + " is not a valid name; use 1 to 128 characters of " +
                  std::string(name_characters));
-    const auto [first, fresh] = services_.emplace(name, self.path);
-    if (!fresh)
-      report(self.file, self.path,
-             "$Troupe.service: " + in_quotes(name) + " is the name of " + first->second +
-                 " already; give each interface a name of its own");
+    const auto [first, inserted] = services_.emplace(name, decl.path);
+    if (!inserted)
+      report(decl.file, decl.path,
+             "$Troupe.service: " + in_quotes(name) + " is already used by " + first->second +
+                 "; give each service a unique name");
     return name;
   }
 
-  std::string read_policy(schema::Node::Reader node, const declaration& self) {
-    check_repeated(node.getAnnotations(), wire::policy_annotation, self);
-    const auto said = wire::text_annotation(node.getAnnotations(), wire::policy_annotation.id);
-    if (said)
-      if (const auto kind = balancing::parse_policy_kind(*said); !kind)
-        report(self.file, self.path, "$Troupe.policy: " + kind.error().message);
+  std::string read_policy(schema::Node::Reader node, const declaration& decl) {
+    check_repeated(node.getAnnotations(), wire::policy_annotation, decl);
+    const auto annotation = wire::text_annotation(node.getAnnotations(), wire::policy_annotation.id);
+    if (annotation)
+      if (const auto kind = balancing::parse_policy_kind(*annotation); !kind)
+        report(decl.file, decl.path, "$Troupe.policy: " + kind.error().message);
     return std::string(wire::declared_policy(node.getAnnotations()));
   }
 
-  void check_virtual(schema::Node::Reader node, const service_interface& made, const declaration& self) {
-    const auto refuse = [&](const std::string& where, const std::string& why) {
-      report(self.file, where, "$Troupe.virtualActor: " + why);
+  void check_virtual(schema::Node::Reader node, const service_interface& service, const declaration& decl) {
+    const auto reject = [&](const std::string& location, const std::string& reason) {
+      report(decl.file, location, "$Troupe.virtualActor: " + reason);
     };
     if (has(node.getAnnotations(), wire::policy_annotation.id))
-      refuse(self.path, "calls go to their key's owner; remove $Troupe.policy");
-    if (made.methods.empty()) refuse(self.path, "without a method there is no key; declare one");
+      reject(decl.path, "calls are routed to the actor's owner; remove $Troupe.policy");
+    if (service.methods.empty()) reject(decl.path, "the interface has no methods; declare at least one");
     const method* first = nullptr;
-    for (const auto& one : made.methods) {
-      const auto where = self.path + "." + one.name;
-      if (one.affinity.empty())
-        refuse(where, "it has no key; mark the parameter that says which actor with $Troupe.affinityKey");
+    for (const auto& entry : service.methods) {
+      const auto location = decl.path + "." + entry.name;
+      if (entry.affinity.empty())
+        reject(location, "the method has no actor key; mark a parameter with $Troupe.affinityKey");
       else if (first == nullptr)
-        first = &one;
-      else if (one.key_type != first->key_type)
-        refuse(where, "its key is of another type than that of " + first->name + "; give all the same");
-      if (!one.item.empty() || !one.sent.empty())
-        refuse(where,
-               "a stream would keep all other calls of its key waiting; have an ordinary service stream");
-      if (one.traits.hedge == rpc::hedging::on)
-        refuse(where, "only its owner executes it; say $Troupe.hedge(false)");
+        first = &entry;
+      else if (entry.key_type != first->key_type)
+        reject(location,
+               "the key type differs from that of method " + first->name + "; use one type for all");
+      if (!entry.result_item.empty() || !entry.param_item.empty())
+        reject(location,
+               "a stream would block all other calls to the actor; move the method to a regular service");
+      if (entry.traits.hedge == rpc::hedging::on)
+        reject(location, "calls to an actor cannot be hedged; set $Troupe.hedge(false)");
     }
   }
 
-  // CartService goes into the namespace of the file, where other names are.
-  void check_class_name(const service_interface& made, const declaration& self) {
-    const auto generated = made.class_base + "Service";
-    for (const auto nested : names_.node(self.file).getNestedNodes())
+  // Reports an error if the generated class has the same name as another type in the file's namespace.
+  void check_class_name(const service_interface& service, const declaration& decl) {
+    const auto generated = service.class_base + "Service";
+    for (const auto nested : names_.node(decl.file).getNestedNodes())
       if (names_.unqualified(nested.getId()) == generated)
-        report(self.file, self.path,
-               "its generated class " + generated + " would have the name of " + names_.path(nested.getId()) +
+        report(decl.file, decl.path,
+               "the generated class " + generated + " conflicts with " + names_.path(nested.getId()) +
                    "; rename one of them with $Cxx.name");
-    const auto space = names_.cpp_namespace(self.file);
-    const auto [first, fresh] = classes_.emplace(space + "::" + generated, self.path);
-    if (!fresh)
-      report(self.file, self.path,
-             "its generated class " + generated + " would have the name of that of " + first->second +
+    const auto cpp_namespace = names_.cpp_namespace(decl.file);
+    const auto [first, inserted] = classes_.emplace(cpp_namespace + "::" + generated, decl.path);
+    if (!inserted)
+      report(decl.file, decl.path,
+             "the generated class " + generated + " conflicts with the class generated for " + first->second +
                  "; rename one of them with $Cxx.name");
   }
 
-  void check_method_names(const service_interface& made, const declaration& self) {
+  void check_method_names(const service_interface& service, const declaration& decl) {
     std::map<std::string, const method*> by_title;
-    for (const auto& one : made.methods) {
-      const auto [first, fresh] = by_title.emplace(one.title, &one);
-      if (fresh) continue;
-      const auto path = [this](const method& which) {
-        return names_.path(which.interface_id) + "." + which.name;
+    for (const auto& entry : service.methods) {
+      const auto [first, inserted] = by_title.emplace(entry.title, &entry);
+      if (inserted) continue;
+      const auto path = [this](const method& member) {
+        return names_.path(member.interface_id) + "." + member.name;
       };
-      report(self.file, self.path,
-             path(*first->second) + " and " + path(one) +
+      report(decl.file, decl.path,
+             path(*first->second) + " and " + path(entry) +
                  " have the same name in C++; rename one of them with $Cxx.name");
     }
   }
 
-  // Annotations that would silently mean nothing.
-  void check_unserved(schema::Node::Reader node, const declaration& self) {
-    const auto useless = [&](std::string_view annotation, const std::string& where) {
-      report(self.file, where,
-             "$Troupe." + std::string(annotation) + " has no effect, as " + self.path +
-                 " is no service; give it a name with $Troupe.service, or remove the annotation");
+  // Reports annotations that would be silently ignored because the interface is not a service.
+  void check_non_service(schema::Node::Reader node, const declaration& decl) {
+    const auto report_ignored = [&](std::string_view annotation, const std::string& location) {
+      report(decl.file, location,
+             "$Troupe." + std::string(annotation) + " has no effect because " + decl.path +
+                 " is not a service; add $Troupe.service or remove the annotation");
     };
-    for (const auto own : {wire::policy_annotation, wire::virtual_annotation})
-      if (has(node.getAnnotations(), own.id)) useless(own.name, self.path);
+    for (const auto annotation : {wire::policy_annotation, wire::virtual_annotation})
+      if (has(node.getAnnotations(), annotation.id)) report_ignored(annotation.name, decl.path);
     if (served_.contains(node.getId())) return;
-    const auto check = [&](wire::annotation_list annotations, const std::string& where) {
+    const auto check = [&](wire::annotation_list annotations, const std::string& location) {
       for (const auto& trait : rpc::declared_traits())
-        if (has(annotations, trait.annotation)) useless(trait.name, where);
-      if (has(annotations, wire::allow_annotation.id)) useless(wire::allow_annotation.name, where);
+        if (has(annotations, trait.annotation)) report_ignored(trait.name, location);
+      if (has(annotations, wire::allow_annotation.id)) report_ignored(wire::allow_annotation.name, location);
     };
-    check(node.getAnnotations(), self.path);
+    check(node.getAnnotations(), decl.path);
     for (const auto method : node.getInterface().getMethods())
-      check(method.getAnnotations(), self.path + "." + method.getName().cStr());
+      check(method.getAnnotations(), decl.path + "." + method.getName().cStr());
   }
 
-  void check_repeated(wire::annotation_list all, known_annotation what, const declaration& where) {
-    if (wire::is_repeated(all, what.id))
-      report(where.file, where.path, "$Troupe." + std::string(what.name) + " is said twice; say it once");
+  void check_repeated(wire::annotation_list annotations, known_annotation annotation,
+                      const declaration& location) {
+    if (wire::is_repeated(annotations, annotation.id))
+      report(
+          location.file, location.path,
+          "$Troupe." + std::string(annotation.name) + " is specified more than once; remove the duplicate");
   }
 
-  void read_methods(std::uint64_t owner, service_interface& made) {
+  void read_methods(std::uint64_t owner, service_interface& service) {
     const auto file = names_.file_of(owner);
     const auto node = names_.node(owner);
-    // By itself too, as it may have no method left that it counts for.
-    for (const auto& problem : wire::read_traits(node.getAnnotations(), {}).problems_of_interface)
+    // Check the interface's annotations separately, because they may not apply to any method.
+    for (const auto& problem : wire::read_traits(node.getAnnotations(), {}).interface_errors)
       report(file, names_.path(owner), problem);
     std::uint16_t ordinal = 0;
     for (const auto proto : node.getInterface().getMethods())
-      read_method(node, proto, ordinal++, {file, names_.path(owner) + "." + proto.getName().cStr()}, made);
+      read_method(node, proto, ordinal++, {file, names_.path(owner) + "." + proto.getName().cStr()}, service);
   }
 
   void read_method(schema::Node::Reader owner, schema::Method::Reader proto, std::uint16_t ordinal,
-                   const declaration& self, service_interface& made) {
-    if (!is_callable(proto, self)) return;
-    method one;
-    one.name = proto.getName().cStr();
-    one.cpp_name = identifier(member_name(proto), taken_methods);
-    one.title = title_case(member_name(proto));
-    one.interface_id = owner.getId();
-    one.ordinal = ordinal;
-    one.params = struct_type(proto.getParamStructType(), owner.getId(), one.title + "Params");
-    one.results = struct_type(proto.getResultStructType(), owner.getId(), one.title + "Results");
-    one.item = read_stream(
-        names_.node(proto.getResultStructType()), [&self](const char* field) { return self.result(field); },
-        self.file);
-    one.sent = read_stream(
-        names_.node(proto.getParamStructType()), [&self](const char* field) { return self.parameter(field); },
-        self.file);
-    read_positions(proto, self, one);
-    read_plain(names_.node(proto.getParamStructType()), one);
-    read_affinity(proto, self, one);
+                   const declaration& decl, service_interface& service) {
+    if (!is_callable(proto, decl)) return;
+    method parsed;
+    parsed.name = proto.getName().cStr();
+    parsed.cpp_name = identifier(member_name(proto), reserved_methods);
+    parsed.title = title_case(member_name(proto));
+    parsed.interface_id = owner.getId();
+    parsed.ordinal = ordinal;
+    parsed.params = struct_type(proto.getParamStructType(), owner.getId(), parsed.title + "Params");
+    parsed.results = struct_type(proto.getResultStructType(), owner.getId(), parsed.title + "Results");
+    parsed.result_item = read_stream(
+        names_.node(proto.getResultStructType()), [&decl](const char* field) { return decl.result(field); },
+        decl.file);
+    parsed.param_item = read_stream(
+        names_.node(proto.getParamStructType()), [&decl](const char* field) { return decl.parameter(field); },
+        decl.file);
+    read_positions(proto, decl, parsed);
+    read_overloads(names_.node(proto.getParamStructType()), parsed);
+    read_affinity(proto, decl, parsed);
     const auto declared = wire::read_traits(owner.getAnnotations(), proto.getAnnotations());
-    for (const auto& problem : declared.problems_of_method) report(self.file, self.path, problem);
-    one.traits = declared.traits;
-    if (one.item.empty() && has(proto.getAnnotations(), rpc::idle_annotation))
-      report(self.file, self.path,
-             "$Troupe.streamIdleTimeout: the method gives no stream, whose items it could be about");
-    one.allow = read_allow(made.id, owner, proto, self);
-    made.methods.push_back(std::move(one));
+    for (const auto& problem : declared.method_errors) report(decl.file, decl.path, problem);
+    parsed.traits = declared.traits;
+    if (parsed.result_item.empty() && has(proto.getAnnotations(), rpc::stream_idle_timeout_annotation))
+      report(decl.file, decl.path, "$Troupe.streamIdleTimeout: the method does not return a stream");
+    parsed.allow = read_allow(service.id, owner, proto, decl);
+    service.methods.push_back(std::move(parsed));
   }
 
-  // The annotation of the method or of its declaring interface, and that of each interface through which the
-  // service inherits the method. A caller must satisfy all of them, so inheritance never loosens a
-  // restriction.
+  // Returns a method's access rules: its own `$Troupe.allow` (by default, its interface's), plus that of each
+  // interface that inherits the method on the way to `service`. A caller must satisfy all of them, so
+  // inheritance never loosens a restriction.
   std::string read_allow(std::uint64_t service, schema::Node::Reader owner, schema::Method::Reader proto,
-                         const declaration& self) {
+                         const declaration& decl) {
     using security::authorization_policy;
     std::string joined;
-    const auto add = [&](wire::annotation_list annotations, const declaration& where) {
-      check_repeated(annotations, wire::allow_annotation, where);
+    const auto add = [&](wire::annotation_list annotations, const declaration& location) {
+      check_repeated(annotations, wire::allow_annotation, location);
       const auto annotation = wire::text_annotation(annotations, wire::allow_annotation.id);
       if (!annotation) return false;
       if (const auto valid = authorization_policy::check_annotation(*annotation); !valid)
-        report(where.file, where.path, "$Troupe.allow: " + valid.error().message);
+        report(location.file, location.path, "$Troupe.allow: " + valid.error().message);
       joined.append(joined.empty() ? "" : authorization_policy::annotation_separator).append(*annotation);
       return true;
     };
     const auto add_interface = [&](std::uint64_t id) {
       add(names_.node(id).getAnnotations(), {names_.file_of(id), names_.path(id)});
     };
-    if (!add(proto.getAnnotations(), self)) add_interface(owner.getId());
+    if (!add(proto.getAnnotations(), decl)) add_interface(owner.getId());
     for (const auto derived : lineage(service)) {
       const auto bases = lineage(derived);
       if (derived != owner.getId() && std::find(bases.begin(), bases.end(), owner.getId()) != bases.end())
@@ -304,143 +307,144 @@ class schema_reader {
     return joined;
   }
 
-  // An implicit struct has no scope of its own: capnpc-c++ puts it into the interface.
+  // Returns the C++ type of parameters or results. If declared inline, they are named `owner::implicit`.
   std::string struct_type(std::uint64_t id, std::uint64_t owner, const std::string& implicit) const {
     return names_.node(id).getScopeId() == 0 ? names_.qualified(owner) + "::" + implicit
                                              : names_.qualified(id);
   }
 
-  // Whether Troupe can carry such a method at all.
-  bool is_callable(schema::Method::Reader proto, const declaration& self) {
+  // Reports the method's unsupported features. Returns false if the method must be skipped.
+  bool is_callable(schema::Method::Reader proto, const declaration& decl) {
     if (proto.getImplicitParameters().size() > 0) {
-      report(self.file, self.path,
-             "a generic method cannot be called remotely; write one method for each type");
+      report(decl.file, decl.path, "generic methods are not supported; declare one method for each type");
       return false;
     }
-    bool callable = true;
+    bool is_supported = true;
     if (proto.getResultStructType() == stream_result_id) {
-      report(self.file, self.path,
-             "-> stream is not supported; for many results return one of the type Troupe.Stream");
-      callable = false;
+      report(decl.file, decl.path,
+             "'-> stream' is not supported; use a parameter or result of type Troupe.Stream");
+      is_supported = false;
     }
     const auto params = names_.node(proto.getParamStructType());
     const auto results = names_.node(proto.getResultStructType());
-    for (const auto side : {params, results})
-      if (side.getIsGeneric()) {
-        report(self.file, self.path,
-               names_.path(side.getId()) + " is generic; wrap it in a parameter list, such as (value :" +
-                   names_.path(side.getId()) + "(Text))");
-        callable = false;
+    for (const auto node : {params, results})
+      if (node.getIsGeneric()) {
+        report(decl.file, decl.path,
+               names_.path(node.getId()) + " is generic; wrap it in a parameter list, such as (value :" +
+                   names_.path(node.getId()) + "(Text))");
+        is_supported = false;
       }
     for (const auto field : params.getStruct().getFields())
-      if (!is_stream(field)) check_capabilities(field, self.file, self.parameter(field.getName().cStr()));
+      if (!is_stream(field)) check_capabilities(field, decl.file, decl.parameter(field.getName().cStr()));
     for (const auto field : results.getStruct().getFields())
-      if (!is_stream(field)) check_capabilities(field, self.file, self.result(field.getName().cStr()));
-    return callable;
+      if (!is_stream(field)) check_capabilities(field, decl.file, decl.result(field.getName().cStr()));
+    return is_supported;
   }
 
-  // The type of its items in C++; empty where there is no stream among the parameters, or the results.
-  template <class Where>
-  std::string read_stream(schema::Node::Reader among, const Where& place_of, std::uint64_t file) {
+  // Returns the C++ item type of the stream among a struct's fields, or an empty string if it has no stream.
+  template <class Locate>
+  std::string read_stream(schema::Node::Reader fields_owner, const Locate& locate, std::uint64_t file) {
     std::string item;
-    for (const auto field : among.getStruct().getFields()) {
+    for (const auto field : fields_owner.getStruct().getFields()) {
       if (!is_stream(field)) continue;
-      const auto where = place_of(field.getName().cStr());
-      if (!item.empty()) report(file, where, "it is a second stream; a method has one each way");
-      const auto type = items_of(field);
+      const auto location = locate(field.getName().cStr());
+      if (!item.empty()) report(file, location, "a method can have only one stream in each direction");
+      const auto type = stream_type_argument(field);
       item = type ? item_type(names_, *type) : "";
       if (!item.empty()) {
-        check_items(*type, file, where);
+        check_items(*type, file, location);
         continue;
       }
       item = "?";
-      report(file, where,
-             "its items have no type that can be sent; write Stream(Event), of a struct that is not generic, "
-             "Text, Data or a list");
+      report(file, location,
+             "unsupported stream item type; use Stream(T), where T is a non-generic struct, Text, Data or a "
+             "list");
     }
     return item;
   }
 
-  // What makes its stream go on elsewhere: a parameter, and a field of the items that it is set to.
-  void read_positions(schema::Method::Reader proto, const declaration& self, method& into) {
-    const auto marked = [](auto fields, std::uint64_t id) {
+  // Validates and records the `$Troupe.resumeAfter` and `$Troupe.position` fields of a resumable stream.
+  void read_positions(schema::Method::Reader proto, const declaration& decl, method& target) {
+    const auto annotated = [](auto fields, std::uint64_t id) {
       std::vector<schema::Field::Reader> found;
       for (const auto field : fields)
         if (has(field.getAnnotations(), id)) found.push_back(field);
       return found;
     };
-    const auto after =
-        marked(names_.node(proto.getParamStructType()).getStruct().getFields(), wire::resume_annotation.id);
-    if (after.empty()) return;
-    const auto where = self.parameter(after.front().getName().cStr());
-    const auto refuse = [&](const std::string& why) {
-      report(self.file, where, "$Troupe.resumeAfter: " + why);
+    const auto resume = annotated(names_.node(proto.getParamStructType()).getStruct().getFields(),
+                                  wire::resume_annotation.id);
+    if (resume.empty()) return;
+    const auto location = decl.parameter(resume.front().getName().cStr());
+    const auto reject = [&](const std::string& reason) {
+      report(decl.file, location, "$Troupe.resumeAfter: " + reason);
     };
-    if (after.size() > 1) return refuse("it is said of another parameter, too; say it of one");
+    if (resume.size() > 1) return reject("only one parameter can have this annotation");
     const auto item = item_struct_of(proto);
-    if (!item) return refuse("the method gives no stream of structs, which could be resumed");
-    const auto at = marked(names_.node(*item).getStruct().getFields(), wire::position_annotation.id);
-    if (at.size() != 1)
-      return refuse("one field of " + names_.path(*item) + " must say $Troupe.position, and " +
-                    std::to_string(at.size()) + " do");
-    if (!is_same_value(after.front(), at.front()))
-      return refuse("it is of another type than " + names_.path(*item) + "." + at.front().getName().cStr() +
-                    "; both are of one, an integer, enum, Text or Data");
-    into.resume_after = title_case(member_name(after.front()));
-    into.position = title_case(member_name(at.front()));
+    if (!item) return reject("the method must return a stream of structs");
+    const auto positions =
+        annotated(names_.node(*item).getStruct().getFields(), wire::position_annotation.id);
+    if (positions.size() != 1)
+      return reject("exactly one field of " + names_.path(*item) + " must have $Troupe.position; found " +
+                    std::to_string(positions.size()));
+    if (!have_same_key_type(resume.front(), positions.front()))
+      return reject("the parameter and " + names_.path(*item) + "." + positions.front().getName().cStr() +
+                    " must have the same type: an integer, enum, Text or Data");
+    target.resume_after = title_case(member_name(resume.front()));
+    target.position = title_case(member_name(positions.front()));
   }
 
   std::optional<std::uint64_t> item_struct_of(schema::Method::Reader proto) const {
     for (const auto field : names_.node(proto.getResultStructType()).getStruct().getFields()) {
       if (!is_stream(field)) continue;
-      if (const auto type = items_of(field); type && type->isStruct()) return type->getStruct().getTypeId();
+      if (const auto type = stream_type_argument(field); type && type->isStruct())
+        return type->getStruct().getTypeId();
     }
     return std::nullopt;
   }
 
-  bool is_same_value(schema::Field::Reader one, schema::Field::Reader other) const {
-    if (!one.isSlot() || !other.isSlot()) return false;
-    const auto type = one.getSlot().getType();
+  bool have_same_key_type(schema::Field::Reader left, schema::Field::Reader right) const {
+    if (!left.isSlot() || !right.isSlot()) return false;
+    const auto type = left.getSlot().getType();
     return can_be_key(type) &&
-           argument_type(names_, type) == argument_type(names_, other.getSlot().getType());
+           argument_type(names_, type) == argument_type(names_, right.getSlot().getType());
   }
 
-  void check_items(schema::Type::Reader type, std::uint64_t file, const std::string& where) {
+  void check_items(schema::Type::Reader type, std::uint64_t file, const std::string& location) {
     const auto found = capabilities_.find(type, "an item");
-    if (found) report(file, where, "a capability cannot be sent (" + *found + ")");
+    if (found) report(file, location, "capabilities are not supported (" + *found + ")");
   }
 
-  void check_capabilities(schema::Field::Reader field, std::uint64_t file, const std::string& where) {
+  void check_capabilities(schema::Field::Reader field, std::uint64_t file, const std::string& location) {
     const auto found = capabilities_.find(field, field.getName().cStr());
     if (found)
-      report(file, where,
-             "a capability cannot be sent (" + *found + "); send the name of a service or an id instead");
+      report(file, location,
+             "capabilities are not supported (" + *found + "); pass a service name or an id instead");
   }
 
-  // Overloads and not default arguments: what is left out is not set, so Cap'n Proto alone knows the values.
-  void read_plain(schema::Node::Reader params, method& into) const {
+  // Lists a stub's overloads. Unlike default arguments, overloads let omitted fields keep schema defaults.
+  void read_overloads(schema::Node::Reader params, method& target) const {
     if (params.getScopeId() != 0) return;
-    into.plain.emplace_back();
-    std::vector<argument> so_far;
+    target.overloads.emplace_back();
+    std::vector<argument> arguments;
     bool all_are_plain = true;
     for (const auto field : params.getStruct().getFields()) {
       const auto type = field.getSlot().getType();
       if (type.isVoid() || is_stream(field)) continue;
-      argument one;
-      one.name = identifier(member_name(field), taken_arguments);
-      one.member = title_case(member_name(field));
-      one.cpp_type = argument_type(names_, type);
-      if (one.cpp_type.empty()) all_are_plain = false;
-      if (type.isText()) one.passing = argument::passing::text;
-      if (type.isData()) one.passing = argument::passing::data;
-      so_far.push_back(std::move(one));
-      if (!field.getSlot().getHadExplicitDefault()) into.plain.clear();
-      if (all_are_plain) into.plain.push_back(so_far);
+      argument parameter;
+      parameter.name = identifier(member_name(field), reserved_arguments);
+      parameter.member = title_case(member_name(field));
+      parameter.cpp_type = argument_type(names_, type);
+      if (parameter.cpp_type.empty()) all_are_plain = false;
+      if (type.isText()) parameter.passing = argument::passing::text;
+      if (type.isData()) parameter.passing = argument::passing::data;
+      arguments.push_back(std::move(parameter));
+      if (!field.getSlot().getHadExplicitDefault()) target.overloads.clear();
+      if (all_are_plain) target.overloads.push_back(arguments);
     }
-    into.has_builder_form = !so_far.empty();
+    target.has_builder_overload = !arguments.empty();
   }
 
-  // The fields' getters in generated code: "getOwner().getId()".
+  // Returns the getter chain that reads the field, such as "getOwner().getId()".
   static std::string getters_of(const wire::marked_field& marked) {
     std::string text;
     for (const auto field : marked.path)
@@ -448,41 +452,42 @@ class schema_reader {
     return text;
   }
 
-  void read_affinity(schema::Method::Reader proto, const declaration& self, method& into) {
+  void read_affinity(schema::Method::Reader proto, const declaration& decl, method& target) {
     const auto results = loader_.get(proto.getResultStructType()).asStruct();
-    // A named struct may be another method's parameters, so a key in it is no mistake.
+    // Reject an affinity key only in inline results. A named struct may be another method's parameters too.
     if (results.getProto().getScopeId() == 0)
-      for (const auto& one : wire::marked_fields(results))
-        report(self.file, self.result(one.name()),
-               "a result cannot be the affinity key; mark a parameter, which is known before the call");
-    const auto marked = keys_.in(loader_.get(proto.getParamStructType()).asStruct());
-    for (const auto& one : marked) {
-      const auto type = one.path.back().getProto().getSlot().getType();
+      for (const auto& key : wire::marked_fields(results))
+        report(decl.file, decl.result(key.name()),
+               "a result cannot be the affinity key; mark a parameter instead");
+    const auto marked = keys_.find_keys(loader_.get(proto.getParamStructType()).asStruct());
+    for (const auto& key : marked) {
+      const auto type = key.path.back().getProto().getSlot().getType();
       if (!can_be_key(type))
-        report(self.file, self.parameter(one.name()),
-               "it is " + std::string(describe(type)) +
-                   " and cannot be the affinity key; mark an integer, Bool, enum, Text or Data");
-      else if (one.in_union)
-        report(self.file, self.parameter(one.name()),
-               "it is in a union and cannot be the affinity key; mark a field that is always there");
-      if (&one != &marked.front())
-        report(self.file, self.parameter(one.name()),
-               "it is a second affinity key, after " + marked.front().name() + "; mark one a method");
+        report(decl.file, decl.parameter(key.name()),
+               std::string(describe(type)) +
+                   " cannot be the affinity key; use an integer, Bool, enum, Text or Data");
+      else if (key.in_union)
+        report(decl.file, decl.parameter(key.name()),
+               "a union member cannot be the affinity key; mark a field that is always set");
+      if (&key != &marked.front())
+        report(
+            decl.file, decl.parameter(key.name()),
+            "a method can have only one affinity key, and " + marked.front().name() + " is already marked");
     }
     if (marked.empty()) return;
-    into.affinity = getters_of(marked.front());
-    into.key_type = argument_type(names_, marked.front().path.back().getProto().getSlot().getType());
+    target.affinity = getters_of(marked.front());
+    target.key_type = argument_type(names_, marked.front().path.back().getProto().getSlot().getType());
   }
 
   capnp::SchemaLoader loader_;
   node_names names_;
   capability_search capabilities_{names_};
   wire::affinity_search keys_;
-  std::set<std::uint64_t> served_;               // interfaces whose methods some service has
-  std::map<std::string, std::string> services_;  // name -> who has it
+  std::set<std::uint64_t> served_;               // The ids of all services and their ancestors.
+  std::map<std::string, std::string> services_;  // Maps a service name to its interface's path.
   std::map<std::string, std::string> classes_;
   std::set<std::string> reported_;
-  model answer_;
+  model model_;
 };
 
 }  // namespace

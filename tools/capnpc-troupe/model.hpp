@@ -1,7 +1,7 @@
-// What the generator knows about a schema: the service interfaces in it, in C++'s names, checked.
+// The generator's intermediate representation: the validated service interfaces of a schema, with C++ names.
 //
-// `read_model` does all the looking up and refusing; `emit` only writes text. Whatever cannot become a
-// service is in `problems`, one line each, and then nothing may be written.
+// `read_model` does all name resolution and validation, so the functions of emit.hpp only format text. No
+// code may be generated if `model::errors` is not empty.
 #pragma once
 
 #include <cstdint>
@@ -14,67 +14,70 @@
 
 namespace troupe::capnpc {
 
-/// One argument of a method's plain form.
+/// One parameter of a client stub overload that takes plain C++ values.
 struct argument {
   enum class passing { by_value, text, data };
 
-  std::string name;      // "user", an identifier of its own in the function
-  std::string member;    // "User", behind set and init
-  std::string cpp_type;  // "std::string_view", "::shop::Color"
+  std::string name;      // The C++ parameter name, such as "user".
+  std::string member;    // The name as used in accessors, such as "User" in `setUser` and `initUser`.
+  std::string cpp_type;  // For example, "bool" or "::shop::Color".
   argument::passing passing = passing::by_value;
 };
 
-/// One method, where it is declared or inherited.
+/// One method of a service, either declared by its interface or inherited.
 struct method {
-  std::string name;      // "delete"
-  std::string cpp_name;  // "delete_"
-  std::string title;     // "Delete": its structs are DeleteParams and DeleteResults
+  std::string name;      // The name in the schema, such as "delete".
+  std::string cpp_name;  // The C++ function name, such as "delete_".
+  std::string title;     // The prefix of its struct names, such as "Delete" in `DeleteParams`.
   std::uint64_t interface_id = 0;
   std::uint16_t ordinal = 0;
-  std::string params;   // "::shop::Cart::DeleteParams"
-  std::string results;  // "::shop::Cart::DeleteResults"
-  std::string item;     // "::shop::Event", of its stream of results; empty where it has none
-  std::string sent;     // the same of its stream of parameters
-  /// Its forms with plain arguments, the shortest first: those with a default may be left out from the end.
-  std::vector<std::vector<argument>> plain;
-  bool has_builder_form = true;  // false: there is nothing to fill
+  std::string params;       // The parameters' C++ type, such as "::shop::Cart::DeleteParams".
+  std::string results;      // The C++ type, such as "::shop::Cart::DeleteResults".
+  std::string result_item;  // The C++ item type of the result stream; empty if it has none.
+  std::string param_item;   // The C++ item type of the parameter stream; empty if it has none.
+  /// The argument lists of the overloads that take plain values, shortest first. Trailing parameters that
+  /// have a default value may be omitted.
+  std::vector<std::vector<argument>> overloads;
+  bool has_builder_overload = true;  // False if there are no parameters to set.
   rpc::method_traits traits;
-  /// "getUser()", the way from the parameters' reader to the key; empty where there is none.
+  /// The getter chain that reads the affinity key from the parameters, such as "getUser()". It is empty if
+  /// the method has no key.
   std::string affinity;
-  std::string key_type;  // "std::string_view", as an argument would have it
-  /// "After", set with "At" of an item, where its stream can go on elsewhere; both or none.
+  std::string key_type;  // The C++ argument type of the affinity key.
+  /// For a resumable stream, the capitalized names of the `$Troupe.resumeAfter` parameter and of the items'
+  /// `$Troupe.position` field, such as "After" for `setAfter`. Both are empty for other methods.
   std::string resume_after;
   std::string position;
-  std::string allow;  // "operator:*"; empty where nothing is declared
+  std::string allow;  // The allowed principals, such as "operator:*"; empty if none are declared.
 };
 
+/// An interface that is annotated with `$Troupe.service`.
 struct service_interface {
   std::uint64_t id = 0;
-  std::string service;     // "shop.Cart"
-  std::string cpp_type;    // "::shop::Cart"
-  std::string class_base;  // "Cart": its classes are CartService and client<::shop::Cart>
-  std::string cpp_class;   // "::shop::CartService"
-  std::string policy;      // "consistent_hash"; empty where none is declared
-  /// Its own, then its superclasses', depth first, each interface once.
+  std::string name;        // The service name, such as "shop.Cart".
+  std::string cpp_type;    // The interface's C++ type, such as "::shop::Cart".
+  std::string class_base;  // The prefix of generated names, such as "Cart" in `CartService`.
+  std::string cpp_class;   // The generated base class, such as "::shop::CartService".
+  std::string policy;      // The load-balancing policy, or empty if none is declared.
+  /// The interface's own methods, followed by inherited ones in depth-first order, without duplicates.
   std::vector<method> methods;
 
   bool is_virtual() const { return policy == rpc::owner_policy; }
 };
 
 struct schema_file {
-  std::string path;           // "shop/cart.capnp", as the compiler was given it
-  std::string cpp_namespace;  // "shop"; empty for the global one
+  std::string path;           // As passed to the compiler, such as "shop/cart.capnp".
+  std::string cpp_namespace;  // For example, "shop". It is empty for the global namespace.
   std::vector<service_interface> interfaces;
 };
 
 struct model {
   std::vector<schema_file> files;
-  /// "cart.capnp: Cart.add(user): what is wrong; what to do", in the order of the schema.
-  std::vector<std::string> problems;
+  /// Diagnostics in schema order, each in the form "cart.capnp: Cart.add(user): PROBLEM; REMEDY".
+  std::vector<std::string> errors;
 };
 
-/// Reads what the schema compiler sends to its plugins. Throws kj::Exception where that is not a valid
-/// schema.
+/// Builds the model from the schema compiler's request. Throws `kj::Exception` if the request is malformed.
 model read_model(capnp::schema::CodeGeneratorRequest::Reader request);
 
 }  // namespace troupe::capnpc

@@ -8,7 +8,8 @@ namespace troupe::capnpc {
 
 namespace {
 
-// Sorted. C++20's; capnpc-c++ knows C++11's, and the rest could not be compiled as a name either.
+// The C++20 keywords, sorted. capnpc-c++ escapes only the C++11 keywords, but the generated C++20 code must
+// avoid the newer ones too.
 constexpr std::array<std::string_view, 92> keywords = {
     "alignas",     "alignof",  "and",        "and_eq",    "asm",       "auto",         "bitand",
     "bitor",       "bool",     "break",      "case",      "catch",     "char",         "char16_t",
@@ -26,28 +27,28 @@ constexpr std::array<std::string_view, 92> keywords = {
     "xor_eq"};
 static_assert(std::is_sorted(keywords.begin(), keywords.end()));
 
-// Sorted. Macros that many sources have, by <cerrno>, <cstdio>, <cassert> and the like, of the names that an
-// IDL may have: a parameter called errno would be a function call.
+// Common macros (from <cerrno>, <cstdio>, <cassert> and others) that are also valid schema names, sorted. For
+// example, a parameter named `errno` would expand to a function call.
 constexpr std::array<std::string_view, 10> macros = {"alloca", "assert", "errno", "linux",  "offsetof",
                                                      "setjmp", "stderr", "stdin", "stdout", "unix"};
 static_assert(std::is_sorted(macros.begin(), macros.end()));
 
-bool is_in(std::span<const std::string_view> sorted, std::string_view name) {
+bool contains_name(std::span<const std::string_view> sorted, std::string_view name) {
   return std::binary_search(sorted.begin(), sorted.end(), name);
 }
 
 }  // namespace
 
 std::string title_case(std::string_view name) {
-  std::string answer(name);
-  if (!answer.empty() && answer[0] >= 'a' && answer[0] <= 'z') answer[0] = static_cast<char>(answer[0] - 32);
-  return answer;
+  std::string title(name);
+  if (!title.empty() && title[0] >= 'a' && title[0] <= 'z') title[0] = static_cast<char>(title[0] - 32);
+  return title;
 }
 
 std::string safe_identifier(std::string_view name) {
-  std::string answer(name);
-  if (is_in(keywords, name) || is_in(macros, name)) answer += '_';
-  return answer;
+  std::string identifier(name);
+  if (contains_name(keywords, name) || contains_name(macros, name)) identifier += '_';
+  return identifier;
 }
 
 std::uint64_t node_names::file_of(std::uint64_t id) const {
@@ -58,17 +59,18 @@ std::uint64_t node_names::file_of(std::uint64_t id) const {
 }
 
 std::string node_names::path(std::uint64_t id) const {
-  const auto self = node(id);
-  std::string own = self.getDisplayName().slice(self.getDisplayNamePrefixLength()).cStr();
-  if (self.getScopeId() == 0 || node(self.getScopeId()).isFile()) return own;
-  return path(self.getScopeId()) + "." + own;
+  const auto declaration = node(id);
+  std::string local_name =
+      declaration.getDisplayName().slice(declaration.getDisplayNamePrefixLength()).cStr();
+  if (declaration.getScopeId() == 0 || node(declaration.getScopeId()).isFile()) return local_name;
+  return path(declaration.getScopeId()) + "." + local_name;
 }
 
 std::string node_names::unqualified(std::uint64_t id) const {
-  const auto self = node(id);
-  const auto renamed = wire::text_annotation(self.getAnnotations(), cxx_name_id);
+  const auto declaration = node(id);
+  const auto renamed = wire::text_annotation(declaration.getAnnotations(), cxx_name_id);
   return renamed ? std::string(*renamed)
-                 : self.getDisplayName().slice(self.getDisplayNamePrefixLength()).cStr();
+                 : declaration.getDisplayName().slice(declaration.getDisplayNamePrefixLength()).cStr();
 }
 
 std::string node_names::joined(std::uint64_t id) const {
@@ -77,10 +79,10 @@ std::string node_names::joined(std::uint64_t id) const {
 }
 
 std::string node_names::qualified(std::uint64_t id) const {
-  const auto self = node(id);
-  if (!self.isFile()) return qualified(self.getScopeId()) + "::" + unqualified(id);
-  const auto space = cpp_namespace(id);
-  return space.empty() ? "" : "::" + space;
+  const auto declaration = node(id);
+  if (!declaration.isFile()) return qualified(declaration.getScopeId()) + "::" + unqualified(id);
+  const auto namespace_name = cpp_namespace(id);
+  return namespace_name.empty() ? "" : "::" + namespace_name;
 }
 
 std::string node_names::cpp_namespace(std::uint64_t file) const {

@@ -1,8 +1,8 @@
-// The C++ names that capnpc-c++ gives to declarations, so that generated code can refer to them.
+// Computes the C++ names that capnpc-c++ gives to declarations, so that generated code can refer to them.
 //
-// The rules are capnpc-c++'s own (0.9.2): `$Cxx.name` goes before the name in the schema, members start in
-// upper case behind get/set/init, a C++ keyword gets an underscore. They are checked by compiling the
-// goldens.
+// The rules follow capnpc-c++ 0.9.2: `$Cxx.name` overrides the name in the schema, a field name is
+// capitalized after `get`, `set` or `init`, and a C++ keyword gets a trailing underscore. The tests verify
+// these rules by compiling the golden files.
 #pragma once
 
 #include <cstdint>
@@ -18,34 +18,34 @@ namespace troupe::capnpc {
 
 namespace schema = capnp::schema;
 
-/// "add" -> "Add".
+/// Capitalizes the first letter, so that "add" becomes "Add".
 std::string title_case(std::string_view name);
 
-/// "delete" -> "delete_"; every other name as it is.
+/// Appends an underscore if `name` is a C++ keyword or a common macro, so that "delete" becomes "delete_".
 std::string safe_identifier(std::string_view name);
 
-/// Of a method, field or parameter: `$Cxx.name`, or else the name in the schema.
+/// Returns the `$Cxx.name` of a method, field or parameter, or its name in the schema if it has none.
 template <class Member>
 std::string member_name(Member member);
 
-/// Names of nodes. Ids must be those of nodes that the loader holds.
+/// Looks up the names of schema nodes. Every id must belong to a node that the loader has loaded.
 class node_names {
  public:
   explicit node_names(const capnp::SchemaLoader& loader) : loader_(&loader) {}
 
-  /// The node itself.
   schema::Node::Reader node(std::uint64_t id) const { return loader_->get(id).getProto(); }
-  /// The id of the file that a node is declared in. 0 for implicit parameter structs, which have no scope.
+  /// Returns the ID of the file that declares a schema node. Returns 0 for the struct that the compiler
+  /// creates for a method's inline parameter list, because that struct has no parent node.
   std::uint64_t file_of(std::uint64_t id) const;
-  /// As the schema says it, within its file: "Outer.Inner".
+  /// Returns the schema name relative to its file, such as "Outer.Inner".
   std::string path(std::uint64_t id) const;
-  /// "Inner", with `$Cxx.name` applied.
+  /// Returns the unqualified C++ name, such as "Inner". `$Cxx.name` is applied.
   std::string unqualified(std::uint64_t id) const;
-  /// The names from the file inwards without separators: "OuterInner".
+  /// Returns the C++ name of a nested type, concatenated with those of its enclosing types: "OuterInner".
   std::string joined(std::uint64_t id) const;
-  /// "::shop::Outer::Inner".
+  /// Returns the fully qualified C++ name, such as "::shop::Outer::Inner".
   std::string qualified(std::uint64_t id) const;
-  /// "shop", from `$Cxx.namespace`; empty for the global one.
+  /// Returns the file's `$Cxx.namespace`, or an empty string for the global namespace.
   std::string cpp_namespace(std::uint64_t file) const;
 
  private:

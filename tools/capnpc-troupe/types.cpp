@@ -18,7 +18,7 @@ std::string_view describe(schema::Type::Reader type) {
       return "Void";
     case schema::Type::FLOAT32:
     case schema::Type::FLOAT64:
-      return "a floating point number";
+      return "a floating-point number";
     case schema::Type::LIST:
       return "a list";
     case schema::Type::STRUCT:
@@ -26,9 +26,9 @@ std::string_view describe(schema::Type::Reader type) {
     case schema::Type::INTERFACE:
       return "a capability";
     case schema::Type::ANY_POINTER:
-      return "a pointer of any type";
+      return "an AnyPointer";
     default:
-      return "of another type";
+      return "this type";
   }
 }
 
@@ -109,10 +109,10 @@ bool is_stream(schema::Field::Reader field) {
          field.getSlot().getType().getInterface().getTypeId() == wire::stream_id;
 }
 
-std::optional<schema::Type::Reader> items_of(schema::Field::Reader field) {
+std::optional<schema::Type::Reader> stream_type_argument(schema::Field::Reader field) {
   const auto scopes = field.getSlot().getType().getInterface().getBrand().getScopes();
-  const bool says = scopes.size() == 1 && scopes[0].isBind() && scopes[0].getBind()[0].isType();
-  return says ? std::optional(scopes[0].getBind()[0].getType()) : std::nullopt;
+  const bool has_argument = scopes.size() == 1 && scopes[0].isBind() && scopes[0].getBind()[0].isType();
+  return has_argument ? std::optional(scopes[0].getBind()[0].getType()) : std::nullopt;
 }
 
 }  // namespace troupe::capnpc

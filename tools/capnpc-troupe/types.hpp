@@ -1,4 +1,4 @@
-// Which C++ types generated code gives to types of a schema, and which of these can be what.
+// Maps schema types to the C++ types of generated code, and decides which types can be keys or stream items.
 #pragma once
 
 #include <optional>
@@ -9,22 +9,26 @@
 
 namespace troupe::capnpc {
 
-/// What a type is called in a message, with its article.
+/// Describes a type for a diagnostic, such as "a list". Intended for types that `can_be_key` rejects.
 std::string_view describe(schema::Type::Reader type);
 
-/// An affinity key, or a position in a stream.
+/// Returns true if the type can be an affinity key or a stream position: an integer, Bool, enum, Text or
+/// Data.
 bool can_be_key(schema::Type::Reader type);
 
-/// "std::uint64_t", "::troupe::text_argument"; empty for what can only be built in place.
+/// Returns the C++ type of a stub argument, such as "std::uint64_t" or "::troupe::text_argument". Returns an
+/// empty string if values of the type can only be set through a builder.
 std::string argument_type(const node_names& names, schema::Type::Reader type);
 
-/// "::shop::Event", "::capnp::List<::capnp::Text>"; empty for what cannot be an item of a stream.
+/// Returns the C++ type of a stream item, such as "::shop::Event" or "::capnp::List<::capnp::Text>". Returns
+/// an empty string if the type cannot be streamed.
 std::string item_type(const node_names& names, schema::Type::Reader type);
 
-/// Whether it is of the type Troupe.Stream.
+/// Returns true if the field has the type `Troupe.Stream`.
 bool is_stream(schema::Field::Reader field);
 
-/// What stands in the brackets of Stream(...); nothing where there are none. REQUIRES: is_stream.
-std::optional<schema::Type::Reader> items_of(schema::Field::Reader field);
+/// Returns the `T` of a `Stream(T)` field, or nullopt if the type argument is missing. REQUIRES:
+/// `is_stream(field)`.
+std::optional<schema::Type::Reader> stream_type_argument(schema::Field::Reader field);
 
 }  // namespace troupe::capnpc

@@ -1,5 +1,7 @@
-"""Commits since a git reference (main): a subject of at most 72 characters without a full stop, a blank line, and a body
-that says why.
+"""Checks the commit messages since a git reference (default: main).
+
+A message needs a subject of at most 72 characters without a final period, a blank line, and a body that explains why
+the change was made.
 """
 
 import subprocess
@@ -7,30 +9,32 @@ import sys
 
 import source_tree
 
-SUBJECT = 72
+MAX_SUBJECT_LENGTH = 72
 
 
 def main():
     parser = source_tree.arguments(__doc__, files=False)
-    parser.add_argument("since", nargs="?", default="main", metavar="REF", help="the commits behind it: main")
+    parser.add_argument("since", nargs="?", default="main", metavar="REF",
+                        help="check the commits after this one (default: main)")
     options = parser.parse_args()
-    done = subprocess.run(["git", "-C", options.root, "log", "--no-merges", "--format=%h%x00%B%x01",
+    result = subprocess.run(["git", "-C", options.root, "log", "--no-merges", "--format=%h%x00%B%x01",
                            f"{options.since}..HEAD"], capture_output=True, text=True)
-    if done.returncode != 0:
-        sys.exit(f"commits: {done.stderr.strip()}")
-    found = source_tree.findings("commits")
-    messages = [one.strip().split("\0") for one in done.stdout.split("\1") if one.strip()]
-    for name, message in messages:
+    if result.returncode != 0:
+        sys.exit(f"commits: {result.stderr.strip()}")
+    findings = source_tree.findings("commits")
+    messages = [entry.strip().split("\0") for entry in result.stdout.split("\1") if entry.strip()]
+    for commit, message in messages:
         subject, *rest = message.strip().split("\n")
-        if len(subject) > SUBJECT:
-            found.add(name, None, f"a subject of {len(subject)} characters, {SUBJECT} is the most: {subject}")
+        if len(subject) > MAX_SUBJECT_LENGTH:
+            findings.add(commit, None,
+                         f"the subject has {len(subject)} characters, and the limit is {MAX_SUBJECT_LENGTH}: {subject}")
         if subject.endswith("."):
-            found.add(name, None, f"a subject ends without a full stop: {subject}")
+            findings.add(commit, None, f"remove the period at the end of the subject: {subject}")
         if rest and rest[0]:
-            found.add(name, None, f"a blank line stands between subject and body: {subject}")
+            findings.add(commit, None, f"add a blank line between the subject and the body: {subject}")
         elif not "".join(rest).strip():
-            found.add(name, None, f"a body says why: {subject}")
-    sys.exit(found.end(len(messages), "commit"))
+            findings.add(commit, None, f"add a body that explains why the change was made: {subject}")
+    sys.exit(findings.end(len(messages), "commit"))
 
 
 if __name__ == "__main__":

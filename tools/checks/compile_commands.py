@@ -1,8 +1,7 @@
-"""What tidy and headers share: how each source is compiled, which of the tree's files it includes, what is remembered
-of it, and looking at many in parallel.
+"""Support for the tidy and headers checks: the compilation database, include tracking, caching and parallel runs.
 
-The compile commands are those of the preset `tidy`: of the whole tree, and without g++'s precompiled headers, which clang
-does not read.
+The compile commands come from the CMake preset `tidy`. It covers the whole tree, and does not use GCC's precompiled
+headers, which clang cannot read.
 """
 
 import concurrent.futures
@@ -18,152 +17,162 @@ import time
 INCLUDE = re.compile(r'^\s*#\s*include\s*[<"]([^>"]+)[>"]', re.MULTILINE)
 
 
-class command:
-    """How one source is compiled."""
+class compile_command:
+    """The compiler invocation for one source file."""
 
     def __init__(self, entry):
         self.directory, self.file = entry["directory"], entry["file"]
-        self.words, self.folders = shlex.split(entry["command"]), []
-        for word, following in zip(self.words, self.words[1:]):
-            if word.startswith("-I"):
-                self.folders.append(word[2:])
-            elif word == "-isystem":
-                self.folders.append(following)
+        self.arguments, self.include_dirs = shlex.split(entry["command"]), []
+        for argument, following in zip(self.arguments, self.arguments[1:]):
+            if argument.startswith("-I"):
+                self.include_dirs.append(argument[2:])
+            elif argument == "-isystem":
+                self.include_dirs.append(following)
 
-    def settings(self):
-        """Its options: without the compiler, the source and what is written."""
-        return [word for before, word in zip(self.words, self.words[1:])
-                if before != "-o" and word not in ("-o", "-c", self.file)]
+    def flags(self):
+        """Returns the compiler flags, without the compiler, the input file and the output file."""
+        return [argument for previous, argument in zip(self.arguments, self.arguments[1:])
+                if previous != "-o" and argument not in ("-o", "-c", self.file)]
 
 
-class compilations:
-    """The sources of a tree that are compiled, by their paths: `commands`."""
+class compilation_database:
+    """The compilation database of a tree. `commands` maps each compiled source's relative path to its command."""
 
     def __init__(self, tree, build):
         self.tree, self.build = tree, os.path.join(tree.root, build)
-        self.texts, self.direct = {}, {}
+        self.contents, self.direct_includes = {}, {}
         if os.path.exists(os.path.join(self.build, "build.ninja")):
-            self.make_generated()
+            self.generate_headers()
         try:
             with open(os.path.join(self.build, "compile_commands.json"), encoding="utf-8") as file:
                 entries = json.load(file)
         except FileNotFoundError:
-            sys.exit(f"There is no {build}/compile_commands.json: cmake --preset tidy")
-        known = set(tree.paths)
+            sys.exit(f"{build}/compile_commands.json does not exist; run `cmake --preset tidy`")
+        tree_paths = set(tree.paths)
         self.commands = {}
         for entry in entries:
             path = os.path.relpath(entry["file"], tree.root)
-            if path in known and path not in self.commands:
-                self.commands[path] = command(entry)
+            if path in tree_paths and path not in self.commands:
+                self.commands[path] = compile_command(entry)
 
-    def make_generated(self):
-        """Has the headers made that the tree includes and the schema compilers write. Not by ninja, for whom the modules
-        come first, as the targets that have schemas link them; and with the plugin that tools/check has built."""
-        def ask(*words):
-            done = subprocess.run(["ninja", "-C", self.build, "-t", *words], capture_output=True, text=True, check=True)
-            return done.stdout.splitlines()
+    def generate_headers(self):
+        """Generates the schema headers that the sources include.
 
-        made = [line.split(":")[0] for line in ask("targets", "all")
-                if re.fullmatch(r"[^/:][^:]*\.(h|hpp): CUSTOM_COMMAND", line)]
-        commands = [line for line in ask("commands", *made) if re.search(r"/capnp compile |/protoc ", line)]
+        The generator commands are run directly, with the plugin that tools/check has built. Ninja would first build
+        all the modules, because targets with schemas link them.
+        """
+        def run_ninja_tool(*arguments):
+            result = subprocess.run(["ninja", "-C", self.build, "-t", *arguments],
+                                    capture_output=True, text=True, check=True)
+            return result.stdout.splitlines()
+
+        headers = [line.split(":")[0] for line in run_ninja_tool("targets", "all")
+                   if re.fullmatch(r"[^/:][^:]*\.(h|hpp): CUSTOM_COMMAND", line)]
+        commands = [line for line in run_ninja_tool("commands", *headers)
+                    if re.search(r"/capnp compile |/protoc ", line)]
         plugin = os.path.join(self.tree.root, "build", "release", "bin", "capnpc-troupe")
         for line in dict.fromkeys(commands):
             line = line.replace(os.path.join(self.build, "bin", "capnpc-troupe"), plugin)
-            done = subprocess.run(line, shell=True, capture_output=True, text=True)
-            if done.returncode != 0:
-                sys.exit(f"A generated header cannot be made: {line}\n{done.stderr}")
+            result = subprocess.run(line, shell=True, capture_output=True, text=True)
+            if result.returncode != 0:
+                sys.exit(f"cannot generate a header: {line}\n{result.stderr}")
 
-    def text(self, path):
-        if path not in self.texts:
+    def read_bytes(self, path):
+        if path not in self.contents:
             with open(path, "rb") as file:
-                self.texts[path] = file.read()
-        return self.texts[path]
+                self.contents[path] = file.read()
+        return self.contents[path]
 
-    def included(self, path, folders):
-        """The files of the tree, and those generated from it, that a file names in its includes."""
-        key = (path, tuple(folders))
-        if key not in self.direct:
-            found = []
-            for name in INCLUDE.findall(self.text(path).decode(errors="replace")):
-                for folder in [os.path.dirname(path), *folders]:
-                    candidate = os.path.normpath(os.path.join(folder, name))
+    def includes_of(self, path, include_dirs):
+        """Returns the files in the tree, including generated ones, that `path` includes directly."""
+        key = (path, tuple(include_dirs))
+        if key not in self.direct_includes:
+            paths = []
+            for name in INCLUDE.findall(self.read_bytes(path).decode(errors="replace")):
+                for directory in [os.path.dirname(path), *include_dirs]:
+                    candidate = os.path.normpath(os.path.join(directory, name))
                     if candidate.startswith(self.tree.root + os.sep) and os.path.isfile(candidate):
-                        found.append(candidate)
+                        paths.append(candidate)
                         break
-            self.direct[key] = found  # whole at once: others look at the same time
-        return self.direct[key]
+            self.direct_includes[key] = paths  # Publish only the complete list, because other threads read it.
+        return self.direct_includes[key]
 
-    def closure(self, file, folders):
-        """A file, and all that it includes, sorted."""
-        seen, waiting = {file}, [file]
-        while waiting:
-            for path in self.included(waiting.pop(), folders):
+    def include_closure(self, file, include_dirs):
+        """Returns `file` and all files that it includes transitively, sorted."""
+        seen, pending = {file}, [file]
+        while pending:
+            for path in self.includes_of(pending.pop(), include_dirs):
                 if path not in seen:
                     seen.add(path)
-                    waiting.append(path)
+                    pending.append(path)
         return sorted(seen)
 
     def includers(self, header):
-        """The sources that include a header, those of its own folder first."""
-        at = os.path.join(self.tree.root, header)
-        some = [path for path, one in self.commands.items() if at in self.closure(one.file, one.folders)]
-        return sorted(some, key=lambda path: (os.path.dirname(path) != os.path.dirname(header), path))
+        """Returns the sources that include `header`. Sources in the header's own directory come first."""
+        header_path = os.path.join(self.tree.root, header)
+        sources = [path for path, command in self.commands.items()
+                   if header_path in self.include_closure(command.file, command.include_dirs)]
+        return sorted(sources, key=lambda path: (os.path.dirname(path) != os.path.dirname(header), path))
 
-    def digest(self, what, file, by):
-        """Stands for a file with all that it includes, as it is compiled `by` a command, and for `what` is done."""
-        words = [word for word in by.words if word != by.file]
-        summed = hashlib.sha256((what + "\n".join(words)).replace(self.tree.root, "").encode())
-        for path in self.closure(file, by.folders):
-            summed.update(os.path.relpath(path, self.tree.root).encode() + b"\0" + self.text(path))
-        return summed.hexdigest()
+    def digest(self, salt, file, command):
+        """Returns a cache key that covers `file`, its includes, its command, and `salt`, which identifies the check."""
+        arguments = [argument for argument in command.arguments if argument != command.file]
+        hasher = hashlib.sha256((salt + "\n".join(arguments)).replace(self.tree.root, "").encode())
+        for path in self.include_closure(file, command.include_dirs):
+            hasher.update(os.path.relpath(path, self.tree.root).encode() + b"\0" + self.read_bytes(path))
+        return hasher.hexdigest()
 
 
-class memory:
-    """What was found, by a digest of what was looked at."""
+class result_cache:
+    """An on-disk cache of diagnostics, keyed by a digest of the check's inputs."""
 
-    def __init__(self, folder):
-        self.folder = folder
-        os.makedirs(folder, exist_ok=True)
+    def __init__(self, directory):
+        self.directory = directory
+        os.makedirs(directory, exist_ok=True)
 
-    def recall(self, digest):
+    def get(self, digest):
         try:
-            with open(os.path.join(self.folder, digest), encoding="utf-8") as file:
-                return [tuple(one) for one in json.load(file)]
+            with open(os.path.join(self.directory, digest), encoding="utf-8") as file:
+                return [tuple(diagnostic) for diagnostic in json.load(file)]
         except FileNotFoundError:
             return None
 
-    def keep(self, digest, said):
-        path = os.path.join(self.folder, digest)
+    def put(self, digest, diagnostics):
+        path = os.path.join(self.directory, digest)
         with open(path + ".new", "w", encoding="utf-8") as file:
-            json.dump(said, file)
+            json.dump(diagnostics, file)
         os.replace(path + ".new", path)
 
 
 def add_options(parser):
-    parser.add_argument("--build", default="build/tidy", help="where compile_commands.json is: build/tidy")
-    parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="how many at once: as many as there are cores")
-    parser.add_argument("--seconds", type=float, default=0, help="begin no more after so long; that is a finding")
+    parser.add_argument("--build", default="build/tidy",
+                        help="the directory that contains compile_commands.json (default: build/tidy)")
+    parser.add_argument("--jobs", type=int, default=os.cpu_count(),
+                        help="the number of parallel jobs (default: the number of cores)")
+    parser.add_argument("--seconds", type=float, default=0,
+                        help="start no more jobs after this many seconds, and fail if files remain unchecked")
 
 
-def look_at_all(batches, look, options, found):
-    """Looks at lists of files in parallel, each giving (path, line, text) for what is wrong, and tells the findings."""
-    started = told = time.monotonic()
-    said, seen, late, total = set(), 0, 0, sum(map(len, batches))
+def check_in_parallel(batches, check_batch, options, findings):
+    """Runs `check_batch` on all batches in parallel, and reports the (path, line, message) tuples that it returns."""
+    started = last_report = time.monotonic()
+    diagnostics, processed, skipped, total = set(), 0, 0, sum(map(len, batches))
 
-    def one(batch):
+    def run_batch(batch):
         if options.seconds and time.monotonic() - started > options.seconds:
             return None
-        return look(batch)
+        return check_batch(batch)
 
     with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
-        for batch, result in zip(batches, pool.map(one, batches)):
-            seen += len(batch)
-            late += len(batch) * (result is None)
-            said |= set(result or [])
-            if time.monotonic() - told > 30:
-                told = time.monotonic()
-                print(f"{found.checker}: {seen} of {total} files after {told - started:.0f} s", file=sys.stderr, flush=True)
-    for path, line, text in sorted(said):
-        found.add(path, line, text)
-    if late:
-        found.add("tools/check", None, f"{late} files were not looked at within {options.seconds:.0f} s")
+        for batch, result in zip(batches, pool.map(run_batch, batches)):
+            processed += len(batch)
+            skipped += len(batch) * (result is None)
+            diagnostics |= set(result or [])
+            if time.monotonic() - last_report > 30:
+                last_report = time.monotonic()
+                print(f"{findings.checker}: {processed} of {total} files after {last_report - started:.0f} s",
+                      file=sys.stderr, flush=True)
+    for path, line, message in sorted(diagnostics):
+        findings.add(path, line, message)
+    if skipped:
+        findings.add("tools/check", None, f"{skipped} files were not checked within {options.seconds:.0f} s")

@@ -1,7 +1,7 @@
-"""Each header compiles alone, with clang: whoever includes it need not know what to include before.
+"""Checks with clang that each header is self-contained, so that it compiles without any other include before it.
 
-A header is compiled as a source of its folder that includes it, without the precompiled header, which would hide what is
-missing. What is known of an unchanged one is kept in build/tidy/alone.
+A header is compiled with the flags of a source that includes it, but without the precompiled header, which would hide
+missing includes. Results are cached in build/tidy/alone.
 """
 
 import os
@@ -13,40 +13,41 @@ import compile_commands
 import source_tree
 
 CLANG = "clang++-14"
-# clang 14 asks for this before libstdc++'s <coroutine> opens; see .clang-tidy.
+# clang 14 needs this macro to enable libstdc++'s <coroutine>.
 OPTIONS = ["-D__cpp_impl_coroutine=201902L", "-fsyntax-only", "-w", "-x", "c++-header"]
 ERROR = re.compile(r"^([^:\n]+):(\d+):\d+: (?:fatal )?error: (.*)$", re.MULTILINE)
-# Built only where a package is there that nothing else needs, or outside of this build.
+# These files need an optional package, or are built outside this project.
 OPTIONAL = re.compile(r"tools/benchmarks/echo/grpc_|tests/end_to_end/package/(outside|embedded)/|examples/starter/")
 
 
-class reader:
-    def __init__(self, tree, compiled):
-        self.tree, self.compiled = tree, compiled
-        self.known = compile_commands.memory(os.path.join(compiled.build, "alone"))
+class header_checker:
+    def __init__(self, tree, database):
+        self.tree, self.database = tree, database
+        self.cache = compile_commands.result_cache(os.path.join(database.build, "alone"))
 
-    def look(self, header):
-        """What keeps a header from compiling alone."""
-        includers = self.compiled.includers(header)
+    def check(self, header):
+        """Returns the diagnostics that prevent `header` from compiling on its own."""
+        includers = self.database.includers(header)
         if not includers:
-            return [(header, 1, "no source includes it; take it out, or include it where it belongs")]
-        by = self.compiled.commands[includers[0]]
-        at = os.path.join(self.tree.root, header)
-        digest = self.compiled.digest(CLANG + " ".join(OPTIONS), at, by)
-        said = self.known.recall(digest)
-        if said is None:
-            said = self.compile(header, at, by)
-            self.known.keep(digest, said)
-        return said
+            return [(header, 1, "is not included by any source; remove it, or include it where it is needed")]
+        command = self.database.commands[includers[0]]
+        path = os.path.join(self.tree.root, header)
+        digest = self.database.digest(CLANG + " ".join(OPTIONS), path, command)
+        diagnostics = self.cache.get(digest)
+        if diagnostics is None:
+            diagnostics = self.compile(header, path, command)
+            self.cache.put(digest, diagnostics)
+        return diagnostics
 
-    def compile(self, header, at, by):
-        done = subprocess.run([CLANG, *by.settings(), *OPTIONS, at], capture_output=True, text=True, cwd=by.directory)
-        if done.returncode == 0:
+    def compile(self, header, path, command):
+        result = subprocess.run([CLANG, *command.flags(), *OPTIONS, path],
+                                capture_output=True, text=True, cwd=command.directory)
+        if result.returncode == 0:
             return []
-        where, line, text = (ERROR.findall(done.stderr) or [(at, 1, done.stderr.strip()[-200:])])[0]
-        there = f" ({os.path.relpath(where, self.tree.root)}:{line})" if where != at else ""
-        return [(header, int(line) if where == at else 1,
-                 f"does not compile alone: {text}{there}; include what it uses")]
+        error_path, line, message = (ERROR.findall(result.stderr) or [(path, 1, result.stderr.strip()[-200:])])[0]
+        location = f" ({os.path.relpath(error_path, self.tree.root)}:{line})" if error_path != path else ""
+        return [(header, int(line) if error_path == path else 1,
+                 f"is not self-contained: {message}{location}; add the missing include")]
 
 
 def main():
@@ -54,12 +55,13 @@ def main():
     compile_commands.add_options(parser)
     options = parser.parse_args()
     tree = source_tree.source_tree(options.root)
-    alone = reader(tree, compile_commands.compilations(tree, options.build))
-    found = source_tree.findings("headers")
+    checker = header_checker(tree, compile_commands.compilation_database(tree, options.build))
+    findings = source_tree.findings("headers")
     headers = [path for path in tree.sources() if path.endswith(".hpp") and not OPTIONAL.match(path)]
-    paths = source_tree.chosen(tree, options, headers)
-    compile_commands.look_at_all([[path] for path in paths], lambda one: alone.look(*one), options, found)
-    sys.exit(found.end(len(paths), "header"))
+    paths = source_tree.select_files(tree, options, headers)
+    compile_commands.check_in_parallel([[path] for path in paths], lambda batch: checker.check(*batch), options,
+                                       findings)
+    sys.exit(findings.end(len(paths), "header"))
 
 
 if __name__ == "__main__":

@@ -1,9 +1,9 @@
-"""Holds the framework's sources, and the table in its documentation, to framework/layers.txt.
+"""Checks that the framework's sources and the architecture document match framework/layers.txt.
 
 - A module includes only the modules and libraries in its row, and only earlier modules, so there is no cycle.
 - A pure (sans-IO) module uses no clock, sleep, thread, socket or random device. Comments and literals do not count.
-- A row allows nothing that its module does not use.
-- The table in framework/docs/architecture.md has the same rows.
+- A row lists only dependencies that its module really uses.
+- The table in framework/docs/internals/architecture.md has the same rows.
 """
 
 import os
@@ -13,11 +13,11 @@ import sys
 import source_tree
 
 TABLE = "framework/layers.txt"
-DOCUMENT = "framework/docs/architecture.md"
+DOCUMENT = "framework/docs/internals/architecture.md"
 HEADING = "| Module | Subject | May include | Libraries |"
 UMBRELLA_HEADER = "framework/include/troupe/troupe.hpp"
 
-# The first match gives the libraries, any of which allows an include.
+# Maps an include path to libraries. The first matching pattern applies, and any of its libraries allows the include.
 LIBRARY_INCLUDES = [
     (r"kj/compat/", "kj_http"), (r"caf/", "caf"),
     (r"capnp/|kj/", "capnp"), (r"troupe/\w+\.(capnp\.h|troupe\.hpp)$", "idl"),
@@ -27,7 +27,7 @@ LIBRARY_INCLUDES = [
     (r"(sys|netinet|net|arpa|linux|bits)/|\w+\.h$", "system")]
 IO_HEADERS = set("thread mutex shared_mutex condition_variable future semaphore latch barrier stop_token iostream "
                  "fstream ostream istream sstream filesystem random coroutine ctime csignal".split())
-# A pattern, what it is, and the library that allows it. Without a library, only pure modules must avoid it.
+# Each entry is (pattern, description, library that allows it). If the library is None, only pure modules are checked.
 RESTRICTED_NAMES = [
     (r"(steady|system|high_resolution|utc|file)_clock|clock_gettime|gettimeofday|timespec_get"
      r"|(?<![\w.>])time *\( *(0|NULL|nullptr|&)", "a clock", "clock"),
@@ -48,7 +48,7 @@ class module:
         self.name, kind, dependencies, libraries, self.subject = cells
         self.pure = kind == "pure"
         self.dependencies, self.libraries = dependencies.split(), libraries.split()
-        self.used = None  # the modules and libraries that its sources use; None if it has no sources
+        self.used = None  # The modules and libraries that its sources use, or None if it has no sources.
 
     def document_row(self):
         name = f"`{self.name}`{' *pure*' if self.pure else ''}"
@@ -57,7 +57,7 @@ class module:
 
 
 def read_table(path):
-    """Exits with status 2 if the table is invalid."""
+    """Returns the modules by name. Exits with status 2 if the table is invalid."""
     def fail(problem):
         print(f"{path}: {problem}")
         sys.exit(2)
@@ -80,7 +80,7 @@ def read_table(path):
 
 
 def module_of(include_path, modules):
-    """The name of the module of a path as it is included. For an unknown module, the name of the first folder."""
+    """Returns the name of the module that contains an include path, or its first directory if no module matches."""
     path = include_path.removeprefix("troupe/").removeprefix("detail/")
     if "/" not in path:
         return "api"
@@ -104,53 +104,54 @@ def include_problem(owner, bracket, path, modules):
     return None if set(libraries or []) & set(owner.libraries) else f"{owner.name} may not use it"
 
 
-def check_source(path, text, owner, modules, found):
+def check_source(path, text, owner, modules, findings):
     code = COMMENT_OR_LITERAL.sub(lambda match: re.sub(r"[^\n]", " ", match.group(0)), text)
     for number, (line, code_line) in enumerate(zip(text.splitlines(), code.splitlines()), 1):
         if include := INCLUDE.match(line):
             if problem := include_problem(owner, *include.groups(), modules):
-                found.add(path, number, f"includes {include.group(2)}: {problem}")
-        for pattern, what, library in RESTRICTED_NAMES:
+                findings.add(path, number, f"includes {include.group(2)}: {problem}")
+        for pattern, description, library in RESTRICTED_NAMES:
             if not re.search(pattern, code_line):
                 continue
             owner.used.add(library)
             if library not in owner.libraries if library else owner.pure:
-                found.add(path, number, f"uses {what}: {owner.name} {'is sans-IO' if owner.pure else 'may not use it'}")
+                reason = "is sans-IO" if owner.pure else "may not use it"
+                findings.add(path, number, f"uses {description}: {owner.name} {reason}")
 
 
-def check_sources(tree, modules, found):
+def check_sources(tree, modules, findings):
     for path in sorted(tree.sources()):
         relative = re.sub(r"^framework/(src|include)/", "", path)
         if relative == path or path == UMBRELLA_HEADER:
             continue
         name = module_of(relative, modules)
         if name not in modules:
-            found.add(path, None, f"there is no module {name} in {TABLE}")
+            findings.add(path, None, f"there is no module {name} in {TABLE}")
             continue
         modules[name].used = modules[name].used or set()
-        check_source(path, tree.read(path), modules[name], modules, found)
+        check_source(path, tree.read(path), modules[name], modules, findings)
 
 
-def check_unused(modules, found):
+def check_unused(modules, findings):
     for row in modules.values():
         for allowed in row.dependencies + row.libraries:
             if row.used is not None and allowed not in row.used:
-                found.add(TABLE, row.line, f"{row.name} may use {allowed} but does not; remove it")
+                findings.add(TABLE, row.line, f"{row.name} may use {allowed} but does not; remove it")
 
 
-def check_document(tree, modules, found):
+def check_document(tree, modules, findings):
     lines = tree.read(DOCUMENT).splitlines()
     if HEADING not in lines:
-        found.add(DOCUMENT, None, f"has no table of modules; it begins with `{HEADING}`")
+        findings.add(DOCUMENT, None, f"has no table of modules; add one with the heading `{HEADING}`")
         return
     first = lines.index(HEADING) + 2
     for index, row in enumerate(modules.values(), first):
         if lines[index:index + 1] != [row.document_row()]:
-            found.add(DOCUMENT, index + 1, f"differs from {TABLE}; the row is: {row.document_row()}")
+            findings.add(DOCUMENT, index + 1, f"differs from {TABLE}; the row should be: {row.document_row()}")
             return
     end = first + len(modules)
     if lines[end:] and lines[end].startswith("|"):
-        found.add(DOCUMENT, end + 1, f"this row is not in {TABLE}; remove it")
+        findings.add(DOCUMENT, end + 1, f"this row is not in {TABLE}; remove it")
 
 
 def main():
@@ -159,12 +160,12 @@ def main():
     options = parser.parse_args()
     tree = source_tree.source_tree(options.root)
     modules = read_table(options.table or os.path.join(tree.root, TABLE))
-    found = source_tree.findings("layers")
-    check_sources(tree, modules, found)
+    findings = source_tree.findings("layers")
+    check_sources(tree, modules, findings)
     if not options.table:
-        check_unused(modules, found)
-        check_document(tree, modules, found)
-    sys.exit(found.end(len(modules), "module") if not options.table else found.end(len(tree.sources()), "file"))
+        check_unused(modules, findings)
+        check_document(tree, modules, findings)
+    sys.exit(findings.end(len(tree.sources()), "file") if options.table else findings.end(len(modules), "module"))
 
 
 if __name__ == "__main__":

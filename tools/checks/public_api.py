@@ -12,7 +12,7 @@ import sys
 import source_tree
 
 PUBLIC_ROOT = "framework/include/"
-USERS = re.compile(r"^(examples|tests/end_to_end/package/outside)/")
+APPLICATIONS = re.compile(r"^(examples|tests/end_to_end/package/outside)/")
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)')
 GENERATED = re.compile(r"troupe/\w+\.(troupe\.hpp|capnp\.h)$")
 ENTRY_POINTS = re.compile(r"troupe/(troupe|clock|testing/cluster|testing/simulate)\.hpp$")
@@ -21,7 +21,7 @@ PRIVATE_LIBRARIES = re.compile(r"caf/|openssl/|kj/(async|compat/)|capnp/(capabil
 
 def problem_in_public_header(bracket, header, paths):
     if PRIVATE_LIBRARIES.match(header):
-        return "which applications must not need; declare what you use, or move the code to a source file"
+        return "a private dependency; use a forward declaration, or move the code to a source file"
     if bracket == '"' or (header.startswith("troupe/") and PUBLIC_ROOT + header not in paths):
         return f"which is not in {PUBLIC_ROOT}; a public header may include only public headers"
     return None
@@ -35,8 +35,8 @@ def problem_in_application(header):
 
 def main():
     tree = source_tree.source_tree(source_tree.arguments(__doc__).parse_args().root)
-    found = source_tree.findings("public_api")
-    checked = [path for path in tree.sources() if USERS.match(path) or path.startswith(PUBLIC_ROOT)]
+    findings = source_tree.findings("public_api")
+    checked = [path for path in tree.sources() if APPLICATIONS.match(path) or path.startswith(PUBLIC_ROOT)]
     paths = set(tree.paths)
     for path in checked:
         for number, line in enumerate(tree.read(path).splitlines(), 1):
@@ -44,10 +44,11 @@ def main():
             if not include or GENERATED.match(include.group(2)):
                 continue
             bracket, header = include.groups()
-            problem = problem_in_application(header) if USERS.match(path) else problem_in_public_header(bracket, header, paths)
+            problem = (problem_in_application(header) if APPLICATIONS.match(path)
+                       else problem_in_public_header(bracket, header, paths))
             if problem:
-                found.add(path, number, f"includes {header}, {problem}")
-    sys.exit(found.end(len(checked), "file"))
+                findings.add(path, number, f"includes {header}, {problem}")
+    sys.exit(findings.end(len(checked), "file"))
 
 
 if __name__ == "__main__":

@@ -2,7 +2,7 @@
 
 import sys
 
-import cpp_shape
+import cpp_functions
 import source_tree
 
 MAX_FILE_LINES = 500
@@ -11,17 +11,17 @@ MAX_FUNCTION_LINES = 60
 
 def main():
     tree = source_tree.source_tree(source_tree.arguments(__doc__, files=False).parse_args().root)
-    found = source_tree.findings("size")
+    findings = source_tree.findings("size")
     for path in tree.sources():
         text = tree.read(path)
         lines = text.count("\n")
         if lines > MAX_FILE_LINES:
-            found.add(path, None, f"has {lines} lines, and the limit is {MAX_FILE_LINES}; split it by subject")
-        for function in cpp_shape.read(text):
+            findings.add(path, None, f"has {lines} lines, and the limit is {MAX_FILE_LINES}; split it by subject")
+        for function in cpp_functions.read(text):
             if function.lines > MAX_FUNCTION_LINES:
-                found.add(path, function.line,
-                          f"{function.name} has {function.lines} lines, and the limit is {MAX_FUNCTION_LINES}; split it")
-    sys.exit(found.end(len(tree.sources()), "file"))
+                findings.add(path, function.line, f"{function.name} has {function.lines} lines, "
+                                                  f"and the limit is {MAX_FUNCTION_LINES}; split it")
+    sys.exit(findings.end(len(tree.sources()), "file"))
 
 
 if __name__ == "__main__":

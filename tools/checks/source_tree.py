@@ -1,6 +1,6 @@
-"""What the checkers of tools/checks share: the files of the tree, what is comment in them, and how a finding is told.
+"""Shared code of the checkers in tools/checks: file listing, comment stripping, common options and reporting.
 
-A finding is one line, `file:line: what is wrong; what to do`, and a checker ends with status 1 when it has any.
+A finding is printed as one line, `file:line: problem; remedy`. A checker exits with status 1 if it has any findings.
 """
 
 import argparse
@@ -9,43 +9,45 @@ import re
 import subprocess
 import sys
 
-SCHEMAS_AND_CODE = (".hpp", ".cpp")
-# What is nobody's own source: builds, and what a generator is expected to write.
-SKIPPED_FOLDERS = {".git", "build", ".troupe", "__pycache__"}
-EXPECTATIONS = re.compile(r"(^|/)tests/.*/data/|(^|/)tests/(layering|checks/\w+)/(offences|clean)/|(^|/)tests/fuzz/corpus/")
+SOURCE_EXTENSIONS = (".hpp", ".cpp")
+SKIPPED_DIRECTORIES = {".git", "build", ".troupe", "__pycache__"}
+# Test data is not checked: expected generator output, fixtures of the checkers, and fuzzing corpora.
+TEST_DATA = re.compile(
+    r"(^|/)tests/.*/data/|(^|/)tests/(layering|checks/\w+)/(offences|clean)/|(^|/)tests/fuzz/corpus/")
 
 
 class source_tree:
-    """The files under `root`, by their paths from there, sorted. `paths` leaves out what only shows offences."""
+    """The files under `root`, as sorted relative paths. `all_paths` has every file, and `paths` excludes test data."""
 
     def __init__(self, root):
         self.root = os.path.abspath(root)
         self.all_paths = []
-        for folder, folders, names in os.walk(self.root):
-            folders[:] = sorted(name for name in folders if name not in SKIPPED_FOLDERS)
-            at = os.path.relpath(folder, self.root)
+        for directory, subdirectories, names in os.walk(self.root):
+            subdirectories[:] = sorted(name for name in subdirectories if name not in SKIPPED_DIRECTORIES)
+            relative = os.path.relpath(directory, self.root)
             for name in names:
-                self.all_paths.append(name if at == "." else f"{at}/{name}")
+                self.all_paths.append(name if relative == "." else f"{relative}/{name}")
         self.all_paths.sort()
-        self.paths = [path for path in self.all_paths if not EXPECTATIONS.search(path)]
+        self.paths = [path for path in self.all_paths if not TEST_DATA.search(path)]
 
     def sources(self):
-        return [path for path in self.paths if path.endswith(SCHEMAS_AND_CODE)]
+        return [path for path in self.paths if path.endswith(SOURCE_EXTENSIONS)]
 
     def read(self, path):
         with open(os.path.join(self.root, path), encoding="utf-8", errors="replace") as file:
             return file.read()
 
     def changed_since(self, reference):
-        """The files that differ from a git reference, new ones that git does not know yet among them."""
-        def ask(*command):
-            done = subprocess.run(["git", "-C", self.root, *command], capture_output=True, text=True)
-            if done.returncode != 0:
-                sys.exit(f"git {' '.join(command)}: {done.stderr.strip()}")
-            return done.stdout.splitlines()
+        """Returns the files that differ from the merge base with `reference`, including untracked files."""
+        def run_git(*command):
+            result = subprocess.run(["git", "-C", self.root, *command], capture_output=True, text=True)
+            if result.returncode != 0:
+                sys.exit(f"git {' '.join(command)}: {result.stderr.strip()}")
+            return result.stdout.splitlines()
 
-        base = ask("merge-base", reference, "HEAD")[0]
-        names = ask("diff", "--name-only", "--relative", base) + ask("ls-files", "--others", "--exclude-standard")
+        base = run_git("merge-base", reference, "HEAD")[0]
+        names = run_git("diff", "--name-only", "--relative", base)
+        names += run_git("ls-files", "--others", "--exclude-standard")
         known = set(self.paths)
         return sorted({name for name in names if name in known})
 
@@ -60,7 +62,7 @@ def _blank(text):
 
 
 def without_comments(text, keep_literals=False):
-    """C++ with its comments and the contents of its literals blanked; its lines stay where they are."""
+    """Replaces C++ comments, and literals unless `keep_literals` is set, with spaces. Line numbers are preserved."""
     def replace(match):
         token = match.group()
         if token.startswith(("//", "/*")):
@@ -70,7 +72,7 @@ def without_comments(text, keep_literals=False):
 
 
 class findings:
-    """Collects what a checker finds, prints it, and says how the checker ends."""
+    """Prints and counts a checker's findings. `end` prints a summary and returns the exit status."""
 
     def __init__(self, checker):
         self.checker = checker
@@ -85,47 +87,49 @@ class findings:
         if self.count:
             print(f"{self.checker}: {self.count} finding{'s' * (self.count != 1)} in {checked}")
         else:
-            print(f"{self.checker}: {checked}, nothing to say")
+            print(f"{self.checker}: {checked}, no findings")
         sys.stdout.flush()
         return 1 if self.count else 0
 
 
 def arguments(description, files=True):
-    """The options that the checkers have in common; add more, then parse."""
+    """Returns a parser with the options that all checkers share. If `files` is set, it includes file selection."""
     parser = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
     here = os.path.dirname(os.path.abspath(__file__))
-    parser.add_argument("--root", default=os.path.join(here, "..", ".."), help="the tree to read: this one")
+    parser.add_argument("--root", default=os.path.join(here, "..", ".."),
+                        help="the source tree to check (default: this repository)")
     if files:
         parser.add_argument("--changed", nargs="?", const="HEAD", metavar="REF",
-                            help="only what differs from a git reference (HEAD)")
-        parser.add_argument("--shard", dest="share", type=share, default=None, metavar="K/N",
-                            help="with --changed: besides, the Kth of N parts of all files, counted from 0")
-        parser.add_argument("files", nargs="*", metavar="FILE", help="only these")
+                            help="check only files that differ from a git reference (default: HEAD)")
+        parser.add_argument("--shard", type=parse_shard, default=None, metavar="K/N",
+                            help="with --changed, also check shard K of N of all files (K starts at 0)")
+        parser.add_argument("files", nargs="*", metavar="FILE", help="check only these files")
     return parser
 
 
-def share(text):
+def parse_shard(text):
     try:
-        first, every = (int(part) for part in text.split("/"))
+        index, count = (int(part) for part in text.split("/"))
     except ValueError:
-        first, every = 0, 0
-    if not 0 <= first < every:
-        raise argparse.ArgumentTypeError(f"'{text}' is not like 0/3 or 2/3")
-    return first, every
+        index, count = 0, 0
+    if not 0 <= index < count:
+        raise argparse.ArgumentTypeError(f"'{text}' is not a valid shard; use K/N with 0 <= K < N, such as 0/3")
+    return index, count
 
 
-def chosen(tree, options, among):
-    """The files of `among` that the options ask for."""
+def select_files(tree, options, candidates):
+    """Returns the files among `candidates` that the command-line options select."""
     if options.files:
-        wanted = {os.path.relpath(os.path.abspath(name), tree.root) for name in options.files}
-        for name in sorted(wanted - set(among)):
-            sys.exit(f"{name}: not a file that is checked here")
+        selected = {os.path.relpath(os.path.abspath(name), tree.root) for name in options.files}
+        for name in sorted(selected - set(candidates)):
+            sys.exit(f"{name}: this check does not apply to that file")
     elif options.changed:
-        wanted = set(tree.changed_since(options.changed))
-        if options.share:
-            first, every = options.share
-            # Neighbours, which can be looked at together.
-            wanted.update(among[len(among) * first // every:len(among) * (first + 1) // every])
+        selected = set(tree.changed_since(options.changed))
+        if options.shard:
+            index, count = options.shard
+            # Give each shard a contiguous range of the sorted files, so that neighbors can be checked in one batch.
+            total = len(candidates)
+            selected.update(candidates[total * index // count:total * (index + 1) // count])
     else:
-        return among
-    return [path for path in among if path in wanted]
+        return candidates
+    return [path for path in candidates if path in selected]

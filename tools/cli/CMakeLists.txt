@@ -1,20 +1,20 @@
-# The command `troupe`.
+# The `troupe` CLI.
 
-# Each subcommand is one file: commands/explain.cpp defines add_explain_command(command_line&). This list is in the
-# order of `troupe --help`. An entry that starts with a capital letter is the heading of those that follow.
+# Each command has one source file: for example, commands/explain.cpp defines add_explain_command(command_line&).
+# `troupe --help` lists the commands in this order. A capitalized entry is the heading for the commands after it.
 set(commands
-  "Write a service" new dev idl
-  "Run a cluster on this machine" up ps logs restart scale down
-  "Call" call describe gateway wait
-  "Look into a cluster" members rtt services stats top graph explain calls trace tap
+  "Development" new dev idl
+  "Local clusters" up ps logs restart scale down
+  "Calling services" call describe gateway wait
+  "Inspection" members rtt services stats top graph explain calls trace tap
   "Virtual actors" actors locate inspect store
-  "Steer" join leave drain policy
-  "Put to the test" kill pause resume fault chaos sim
-  "Load and replay" bench record replay
-  "Secure" keyring certs can-i
-  "Look up" options docs man completion)
+  "Cluster management" join leave drain policy
+  "Fault injection and simulation" kill pause resume fault chaos sim
+  "Load testing" bench record replay
+  "Security" keyring certs can-i
+  "Help" options docs man completion)
 
-# From that list: add_commands, which main calls.
+# Generate add_commands(), which registers every command in the list.
 set(declarations "")
 set(calls "")
 set(command_sources "")
@@ -24,17 +24,19 @@ foreach(command IN LISTS commands)
     continue()
   endif()
   string(REPLACE "-" "_" identifier "${command}")
-  string(APPEND declarations "void add_${identifier}_command(command_line& to);\n")
-  string(APPEND calls "  add_${identifier}_command(to);\n  to.app.get_subcommand(\"${command}\")->group(\"${heading}\");\n")
+  string(APPEND declarations "void add_${identifier}_command(command_line& cli);\n")
+  string(APPEND calls "  add_${identifier}_command(cli);\n"
+    "  cli.app.get_subcommand(\"${command}\")->group(\"${heading}\");\n")
   list(APPEND command_sources commands/${identifier}.cpp)
 endforeach()
-file(CONFIGURE OUTPUT "${CMAKE_CURRENT_BINARY_DIR}/commands.cpp" @ONLY CONTENT [[// Generated from the list of commands in tools/cli/CMakeLists.txt. Do not edit.
+file(CONFIGURE OUTPUT "${CMAKE_CURRENT_BINARY_DIR}/commands.cpp" @ONLY
+  CONTENT [[// Generated from the list of commands in tools/cli/CMakeLists.txt. Do not edit.
 #include "cli/command.hpp"
 
 namespace troupe::command {
 
 @declarations@
-void add_commands(command_line& to) {
+void add_commands(command_line& cli) {
 @calls@}
 
 }  // namespace troupe::command
@@ -55,7 +57,7 @@ troupe_add_tool(troupe_command
     node_keys.cpp
     output.cpp
     parameters.cpp
-    processes.cpp
+    local_clusters.cpp
     subprocess.cpp
     usage_error.cpp
     ${command_sources}
@@ -64,7 +66,7 @@ troupe_add_tool(troupe_command
   LINKS idl_check local_cluster troupe_load troupe_simulator troupe_traffic
     troupe_static_gateway troupe_static_sqlite troupe_static_postgres
     CLI11::CLI11 nlohmann_json::nlohmann_json tomlplusplus::tomlplusplus)
-# Two translation units, so that two cores can share the work.
+# Split the unity build into two translation units, so that they compile in parallel.
 get_target_property(sources troupe_command SOURCES)
 list(LENGTH sources source_count)
 math(EXPR half "(${source_count} + 1) / 2")

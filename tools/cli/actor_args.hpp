@@ -1,4 +1,4 @@
-// The subcommands that are about one virtual actor: troupe COMMAND SERVICE KEY.
+// Argument parsing for the commands that address one virtual actor: `troupe COMMAND SERVICE KEY`.
 #pragma once
 
 #include <memory>
@@ -12,13 +12,15 @@ struct actor_args {
   std::string service, key;
 };
 
-inline void add_actor_command(command_line& to, const std::string& name, const std::string& what,
+/// Registers a command that takes SERVICE and KEY and passes them to `run`.
+inline void add_actor_command(command_line& cli, const std::string& name, const std::string& description,
                               void (*run)(const common_options&, const actor_args&)) {
-  const auto wanted = std::make_shared<actor_args>();
-  auto* command = to.add_command(name, what, "  troupe " + name + " bank.Account ann\n",
-                                 [&common = to.common, wanted, run] { run(common, *wanted); });
-  command->add_option("SERVICE", wanted->service, "one of virtual actors")->required();
-  command->add_option("KEY", wanted->key, "a text, a number, an enumerant, or Data in base64")->required();
+  const auto args = std::make_shared<actor_args>();
+  auto* command = cli.add_command(name, description, "  troupe " + name + " bank.Account ann\n",
+                                  [&common = cli.common, args, run] { run(common, *args); });
+  command->add_option("SERVICE", args->service, "name of a virtual actor service")->required();
+  command->add_option("KEY", args->key, "actor key: a string, a number, an enumerant, or base64-encoded Data")
+      ->required();
 }
 
 }  // namespace troupe::command

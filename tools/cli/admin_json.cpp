@@ -25,9 +25,10 @@ nlohmann::ordered_json value_to_json(const std::string& name, const capnp::Dynam
     case capnp::DynamicValue::STRUCT:
       return to_json(value.as<capnp::DynamicStruct>());
     case capnp::DynamicValue::LIST: {
-      auto all = nlohmann::ordered_json::array();
-      for (const auto one : value.as<capnp::DynamicList>()) all.push_back(value_to_json({}, one));
-      return all;
+      auto elements = nlohmann::ordered_json::array();
+      for (const auto element : value.as<capnp::DynamicList>())
+        elements.push_back(value_to_json({}, element));
+      return elements;
     }
     default:
       return {};
@@ -36,13 +37,13 @@ nlohmann::ordered_json value_to_json(const std::string& name, const capnp::Dynam
 
 }  // namespace
 
-nlohmann::ordered_json to_json(capnp::DynamicStruct::Reader of) {
-  auto all = nlohmann::ordered_json::object();
-  for (const auto field : of.getSchema().getFields()) {
+nlohmann::ordered_json to_json(capnp::DynamicStruct::Reader message) {
+  auto fields = nlohmann::ordered_json::object();
+  for (const auto field : message.getSchema().getFields()) {
     const std::string name = field.getProto().getName().cStr();
-    all[name] = value_to_json(name, of.get(field));
+    fields[name] = value_to_json(name, message.get(field));
   }
-  return all;
+  return fields;
 }
 
 }  // namespace troupe::command

@@ -1,4 +1,4 @@
-// What the admin service answers, as JSON for -o json.
+// Converts responses of the admin service to JSON, for `-o json`.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
@@ -7,7 +7,8 @@
 
 namespace troupe::command {
 
-/// A struct of the admin service, with its field names; ids as sixteen hexadecimal digits.
-nlohmann::ordered_json to_json(capnp::DynamicStruct::Reader of);
+/// Converts an admin struct to a JSON object with the same field names. The fields `id` and `interfaceId` are
+/// written as 16 hexadecimal digits.
+nlohmann::ordered_json to_json(capnp::DynamicStruct::Reader message);
 
 }  // namespace troupe::command

@@ -1,4 +1,4 @@
-// A recent call, found at the node that made it.
+// Looks up a recent call by its id. Only the node that made a call keeps a record of it.
 #pragma once
 
 #include <string>
@@ -8,14 +8,15 @@
 namespace troupe::command {
 
 struct found_call {
-  std::string by;  // the node's name
-  response<admin::Admin::ExplainCallResults> told;
+  std::string caller;  // name of the node that made the call
+  response<admin::Admin::ExplainCallResults> reply;
 };
 
-/// `node`: the only one that is asked; empty: all. Ends the command where none remembers it, and says why.
-found_call find_call(const connection& to, const std::string& call, const std::string& node = {});
-/// Prints it, with all of its attempts; and the other calls of its trace, unless only `node` is to be asked.
-void explain_call(const common_options& common, const connection& to, const std::string& call,
+/// Queries `node` for the call, or all live nodes if `node` is empty. Throws `command_error` with the reason
+/// if no node returns a record.
+found_call find_call(const connection& cluster, const std::string& call_id, const std::string& node = {});
+/// Prints the call and all of its attempts. If `node` is empty, also prints the other calls in its trace.
+void explain_call(const common_options& common, const connection& cluster, const std::string& call_id,
                   const std::string& node);
 
 }  // namespace troupe::command

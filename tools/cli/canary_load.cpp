@@ -8,59 +8,63 @@
 
 namespace troupe::command {
 
-void canary_load::add(const std::string& method, const std::string& params) {
-  const auto named = to_.target_of(method);
-  const auto& found = find_method(interfaces_.emplace_back(to_.describe(named.service)), named.method);
-  if (found.result_item_type || found.param_item_type)
-    throw stopped(usage_error, method + " has a stream: take a method that answers once");
-  calls_.push_back(prepare(found, params_text(params)));
+void canary_load::add_method(const std::string& method, const std::string& params) {
+  const auto target = cluster_.resolve_target(method);
+  const auto& unary_method =
+      find_method(interfaces_.emplace_back(cluster_.describe(target.service)), target.method);
+  if (unary_method.result_item_type || unary_method.param_item_type)
+    throw command_error(exit_usage, method + " is a streaming method; choose a unary method");
+  calls_.push_back(prepare_call(unary_method, read_params_argument(params)));
 }
 
-void canary_load::add_harmless() {
+void canary_load::add_read_only_methods() {
   std::set<std::string> services;
-  for (const auto& member : to_.answering())
-    for (const auto& offered : member.registration.services)
-      if (offered.name != admin_name) services.insert(offered.name);
+  for (const auto& member : cluster_.live_members())
+    for (const auto& service : member.registration.services)
+      if (service.name != admin_service_name) services.insert(service.name);
   for (const auto& service : services)
-    for (const auto& method : interfaces_.emplace_back(to_.describe(service)).methods()) {
+    for (const auto& method : interfaces_.emplace_back(cluster_.describe(service)).methods()) {
       if (method.info.traits.idempotency != rpc::idempotency::read_only || method.result_item_type ||
           method.param_item_type || method.info.policy == rpc::owner_policy)
         continue;
-      if (auto one = prepare(method, "{}"); take(make(one, 0)).timeout(ask_within).wait())
-        calls_.push_back(std::move(one));
+      if (auto prepared = prepare_call(method, "{}");
+          value_or_throw(make_call(prepared, 0)).timeout(admin_call_timeout).wait())
+        calls_.push_back(std::move(prepared));
     }
 }
 
 std::unique_ptr<load::steady_load> canary_load::start(double per_second) {
   if (calls_.empty()) return nullptr;
-  return std::make_unique<load::steady_load>(per_second,
-                                             [this](std::uint64_t number, load::steady_load::done ended) {
-                                               auto made = make(calls_[number % calls_.size()], number);
-                                               if (!made)
-                                                 return ended(made.error().code, made.error().message);
-                                               std::move(*made).then(load::tell(std::move(ended)));
-                                             });
+  return std::make_unique<load::steady_load>(
+      per_second, [this](std::uint64_t number, load::steady_load::done_callback on_done) {
+        auto pending = make_call(calls_[number % calls_.size()], number);
+        if (!pending) return on_done(pending.error().code, pending.error().message);
+        std::move(*pending).then(load::report_outcome(std::move(on_done)));
+      });
 }
 
-canary_load::prepared canary_load::prepare(const reflection::method_view& method, const std::string& params) {
-  return {&method, take(traffic::params_template::parse(method, params, content_of), usage_error)};
+canary_load::prepared_call canary_load::prepare_call(const reflection::method_view& method,
+                                                     const std::string& params) {
+  return {&method,
+          value_or_throw(traffic::params_template::parse(method, params, read_file_contents), exit_usage)};
 }
 
-result<troupe::call<capnp::AnyPointer>> canary_load::make(prepared& one, std::uint64_t number) {
-  const std::lock_guard lock(drawing_);
+result<troupe::call<capnp::AnyPointer>> canary_load::make_call(prepared_call& prepared,
+                                                               std::uint64_t number) {
+  const std::lock_guard lock(params_mutex_);
   random_source random(number);
-  auto drawn = one.params.draw(random);
-  if (!drawn) return drawn.error();
-  return to_.observer().dynamic_client().start(*one.method, *drawn);
+  auto params = prepared.params.draw(random);
+  if (!params) return params.error();
+  return cluster_.observer().dynamic_client().start(*prepared.method, *params);
 }
 
-load::summary sum_up(load::steady_load& calls) {
-  calls.stop_sending();
-  (void)calls.drained(1min);
-  auto all = calls.records().over({}, never);
-  all.failed += calls.sent() - all.calls;
-  all.calls = calls.sent();
-  return all;
+load::summary stop_and_summarize(load::steady_load& canary) {
+  canary.stop_sending();
+  (void)canary.wait_until_drained(1min);
+  auto totals = canary.records().summarize({}, never);
+  totals.failed += canary.sent() - totals.calls;
+  totals.calls = canary.sent();
+  return totals;
 }
 
 }  // namespace troupe::command

@@ -1,4 +1,5 @@
-// Calls that go on while something is done to a cluster, to tell what its callers notice of it.
+// Canary traffic: a steady background load that measures how an operation on a cluster, such as a restart or
+// a chaos step, affects its callers.
 #pragma once
 
 #include <memory>
@@ -7,42 +8,45 @@
 #include <vector>
 
 #include "connection.hpp"
-#include "load_generator/steady_load.hpp"
+#include "load_generator/open_loop_load.hpp"
 #include "traffic/params_template.hpp"
 
 namespace troupe::command {
 
 class canary_load {
  public:
-  /// `to` outlives it.
-  explicit canary_load(connection& to) : to_(to) {}
+  /// `cluster` must outlive this object.
+  explicit canary_load(connection& cluster) : cluster_(cluster) {}
 
-  /// `params`: JSON with ranges, or @FILE. Throws stopped where there is no such method, it has a stream, or
-  /// they do not fit.
-  void add(const std::string& method, const std::string& params);
-  /// What harms nobody: each method that is declared readOnly, and answers a call without parameters now. Not
-  /// those of virtual actors, where a call makes one.
-  void add_harmless();
+  /// Adds a method for the load to call. `params` is JSON or @FILE; each call replaces any {LOW..HIGH} in the
+  /// JSON with a random number. Throws `command_error` if the method does not exist, is a streaming method,
+  /// or does not accept `params`.
+  void add_method(const std::string& method, const std::string& params);
+  /// Calls each unary `readOnly` method in the cluster once with empty parameters, and adds the method to the
+  /// load if that call succeeds. Skips virtual actor services, because a call would activate an actor.
+  void add_read_only_methods();
 
-  /// Makes the calls in turn, `per_second` (1 to 1,000,000) in all; null where there are none. It ends before
-  /// this object.
+  /// Starts calling the added methods round-robin, at a total of `per_second` calls per second (1 to
+  /// 1,000,000). Returns null if no method was added. The returned load must not outlive this object.
   std::unique_ptr<load::steady_load> start(double per_second);
 
  private:
-  struct prepared {
+  struct prepared_call {
     const reflection::method_view* method;
     traffic::params_template params;
   };
-  static prepared prepare(const reflection::method_view& method, const std::string& params);
-  result<troupe::call<capnp::AnyPointer>> make(prepared& one, std::uint64_t number);
+  static prepared_call prepare_call(const reflection::method_view& method, const std::string& params);
+  result<troupe::call<capnp::AnyPointer>> make_call(prepared_call& prepared, std::uint64_t number);
 
-  connection& to_;
-  std::vector<reflection::interface_view> interfaces_;  // own the methods
-  std::vector<prepared> calls_;
-  std::mutex drawing_;  // each load has a thread
+  connection& cluster_;
+  /// Keeps alive the `method_view` objects that `calls_` points to.
+  std::vector<reflection::interface_view> interfaces_;
+  std::vector<prepared_call> calls_;
+  std::mutex params_mutex_;  // guards `calls_` in `make_call`, which several load threads may call at once
 };
 
-/// Ends a load, and sums all of it up. Calls that are still under way after a minute have failed.
-load::summary sum_up(load::steady_load& calls);
+/// Stops the load and summarizes all of its calls. Calls that are still in flight after a minute count as
+/// failed.
+load::summary stop_and_summarize(load::steady_load& canary);
 
 }  // namespace troupe::command

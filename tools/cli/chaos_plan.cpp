@@ -11,28 +11,30 @@ namespace troupe::command {
 
 namespace {
 
-/// `cart-*` means nodes, whatever files there are.
-std::string without_wildcards(const std::string& line) {
-  std::string made;
+/// Escapes unquoted wildcards, so that `wordexp` does not expand a node pattern such as `cart-*` to file
+/// names.
+std::string escape_wildcards(const std::string& line) {
+  std::string escaped;
   char quote = 0;
   bool is_escaped = false;
-  for (const char each : line) {
+  for (const char c : line) {
     if (!std::exchange(is_escaped, false)) {
-      if (quote == 0 && (each == '*' || each == '?' || each == '[')) made += '\\';
-      if (quote == 0 ? each == '"' || each == '\'' : each == quote) quote = quote == 0 ? each : '\0';
-      is_escaped = each == '\\' && quote != '\'';
+      if (quote == 0 && (c == '*' || c == '?' || c == '[')) escaped += '\\';
+      if (quote == 0 ? c == '"' || c == '\'' : c == quote) quote = quote == 0 ? c : '\0';
+      is_escaped = c == '\\' && quote != '\'';
     }
-    made += each;
+    escaped += c;
   }
-  return made;
+  return escaped;
 }
 
-/// Asks the subcommands themselves, so that a slip in the last step is found before the first has done harm.
-chaos_step step_of(const std::string& line, simulator::section& in, const char* key) {
+/// Splits `line` into arguments and validates them with the `troupe` command-line parser, reporting errors to
+/// `section`. Validating up front catches a typo in the last step before the first step disrupts the cluster.
+chaos_step parse_chaos_step(const std::string& line, simulator::section& section, const char* key) {
   chaos_step step{line};
   wordexp_t split{};
-  if (::wordexp(without_wildcards(line).c_str(), &split, WRDE_NOCMD | WRDE_UNDEF) != 0) {
-    in.wrong(key, "\"" + line + "\": write one command, with its words quoted as for a shell");
+  if (::wordexp(escape_wildcards(line).c_str(), &split, WRDE_NOCMD | WRDE_UNDEF) != 0) {
+    section.report_invalid(key, "\"" + line + "\": expected a single command with valid shell quoting");
     return step;
   }
   step.words.assign(split.we_wordv, split.we_wordv + split.we_wordc);
@@ -40,45 +42,47 @@ chaos_step step_of(const std::string& line, simulator::section& in, const char* 
 
   CLI::App app("", "troupe");
   common_options common;
-  std::function<void()> chosen;
-  command_line commands{app, common, chosen};
+  std::function<void()> action;
+  command_line cli{app, common, action};
   app.require_subcommand(0, 1);
-  add_commands(commands);
+  add_commands(cli);
   try {
     app.parse(std::vector<std::string>(step.words.rbegin(), step.words.rend()));
-  } catch (const CLI::ParseError& problem) {
-    in.wrong(key, "\"" + line + "\": " + usage_error_message(problem, app));
+  } catch (const CLI::ParseError& parse_error) {
+    section.report_invalid(key, "\"" + line + "\": " + usage_error_message(parse_error, app));
   }
-  if (app.got_subcommand("chaos")) in.wrong(key, "another plan: write its steps here");
+  if (app.got_subcommand("chaos"))
+    section.report_invalid(key, "a plan cannot run another plan; copy its steps into this file");
   return step;
 }
 
-chaos_plan chaos_plan_of(simulator::section& from) {
+chaos_plan parse_chaos_plan(simulator::section& root) {
   chaos_plan plan;
-  from.number("rate", plan.per_second, 1, 10'000);
-  from.tables("call", [&](simulator::section& one) {
+  root.read_number("rate", plan.per_second, 1, 10'000);
+  root.for_each_table("call", [&](simulator::section& entry) {
     auto& [method, params] = plan.calls.emplace_back("", "{}");
-    one.text("method", method);
-    one.text("params", params);
-    if (method.empty()) one.complain("a [[call]] has a method, such as \"shop.Cart.get\"");
+    entry.read_string("method", method);
+    entry.read_string("params", params);
+    if (method.empty()) entry.report_error("[[call]] requires a method, such as \"shop.Cart.get\"");
   });
-  from.tables("step", [&](simulator::section& one) {
+  root.for_each_table("step", [&](simulator::section& entry) {
     std::string line;
-    one.text("run", line);
-    auto& step = plan.steps.emplace_back(step_of(line, one, "run"));
-    one.time("timeout", step.timeout, 1ms);
-    one.time("wait_after", step.lasts);
+    entry.read_string("run", line);
+    auto& step = plan.steps.emplace_back(parse_chaos_step(line, entry, "run"));
+    entry.read_duration("timeout", step.timeout, 1ms);
+    entry.read_duration("wait_after", step.wait_after);
   });
   std::vector<std::string> lines;
-  from.texts("finally", lines);
-  for (const auto& line : lines) plan.finally.push_back(step_of(line, from, "finally"));
-  auto expected = from.sub("expect");
-  expected.count("errors", plan.errors_max, 0, 1'000'000);
-  expected.time("p99", plan.p99_max);
-  expected.done();
-  from.done();
+  root.read_strings("finally", lines);
+  for (const auto& line : lines) plan.finally.push_back(parse_chaos_step(line, root, "finally"));
+  auto expected = root.subtable("expect");
+  expected.read_count("errors", plan.max_errors, 0, 1'000'000);
+  expected.read_duration("p99", plan.max_p99);
+  expected.check_unknown_keys();
+  root.check_unknown_keys();
   if (plan.calls.empty() || plan.steps.empty())
-    from.complain("a plan has a [[call]] and a [[step]] at least: troupe chaos --help shows one");
+    root.report_error(
+        "a plan requires at least one [[call]] and one [[step]]; see troupe chaos --help for an example");
   return plan;
 }
 
@@ -86,11 +90,14 @@ chaos_plan chaos_plan_of(simulator::section& from) {
 
 chaos_plan read_chaos_plan(const std::string& path) {
   std::vector<chaos_plan> plans;
-  take(simulator::read_cells(
-           take(content_of(path), usage_error), path,
-           [&](simulator::section& from, const auto&) { plans.push_back(chaos_plan_of(from)); }),
-       usage_error);
-  if (plans.size() != 1) throw stopped(usage_error, path + " is one plan: leave [grid] and [[cell]] out");
+  value_or_throw(simulator::read_cells(
+                     value_or_throw(read_file_contents(path), exit_usage), path,
+                     [&](simulator::section& root, const auto&) { plans.push_back(parse_chaos_plan(root)); }),
+                 exit_usage);
+  if (plans.size() != 1)
+    throw command_error(
+        exit_usage,
+        path + " must contain a single plan; remove [grid] and [[cell]], which expand it into several");
   return plans.front();
 }
 

@@ -1,4 +1,5 @@
-// Shared by all subcommands: exit codes, global options, and the exception that ends a subcommand.
+// Infrastructure shared by all `troupe` commands: exit codes, error reporting, global options and command
+// registration.
 #pragma once
 
 #include <functional>
@@ -15,21 +16,22 @@
 
 namespace troupe::command {
 
-/// Stable: scripts rely on them. Told by `troupe --help`.
+/// Process exit codes, as listed by `troupe --help`. Scripts rely on them, so the values must not change.
 enum exit_code : int {
-  done = 0,
-  failed = 1,         // what was asked for failed: a call's error, too
-  usage_error = 2,    // the command line makes no sense
-  nothing_there = 3,  // no cluster is up, no such node, group or service
-  not_started = 4,    // a cluster could not be started
+  exit_ok = 0,
+  exit_failed = 1,       // the operation failed, or a call returned an error
+  exit_usage = 2,        // the command line is invalid
+  exit_not_found = 3,    // no cluster is running, or no such node, group or service
+  exit_not_started = 4,  // a cluster failed to start
 };
 
-/// Ends the command: one message on stderr, and the exit code.
-class stopped : public std::runtime_error {
+/// The exception that aborts the running command. `main` catches it, prints its message (if any) to stderr,
+/// and exits with `code`.
+class command_error : public std::runtime_error {
  public:
-  stopped(exit_code code, const std::string& text) : std::runtime_error(text), code_(code) {}
-  /// For a call that has failed, with its whole story.
-  stopped(exit_code code, const call_error& cause)
+  command_error(exit_code code, const std::string& message) : std::runtime_error(message), code_(code) {}
+  /// Reports a failed call. The message is the call's full explanation, including its attempts.
+  command_error(exit_code code, const call_error& cause)
       : std::runtime_error(cause.explain()), code_(code), cause_(cause) {}
 
   exit_code code() const { return code_; }
@@ -40,59 +42,63 @@ class stopped : public std::runtime_error {
   std::optional<call_error> cause_;
 };
 
-/// The value, or the end: not_found is nothing_there, everything else is `otherwise`.
+/// Returns the value of `outcome`, or throws `command_error`. The exit code is `exit_not_found` for a
+/// `not_found` error and `failure_code` for any other error.
 template <class T>
-T take(result<T> from, exit_code otherwise = failed) {
-  if (!from)
-    throw stopped(from.error().code == code::not_found ? nothing_there : otherwise, from.error().message);
-  if constexpr (!std::is_void_v<T>) return std::move(*from);
+T value_or_throw(result<T> outcome, exit_code failure_code = exit_failed) {
+  if (!outcome)
+    throw command_error(outcome.error().code == code::not_found ? exit_not_found : failure_code,
+                        outcome.error().message);
+  if constexpr (!std::is_void_v<T>) return std::move(*outcome);
 }
 
 enum class format : std::uint8_t { table, json };
 
-/// The options that hold for every subcommand.
+/// The global options, which apply to every command.
 struct common_options {
   command::format format = format::table;
-  std::string cluster;                                 // empty: the one that is up
-  std::string address;                                 // empty: as the local state says
-  std::string keyring;                                 // empty: the local state's, or none
-  std::string certificate;                             // the same
-  std::string certificate_key, certificate_authority;  // if empty, they are in `certificate`
+  std::string cluster;                                 // if empty, the only running local cluster is used
+  std::string address;                                 // HOST:PORT of a node; empty for a local cluster
+  std::string keyring;                                 // file path; defaults to the local cluster's keyring
+  std::string certificate;                             // file path; defaults to that of the local cluster
+  std::string certificate_key, certificate_authority;  // file paths; both default to the `certificate` file
   std::vector<std::string> served_by;
 };
 
-/// Where the subcommands are added, and where the chosen one leaves what is to be done.
+/// The registry of commands. When `app` parses the command line, it stores the selected command's function in
+/// `action`. `main` runs `action` after parsing has succeeded.
 struct command_line {
   CLI::App& app;
   common_options& common;
-  std::function<void()>& chosen;
+  std::function<void()>& action;
 
-  /// `run` happens after the whole command line has been read.
-  CLI::App* add_command(const std::string& name, const std::string& what, const std::string& examples,
+  /// Registers a command. `run` is called only after the whole command line has been parsed.
+  CLI::App* add_command(const std::string& name, const std::string& description, const std::string& examples,
                         std::function<void()> run) {
-    auto* added = app.add_subcommand(name, what);
-    added->footer("Examples:\n" + examples + "\nOptions that hold for every command: troupe --help");
-    added->callback([chosen = &chosen, run = std::move(run)] { *chosen = run; });
-    return added;
+    auto* subcommand = app.add_subcommand(name, description);
+    subcommand->footer("Examples:\n" + examples + "\nFor global options, see troupe --help");
+    subcommand->callback([action = &action, run = std::move(run)] { *action = run; });
+    return subcommand;
   }
 };
 
-/// An option that is a duration: "300ms".
-inline CLI::Option* add_duration(CLI::App* to, const std::string& name, duration& into,
-                                 const std::string& what) {
-  return to
+/// Adds an option whose value is a duration, such as "300ms".
+inline CLI::Option* add_duration_option(CLI::App* command, const std::string& name, duration& target,
+                                        const std::string& description) {
+  return command
       ->add_option_function<std::string>(
           name,
-          [&into, name](const std::string& text) {
-            const auto read = parse_duration(text);
-            if (!read) throw CLI::ValidationError(name, read.error().message);
-            into = *read;
+          [&target, name](const std::string& text) {
+            const auto parsed = parse_duration(text);
+            if (!parsed) throw CLI::ValidationError(name, parsed.error().message);
+            target = *parsed;
           },
-          what)
+          description)
       ->type_name("DURATION");
 }
 
-/// Adds all subcommands, in the order and the groups of the list in CMakeLists.txt.
-void add_commands(command_line& to);
+/// Registers all commands. The definition is generated from the list in CMakeLists.txt, which sets their
+/// order and grouping.
+void add_commands(command_line& cli);
 
 }  // namespace troupe::command

@@ -6,25 +6,28 @@
 
 #include "fan_out.hpp"
 #include "local_cluster/readiness.hpp"
+#include "local_clusters.hpp"
 #include "output.hpp"
-#include "processes.hpp"
 
 namespace troupe::command {
 
 namespace {
 
-constexpr duration describe_within = std::chrono::milliseconds(1000);
-constexpr std::size_t describers_max = 3;
+constexpr duration describe_timeout = std::chrono::milliseconds(1000);
+constexpr std::size_t max_describe_targets = 3;
 
-bool should_answer(const membership::member& one) {
-  return one.state == membership::state::alive || one.state == membership::state::suspect;
+bool is_live_member(const membership::member& member) {
+  return member.state == membership::state::alive || member.state == membership::state::suspect;
 }
 
-/// What is said, else what the local state has.
-local::shown_files shown_by(const common_options& common, const local::local_cluster* here) {
-  return {common.keyring.empty() && here != nullptr ? here->keyring() : common.keyring,
-          common.certificate.empty() && here != nullptr ? here->certificate() : common.certificate,
-          common.certificate_key, common.certificate_authority, common.served_by};
+/// Returns the keyring and certificate paths from the global options. A path that was not specified is taken
+/// from the local cluster `local_state`, unless `local_state` is null.
+local::observer_credentials credential_files(const common_options& common,
+                                             const local::local_cluster* local_state) {
+  return {
+      common.keyring.empty() && local_state != nullptr ? local_state->keyring() : common.keyring,
+      common.certificate.empty() && local_state != nullptr ? local_state->certificate() : common.certificate,
+      common.certificate_key, common.certificate_authority, common.served_by};
 }
 
 }  // namespace
@@ -32,140 +35,147 @@ local::shown_files shown_by(const common_options& common, const local::local_clu
 connection::connection(const common_options& common) : address_(common.address) {
   if (!address_.empty()) {
     if (const auto parts = split_host_port(address_); !parts)
-      throw stopped(usage_error, parts.error().message);
-    const auto here = local_cluster_at(address_);
-    const auto by = shown_by(common, here ? &*here : nullptr);
-    keyring_ = by.keyring;
-    observer_.emplace(take(local::observe(common.cluster, {address_}, by), nothing_there));
-    cluster_ = observer_->cluster();
+      throw command_error(exit_usage, parts.error().message);
+    const auto local_state = find_local_cluster_at(address_);
+    const auto credentials = credential_files(common, local_state ? &*local_state : nullptr);
+    keyring_ = credentials.keyring;
+    observer_.emplace(
+        value_or_throw(local::observe(common.cluster, {address_}, credentials), exit_not_found));
+    cluster_name_ = observer_->cluster();
     return;
   }
-  const auto here = local_cluster_of(common);
-  cluster_ = here.name();
-  for (const auto& node : here.nodes()) {
-    if (node.state == local::process_state::exited) ended_.push_back(node.name);
-    if (node.state == local::process_state::paused) silent_.push_back(node.name);
+  const auto local_state = open_local_cluster(common);
+  cluster_name_ = local_state.name();
+  for (const auto& node : local_state.nodes()) {
+    if (node.state == local::process_state::exited) exited_nodes_.push_back(node.name);
+    if (node.state == local::process_state::paused) paused_nodes_.push_back(node.name);
   }
-  const auto addresses = here.addresses();
+  const auto addresses = local_state.addresses();
   if (addresses.empty())
-    throw stopped(nothing_there,
-                  "no node of cluster " + cluster_ + " runs: troupe ps, then troupe restart NODE");
-  const auto by = shown_by(common, &here);
-  keyring_ = by.keyring;
-  observer_.emplace(take(local::observe(cluster_, addresses, by)));
+    throw command_error(exit_not_found,
+                        "cluster " + cluster_name_ +
+                            " has no running nodes; check 'troupe ps' and run 'troupe restart NODE'");
+  const auto credentials = credential_files(common, &local_state);
+  keyring_ = credentials.keyring;
+  observer_.emplace(value_or_throw(local::observe(cluster_name_, addresses, credentials)));
 }
 
 void connection::warn_if_insecure() const {
   if (!is_insecure()) return;
-  // Whoever reaches a loopback address is on this machine already.
-  const auto all = members();
-  const bool is_reachable =
-      std::any_of(all.begin(), all.end(), [](const auto& one) { return !one.address.is_loopback(); });
+  // Loopback addresses are reachable only from this machine, so they need no warning.
+  const auto all_members = members();
+  const bool is_reachable = std::any_of(all_members.begin(), all_members.end(),
+                                        [](const auto& member) { return !member.address.is_loopback(); });
   if (is_reachable)
-    std::fprintf(
-        stderr,
-        "troupe: cluster %s is insecure: whoever reaches its nodes may read, call and stop what is there\n",
-        cluster_.c_str());
+    std::fprintf(stderr,
+                 "troupe: cluster %s is insecure: anyone who can reach its nodes can read its data, call its "
+                 "services and stop it\n",
+                 cluster_name_.c_str());
 }
 
-bool connection::has_ended(const std::string& name) const {
-  return std::find(ended_.begin(), ended_.end(), name) != ended_.end();
+bool connection::has_exited(const std::string& name) const {
+  return std::find(exited_nodes_.begin(), exited_nodes_.end(), name) != exited_nodes_.end();
 }
 
 std::vector<membership::member> connection::members() const {
-  auto all = observer_->members();
-  std::sort(all.begin(), all.end(), [](const auto& a, const auto& b) { return a.name < b.name; });
-  return all;
+  auto sorted = observer_->members();
+  std::sort(sorted.begin(), sorted.end(), [](const auto& a, const auto& b) { return a.name < b.name; });
+  return sorted;
 }
 
-std::vector<membership::member> connection::answering() const {
-  auto all = members();
-  std::erase_if(all, [this](const auto& one) { return !should_answer(one) || has_ended(one.name); });
-  const auto rank = [&](const membership::member& one) {
-    if (!address_.empty() && to_string(one.address) == address_) return 0;
-    if (std::find(silent_.begin(), silent_.end(), one.name) != silent_.end()) return 3;
-    return one.state == membership::state::alive ? 1 : 2;
+std::vector<membership::member> connection::live_members() const {
+  auto live = members();
+  std::erase_if(live,
+                [this](const auto& member) { return !is_live_member(member) || has_exited(member.name); });
+  const auto rank = [&](const membership::member& member) {
+    if (!address_.empty() && to_string(member.address) == address_) return 0;
+    if (std::find(paused_nodes_.begin(), paused_nodes_.end(), member.name) != paused_nodes_.end()) return 3;
+    return member.state == membership::state::alive ? 1 : 2;
   };
-  std::stable_sort(all.begin(), all.end(), [&](const auto& a, const auto& b) { return rank(a) < rank(b); });
-  return all;
+  std::stable_sort(live.begin(), live.end(), [&](const auto& a, const auto& b) { return rank(a) < rank(b); });
+  return live;
 }
 
-node_id connection::require(const std::string& name) const {
+node_id connection::require_node(const std::string& name) const {
   std::vector<std::string> names;
-  for (const auto& one : members()) {
-    if (one.name == name && should_answer(one)) return one.id.node;
-    if (one.name == name)
-      throw stopped(nothing_there,
-                    "node " + name + " is " + std::string(to_string(one.state)) + ": see troupe members");
-    if (should_answer(one)) names.push_back(one.name);
+  for (const auto& member : members()) {
+    if (member.name == name && is_live_member(member)) return member.id.node;
+    if (member.name == name)
+      throw command_error(exit_not_found, "node " + name + " is " + std::string(to_string(member.state)) +
+                                              "; see troupe members");
+    if (is_live_member(member)) names.push_back(member.name);
   }
-  throw stopped(nothing_there,
-                "cluster " + cluster_ + " has no node '" + name + "'" + instead_of(name, names));
+  throw command_error(exit_not_found, "cluster " + cluster_name_ + " has no node '" + name + "'" +
+                                          format_alternatives(name, names));
 }
 
-membership::member connection::asked(const std::string& from) const {
-  const auto all = answering();
-  if (!from.empty()) {
-    const auto id = require(from);
-    for (const auto& one : all)
-      if (one.id.node == id) return one;
-    throw stopped(nothing_there, from + " is not there any more: see troupe members");
+membership::member connection::select_member(const std::string& node_name) const {
+  const auto live = live_members();
+  if (!node_name.empty()) {
+    const auto id = require_node(node_name);
+    for (const auto& member : live)
+      if (member.id.node == id) return member;
+    throw command_error(exit_not_found, node_name + " is no longer running; see troupe members");
   }
-  if (all.empty()) throw stopped(nothing_there, "nobody is alive in cluster " + cluster_);
-  return all.front();
+  if (live.empty()) throw command_error(exit_not_found, "no live members in cluster " + cluster_name_);
+  return live.front();
 }
 
-std::vector<membership::member> connection::answering(const std::string& only) const {
-  return only.empty() ? answering() : std::vector{asked(only)};
+std::vector<membership::member> connection::live_members(const std::string& node_name) const {
+  return node_name.empty() ? live_members() : std::vector{select_member(node_name)};
 }
 
 bool connection::is_served(const std::string& service) const {
-  for (const auto& one : answering())
-    for (const auto& offered : one.registration.services)
-      if (offered.name == service) return true;
+  for (const auto& member : live_members())
+    for (const auto& hosted : member.registration.services)
+      if (hosted.name == service) return true;
   return false;
 }
 
-std::vector<membership::member> connection::serving(const std::string& service) const {
+std::vector<membership::member> connection::members_serving(const std::string& service) const {
   std::vector<membership::member> found;
-  std::vector<std::string> known;
-  for (auto& one : answering())
-    for (const auto& offered : one.registration.services) {
-      if (offered.name == service) found.push_back(one);
-      if (std::find(known.begin(), known.end(), offered.name) == known.end()) known.push_back(offered.name);
+  std::vector<std::string> service_names;
+  for (auto& member : live_members())
+    for (const auto& hosted : member.registration.services) {
+      if (hosted.name == service) found.push_back(member);
+      if (std::find(service_names.begin(), service_names.end(), hosted.name) == service_names.end())
+        service_names.push_back(hosted.name);
     }
   if (!found.empty()) return found;
-  std::sort(known.begin(), known.end());
+  std::sort(service_names.begin(), service_names.end());
   std::vector<std::string> dead;
-  for (const auto& one : members())
-    if (one.state == membership::state::dead || has_ended(one.name)) dead.push_back(one.name);
-  throw stopped(nothing_there, "nobody in cluster " + cluster_ + " serves '" + service + "'" +
-                                   (dead.empty() ? "" : "; dead are " + joined(dead)) +
-                                   instead_of(service, known));
+  for (const auto& member : members())
+    if (member.state == membership::state::dead || has_exited(member.name)) dead.push_back(member.name);
+  throw command_error(exit_not_found, "no node in cluster " + cluster_name_ + " serves '" + service + "'" +
+                                          (dead.empty() ? "" : "; dead nodes: " + join_strings(dead)) +
+                                          format_alternatives(service, service_names));
 }
 
-connection::target connection::target_of(const std::string& name) const {
+connection::target connection::resolve_target(const std::string& name) const {
   const auto dot = name.rfind('.');
   if (!is_served(name) && dot != std::string::npos && is_served(name.substr(0, dot)))
     return {name.substr(0, dot), name.substr(dot + 1)};
-  (void)serving(name);
+  (void)members_serving(name);
   return {name, ""};
 }
 
 reflection::interface_view connection::describe(const std::string& service) const {
-  std::map<membership::interface_revision, std::vector<membership::member>, std::greater<>> by_growth;
-  for (const auto& one : serving(service)) by_growth[interface_revision_of(one, service)].push_back(one);
-  std::string problem;
-  for (auto& [growth, asked] : by_growth) {
-    if (asked.size() > describers_max) asked.resize(describers_max);
-    const auto told = first_success(asked, [&](const auto& one) {
-      return admin().describe(service).to_node(one.id.node).timeout(describe_within);
+  std::map<membership::interface_revision, std::vector<membership::member>, std::greater<>> by_revision;
+  for (const auto& member : members_serving(service))
+    by_revision[interface_revision_of(member, service)].push_back(member);
+  std::string last_error;
+  for (auto& [revision, replicas] : by_revision) {
+    if (replicas.size() > max_describe_targets) replicas.resize(max_describe_targets);
+    const auto reply = first_success(replicas, [&](const auto& member) {
+      return admin().describe(service).to_node(member.id.node).timeout(describe_timeout);
     });
-    if (told)
-      return take(reflection::interface_view::load(service, told->getInterfaceId(), told->getNodes()));
-    problem = told.error().message;
+    if (reply)
+      return value_or_throw(
+          reflection::interface_view::load(service, reply->getInterfaceId(), reply->getNodes()));
+    last_error = reply.error().message;
   }
-  throw stopped(failed, "nobody who serves " + service + " tells its schema: " + problem);
+  throw command_error(exit_failed,
+                      "cannot fetch the schema of " + service + " from any replica: " + last_error);
 }
 
 }  // namespace troupe::command

@@ -1,4 +1,5 @@
-// The command's view of a cluster: which one is meant, and an observer in it whose calls reach every node.
+// The CLI's connection to a running cluster. It selects the cluster from the global options and joins it as
+// an observer: a client that sees the membership and can call any node, but is not a member itself.
 #pragma once
 
 #include <chrono>
@@ -15,75 +16,87 @@
 
 namespace troupe::command {
 
-/// How long one node is waited for where many are asked.
-inline constexpr duration ask_within = std::chrono::milliseconds(700);
+/// How long a command waits for each node's response when it queries the admin service of many nodes.
+inline constexpr duration admin_call_timeout = std::chrono::milliseconds(700);
 
-/// The service that every node has, and that people mostly do not want to see.
-inline constexpr std::string_view admin_name = "troupe.Admin";
+/// The admin service, which runs on every node and is omitted from most listings.
+inline constexpr std::string_view admin_service_name = "troupe.Admin";
 
 class connection {
  public:
-  /// Joins as an observer, through the local state or --address. Throws stopped.
+  /// Joins the cluster at --address, or otherwise the local cluster. Throws `command_error` on failure.
   explicit connection(const common_options& common);
 
   node& observer() { return *observer_; }
-  const std::string& cluster() const { return cluster_; }
-  /// Whether its nodes let in whoever reaches them; `warn` says so on stderr.
+  const std::string& cluster_name() const { return cluster_name_; }
+  /// Returns true if the cluster's connections are neither encrypted nor authenticated.
   bool is_insecure() const { return !observer_->is_encrypted(); }
+  /// Prints a warning to stderr if the cluster is insecure and has a member on a non-loopback address.
   void warn_if_insecure() const;
-  /// The file of its gossip keys; empty where none is known.
+  /// The path of the cluster's keyring file, or an empty string if it is unknown.
   const std::string& keyring() const { return keyring_; }
 
-  /// Everyone that the cluster knows, by name.
+  /// Returns all members in any state, sorted by name.
   std::vector<membership::member> members() const;
-  /// Those that should answer, best first: the one of --address, then those that run here, then the rest.
-  std::vector<membership::member> answering() const;
-  /// Those, or that one where `only` names one. Throws stopped.
-  std::vector<membership::member> answering(const std::string& only) const;
-  /// The id of the node called so. Throws stopped, listing the names.
-  node_id require(const std::string& name) const;
-  /// Who is asked when it does not matter whom: --node when it was given, else the first that should answer.
-  membership::member asked(const std::string& from) const;
-  /// Whether anybody who should answer serves it.
+  /// Returns the members that are alive or suspected of having failed, except local processes that have
+  /// exited. The members most likely to respond come first: the node at --address, then alive members, then
+  /// suspected ones, then paused local processes.
+  std::vector<membership::member> live_members() const;
+  /// Returns a list with just the member named `node_name`, or all live members if `node_name` is empty.
+  /// Throws `command_error` if the named member is not live.
+  std::vector<membership::member> live_members(const std::string& node_name) const;
+  /// Returns the id of the live node called `name`. Throws `command_error` if there is no such node.
+  node_id require_node(const std::string& name) const;
+  /// Returns the member to query: the one named `node_name`, or the first live member if the name is empty.
+  /// Throws `command_error` if there is no such member.
+  membership::member select_member(const std::string& node_name) const;
+  /// Returns true if a live member hosts `service`.
   bool is_served(const std::string& service) const;
-  /// Those that should answer and serve it, best first. Throws stopped, listing what is served.
-  std::vector<membership::member> serving(const std::string& service) const;
+  /// Returns the live members that host `service`, in the order of `live_members`. Throws `command_error`,
+  /// listing the available services, if there are none.
+  std::vector<membership::member> members_serving(const std::string& service) const;
 
-  /// "shop.Cart", or "shop.Cart.get" where shop.Cart is served. Throws stopped, listing what is.
+  /// A service, or one of its methods.
   struct target {
     std::string service;
-    std::string method;  // empty: all of them
+    std::string method;  // empty for all methods
   };
-  target target_of(const std::string& name) const;
+  /// Resolves a name such as "shop.Cart" or "shop.Cart.get". Throws `command_error`, listing the available
+  /// services, if no live member hosts the service.
+  target resolve_target(const std::string& name) const;
 
-  /// The schema of a service, from the first of those serving it that answers, the newest release first.
-  /// Throws stopped.
+  /// Fetches the schema of `service`, preferring replicas with the newest interface revision. Throws
+  /// `command_error` if no replica returns it.
   reflection::interface_view describe(const std::string& service) const;
 
   troupe::client<admin::Admin> admin() const { return observer_->client<admin::Admin>(); }
 
  private:
-  bool has_ended(const std::string& name) const;
+  bool has_exited(const std::string& name) const;
 
-  std::string cluster_;
+  std::string cluster_name_;
   std::string address_;
   std::string keyring_;
-  std::vector<std::string> silent_;  // of this machine, paused
-  std::vector<std::string> ended_;   // the same, whatever the others hold of them as yet
+  std::vector<std::string> paused_nodes_;  // local processes that are paused
+  /// The names of the local nodes whose process has exited. The cluster may not have detected that yet and
+  /// may still list them as alive.
+  std::vector<std::string> exited_nodes_;
   std::optional<node> observer_;
 };
 
-/// NOT_FOUND of a node about itself means that there is none; of a service it may mean anything.
-inline exit_code exit_code_of(const call_error& problem) {
-  const bool is_own = problem.attempts.empty() || problem.target.starts_with(admin_name);
-  return problem.code == code::not_found && is_own ? nothing_there : failed;
+/// Returns the CLI's exit code for a failed call. A NOT_FOUND error maps to `exit_not_found` only if Troupe
+/// itself (the router or the admin service) produced it. An application's NOT_FOUND may mean anything, so it
+/// maps to `exit_failed`, like all other errors.
+inline exit_code exit_code_of(const call_error& failure) {
+  const bool is_from_framework = failure.attempts.empty() || failure.target.starts_with(admin_service_name);
+  return failure.code == code::not_found && is_from_framework ? exit_not_found : exit_failed;
 }
 
-/// The results of a call that has to succeed; keeps them. Throws stopped with the whole story.
+/// Returns `reply` if the call succeeded. Otherwise throws `command_error` with the call's full explanation.
 template <class Results>
-response<Results> need(response<Results> from) {
-  if (!from) throw stopped(exit_code_of(from.error()), from.error());
-  return from;
+response<Results> response_or_throw(response<Results> reply) {
+  if (!reply) throw command_error(exit_code_of(reply.error()), reply.error());
+  return reply;
 }
 
 }  // namespace troupe::command

@@ -1,4 +1,4 @@
-// Waiting for something that the cluster does by itself, by asking again and again.
+// Polling for a condition that the cluster reaches asynchronously.
 #pragma once
 
 #include <chrono>
@@ -8,12 +8,13 @@
 
 namespace troupe::command {
 
-/// Waits until `holds`, or says so in vain. `limit` is at most minutes.
+/// Polls `condition` every 100 ms. Returns true as soon as it holds, or false after `timeout`. `timeout` is
+/// added to the current time, so it must not be `duration::max()`.
 template <class Condition>
-bool eventually(duration limit, Condition holds) {
-  const auto until = std::chrono::steady_clock::now() + limit;
-  while (!holds()) {
-    if (std::chrono::steady_clock::now() > until) return false;
+bool eventually(duration timeout, Condition condition) {
+  const auto deadline = std::chrono::steady_clock::now() + timeout;
+  while (!condition()) {
+    if (std::chrono::steady_clock::now() > deadline) return false;
     std::this_thread::sleep_for(std::chrono::milliseconds(100));
   }
   return true;

@@ -1,4 +1,5 @@
-// Many nodes asked side by side: those that do not answer cost their time once, and not one after the other.
+// Scatter-gather helpers that query many nodes in parallel, so that a command waits for at most one timeout,
+// however many nodes are unresponsive.
 #pragma once
 
 #include <algorithm>
@@ -18,59 +19,62 @@
 
 namespace troupe::command {
 
-/// What `ask(member)` gives of each, under way.
-template <class Ask>
-auto start_fan_out(const std::vector<membership::member>& whom, Ask ask) {
-  using answer = decltype(ask(whom.front()).wait());
-  std::vector<std::future<answer>> all;
-  for (const auto& one : whom) {
-    const auto told = std::make_shared<std::promise<answer>>();
-    all.push_back(told->get_future());
-    ask(one).then([told](answer what) { told->set_value(std::move(what)); });
+/// Starts `make_call(member)` for each member and returns the futures of the responses, in the same order.
+template <class MakeCall>
+auto start_fan_out(const std::vector<membership::member>& members, MakeCall make_call) {
+  using reply_type = decltype(make_call(members.front()).wait());
+  std::vector<std::future<reply_type>> futures;
+  for (const auto& member : members) {
+    const auto promise = std::make_shared<std::promise<reply_type>>();
+    futures.push_back(promise->get_future());
+    make_call(member).then([promise](reply_type reply) { promise->set_value(std::move(reply)); });
   }
-  return all;
+  return futures;
 }
 
-/// The answers, in the order of `whom`.
-template <class Ask>
-auto fan_out(const std::vector<membership::member>& whom, Ask ask) {
-  auto under_way = start_fan_out(whom, std::move(ask));
-  std::vector<decltype(under_way.front().get())> all;
-  for (auto& one : under_way) all.push_back(one.get());
-  return all;
+/// Runs `make_call(member)` for all members in parallel and returns the responses, in the same order.
+template <class MakeCall>
+auto fan_out(const std::vector<membership::member>& members, MakeCall make_call) {
+  auto futures = start_fan_out(members, std::move(make_call));
+  std::vector<decltype(futures.front().get())> replies;
+  for (auto& future : futures) replies.push_back(future.get());
+  return replies;
 }
 
-/// On stderr: what the node would have told is missing from what is shown.
-inline void say_missing(const std::string& node, const error& why) {
-  if (why.code == code::permission_denied)
-    std::fprintf(stderr, "troupe: %s refuses to tell: %s\n", node.c_str(), printable(why.message).c_str());
+/// Warns on stderr that `node` denied a query or did not respond, so its data is missing from the output.
+inline void warn_node_missing(const std::string& node, const error& failure) {
+  if (failure.code == code::permission_denied)
+    std::fprintf(stderr, "troupe: %s denied the request: %s\n", node.c_str(),
+                 escape_control_characters(failure.message).c_str());
   else
-    std::fprintf(stderr, "troupe: %s does not answer\n", node.c_str());
+    std::fprintf(stderr, "troupe: %s did not respond\n", node.c_str());
 }
 
-/// Ends the command if every node denied the request: an empty result would look like a success.
-template <class Answers>
-void stop_if_all_denied(const Answers& answers) {
-  const auto is_denial = [](const auto& each) {
-    return !each && each.error().code == code::permission_denied;
+/// Throws `command_error` if every reply is a PERMISSION_DENIED error. The command would otherwise print an
+/// empty result and appear to have succeeded.
+template <class Replies>
+void throw_if_all_denied(const Replies& replies) {
+  const auto is_denial = [](const auto& reply) {
+    return !reply && reply.error().code == code::permission_denied;
   };
-  if (!answers.empty() && std::all_of(answers.begin(), answers.end(), is_denial))
-    throw stopped(failed, printable(answers.front().error().message));
+  if (!replies.empty() && std::all_of(replies.begin(), replies.end(), is_denial))
+    throw command_error(exit_failed, escape_control_characters(replies.front().error().message));
 }
 
-/// The first that is no error; else the last error. REQUIRES: somebody to ask.
-template <class Ask>
-auto first_success(const std::vector<membership::member>& whom, Ask ask) {
-  auto under_way = start_fan_out(whom, std::move(ask));
+/// Runs `make_call(member)` for all members in parallel. Returns the first successful response, or the last
+/// error if all calls fail. REQUIRES: `members` is not empty.
+template <class MakeCall>
+auto first_success(const std::vector<membership::member>& members, MakeCall make_call) {
+  auto futures = start_fan_out(members, std::move(make_call));
   for (;;)
-    for (auto one = under_way.begin(); one != under_way.end();) {
-      if (one->wait_for(std::chrono::milliseconds(1)) != std::future_status::ready) {
-        ++one;
+    for (auto future = futures.begin(); future != futures.end();) {
+      if (future->wait_for(std::chrono::milliseconds(1)) != std::future_status::ready) {
+        ++future;
         continue;
       }
-      auto answer = one->get();
-      one = under_way.erase(one);
-      if (answer || under_way.empty()) return answer;
+      auto reply = future->get();
+      future = futures.erase(future);
+      if (reply || futures.empty()) return reply;
     }
 }
 

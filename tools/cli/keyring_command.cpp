@@ -19,146 +19,159 @@ namespace {
 
 using json = nlohmann::ordered_json;
 
-constexpr duration spread_within = std::chrono::seconds(20);
-constexpr auto spread_poll = std::chrono::milliseconds(100);
+constexpr duration key_propagation_timeout = std::chrono::seconds(20);
+constexpr auto key_poll_interval = std::chrono::milliseconds(100);
 
-/// The names of those for whom `lacks` holds.
-template <class Lacks>
-std::vector<std::string> nodes_where(const std::vector<node_keys>& all, Lacks&& lacks) {
+/// Returns the names of the nodes for which `predicate` is true.
+template <class Predicate>
+std::vector<std::string> filter_node_names(const std::vector<node_keys>& keyrings, Predicate&& predicate) {
   std::vector<std::string> names;
-  for (const auto& one : all)
-    if (lacks(one)) names.push_back(one.node);
+  for (const auto& node : keyrings)
+    if (predicate(node)) names.push_back(node.node);
   return names;
 }
 
-/// Seals with whatever key of the file the node still takes an order under.
-void give(const connection& to, const membership::member& whom, const security::keyring& keys,
-          const std::string& order) {
-  security::packet_aead seal(to.cluster(), security::draw_salt(), 1);
-  const auto* const first = reinterpret_cast<const std::byte*>(order.data());
-  std::string problem = "the keyring " + to.keyring() + " has no key";
-  for (const auto& one : keys.entries()) {
-    if (!one.secret) continue;
-    const auto sealed = seal.seal(one, security::content::order, security::recipient::of(whom.id),
-                                  keys.digest(), {first, order.size()});
-    const auto done =
-        to.admin()
+/// Encrypts `command` with a key from `keys` and sends it to `member`. If the node cannot decrypt it, retries
+/// with the next key. Throws `command_error` if no key works or the call fails for another reason.
+void send_keyring_command(const connection& cluster, const membership::member& member,
+                          const security::keyring& keys, const std::string& command) {
+  security::packet_aead aead(cluster.cluster_name(), security::generate_salt(), 1);
+  const auto* const command_bytes = reinterpret_cast<const std::byte*>(command.data());
+  std::string last_error = "keyring " + cluster.keyring() + " contains no usable key";
+  for (const auto& entry : keys.entries()) {
+    if (!entry.secret) continue;
+    const auto ciphertext =
+        aead.seal(entry, security::content_type::command, security::recipient::for_node(member.id),
+                  keys.digest(), {command_bytes, command.size()});
+    const auto reply =
+        cluster.admin()
             .updateKeyring([&](auto params) {
-              params.setCommand({reinterpret_cast<const kj::byte*>(sealed.data()), sealed.size()});
+              params.setCommand({reinterpret_cast<const kj::byte*>(ciphertext.data()), ciphertext.size()});
             })
-            .to_node(whom.id.node)
+            .to_node(member.id.node)
             .wait();
-    if (done) return;
-    problem = done.error().explain();
-    if (done.error().code != code::unauthenticated) break;
+    if (reply) return;
+    last_error = reply.error().explain();
+    if (reply.error().code != code::unauthenticated) break;
   }
-  throw stopped(failed, problem);
+  throw command_error(exit_failed, last_error);
 }
 
-/// Waits until every node that answers is `there`. Gives the names of those that are not, after a while.
-template <class There>
-std::vector<std::string> await(const connection& to, There&& there) {
-  const auto end = std::chrono::steady_clock::now() + spread_within;
+/// Waits until `has_applied` is true for every reachable node. Returns the names of the nodes that are still
+/// pending after `key_propagation_timeout`.
+template <class HasApplied>
+std::vector<std::string> await_key_propagation(const connection& cluster, HasApplied&& has_applied) {
+  const auto deadline = std::chrono::steady_clock::now() + key_propagation_timeout;
   progress_line progress;
   for (;;) {
-    const auto all = keys_of_everybody(to);
-    auto late = nodes_where(all, [&](const auto& one) { return one.answers && !there(one); });
-    const auto knowing = nodes_where(all, [&](const auto& one) { return one.answers && there(one); });
-    progress.show(std::to_string(knowing.size()) + " of " + std::to_string(all.size()) + " nodes know of it");
-    if (late.empty() || std::chrono::steady_clock::now() >= end) return late;
-    std::this_thread::sleep_for(spread_poll);
+    const auto keyrings = fetch_node_keys(cluster);
+    auto pending =
+        filter_node_names(keyrings, [&](const auto& node) { return node.reachable && !has_applied(node); });
+    const auto updated =
+        filter_node_names(keyrings, [&](const auto& node) { return node.reachable && has_applied(node); });
+    progress.show(std::to_string(updated.size()) + " of " + std::to_string(keyrings.size()) +
+                  " nodes updated");
+    if (pending.empty() || std::chrono::steady_clock::now() >= deadline) return pending;
+    std::this_thread::sleep_for(key_poll_interval);
   }
 }
 
-/// Refuses what would harm a node that lives, naming it.
-void check(const connection& to, const key_options& wanted) {
-  if (wanted.anyway || wanted.action == "install") return;
-  const auto all = keys_of_everybody(to);
-  const bool use = wanted.action == "use";
-  const auto harmed = nodes_where(all, [&](const node_keys& one) {
-    if (!one.answers) return true;
-    const auto* const key = one.find(wanted.what);
-    return use ? key == nullptr || key->standing != "held" : key != nullptr && key->primary;
+/// Throws `command_error` if the key change could leave a live node unable to communicate. That is the case
+/// if `use` selects a key that the node does not have, or if `retire` removes the key that the node still
+/// encrypts with. A node that does not respond also fails the check.
+void check_safe_to_apply(const connection& cluster, const keyring_options& options) {
+  if (options.force || options.action == "install") return;
+  const auto keyrings = fetch_node_keys(cluster);
+  const bool is_use = options.action == "use";
+  const auto at_risk = filter_node_names(keyrings, [&](const node_keys& node) {
+    if (!node.reachable) return true;
+    const auto* const key = node.find(options.argument);
+    return is_use ? key == nullptr || key->state != "held" : key != nullptr && key->primary;
   });
-  if (harmed.empty()) return;
-  throw stopped(failed,
-                joined(harmed) +
-                    (use ? " cannot be seen to have key " + wanted.what + " yet: wait, or install it there"
-                         : " cannot be seen to seal with another key than " + wanted.what +
-                               " yet: wait, or use another key first") +
-                    ". Who is away catches up when it comes back, so --force goes on without it");
+  if (at_risk.empty()) return;
+  throw command_error(
+      exit_failed,
+      (is_use ? "cannot confirm that key " + options.argument + " is installed on " + join_strings(at_risk) +
+                    "; wait, or install it there"
+              : "cannot confirm that " + join_strings(at_risk) + " stopped encrypting with key " +
+                    options.argument + "; wait, or switch to another key first") +
+          " (--force skips this check; offline nodes catch up when they return)");
 }
 
-/// What the node did, done to the file of --keyring as well, so that it opens the cluster tomorrow.
-void follow(const std::string& file, security::keyring keys, const key_options& wanted,
-            const std::optional<security::key>& fresh) {
-  const auto id = security::parse_key_id(wanted.what);
+/// Applies the `install`, `use` or `retire` action to the CLI's own keyring file (--keyring), so that the CLI
+/// can still connect after the cluster's keys have changed.
+void update_keyring_file(const std::string& file, security::keyring keys, const keyring_options& options,
+                         const std::optional<security::key>& new_key) {
+  const auto id = security::parse_key_id(options.argument);
   const auto now = static_cast<security::wall_seconds>(
       std::chrono::duration_cast<std::chrono::seconds>(std::chrono::system_clock::now().time_since_epoch())
           .count());
-  if (fresh)
-    (void)keys.install(*fresh);
-  else if (wanted.action == "use")
+  if (new_key)
+    (void)keys.install(*new_key);
+  else if (options.action == "use")
     (void)keys.use(*id);
   else
     (void)keys.retire(
-        *id, wanted.compromised ? security::retirement::compromised : security::retirement::routine, now);
-  (void)take(security::write_ring_file(file, keys));
+        *id, options.compromised ? security::retirement::compromised : security::retirement::routine, now);
+  (void)value_or_throw(security::write_keyring_file(file, keys));
 }
 
-security::key key_to_install(const std::string& what) {
-  if (what.empty()) return security::key::generate();
-  if (const auto file = security::read_ring_file(what)) {
+security::key key_to_install(const std::string& argument) {
+  if (argument.empty()) return security::key::generate();
+  if (const auto file = security::read_keyring_file(argument)) {
     if (const auto* primary = file->primary(); primary != nullptr && primary->secret) return *primary->secret;
-    throw stopped(usage_error, what + " has no key that could be installed");
+    throw command_error(exit_usage, argument + " has no primary key to install");
   }
-  std::string text = what;
-  if (what == "-" && !std::getline(std::cin, text)) throw stopped(usage_error, "there is no key on stdin");
-  return take(security::key::parse(text), usage_error);
+  std::string text = argument;
+  if (argument == "-" && !std::getline(std::cin, text))
+    throw command_error(exit_usage, "expected a key on stdin");
+  return value_or_throw(security::key::parse(text), exit_usage);
 }
 
 }  // namespace
 
-void run_keyring_command(const common_options& common, key_options wanted) {
-  std::optional<security::key> fresh;
-  std::string text = wanted.action + " " + wanted.what;
-  if (wanted.action == "install") {
-    fresh = key_to_install(wanted.what);
-    text = "install " + fresh->to_text();
-    wanted.what = to_string(fresh->id());
-  } else if (!security::parse_key_id(wanted.what)) {
-    throw stopped(usage_error,
-                  "keyring " + wanted.action + " wants the ID of a key, as troupe keyring shows it");
+void run_keyring_command(const common_options& common, keyring_options options) {
+  std::optional<security::key> new_key;
+  std::string command = options.action + " " + options.argument;
+  if (options.action == "install") {
+    new_key = key_to_install(options.argument);
+    command = "install " + new_key->to_text();
+    options.argument = to_string(new_key->id());
+  } else if (!security::parse_key_id(options.argument)) {
+    throw command_error(
+        exit_usage, "keyring " + options.action + " requires a key ID; run 'troupe keyring' to list them");
   }
-  if (wanted.compromised) text += " compromised";
-  const connection to(common);
-  if (to.keyring().empty())
-    throw stopped(nothing_there,
-                  "an order about keys is sealed with one of them: say --keyring FILE. Where "
-                  "gossip is open, no key can be installed: start the nodes with one");
-  const auto keys = take(security::read_ring_file(to.keyring()), usage_error);
-  check(to, wanted);
-  give(to, to.asked(wanted.from), keys, text);
-  const auto late = await(to, [&](const node_keys& one) {
-    const auto* const key = one.find(wanted.what);
-    if (wanted.action == "install") return key != nullptr;
-    if (wanted.action == "use") return key != nullptr && key->primary;
-    return key == nullptr || key->standing == (wanted.compromised ? "forgotten" : "retired") ||
-           key->standing == "forgotten";
+  if (options.compromised) command += " compromised";
+  const connection cluster(common);
+  if (cluster.keyring().empty())
+    throw command_error(exit_not_found,
+                        "no keyring was found, but keyring commands are encrypted with a current key; pass "
+                        "--keyring FILE (if the "
+                        "cluster is unencrypted, restart its nodes with a keyring instead)");
+  const auto keys = value_or_throw(security::read_keyring_file(cluster.keyring()), exit_usage);
+  check_safe_to_apply(cluster, options);
+  send_keyring_command(cluster, cluster.select_member(options.node), keys, command);
+  const auto pending = await_key_propagation(cluster, [&](const node_keys& node) {
+    const auto* const key = node.find(options.argument);
+    if (options.action == "install") return key != nullptr;
+    if (options.action == "use") return key != nullptr && key->primary;
+    return key == nullptr || key->state == (options.compromised ? "forgotten" : "retired") ||
+           key->state == "forgotten";
   });
-  if (!common.keyring.empty()) follow(common.keyring, keys, wanted, fresh);
-  const auto what =
-      wanted.action == "install" ? "key " + wanted.what + " opens gossip; troupe keyring use " + wanted.what +
-                                       " makes it the one that seals"
-      : wanted.action == "use" ? "key " + wanted.what + " seals gossip"
-      : wanted.compromised
-          ? "key " + wanted.what + " is forgotten"
-          : "key " + wanted.what + " is retired; for three days it lets a node that was away come back";
-  if (!late.empty())
-    std::fprintf(stderr, "troupe: %s did not hear of it within %s; gossip goes on telling\n",
-                 joined(late).c_str(), format_duration(spread_within).c_str());
-  print_outcome(common, what,
-                json::object({{"action", wanted.action}, {"key", wanted.what}, {"pending", late}}));
+  if (!common.keyring.empty()) update_keyring_file(common.keyring, keys, options, new_key);
+  const auto message =
+      options.action == "install" ? "key " + options.argument + " is installed; run 'troupe keyring use " +
+                                        options.argument + "' to encrypt with it"
+      : options.action == "use" ? "key " + options.argument + " is now the primary key"
+      : options.compromised
+          ? "key " + options.argument + " is retired and erased"
+          : "key " + options.argument +
+                " is retired; for three days, nodes that were offline can still use it to rejoin";
+  if (!pending.empty())
+    std::fprintf(stderr, "troupe: %s did not apply the change within %s; gossip will keep propagating it\n",
+                 join_strings(pending).c_str(), format_duration(key_propagation_timeout).c_str());
+  print_outcome(common, message,
+                json::object({{"action", options.action}, {"key", options.argument}, {"pending", pending}}));
 }
 
 }  // namespace troupe::command

@@ -1,7 +1,7 @@
-// Orders about the keys of gossip.
+// Key rotation: the `troupe keyring install`, `use` and `retire` commands.
 //
-// An order goes to one node, sealed with a key of the ring, and gossip takes it everywhere. The command then
-// watches until it has arrived.
+// The CLI encrypts the command with a key from the keyring and sends it to one node, from which gossip
+// spreads the change. The CLI then polls the nodes until all of them have applied it.
 #pragma once
 
 #include <string>
@@ -10,15 +10,15 @@
 
 namespace troupe::command {
 
-struct key_options {
-  std::string action;  // empty: show
-  std::string what;
-  std::string from;
+struct keyring_options {
+  std::string action;  // "new", "install", "use" or "retire"; empty to list the keys
+  std::string argument;
+  std::string node;
   bool compromised = false;
-  bool anyway = false;
+  bool force = false;
 };
 
-/// Installs, uses or retires a key everywhere, and prints what has come of it. Throws stopped.
-void run_keyring_command(const common_options& common, key_options wanted);
+/// Installs, uses or retires a key on all nodes and prints the outcome. Throws `command_error` on failure.
+void run_keyring_command(const common_options& common, keyring_options options);
 
 }  // namespace troupe::command

@@ -17,164 +17,177 @@ namespace troupe::command {
 
 namespace {
 
-constexpr std::uint32_t load_in_flight_max = 20'000;
+constexpr std::uint32_t max_load_concurrency = 20'000;
 
-/// A bar for each step of 1, 2, 5.
-void print_time_bars(const traffic::histogram& times) {
+/// Prints `latencies` as a text bar chart. The buckets end at 1, 2, 5, 10, 20, 50, ... microseconds.
+void print_latency_histogram(const traffic::histogram& latencies) {
   constexpr std::uint64_t width = 50;
-  table bars({{"BELOW", align::right}, {"CALLS", align::right}, {""}});
-  std::uint64_t shown = 0;
-  for (duration decade = 1us; shown < times.count(); decade *= 10)
+  table bars({{"UPPER BOUND", align::right}, {"CALLS", align::right}, {""}});
+  std::uint64_t calls_printed = 0;
+  for (duration decade = 1us; calls_printed < latencies.count(); decade *= 10)
     for (const int step : {1, 2, 5}) {
-      const auto below = times.below(decade * step);
-      if (below == 0 || shown == times.count()) continue;
-      const auto calls = below - std::exchange(shown, below);
-      bars.add({format_duration(decade * step), std::to_string(calls),
-                std::string((calls * width + times.count() - 1) / times.count(), '#')});
+      const auto below = latencies.count_below(decade * step);
+      if (below == 0 || calls_printed == latencies.count()) continue;
+      const auto calls = below - std::exchange(calls_printed, below);
+      bars.add_row({format_duration(decade * step), std::to_string(calls),
+                    std::string((calls * width + latencies.count() - 1) / latencies.count(), '#')});
     }
   print_line("");
   bars.print();
 }
 
-simulator::curve times_by_nines(const std::string& name, const traffic::histogram& times) {
-  simulator::curve drawn{name, {}};
-  for (int step = 0; std::pow(10, step / 20.) <= static_cast<double>(times.count()); ++step)
-    drawn.points.emplace_back(step / 20., to_millis(times.quantile(1 - std::pow(10, -step / 20.))));
-  return drawn;
+simulator::curve latency_percentile_curve(const std::string& name, const traffic::histogram& latencies) {
+  simulator::curve curve{name, {}};
+  for (int step = 0; std::pow(10, step / 20.) <= static_cast<double>(latencies.count()); ++step)
+    curve.points.emplace_back(step / 20., to_millis(latencies.quantile(1 - std::pow(10, -step / 20.))));
+  return curve;
 }
 
 }  // namespace
 
-CLI::Option* add_load_options(CLI::App* command, load_options& into) {
-  using texts = std::vector<std::string>;
-  auto* const closed = command
-                           ->add_option("--concurrency", into.in_flight,
-                                        "a closed loop: so many at once, the next when one ends")
-                           ->check(CLI::Range(1u, load_in_flight_max));
-  command->add_option("--node", into.node, "only this node may answer")->type_name("NODE");
-  add_duration(command, "--timeout", into.timeout, "of each call, in place of its method's");
-  add_metadata_option(command, into.metadata);
-  const auto expect = [&into](const texts& all) {
-    for (const auto& each : all) into.expected.push_back(take(traffic::parse_threshold(each), usage_error));
+CLI::Option* add_load_options(CLI::App* command, load_options& options) {
+  using string_list = std::vector<std::string>;
+  auto* const concurrency = command
+                                ->add_option("--concurrency", options.concurrency,
+                                             "run a closed loop that keeps this many calls in flight")
+                                ->check(CLI::Range(1u, max_load_concurrency));
+  command->add_option("--node", options.node, "send all calls to this node")->type_name("NODE");
+  add_duration_option(command, "--timeout", options.timeout,
+                      "timeout of each call (default: the method's timeout)");
+  add_metadata_option(command, options.metadata);
+  const auto parse_thresholds = [&options](const string_list& specs) {
+    for (const auto& spec : specs)
+      options.thresholds.push_back(value_or_throw(traffic::parse_threshold(spec), exit_usage));
   };
   command
-      ->add_option_function<texts>("--expect", expect, "or the exit code is 1: p99=2ms,errors=0.1%,rate=5000")
+      ->add_option_function<string_list>(
+          "--expect", parse_thresholds,
+          "exit with code 1 unless these thresholds are met, e.g. p99=2ms,errors=0.1%,rate=5000")
       ->delimiter(',')
       ->allow_extra_args(false)
       ->type_name("NAME=LIMIT");
-  command->add_option("--chart", into.chart_file, "draws the times of each replica, as SVG")
+  command
+      ->add_option("--chart", options.chart_file, "write an SVG chart of each replica's latency to this file")
       ->type_name("FILE");
-  return closed;
+  return concurrency;
 }
 
 traffic::recording open_recording(const std::string& path) {
-  auto read = take(traffic::read_recording(path));
-  for (const auto& flaw : read.flaws) std::fprintf(stderr, "troupe: %s\n", flaw.c_str());
-  return read;
+  auto recording = value_or_throw(traffic::read_recording(path));
+  for (const auto& warning : recording.warnings) std::fprintf(stderr, "troupe: %s\n", warning.c_str());
+  return recording;
 }
 
-load_run::load_run(const connection& to, const std::string& service, const load_options& options,
-                   traffic::plan what)
+load_run::load_run(const connection& cluster, const std::string& service, const load_options& options,
+                   traffic::plan plan)
     : service_(service), options_(options) {
-  const auto only = options.node.empty() ? node_id{} : to.require(options.node);
-  what.in_flight = what.due ? load_in_flight_max : std::max(options.in_flight, 1u);
-  what.make = [&, make = std::move(what.make)](std::uint64_t number) {
-    auto made = make(number);
-    if (!made) return made;
-    (void)std::move(*made).to_node(only);
-    if (options.timeout > 0ns) (void)std::move(*made).timeout(options.timeout);
-    for (const auto& [key, value] : options.metadata) (void)std::move(*made).metadata(key, value);
-    return made;
+  const auto pinned_node = options.node.empty() ? node_id{} : cluster.require_node(options.node);
+  plan.max_in_flight = plan.scheduled_time ? max_load_concurrency : std::max(options.concurrency, 1u);
+  plan.make_call = [&, make = std::move(plan.make_call)](std::uint64_t number) {
+    auto pending = make(number);
+    if (!pending) return pending;
+    (void)std::move(*pending).to_node(pinned_node);
+    if (options.timeout > 0ns) (void)std::move(*pending).timeout(options.timeout);
+    for (const auto& [key, value] : options.metadata) (void)std::move(*pending).metadata(key, value);
+    return pending;
   };
-  // Links are made now: their handshakes are no part of any call's time.
-  const auto serving = to.serving(service);
-  if (only &&
-      std::none_of(serving.begin(), serving.end(), [&](const auto& one) { return one.id.node == only; }))
-    throw stopped(nothing_there, options.node + " does not serve " + service + ": see troupe services");
-  (void)fan_out(serving,
-                [&](const auto& one) { return to.admin().node().to_node(one.id.node).timeout(ask_within); });
+  // Open a connection to every replica with a throwaway admin call before the test starts, so that handshakes
+  // are not included in the measured latency.
+  const auto serving = cluster.members_serving(service);
+  if (pinned_node && std::none_of(serving.begin(), serving.end(),
+                                  [&](const auto& member) { return member.id.node == pinned_node; }))
+    throw command_error(exit_not_found,
+                        options.node + " does not serve " + service + "; see troupe services");
+  (void)fan_out(serving, [&](const auto& member) {
+    return cluster.admin().node().to_node(member.id.node).timeout(admin_call_timeout);
+  });
 
   const until_interrupted running(duration::max());
   progress_line progress;
-  found_ = take(traffic::run_load(what, [&](std::uint64_t calls, std::uint64_t errors) {
+  result_ = value_or_throw(traffic::run_load(plan, [&](std::uint64_t calls, std::uint64_t errors) {
     progress.show(std::to_string(calls) + " calls, " + std::to_string(errors) + " failed");
-    if (!running.goes_on()) std::signal(SIGINT, SIG_DFL);  // a second time, no answer is waited for
-    return running.goes_on();
+    if (!running.should_continue()) std::signal(SIGINT, SIG_DFL);  // a second Ctrl+C exits immediately
+    return running.should_continue();
   }));
   progress.show("");
 
   std::map<node_id, std::string> names{{node_id{}, "(not sent)"}};
-  for (const auto& known : {serving, to.members()})
-    for (const auto& one : known) names[one.id.node] = one.name;
-  for (const auto& [id, counted] : found_.by_replica)
-    replicas_[names.contains(id) ? names[id] : to_hex(id.value)] = counted;
+  for (const auto& members : {serving, cluster.members()})
+    for (const auto& member : members) names[member.id.node] = member.name;
+  for (const auto& [id, stats] : result_.by_replica)
+    replicas_[names.contains(id) ? names[id] : to_hex(id.value)] = stats;
 }
 
-double load_run::per_second(const traffic::call_stats& of) const {
-  return static_cast<double>(of.calls) / to_seconds(found_.lasted);
+double load_run::per_second(const traffic::call_stats& stats) const {
+  return static_cast<double>(stats.calls) / to_seconds(result_.elapsed);
 }
 
 void load_run::print() const {
   std::vector<column> columns{
       {"REPLICA"}, {"CALLS", align::right}, {"CALLS/S", align::right}, {"ERRORS", align::right}};
-  for (const auto& each : traffic::quantiles) columns.push_back({std::string(each.name), align::right});
-  table shown(std::move(columns));
-  const auto add = [&](const std::string& name, const traffic::call_stats& of) {
+  for (const auto& quantile : traffic::quantiles)
+    columns.push_back({std::string(quantile.name), align::right});
+  table rows(std::move(columns));
+  const auto add_stats_row = [&](const std::string& name, const traffic::call_stats& stats) {
     std::vector<cell> row{name,
-                          std::to_string(of.calls),
-                          fixed(per_second(of), 0),
-                          {std::to_string(of.errors), of.errors > 0 ? colour::red : colour::plain}};
-    for (const auto& each : traffic::quantiles)
-      row.emplace_back(duration_text(to_micros(of.times.quantile(each.share))));
-    shown.add(std::move(row));
+                          std::to_string(stats.calls),
+                          format_fixed(per_second(stats), 0),
+                          {std::to_string(stats.errors), stats.errors > 0 ? color::red : color::plain}};
+    for (const auto& quantile : traffic::quantiles)
+      row.emplace_back(format_micros(to_micros(stats.latencies.quantile(quantile.fraction))));
+    rows.add_row(std::move(row));
   };
-  for (const auto& [name, counted] : replicas_) add(name, counted);
-  add("in all", all());
-  shown.print();
-  if (all().times.count() > 0) print_time_bars(all().times);
-  for (const auto& [how, count] : all().errors_by_code)
-    print_line("\n" + std::to_string(count) + " " + to_string(how) +
-               ", the first: " + found_.first_errors.at(how));
-  if (const auto late = found_.lateness.quantile(.99); late > 1ms && late > all().times.quantile(.99) / 10)
-    print_line("\n1 of 100 calls left " + format_duration(late) +
-               " late or more, which is in these times: this machine is busy, or the rate too high");
+  for (const auto& [name, stats] : replicas_) add_stats_row(name, stats);
+  add_stats_row("total", total());
+  rows.print();
+  if (total().latencies.count() > 0) print_latency_histogram(total().latencies);
+  for (const auto& [status, count] : total().errors_by_code)
+    print_line("\n" + std::to_string(count) + " " + to_string(status) +
+               ", first error: " + result_.first_errors.at(status));
+  if (const auto lag = result_.schedule_lag.quantile(.99);
+      lag > 1ms && lag > total().latencies.quantile(.99) / 10)
+    print_line("\n1% of calls were sent at least " + format_duration(lag) +
+               " late, because this machine is busy or the rate is too high; the latencies above include "
+               "that delay");
 }
 
 nlohmann::ordered_json load_run::as_json() const {
   using object = nlohmann::ordered_json;
-  const auto of = [this](const traffic::call_stats& counted) {
-    auto value = object::object(
-        {{"calls", counted.calls}, {"perSecond", per_second(counted)}, {"errors", counted.errors}});
+  const auto stats_to_json = [this](const traffic::call_stats& stats) {
+    auto value =
+        object::object({{"calls", stats.calls}, {"perSecond", per_second(stats)}, {"errors", stats.errors}});
     auto& codes = value["codes"] = object::object();
-    for (const auto& [how, count] : counted.errors_by_code) codes[to_string(how)] = count;
-    for (const auto& each : traffic::quantiles)
-      value["latencyMicros"][std::string(each.name)] = to_micros(counted.times.quantile(each.share));
+    for (const auto& [status, count] : stats.errors_by_code) codes[to_string(status)] = count;
+    for (const auto& quantile : traffic::quantiles)
+      value["latencyMicros"][std::string(quantile.name)] =
+          to_micros(stats.latencies.quantile(quantile.fraction));
     return value;
   };
-  auto value = of(all());
-  value["elapsedMicros"] = to_micros(found_.lasted);
-  value["scheduleLagP99Micros"] = to_micros(found_.lateness.quantile(.99));
+  auto value = stats_to_json(total());
+  value["elapsedMicros"] = to_micros(result_.elapsed);
+  value["scheduleLagP99Micros"] = to_micros(result_.schedule_lag.quantile(.99));
   auto& replicas = value["replicas"] = object::object();
-  for (const auto& [name, counted] : replicas_) replicas[name] = of(counted);
+  for (const auto& [name, stats] : replicas_) replicas[name] = stats_to_json(stats);
   return value;
 }
 
-void load_run::conclude(std::vector<std::string> complaints) const {
+void load_run::finish(std::vector<std::string> failures) const {
   if (!options_.chart_file.empty()) {
-    simulator::chart drawn{service_,
-                           "nines: 1 is p90, 2 is p99, 3 is p99.9",
+    simulator::chart chart{service_,
+                           "percentile in nines (1 = p90, 2 = p99, 3 = p99.9)",
                            "ms",
                            simulator::scale::logarithmic,
-                           {times_by_nines("in all", all().times)}};
-    for (const auto& [name, counted] : replicas_) drawn.curves.push_back(times_by_nines(name, counted.times));
-    if (const auto written = write_chart(drawn, options_.chart_file); !written)
-      complaints.push_back(written.error().message);
+                           {latency_percentile_curve("total", total().latencies)}};
+    for (const auto& [name, stats] : replicas_)
+      chart.curves.push_back(latency_percentile_curve(name, stats.latencies));
+    if (const auto written = write_chart(chart, options_.chart_file); !written)
+      failures.push_back(written.error().message);
   }
-  for (const auto& expected : options_.expected)
-    if (auto missed = expected(all(), found_.lasted); !missed.empty())
-      complaints.push_back(std::move(missed));
+  for (const auto& threshold : options_.thresholds)
+    if (auto violation = threshold(total(), result_.elapsed); !violation.empty())
+      failures.push_back(std::move(violation));
   std::fflush(stdout);
-  if (!complaints.empty()) throw stopped(failed, joined(complaints, "; "));
+  if (!failures.empty()) throw command_error(exit_failed, join_strings(failures, "; "));
 }
 
 }  // namespace troupe::command

@@ -1,4 +1,4 @@
-// What bench and replay share: their options, making the calls, and telling what became of them.
+// The load test shared by `troupe bench` and `troupe replay`: its options, its execution and its report.
 #pragma once
 
 #include <cstdint>
@@ -15,37 +15,42 @@
 namespace troupe::command {
 
 struct load_options {
-  std::uint32_t in_flight = 0;  // 0: not said
+  std::uint32_t concurrency = 0;  // calls to keep in flight; 0 if --concurrency was not given
   std::string node;
   duration timeout{0};
   router::metadata metadata;
-  std::vector<traffic::threshold> expected;
+  std::vector<traffic::threshold> thresholds;
   std::string chart_file;
 };
 
-/// Gives --concurrency, which excludes what opens the loop.
-CLI::Option* add_load_options(CLI::App* command, load_options& into);
+/// Adds the options that `troupe bench` and `troupe replay` share to `command`. Returns the --concurrency
+/// option, so that the caller can make it mutually exclusive with --rate or --speed.
+CLI::Option* add_load_options(CLI::App* command, load_options& options);
 
-/// With its flaws on stderr. Throws stopped.
+/// Reads a recording and prints warnings about it to stderr. Throws `command_error` if it cannot be read.
 traffic::recording open_recording(const std::string& path);
 
 class load_run {
  public:
-  /// Makes the calls, until they are done or somebody interrupts. `options` must outlive it. Throws stopped.
-  load_run(const connection& to, const std::string& service, const load_options& options, traffic::plan what);
+  /// Runs `plan` until it finishes or the user interrupts it. `options` must outlive this object. Throws
+  /// `command_error` on failure.
+  load_run(const connection& cluster, const std::string& service, const load_options& options,
+           traffic::plan plan);
 
   void print() const;
   nlohmann::ordered_json as_json() const;
-  /// Writes the picture. Throws stopped where an expectation is not met, or there are other `complaints`.
-  void conclude(std::vector<std::string> complaints) const;
-  const traffic::call_stats& all() const { return found_.all; }
+  /// Writes the --chart file, if requested, and checks the --expect thresholds. Throws `command_error` if the
+  /// write fails, a threshold is violated, or `failures` (error messages from the caller's own checks) is not
+  /// empty.
+  void finish(std::vector<std::string> failures) const;
+  const traffic::call_stats& total() const { return result_.all; }
 
  private:
-  double per_second(const traffic::call_stats& of) const;
+  double per_second(const traffic::call_stats& stats) const;
 
   std::string service_;
   const load_options& options_;
-  traffic::load_result found_;
+  traffic::load_result result_;
   std::map<std::string, traffic::call_stats> replicas_;
 };
 

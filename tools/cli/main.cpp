@@ -1,4 +1,5 @@
-// The command `troupe`: runs clusters on this machine, looks into running ones, and calls their services.
+// Entry point of the `troupe` CLI: defines the global options, runs the selected command and reports its
+// error.
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
@@ -16,61 +17,63 @@ namespace {
 
 using namespace troupe::command;
 
-constexpr const char* about =
-    "Runs clusters on this machine, looks into running ones, and calls their services.";
+constexpr const char* program_description =
+    "Run local clusters, inspect running clusters and call their services";
 
-constexpr const char* footer =
+constexpr const char* program_help_footer =
     "Examples:\n"
-    "  troupe new demo && cd demo && troupe dev                 begin a project\n"
-    "  troupe up examples/hello                                 start a cluster\n"
-    "  troupe call hello.Greeter.greet '{\"name\": \"Ann\"}'        call it\n"
-    "  troupe kill greeter-1                                    kill a node, and call again\n"
-    "  troupe explain hello.Greeter                             why a replica is chosen\n"
-    "  troupe down                                              end it, and leave nothing behind\n"
-    "  troupe members --address 10.0.0.7:7000 --cluster shop    look into any cluster\n"
+    "  troupe new demo && cd demo && troupe dev                 create and run a project\n"
+    "  troupe up examples/hello                                 start a local cluster\n"
+    "  troupe call hello.Greeter.greet '{\"name\": \"Ann\"}'        call a method\n"
+    "  troupe kill greeter-1                                    kill a node to test failover\n"
+    "  troupe explain hello.Greeter                             show how replicas are picked\n"
+    "  troupe down                                              stop the cluster and clean up\n"
+    "  troupe members --address 10.0.0.7:7000 --cluster shop    inspect a remote cluster\n"
     "\n"
     "Exit codes:\n"
-    "  0  done\n"
-    "  1  what was asked for failed; a call's error, too\n"
-    "  2  the command line makes no sense\n"
-    "  3  nothing there: no cluster is up, no such node, group or service\n"
-    "  4  a cluster could not be started\n"
+    "  0  success\n"
+    "  1  the operation failed, or a call returned an error\n"
+    "  2  invalid command line\n"
+    "  3  not found: no cluster is running, or no such node, group or service\n"
+    "  4  the cluster failed to start\n"
     "\n"
-    "A cluster's state and logs are in .troupe/CLUSTER where it was started, until troupe down.\n"
-    "They are found from the folders below, too.\n";
+    "A local cluster keeps its state and logs in .troupe/CLUSTER, in the directory where it was\n"
+    "started, until troupe down. Commands also find the cluster from subdirectories.\n";
 
-/// As a gateway answers it, so that programs know one form of an error.
-nlohmann::ordered_json complaint_json(const stopped& problem) {
-  using troupe::gateway::refusal;
-  const troupe::error own{problem.code() == usage_error     ? troupe::code::invalid_argument
-                          : problem.code() == nothing_there ? troupe::code::not_found
-                                                            : troupe::code::unknown,
-                          problem.what()};
-  const auto told = problem.cause() ? refusal(*problem.cause()) : refusal(own);
-  return {{"error", nlohmann::ordered_json::parse(told.body)}, {"exitCode", problem.code()}};
+/// Formats the error like an error response of the HTTP gateway, so that scripts need to parse only one
+/// format.
+nlohmann::ordered_json command_error_json(const command_error& failure) {
+  using troupe::gateway::error_reply;
+  const troupe::error local_error{failure.code() == exit_usage       ? troupe::code::invalid_argument
+                                  : failure.code() == exit_not_found ? troupe::code::not_found
+                                                                     : troupe::code::unknown,
+                                  failure.what()};
+  const auto http_error = failure.cause() ? error_reply(*failure.cause()) : error_reply(local_error);
+  return {{"error", nlohmann::ordered_json::parse(http_error.body)}, {"exitCode", failure.code()}};
 }
 
-/// As it was typed: of a line that makes no sense, no option need have had its effect.
-bool says_json(const CLI::App& command) {
+/// Returns true if `-o json` was given. Reads the option's raw value instead of `common_options`, which may
+/// not have been filled in if the command line was invalid.
+bool is_json_requested(const CLI::App& command) {
   const auto* const format = command.get_option_no_throw("--output");
   if (format != nullptr && !format->results().empty()) return format->results().back() == "json";
-  return !command.get_subcommands().empty() && says_json(*command.get_subcommands().front());
+  return !command.get_subcommands().empty() && is_json_requested(*command.get_subcommands().front());
 }
 
-int complain(const CLI::App& app, const stopped& problem) {
-  if (*problem.what() == '\0') return problem.code();  // it has been said
-  const auto text = says_json(app) ? json_text(complaint_json(problem), layout::one_line)
-                                   : "troupe: " + troupe::printable(problem.what());
+int report_command_error(const CLI::App& app, const command_error& failure) {
+  if (*failure.what() == '\0') return failure.code();  // the command has already reported the error
+  const auto text = is_json_requested(app) ? format_json(command_error_json(failure), layout::one_line)
+                                           : "troupe: " + troupe::escape_control_characters(failure.what());
   std::fflush(stdout);
   std::fprintf(stderr, "%s\n", text.c_str());
-  return problem.code();
+  return failure.code();
 }
 
 }  // namespace
 
 int main(int argc, char** argv) {
-  CLI::App app(about, "troupe");
-  app.footer(footer);
+  CLI::App app(program_description, "troupe");
+  app.footer(program_help_footer);
   app.get_formatter()->label("SUBCOMMAND", "COMMAND");
   app.require_subcommand(1);
   app.fallthrough();
@@ -80,46 +83,48 @@ int main(int argc, char** argv) {
          "-o,--output",
          [&common](const std::string& text) {
            if (text != "table" && text != "json")
-             throw CLI::ValidationError("--output", "'" + text + "' is neither table nor json");
+             throw CLI::ValidationError("--output",
+                                        "'" + text + "' is not a valid format; use table or json");
            common.format = text == "json" ? format::json : format::table;
          },
-         "table or json")
+         "output format: table or json")
       ->type_name("FORMAT");
-  app.add_option("--cluster", common.cluster, "which cluster, when several are up; with --address, its name");
-  app.add_option("--address", common.address, "HOST:PORT of any node, instead of the local state");
+  app.add_option("--cluster", common.cluster, "cluster name; required if several local clusters are running");
+  app.add_option("--address", common.address,
+                 "HOST:PORT of any node, to use its cluster instead of a local one");
 
-  app.add_option("--keyring", common.keyring, "the file of the gossip keys of a cluster that is not run here")
-      ->envname("TROUPE_KEYRING");
+  app.add_option("--keyring", common.keyring, "keyring file of a remote cluster")->envname("TROUPE_KEYRING");
   app.add_option("--certificate", common.certificate,
-                 "the file that says who you are, where nodes have these")
+                 "your certificate file, if the cluster uses certificates")
       ->envname("TROUPE_CERTIFICATE");
   app.add_option("--certificate-key", common.certificate_key,
-                 "the certificate's private key, if in a separate file")
+                 "private key file, if the key is not in the certificate file")
       ->envname("TROUPE_CERTIFICATE_KEY");
   app.add_option("--certificate-authority", common.certificate_authority,
-                 "the trusted CAs, if in a separate file")
+                 "file of trusted CAs, if they are not in the certificate file")
       ->envname("TROUPE_CERTIFICATE_AUTHORITY");
   app.add_option("--served-by", common.served_by,
-                 "call a service only on these nodes: 'shop.Payment: node:payment-*'")
+                 "restrict which nodes may serve a service, e.g. 'shop.Payment: node:payment-*'")
       ->type_name("RULE")
       ->allow_extra_args(false);
 
-  std::function<void()> chosen;
-  command_line line{app, common, chosen};
-  add_commands(line);
+  std::function<void()> action;
+  command_line cli{app, common, action};
+  add_commands(cli);
   try {
     if (argc == 1) throw CLI::CallForHelp();
     app.parse(argc, argv);
-    chosen();
+    action();
     if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0)
-      throw stopped(failed, std::string("not all of the output could be written: ") + std::strerror(errno));
-    return done;
-  } catch (const CLI::ParseError& problem) {
-    if (problem.get_exit_code() == static_cast<int>(CLI::ExitCodes::Success)) return app.exit(problem), done;
-    return complain(app, {usage_error, usage_error_message(problem, app)});
-  } catch (const stopped& problem) {
-    return complain(app, problem);
-  } catch (const std::exception& problem) {
-    return complain(app, {failed, problem.what()});
+      throw command_error(exit_failed, std::string("cannot write to stdout: ") + std::strerror(errno));
+    return exit_ok;
+  } catch (const CLI::ParseError& failure) {
+    if (failure.get_exit_code() == static_cast<int>(CLI::ExitCodes::Success))
+      return app.exit(failure), exit_ok;
+    return report_command_error(app, {exit_usage, usage_error_message(failure, app)});
+  } catch (const command_error& failure) {
+    return report_command_error(app, failure);
+  } catch (const std::exception& failure) {
+    return report_command_error(app, {exit_failed, failure.what()});
   }
 }

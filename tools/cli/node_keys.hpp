@@ -1,4 +1,4 @@
-// Which keys of gossip each node of a cluster has.
+// Fetches the state of the keyring from every node of a cluster.
 #pragma once
 
 #include <string>
@@ -8,26 +8,26 @@
 
 namespace troupe::command {
 
-struct known_key {
+struct key_status {
   std::string id;
-  std::string standing;  // "held", "retired", "forgotten"
+  std::string state;  // "held" (installed and usable), "retired" or "forgotten" (erased)
   bool primary = false;
 };
 
-/// What one node told, or that it did not.
+/// The keyring of one node. If `reachable` is false, only `node` is set.
 struct node_keys {
   std::string node;
-  bool answers = false;
-  bool sealed = false;
-  std::vector<known_key> keys;
-  std::string kept;     // the file; empty where there is none
-  std::string problem;  // why that file is not as it should be
+  bool reachable = false;
+  bool encrypted = false;
+  std::vector<key_status> keys;
+  std::string file;        // path of the node's keyring file; empty if the keys are only in memory
+  std::string file_error;  // why the node could not update `file`; empty if `file` is up to date
 
-  /// Null where it does not have the key.
-  const known_key* find(const std::string& id) const;
+  /// Returns the key with this id, or null if the node does not have it.
+  const key_status* find(const std::string& id) const;
 };
 
-/// Everybody who should answer, by name.
-std::vector<node_keys> keys_of_everybody(const connection& to);
+/// Queries all live members and returns their keyrings, sorted by node name.
+std::vector<node_keys> fetch_node_keys(const connection& cluster);
 
 }  // namespace troupe::command

@@ -1,4 +1,5 @@
-// What the command prints: aligned tables for people, JSON for machines; colour on a terminal only.
+// Output formatting for the CLI: aligned tables for people and JSON for scripts. Color is used only if stdout
+// is a terminal and NO_COLOR is not set.
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
@@ -11,15 +12,17 @@
 
 namespace troupe::command {
 
-enum class colour : std::uint8_t { plain, green, yellow, red, faint };
+enum class color : std::uint8_t { plain, green, yellow, red, dim };
 
-/// Texts may be another node's: what would act on a terminal is shown as it is written (base/escape.hpp).
+/// A table cell. Text passed as a `std::string` may come from another node, so terminal control characters in
+/// it are escaped. Text passed as a `const char*` is assumed to be a literal and is not escaped.
 struct cell {
   std::string text;
-  command::colour shown_in = colour::plain;
+  command::color text_color = color::plain;
 
-  cell(const std::string& what, command::colour in = colour::plain) : text(printable(what)), shown_in(in) {}
-  cell(const char* what) : text(what) {}
+  cell(const std::string& value, command::color value_color = color::plain)
+      : text(escape_control_characters(value)), text_color(value_color) {}
+  cell(const char* value) : text(value) {}
 };
 
 struct column {
@@ -27,15 +30,15 @@ struct column {
   troupe::align align = troupe::align::left;
 };
 
-/// In its colour where there is a terminal, with blanks up to `width` characters.
-std::string padded(const cell& what, std::size_t width);
+/// Returns the cell's text in its color, padded with spaces to `width` characters.
+std::string pad_cell(const cell& value, std::size_t width);
 
 class table {
  public:
   explicit table(std::vector<column> columns) : columns_(std::move(columns)) {}
-  /// As many cells as there are columns.
-  void add(std::vector<cell> row);
-  /// On stdout. The titles alone where there is no row.
+  /// REQUIRES: `row` has one cell per column.
+  void add_row(std::vector<cell> row);
+  /// Prints the table to stdout. The header is printed even if there are no rows.
   void print() const;
 
  private:
@@ -44,34 +47,36 @@ class table {
 };
 
 enum class layout : bool { pretty, one_line };
-/// What is not UTF-8 is shown as U+FFFD: nodes write what they like into their logs.
-std::string json_text(const nlohmann::ordered_json& value, layout how);
+/// Serializes `value`. Invalid UTF-8, which log lines may contain, is replaced with U+FFFD.
+std::string format_json(const nlohmann::ordered_json& value, layout style);
 void print_json(const nlohmann::ordered_json& value);
 void print_line(const std::string& text);
-/// A line on stdout in tables' format; in JSON, `value`.
+/// Prints `value` if the output format is JSON, and `line` otherwise.
 void print_outcome(const common_options& common, const std::string& line,
                    const nlohmann::ordered_json& value);
 
-/// Progress, on stderr: one line that is written over on a terminal; elsewhere only the last one.
+/// A progress indicator on stderr. On a terminal, each update overwrites the previous one. Otherwise only the
+/// last update is printed.
 class progress_line {
  public:
   void show(const std::string& text);
-  void end();
-  ~progress_line() { end(); }
+  void finish();
+  ~progress_line() { finish(); }
 
  private:
-  std::string shown_;
+  std::string last_text_;
 };
 
-/// "1.2 ms" of microseconds; "-" for 0.
-std::string duration_text(std::uint64_t micros);
-/// With so many digits behind the point.
-std::string fixed(double number, int digits);
-/// "12:00:00.000" of the moment that was so long ago, by this machine's clock.
-std::string clock_text(std::uint64_t ago_micros);
-colour colour_of_state(const std::string& state);
-std::string joined(const std::vector<std::string>& texts, const std::string& by = ", ");
-/// The end of an error about a name: "; there are cart, desk; did you mean 'cart'?".
-std::string instead_of(const std::string& mistyped, const std::vector<std::string>& names);
+/// Formats microseconds as a duration such as "1.2 ms". Returns "-" for 0.
+std::string format_micros(std::uint64_t micros);
+/// Formats `number` with `digits` decimal places.
+std::string format_fixed(double number, int digits);
+/// Formats the local time `ago_micros` microseconds ago, such as "12:00:00.000".
+std::string format_clock_time(std::uint64_t ago_micros);
+color state_color(const std::string& state);
+std::string join_strings(const std::vector<std::string>& parts, const std::string& separator = ", ");
+/// Returns the suffix for an error about an unknown name, such as "; available: cart, payment; did you mean
+/// 'cart'?". Returns an empty string if `names` is empty.
+std::string format_alternatives(const std::string& mistyped, const std::vector<std::string>& names);
 
 }  // namespace troupe::command

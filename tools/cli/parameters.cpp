@@ -10,42 +10,47 @@
 
 namespace troupe::command {
 
-const reflection::method_view& find_method(const reflection::interface_view& in, const std::string& name) {
-  if (const auto* found = in.find(name)) return *found;
-  std::string all;
+const reflection::method_view& find_method(const reflection::interface_view& interface,
+                                           const std::string& name) {
+  if (const auto* found = interface.find(name)) return *found;
+  std::string signatures;
   std::vector<std::string_view> names;
-  for (const auto& one : in.methods()) {
-    all += "\n  " + one.signature();
-    names.emplace_back(one.info.name);
+  for (const auto& method : interface.methods()) {
+    signatures += "\n  " + method.signature();
+    names.emplace_back(method.info.name);
   }
   if (name.empty())
-    throw stopped(nothing_there, in.service() + " is a service: say which method; there are" + all);
-  throw stopped(nothing_there, in.service() + " has no method '" + name + "'" + did_you_mean(name, names) +
-                                   "\nthere are" + all);
+    throw command_error(exit_not_found,
+                        interface.service() + " is a service; specify one of its methods:" + signatures);
+  throw command_error(exit_not_found, interface.service() + " has no method '" + name + "'" +
+                                          did_you_mean(name, names) + "\navailable methods:" + signatures);
 }
 
-result<std::string> content_of(const std::string& path) {
+result<std::string> read_file_contents(const std::string& path) {
   std::ifstream file(path, std::ios::binary);
-  (void)file.peek();  // a folder can be opened, but not read
+  (void)file.peek();  // opening a directory succeeds, but reading it fails
   if (file.fail()) return error{code::invalid_argument, "cannot read " + path + ": " + std::strerror(errno)};
   return std::string(std::istreambuf_iterator<char>(file), {});
 }
 
-std::string params_text(const std::string& said) {
-  return said.starts_with('@') ? take(content_of(said.substr(1)), usage_error) : said;
+std::string read_params_argument(const std::string& argument) {
+  return argument.starts_with('@') ? value_or_throw(read_file_contents(argument.substr(1)), exit_usage)
+                                   : argument;
 }
 
-void add_metadata_option(CLI::App* command, router::metadata& into) {
-  using texts = std::vector<std::string>;
-  const auto with = [&into](const texts& all) {
-    for (const auto& each : all) {
-      const auto at = each.find('=');
-      if (at == 0 || at == std::string::npos)
-        throw CLI::ValidationError("--metadata", "'" + each + "' is not KEY=VALUE");
-      into.emplace_back(each.substr(0, at), each.substr(at + 1));
+void add_metadata_option(CLI::App* command, router::metadata& metadata) {
+  using string_list = std::vector<std::string>;
+  const auto parse_entries = [&metadata](const string_list& entries) {
+    for (const auto& entry : entries) {
+      const auto separator = entry.find('=');
+      if (separator == 0 || separator == std::string::npos)
+        throw CLI::ValidationError("--metadata", "'" + entry + "' is not of the form KEY=VALUE");
+      metadata.emplace_back(entry.substr(0, separator), entry.substr(separator + 1));
     }
   };
-  command->add_option_function<texts>("--metadata", with, "metadata of each call: a token, a tenant")
+  command
+      ->add_option_function<string_list>(
+          "--metadata", parse_entries, "add metadata, such as a token or a tenant, to each call (repeatable)")
       ->allow_extra_args(false)
       ->type_name("KEY=VALUE");
 }

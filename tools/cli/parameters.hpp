@@ -1,4 +1,5 @@
-// A call as a person writes it: SERVICE.METHOD, and parameters that may be in files.
+// Parses the command-line arguments that describe a call: the method name, its JSON parameters and its
+// metadata.
 #pragma once
 
 #include <string>
@@ -10,16 +11,19 @@
 
 namespace troupe::command {
 
-/// Throws stopped, listing the methods.
-const reflection::method_view& find_method(const reflection::interface_view& in, const std::string& name);
+/// Returns the method called `name`. Throws `command_error`, listing the available methods, if it does not
+/// exist.
+const reflection::method_view& find_method(const reflection::interface_view& interface,
+                                           const std::string& name);
 
-/// All of a file. Errors: invalid_argument, with what the system said.
-result<std::string> content_of(const std::string& path);
+/// Reads a whole file. Returns `invalid_argument` with the system's error message if the file cannot be read.
+result<std::string> read_file_contents(const std::string& path);
 
-/// What was said, or of "@FILE" the file's content. Throws stopped.
-std::string params_text(const std::string& said);
+/// Returns the contents of FILE if `argument` is "@FILE", and otherwise `argument` itself. Throws
+/// `command_error` if the file cannot be read.
+std::string read_params_argument(const std::string& argument);
 
-/// --metadata KEY=VALUE
-void add_metadata_option(CLI::App* command, router::metadata& into);
+/// Adds the repeatable option `--metadata KEY=VALUE`.
+void add_metadata_option(CLI::App* command, router::metadata& metadata);
 
 }  // namespace troupe::command

@@ -1,4 +1,5 @@
-# Writes what starter.hpp declares. The files are named: whoever tries the example leaves others beside them.
+# Generates starter_files(), declared in starter.hpp. The files are listed explicitly, because a glob would also pick
+# up build output left by running the example.
 set(rows "")
 foreach(name
     .github/workflows/test.yml .gitignore CMakeLists.txt README.md chaos.toml cluster.toml
@@ -8,7 +9,8 @@ foreach(name
   file(READ "${path}" text)
   string(APPEND rows "      {\"${name}\", R\"file(${text})file\"},\n")
 endforeach()
-file(CONFIGURE OUTPUT "${CMAKE_CURRENT_BINARY_DIR}/starter.cpp" @ONLY CONTENT [[// Generated from examples/starter. Do not edit.
+file(CONFIGURE OUTPUT "${CMAKE_CURRENT_BINARY_DIR}/starter.cpp" @ONLY
+  CONTENT [[// Generated from examples/starter. Do not edit.
 #include "cli/starter.hpp"
 
 std::vector<troupe::command::starter_file> troupe::command::starter_files() {

@@ -1,4 +1,5 @@
-// The files of examples/starter, as they were when the command was built: see starter.cmake.
+// The project template for `troupe new`: the files of examples/starter, embedded at build time by
+// starter.cmake.
 #pragma once
 
 #include <string_view>
@@ -7,7 +8,7 @@
 namespace troupe::command {
 
 struct starter_file {
-  std::string_view path;  // within the project
+  std::string_view path;  // relative to the project root
   std::string_view text;
 };
 

@@ -1,4 +1,4 @@
-// Another program, run to its end: a build, a step of a plan.
+// Runs a child process to completion, such as a build or a step of a chaos plan.
 #pragma once
 
 #include <functional>
@@ -9,9 +9,10 @@
 
 namespace troupe::command {
 
-/// Waits for it while `goes_on`; after that it is ended, with what it has started in its process group.
-/// Errors: aborted, with all that it wrote, where it fails; cancelled; what local::start_process says.
+/// Runs `program` and waits for it to exit. If `should_continue` returns false first, terminates the child's
+/// process group and returns `cancelled`. Returns `aborted` with the captured output if the program fails, or
+/// the error from `local::start_process` if it cannot be started.
 result<void> run_subprocess(const std::string& program, const std::vector<std::string>& arguments,
-                            const std::function<bool()>& goes_on);
+                            const std::function<bool()>& should_continue);
 
 }  // namespace troupe::command

@@ -1,4 +1,4 @@
-// What is said of a command line that makes no sense.
+// Error messages for invalid command lines.
 #pragma once
 
 #include <string>
@@ -7,7 +7,8 @@
 
 namespace troupe::command {
 
-/// What is wrong with the line that `app` has read, what may have been meant, and where to look.
-std::string usage_error_message(const CLI::ParseError& problem, const CLI::App& app);
+/// Returns a message for the error that `app` raised while parsing. The message states the problem, suggests
+/// a correction if there is a similar name, and points to the relevant --help.
+std::string usage_error_message(const CLI::ParseError& parse_error, const CLI::App& app);
 
 }  // namespace troupe::command

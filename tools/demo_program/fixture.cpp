@@ -14,8 +14,8 @@ namespace troupe::demo {
 
 namespace {
 
-// What people look for in licenses and manuals: common words, rare ones, and combinations.
-constexpr std::array<const char*, 16> questions = {
+// Typical queries for license texts and manuals, with a mix of common and rare words.
+constexpr std::array<const char*, 16> query_texts = {
     "warranty liability",    "copyright notice",      "free software foundation",
     "patent license grant",  "source code",           "modified version",
     "public domain",         "permission granted",    "trademark",
@@ -23,46 +23,50 @@ constexpr std::array<const char*, 16> questions = {
     "terms and conditions",  "contributor agreement", "without restriction",
     "security vulnerability"};
 
-constexpr std::array<const char*, 4> clicked = {
+constexpr std::array<const char*, 4> clicked_paths = {
     "/usr/share/common-licenses/GPL-3", "/usr/share/common-licenses/BSD",
     "/usr/share/common-licenses/Apache-2.0", "/usr/share/common-licenses/LGPL-2.1"};
 
-constexpr duration ready_within = std::chrono::seconds(60);
-constexpr duration ask_within = std::chrono::milliseconds(200);
+constexpr duration cluster_ready_timeout = std::chrono::seconds(60);
+constexpr duration admin_call_timeout = std::chrono::milliseconds(200);
 
-std::filesystem::path temporary_folder() {
+std::filesystem::path make_temporary_directory() {
   auto pattern = (std::filesystem::temp_directory_path() / "troupe-demo-XXXXXX").string();
   return ::mkdtemp(pattern.data()) == nullptr ? std::filesystem::path{} : std::filesystem::path(pattern);
 }
 
 }  // namespace
 
-result<std::unique_ptr<fixture>> fixture::set(const settings& how) {
-  auto file = local::read_cluster_file(how.cluster_file);
+result<std::unique_ptr<fixture>> fixture::start(const settings& config) {
+  auto file = local::read_cluster_file(config.cluster_file);
   if (!file) return file.error();
-  const auto folder = temporary_folder();
-  if (folder.empty()) return error{code::internal, "no temporary folder can be made: is /tmp writable?"};
-  // So that clicks which a killed replica executed are counted as well.
+  const auto directory = make_temporary_directory();
+  if (directory.empty())
+    return error{code::internal,
+                 "cannot create a temporary directory; check that TMPDIR or /tmp is writable"};
+  // Make each shard replica write the clicks that it executes to a journal file, so that the final check for
+  // duplicates also covers replicas that were killed.
   for (auto& group : file->groups)
     if (group.name.starts_with("shard"))
-      group.arguments.insert(group.arguments.end(), {"--journal", folder.string()});
+      group.arguments.insert(group.arguments.end(), {"--journal", directory.string()});
   file->groups.push_back(
       {.name = "ticker",
        .program = std::filesystem::read_symlink("/proc/self/exe").parent_path() / "feed_ticker",
        .replicas = 2});
-  auto cluster =
-      local::local_cluster::up(*file, {.folder = folder / "cluster", .lifetime = local::lifetime::bound});
+  auto cluster = local::local_cluster::up(
+      *file, {.directory = directory / "cluster", .lifetime = local::lifetime::bound});
   if (!cluster) return cluster.error();
-  if (const auto ready = local::wait_until_ready(*cluster, {}, ready_within); !ready) return ready.error();
+  if (const auto ready = local::wait_until_ready(*cluster, {}, cluster_ready_timeout); !ready)
+    return ready.error();
   auto observer = local::observe(*cluster, "127.0.0.1:0");
   if (!observer) return observer.error();
-  std::unique_ptr<fixture> made(new fixture(std::move(*cluster), std::move(*observer), folder));
-  made->begin(how);
-  return made;
+  std::unique_ptr<fixture> env(new fixture(std::move(*cluster), std::move(*observer), directory));
+  env->start_load(config);
+  return env;
 }
 
-fixture::fixture(local::local_cluster cluster, node observer, std::filesystem::path folder)
-    : folder_(std::move(folder)), observer_(std::move(observer)) {
+fixture::fixture(local::local_cluster cluster, node observer, std::filesystem::path directory)
+    : directory_(std::move(directory)), observer_(std::move(observer)) {
   cluster_.emplace(std::move(cluster));
 }
 
@@ -73,29 +77,30 @@ fixture::~fixture() {
   (void)observer_.stop();
   (void)cluster_->down();
   std::error_code ignored;
-  std::filesystem::remove_all(folder_, ignored);
+  std::filesystem::remove_all(directory_, ignored);
 }
 
-void fixture::begin(const settings& how) {
+void fixture::start_load(const settings& config) {
   ticks_ = std::make_unique<tick_reader>(observer_);
   const auto front = observer_.client<search::Front>();
   queries_ = std::make_unique<load::steady_load>(
-      how.queries_per_second, [front](std::uint64_t number, load::steady_load::done done) {
+      config.queries_per_second, [front](std::uint64_t number, load::steady_load::done_callback on_done) {
         front
-            .query([&](search::Front::QueryParams::Builder to) {
-              to.setText(questions[number % questions.size()]);
+            .query([&](search::Front::QueryParams::Builder request) {
+              request.setText(query_texts[number % query_texts.size()]);
             })
-            .then([done = std::move(done)](auto reply) {
-              if (!reply) return done(reply.error().code, reply.error().explain());
-              // A shard that found no replica of its own: that is a failed call, one level down.
+            .then([on_done = std::move(on_done)](auto reply) {
+              if (!reply) return on_done(reply.error().code, reply.error().explain());
+              // A partial result means that a call to a shard failed, so count it as a failure.
               if (reply->getPartial())
-                return done(code::unavailable, "a shard did not answer: the hits are partial");
-              done(code::ok, "");
+                return on_done(code::unavailable, "partial result: a shard did not respond");
+              on_done(code::ok, "");
             });
       });
   clicks_ = std::make_unique<load::steady_load>(
-      how.clicks_per_second, [front](std::uint64_t number, load::steady_load::done done) {
-        front.recordClick(clicked[number % clicked.size()]).then(load::tell(std::move(done)));
+      config.clicks_per_second, [front](std::uint64_t number, load::steady_load::done_callback on_done) {
+        front.recordClick(clicked_paths[number % clicked_paths.size()])
+            .then(load::report_outcome(std::move(on_done)));
       });
 }
 
@@ -106,10 +111,10 @@ std::optional<node_id> fixture::id_of(const std::string& node) const {
 }
 
 std::vector<node_id> fixture::fronts() const {
-  std::vector<node_id> found;
+  std::vector<node_id> ids;
   for (const auto& member : observer_.members())
-    if (member.name.starts_with("front-")) found.push_back(member.id.node);
-  return found;
+    if (member.name.starts_with("front-")) ids.push_back(member.id.node);
+  return ids;
 }
 
 std::vector<std::string> fixture::members() const {
@@ -120,80 +125,82 @@ std::vector<std::string> fixture::members() const {
 }
 
 std::string fixture::member_state(const std::string& node) const {
-  const auto told =
-      observer_.client<admin::Admin>().members().to_node(fronts().front()).timeout(ask_within).wait();
-  if (!told) return "unknown";
-  for (const auto member : told->getMembers())
+  const auto reply =
+      observer_.client<admin::Admin>().members().to_node(fronts().front()).timeout(admin_call_timeout).wait();
+  if (!reply) return "unknown";
+  for (const auto member : reply->getMembers())
     if (node == member.getName().cStr()) return member.getState().cStr();
   return "unknown";
 }
 
-replica_view fixture::seen_by_fronts(const std::string& service, const std::string& node) const {
+replica_view fixture::view_from_fronts(const std::string& service, const std::string& node) const {
   replica_view view;
   for (const auto front : fronts()) {
-    const auto told = observer_.client<admin::Admin>()
-                          .explain(service, admin::ANY_METHOD, false, 0)
-                          .to_node(front)
-                          .timeout(ask_within)
-                          .wait();
-    if (!told) continue;
-    for (const auto candidate : told->getExplanation().getCandidates()) {
+    const auto reply = observer_.client<admin::Admin>()
+                           .explain(service, admin::ANY_METHOD, false, 0)
+                           .to_node(front)
+                           .timeout(admin_call_timeout)
+                           .wait();
+    if (!reply) continue;
+    for (const auto candidate : reply->getExplanation().getCandidates()) {
       if (node != candidate.getNode().cStr()) continue;
       view.known = true;
       view.state = candidate.getState().cStr();
-      view.shunned = view.shunned && view.state != "healthy";
+      view.avoided = view.avoided && view.state != "healthy";
     }
   }
   return view;
 }
 
-std::uint64_t fixture::sent_to(const std::string& node) const {
+std::uint64_t fixture::bytes_sent_to(const std::string& node) const {
   std::uint64_t sum = 0;
   for (const auto front : fronts()) {
-    const auto told =
-        observer_.client<admin::Admin>().connections().to_node(front).timeout(ask_within).wait();
-    if (!told) continue;
-    for (const auto link : told->getConnections())
-      if (node == link.getNode().cStr() && std::string_view("out") == link.getDirection().cStr())
-        sum += link.getSentBytes();
+    const auto reply =
+        observer_.client<admin::Admin>().connections().to_node(front).timeout(admin_call_timeout).wait();
+    if (!reply) continue;
+    for (const auto connection : reply->getConnections())
+      if (node == connection.getNode().cStr() && std::string_view("out") == connection.getDirection().cStr())
+        sum += connection.getSentBytes();
   }
   return sum;
 }
 
-std::map<std::string, std::uint64_t> fixture::requests() const {
-  std::map<std::string, std::uint64_t> taken;
+std::map<std::string, std::uint64_t> fixture::request_counts() const {
+  std::map<std::string, std::uint64_t> counts;
   std::vector<std::pair<std::string, node_id>> shards;
   for (const auto& member : observer_.members())
     if (member.name.starts_with("shard") && member.state == membership::state::alive)
       shards.emplace_back(member.name, member.id.node);
   for (const auto& [name, id] : shards) {
-    const auto told = observer_.client<admin::Admin>().services().to_node(id).timeout(ask_within).wait();
-    if (!told) continue;
-    for (const auto service : told->getServices())
+    const auto reply =
+        observer_.client<admin::Admin>().services().to_node(id).timeout(admin_call_timeout).wait();
+    if (!reply) continue;
+    for (const auto service : reply->getServices())
       if (std::string_view(service.getName().cStr()).starts_with("search."))
-        taken[name] = service.getRequests();
+        counts[name] = service.getRequests();
   }
-  return taken;
+  return counts;
 }
 
-result<void> fixture::slow(const std::string& node, const std::string& service, duration delay) const {
+result<void> fixture::inject_delay(const std::string& node, const std::string& service,
+                                   duration delay) const {
   const auto id = id_of(node);
-  if (!id) return error{code::not_found, node + " is no member"};
+  if (!id) return error{code::not_found, node + " is not a member of the cluster"};
   const auto micros =
       static_cast<std::uint64_t>(std::chrono::duration_cast<std::chrono::microseconds>(delay).count());
-  const auto done = observer_.client<admin::Admin>().fault(service, micros, 0, 0).to_node(*id).wait();
-  if (!done) return error{done.error().code, done.error().message};
+  const auto reply = observer_.client<admin::Admin>().fault(service, micros, 0, 0).to_node(*id).wait();
+  if (!reply) return error{reply.error().code, reply.error().message};
   return {};
 }
 
-result<std::uint64_t> fixture::executed_twice() {
+result<std::uint64_t> fixture::stop_and_count_duplicates() {
   queries_->stop_sending();
   clicks_->stop_sending();
-  (void)queries_->drained(std::chrono::seconds(5));
-  (void)clicks_->drained(std::chrono::seconds(5));
-  const auto told = observer_.client<search::Front>().clickReport().wait();
-  if (!told) return error{told.error().code, told.error().explain()};
-  return told->getExecutedTwice();
+  (void)queries_->wait_until_drained(std::chrono::seconds(5));
+  (void)clicks_->wait_until_drained(std::chrono::seconds(5));
+  const auto reply = observer_.client<search::Front>().clickReport().wait();
+  if (!reply) return error{reply.error().code, reply.error().explain()};
+  return reply->getExecutedTwice();
 }
 
 }  // namespace troupe::demo

@@ -1,9 +1,10 @@
-// The cluster under the demo's load, and what can be seen of it from outside: members, shares, links.
+// The demo's environment: a local search cluster, the load on it, and accessors that observe the cluster
+// through the admin service.
 #pragma once
 
 #include <cstdint>
 #include <filesystem>
-#include <load_generator/steady_load.hpp>
+#include <load_generator/open_loop_load.hpp>
 #include <local_cluster/local_cluster.hpp>
 #include <map>
 #include <memory>
@@ -25,17 +26,17 @@ struct settings {
   std::filesystem::path cluster_file;
 };
 
-/// How a caller sees one replica, by its router's own word.
+/// The state of one replica, as reported by the callers' routers.
 struct replica_view {
   bool known = false;
-  bool shunned = true;  // not chosen now, for whatever reason
-  std::string state;    // "healthy", or why not
+  bool avoided = true;  // true if no router considers the replica healthy
+  std::string state;    // "healthy", or the reason why the replica is avoided
 };
 
 class fixture {
  public:
-  /// Starts the cluster in a temporary folder and the load on it. Errors: as a sentence.
-  static result<std::unique_ptr<fixture>> set(const settings& how);
+  /// Starts the cluster in a temporary directory, waits until it is ready, and starts the load.
+  static result<std::unique_ptr<fixture>> start(const settings& config);
   ~fixture();
   fixture(const fixture&) = delete;
   fixture& operator=(const fixture&) = delete;
@@ -43,33 +44,38 @@ class fixture {
   local::local_cluster& cluster() { return *cluster_; }
   const load::recorder& queries() const { return queries_->records(); }
   const load::recorder& clicks() const { return clicks_->records(); }
-  /// The stream that is read meanwhile.
-  tick_reader::seen ticks() const { return ticks_->look(); }
+  /// Returns the status of the stream of numbered ticks that the demo reads from the `feed.Ticker` service.
+  tick_reader::status ticks() const { return ticks_->snapshot(); }
   std::uint64_t queries_sent() const { return queries_->sent(); }
   std::uint64_t clicks_sent() const { return clicks_->sent(); }
   std::vector<std::string> members() const;
   std::string member_state(const std::string& node) const;
 
-  /// How the fronts' routers see `node` as a replica of `service`: shunned when all of them do.
-  replica_view seen_by_fronts(const std::string& service, const std::string& node) const;
-  /// Bytes that the fronts have sent to `node` on their links.
-  std::uint64_t sent_to(const std::string& node) const;
-  /// Requests that each shard replica has taken since it started. Absent where it does not answer.
-  std::map<std::string, std::uint64_t> requests() const;
-  result<void> slow(const std::string& node, const std::string& service, duration delay) const;
-  /// Ends the load; then asks how many clicks were executed more than once.
-  result<std::uint64_t> executed_twice();
-  /// The load, anew.
-  void begin(const settings& how);
-  /// The URL of the cluster's page.
-  std::string page() const { return "http://" + to_string(*observer_.gateway_address()); }
+  /// Returns how the routers of the search frontends see `node` as a replica of `service`. The replica counts
+  /// as avoided only if no frontend considers it healthy.
+  replica_view view_from_fronts(const std::string& service, const std::string& node) const;
+  /// Returns the total bytes that the frontends have sent on their open connections to `node`.
+  std::uint64_t bytes_sent_to(const std::string& node) const;
+  /// Returns the number of requests that each shard replica has received since it started. Replicas that do
+  /// not respond are omitted.
+  std::map<std::string, std::uint64_t> request_counts() const;
+  /// Injects `delay` into every request to `service` on `node`. A delay of zero clears the fault.
+  result<void> inject_delay(const std::string& node, const std::string& service, duration delay) const;
+  /// Stops the load and returns the number of `recordClick` calls that were executed more than once. The
+  /// method is non-idempotent, so the number should be zero.
+  result<std::uint64_t> stop_and_count_duplicates();
+  /// Starts or restarts the demo's load: search queries, `recordClick` calls, and a stream from
+  /// `feed.Ticker`.
+  void start_load(const settings& config);
+  /// Returns the URL of the cluster's dashboard.
+  std::string dashboard_url() const { return "http://" + to_string(*observer_.gateway_address()); }
 
  private:
-  fixture(local::local_cluster cluster, node observer, std::filesystem::path folder);
+  fixture(local::local_cluster cluster, node observer, std::filesystem::path directory);
   std::optional<node_id> id_of(const std::string& node) const;
   std::vector<node_id> fronts() const;
 
-  std::filesystem::path folder_;
+  std::filesystem::path directory_;
   std::optional<local::local_cluster> cluster_;
   node observer_;
   std::unique_ptr<load::steady_load> queries_;

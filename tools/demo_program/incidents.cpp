@@ -14,184 +14,194 @@ namespace troupe::demo {
 
 namespace {
 
-constexpr auto poll = std::chrono::milliseconds(10);
+constexpr auto poll_interval = std::chrono::milliseconds(10);
 constexpr duration settle_time = std::chrono::milliseconds(800);
-constexpr duration look_back = std::chrono::seconds(2);
-constexpr duration slow_by = std::chrono::milliseconds(100);
-constexpr duration start_within = std::chrono::seconds(20);
+constexpr duration baseline_window = std::chrono::seconds(2);
+constexpr duration injected_delay = std::chrono::milliseconds(100);
+constexpr duration start_timeout = std::chrono::seconds(20);
 
-std::string percent(double share) { return std::to_string(std::lround(share * 100)) + "%"; }
+std::string format_percent(double share) { return std::to_string(std::lround(share * 100)) + "%"; }
 
-/// One incident being watched: from `begin` to `finish`.
-class watch {
+/// Measures one incident, from construction until `finish`.
+class incident_tracker {
  public:
-  watch(fixture& on, std::string name, std::string what) : on_(on) {
-    found_.name = std::move(name);
-    found_.what = std::move(what);
-    begun_ = runtime::now();
+  incident_tracker(fixture& env, std::string name, std::string description) : env_(env) {
+    record_.name = std::move(name);
+    record_.description = std::move(description);
+    started_ = runtime::now();
   }
 
-  duration elapsed() const { return runtime::now() - begun_; }
+  duration elapsed() const { return runtime::now() - started_; }
 
-  /// How long from the beginning until `holds`; nothing where it does not by `limit`.
-  template <class Holds>
-  std::optional<duration> until(duration limit, Holds holds) const {
+  /// Polls `condition` and returns the time from the start of the incident until it held. Returns
+  /// `std::nullopt` if it does not hold within `limit` of the start.
+  template <class Condition>
+  std::optional<duration> time_until(duration limit, Condition condition) const {
     while (elapsed() < limit) {
-      if (holds()) return elapsed();
-      std::this_thread::sleep_for(poll);
+      if (condition()) return elapsed();
+      std::this_thread::sleep_for(poll_interval);
     }
     return std::nullopt;
   }
 
-  void rest_until(duration since_begin) const {
-    if (elapsed() < since_begin) std::this_thread::sleep_for(since_begin - elapsed());
+  void sleep_until(duration offset) const {
+    if (elapsed() < offset) std::this_thread::sleep_for(offset - elapsed());
   }
 
-  incident& found() { return found_; }
+  incident& record() { return record_; }
 
   incident finish() {
-    // Calls of the last moments are still under way: they count for this incident as well.
+    // Wait for the calls that are still in flight, because they also count toward this incident.
     const auto end = runtime::now();
     std::this_thread::sleep_for(settle_time);
-    const auto& calls = on_.queries();
-    found_.before = calls.over(begun_ - look_back, begun_);
-    found_.around = calls.over(begun_, begun_ + std::chrono::seconds(1));
-    found_.during = calls.over(begun_, end);
-    found_.added_p99 = std::max(duration{0}, found_.around.p99 - found_.before.p99);
-    return std::move(found_);
+    const auto& calls = env_.queries();
+    record_.before = calls.summarize(started_ - baseline_window, started_);
+    record_.first_second = calls.summarize(started_, started_ + std::chrono::seconds(1));
+    record_.during = calls.summarize(started_, end);
+    record_.added_p99 = std::max(duration{0}, record_.first_second.p99 - record_.before.p99);
+    return std::move(record_);
   }
 
  private:
-  fixture& on_;
-  incident found_;
-  time_point begun_;
+  fixture& env_;
+  incident record_;
+  time_point started_;
 };
 
-bool serves(const fixture& on, const std::string& service, const std::string& node) {
-  const auto view = on.seen_by_fronts(service, node);
-  return view.known && !view.shunned;
+bool is_serving(const fixture& env, const std::string& service, const std::string& node) {
+  const auto view = env.view_from_fronts(service, node);
+  return view.known && !view.avoided;
 }
 
-result<incident> kill_one(fixture& on, duration length) {
-  watch seen(on, "kill", std::string("SIGKILL to ") + killed_node);
-  if (const auto done = on.cluster().kill(killed_node, SIGKILL); !done) return done.error();
-  seen.found().shunned_after =
-      seen.until(length, [&] { return on.seen_by_fronts("search.Shard.0", killed_node).shunned; });
-  seen.found().dead_after = seen.until(length, [&] { return on.member_state(killed_node) == "dead"; });
-  seen.rest_until(length / 2);
-  seen.found().remark = "its twin took over";
-  return seen.finish();
+result<incident> kill_replica(fixture& env, duration length) {
+  incident_tracker tracker(env, "kill", std::string("SIGKILL to ") + killed_node);
+  if (const auto status = env.cluster().kill(killed_node, SIGKILL); !status) return status.error();
+  tracker.record().avoided_after =
+      tracker.time_until(length, [&] { return env.view_from_fronts("search.Shard.0", killed_node).avoided; });
+  tracker.record().dead_after =
+      tracker.time_until(length, [&] { return env.member_state(killed_node) == "dead"; });
+  tracker.sleep_until(length / 2);
+  tracker.record().note = "the other replica took over";
+  return tracker.finish();
 }
 
-result<incident> freeze_one(fixture& on, duration length) {
-  watch seen(on, "freeze", "SIGSTOP to shard1-2, SIGCONT later");
-  if (const auto done = on.cluster().pause("shard1-2"); !done) return done.error();
-  seen.found().shunned_after =
-      seen.until(length, [&] { return on.seen_by_fronts("search.Shard.1", "shard1-2").shunned; });
-  seen.rest_until(std::chrono::seconds(1));
-  const auto sent_in_time = on.sent_to("shard1-2");
-  seen.found().dead_after = seen.until(length, [&] { return on.member_state("shard1-2") == "dead"; });
-  seen.rest_until(length * 3 / 4);
-  const auto sent_in_all = on.sent_to("shard1-2");
-  // The link may have been closed meanwhile, by membership's word: then nothing can have been sent either.
-  seen.found().sent_late = sent_in_all > sent_in_time ? sent_in_all - sent_in_time : 0;
-  const auto thawed = seen.elapsed();
-  if (const auto done = on.cluster().resume("shard1-2"); !done) return done.error();
-  const auto back =
-      seen.until(thawed + start_within, [&] { return serves(on, "search.Shard.1", "shard1-2"); });
-  if (back) seen.found().serving_after = *back - thawed;
-  seen.found().remark =
-      "bytes sent to it after its first frozen second: " + std::to_string(*seen.found().sent_late) +
-      "; it came back by itself";
-  return seen.finish();
+result<incident> freeze_replica(fixture& env, duration length) {
+  incident_tracker tracker(env, "freeze", "SIGSTOP to shard1-2, then SIGCONT");
+  if (const auto status = env.cluster().pause("shard1-2"); !status) return status.error();
+  tracker.record().avoided_after =
+      tracker.time_until(length, [&] { return env.view_from_fronts("search.Shard.1", "shard1-2").avoided; });
+  tracker.sleep_until(std::chrono::seconds(1));
+  const auto sent_early = env.bytes_sent_to("shard1-2");
+  tracker.record().dead_after =
+      tracker.time_until(length, [&] { return env.member_state("shard1-2") == "dead"; });
+  tracker.sleep_until(length * 3 / 4);
+  const auto sent_total = env.bytes_sent_to("shard1-2");
+  // `bytes_sent_to` counts only open connections, so its total decreases if the frontends have disconnected
+  // from the node after it was declared dead. Report 0 in that case.
+  tracker.record().late_bytes_sent = sent_total > sent_early ? sent_total - sent_early : 0;
+  const auto resumed_at = tracker.elapsed();
+  if (const auto status = env.cluster().resume("shard1-2"); !status) return status.error();
+  const auto serving_at = tracker.time_until(resumed_at + start_timeout,
+                                             [&] { return is_serving(env, "search.Shard.1", "shard1-2"); });
+  if (serving_at) tracker.record().serving_after = *serving_at - resumed_at;
+  tracker.record().note = "bytes sent to it after the first second of the pause: " +
+                          std::to_string(*tracker.record().late_bytes_sent) + "; it recovered automatically";
+  return tracker.finish();
 }
 
-result<incident> add_one(fixture& on, duration length) {
-  watch seen(on, "add", "one more replica of shard0");
-  const auto added = on.cluster().add("shard0");
+result<incident> add_replica(fixture& env, duration length) {
+  incident_tracker tracker(env, "add", "started another replica of shard0");
+  const auto added = env.cluster().add("shard0");
   if (!added) return added.error();
-  seen.found().serving_after = seen.until(start_within, [&] { return serves(on, "search.Shard.0", *added); });
-  seen.rest_until(length / 2);
-  seen.found().remark = *added + " serves";
-  return seen.finish();
+  tracker.record().serving_after =
+      tracker.time_until(start_timeout, [&] { return is_serving(env, "search.Shard.0", *added); });
+  tracker.sleep_until(length / 2);
+  tracker.record().note = *added + " is serving";
+  return tracker.finish();
 }
 
-result<incident> slow_one(fixture& on, duration length) {
-  const auto earlier = on.requests();
+result<incident> slow_down_replica(fixture& env, duration length) {
+  const auto earlier = env.request_counts();
   std::this_thread::sleep_for(std::chrono::seconds(1));
-  const auto before = on.requests();
-  watch seen(on, "slow", "shard2-1 answers " + format_duration(slow_by) + " late");
-  if (const auto done = on.slow("shard2-1", "search.Shard.2", slow_by); !done) return done.error();
-  seen.rest_until(std::chrono::seconds(1));
-  const auto middle = on.requests();
-  seen.rest_until(length / 2);
-  const auto after = on.requests();
-  if (const auto done = on.slow("shard2-1", "search.Shard.2", duration{0}); !done) return done.error();
+  const auto before = env.request_counts();
+  incident_tracker tracker(env, "slow",
+                           "added " + format_duration(injected_delay) + " of latency to shard2-1");
+  if (const auto status = env.inject_delay("shard2-1", "search.Shard.2", injected_delay); !status)
+    return status.error();
+  tracker.sleep_until(std::chrono::seconds(1));
+  const auto middle = env.request_counts();
+  tracker.sleep_until(length / 2);
+  const auto after = env.request_counts();
+  if (const auto status = env.inject_delay("shard2-1", "search.Shard.2", duration{0}); !status)
+    return status.error();
   const auto share = [](auto& from, auto& to) {
-    const auto taken = [&](const char* node) {
+    const auto requests_to = [&](const char* node) {
       const auto a = from.find(node);
       const auto b = to.find(node);
       return a == from.end() || b == to.end() ? 0. : static_cast<double>(b->second - a->second);
     };
-    const auto own = taken("shard2-1");
-    const auto all = own + taken("shard2-2");
-    return all > 0 ? own / all : 0;
+    const auto slow_requests = requests_to("shard2-1");
+    const auto total_requests = slow_requests + requests_to("shard2-2");
+    return total_requests > 0 ? slow_requests / total_requests : 0;
   };
-  seen.found().remark =
-      "its share went from " + percent(share(earlier, before)) + " to " + percent(share(middle, after));
-  return seen.finish();
+  tracker.record().note = "its share of the traffic went from " + format_percent(share(earlier, before)) +
+                          " to " + format_percent(share(middle, after));
+  return tracker.finish();
 }
 
-result<incident> restart_one(fixture& on, duration length) {
-  watch seen(on, "restart", "SIGTERM to shard1-1, started again");
-  if (const auto done = on.cluster().restart("shard1-1"); !done) return done.error();
-  const auto stopped = seen.elapsed();
-  if (const auto ready = local::wait_until_ready(on.cluster(), {"shard1-1"}, start_within); !ready)
+result<incident> restart_replica(fixture& env, duration length) {
+  incident_tracker tracker(env, "restart", "SIGTERM to shard1-1, then a restart");
+  if (const auto status = env.cluster().restart("shard1-1"); !status) return status.error();
+  const auto restart_time = tracker.elapsed();
+  if (const auto ready = local::wait_until_ready(env.cluster(), {"shard1-1"}, start_timeout); !ready)
     return ready.error();
-  seen.found().serving_after =
-      seen.until(start_within, [&] { return serves(on, "search.Shard.1", "shard1-1"); });
-  seen.rest_until(length / 2);
-  seen.found().remark = "it drained and was started again in " + format_duration(stopped);
-  return seen.finish();
+  tracker.record().serving_after =
+      tracker.time_until(start_timeout, [&] { return is_serving(env, "search.Shard.1", "shard1-1"); });
+  tracker.sleep_until(length / 2);
+  tracker.record().note = "it drained and restarted in " + format_duration(restart_time);
+  return tracker.finish();
 }
 
-result<incident> kill_streaming(fixture& on, duration length) {
-  const auto before = on.ticks();
-  watch seen(on, "stream", "SIGKILL to " + before.from + ", from which a stream of ticks comes");
-  if (const auto done = on.cluster().kill(before.from, SIGKILL); !done) return done.error();
-  seen.found().serving_after = seen.until(length, [&] { return on.ticks().from != before.from; });
-  seen.rest_until(length / 4);
-  const auto after = on.ticks();
-  seen.found().remark = "the stream went on from " + after.from + ", " +
-                        std::to_string(after.ticks.misplaced - before.ticks.misplaced) +
-                        " ticks lost or twice";
-  if (const auto done = on.cluster().restart(before.from); !done) return done.error();
-  return seen.finish();
+result<incident> kill_streaming_replica(fixture& env, duration length) {
+  const auto before = env.ticks();
+  incident_tracker tracker(env, "stream",
+                           "SIGKILL to " + before.replica + ", which was serving the tick stream");
+  if (const auto status = env.cluster().kill(before.replica, SIGKILL); !status) return status.error();
+  tracker.record().serving_after =
+      tracker.time_until(length, [&] { return env.ticks().replica != before.replica; });
+  tracker.sleep_until(length / 4);
+  const auto after = env.ticks();
+  tracker.record().note = "the stream resumed on " + after.replica + ", " +
+                          std::to_string(after.ticks.out_of_sequence - before.ticks.out_of_sequence) +
+                          " ticks lost or duplicated";
+  if (const auto status = env.cluster().restart(before.replica); !status) return status.error();
+  return tracker.finish();
 }
 
 }  // namespace
 
-result<std::vector<incident>> run_incidents(fixture& on, duration length, const narrator& say) {
-  struct act {
+result<std::vector<incident>> run_incidents(fixture& env, duration length, const announce_fn& announce) {
+  struct scenario {
     const char* announcement;
     result<incident> (*run)(fixture&, duration);
   };
-  constexpr act acts[] = {
-      {"killing a replica (SIGKILL)", kill_one},
-      {"freezing a replica (SIGSTOP)", freeze_one},
-      {"adding a replica", add_one},
-      {"slowing a replica down", slow_one},
-      {"restarting a replica", restart_one},
-      {"killing a replica that a stream comes from", kill_streaming},
+  constexpr scenario scenarios[] = {
+      {"killing a replica (SIGKILL)", kill_replica},
+      {"freezing a replica (SIGSTOP)", freeze_replica},
+      {"adding a replica", add_replica},
+      {"slowing down a replica", slow_down_replica},
+      {"restarting a replica", restart_replica},
+      {"killing a replica in the middle of a stream", kill_streaming_replica},
   };
-  std::vector<incident> found;
-  for (const auto& act : acts) {
-    say(act.announcement);
-    auto seen = act.run(on, length);
-    if (!seen) return error{seen.error().code, std::string(act.announcement) + ": " + seen.error().message};
-    found.push_back(std::move(*seen));
+  std::vector<incident> incidents;
+  for (const auto& step : scenarios) {
+    announce(step.announcement);
+    auto outcome = step.run(env, length);
+    if (!outcome)
+      return error{outcome.error().code, std::string(step.announcement) + ": " + outcome.error().message};
+    incidents.push_back(std::move(*outcome));
   }
-  return found;
+  return incidents;
 }
 
 }  // namespace troupe::demo

@@ -9,13 +9,17 @@ namespace troupe::demo {
 
 namespace {
 
-constexpr duration period = std::chrono::seconds(1);
-constexpr auto nap = std::chrono::milliseconds(50);
+constexpr duration print_interval = std::chrono::seconds(1);
+constexpr auto stop_poll_interval = std::chrono::milliseconds(50);
 
 }  // namespace
 
-live_view::live_view(const fixture& of)
-    : of_(of), begun_(runtime::now()), last_(begun_), taken_(of.requests()), thread_([this] { run(); }) {}
+live_view::live_view(const fixture& env)
+    : env_(env),
+      started_(runtime::now()),
+      last_printed_(started_),
+      last_counts_(env.request_counts()),
+      thread_([this] { run(); }) {}
 
 live_view::~live_view() {
   stopping_ = true;
@@ -24,37 +28,39 @@ live_view::~live_view() {
 
 void live_view::run() {
   while (!stopping_) {
-    std::this_thread::sleep_for(nap);
-    if (runtime::now() - last_ < period) continue;
-    std::fprintf(stderr, "%s\n", line().c_str());
+    std::this_thread::sleep_for(stop_poll_interval);
+    if (runtime::now() - last_printed_ < print_interval) continue;
+    std::fprintf(stderr, "%s\n", next_status_line().c_str());
   }
 }
 
-std::string live_view::line() {
+std::string live_view::next_status_line() {
   const auto now = runtime::now();
-  const auto seen = of_.queries().over(last_, now);
-  std::array<char, 160> head{};
-  std::snprintf(head.data(), head.size(), "%5.1f s  %4.0f calls/s  p50 %-8s p99 %-8s failed so far %llu  |",
-                to_seconds(now - begun_), seen.per_second, format_duration(seen.p50).c_str(),
-                format_duration(seen.p99).c_str(), static_cast<unsigned long long>(of_.queries().failed()));
-  std::string text = head.data();
-  const auto taken = of_.requests();
+  const auto summary = env_.queries().summarize(last_printed_, now);
+  std::array<char, 160> buffer{};
+  std::snprintf(
+      buffer.data(), buffer.size(), "%5.1f s  %4.0f calls/s  p50 %-8s p99 %-8s total failed %llu  |",
+      to_seconds(now - started_), summary.per_second, format_duration(summary.p50).c_str(),
+      format_duration(summary.p99).c_str(), static_cast<unsigned long long>(env_.queries().failed()));
+  std::string text = buffer.data();
+  const auto counts = env_.request_counts();
   std::map<std::string, double> by_group;
   std::map<std::string, double> by_node;
-  for (const auto& [node, count] : taken) {
-    const auto earlier = taken_.find(node);
-    // A counter that went back belongs to a process that was started again.
-    const auto base = earlier == taken_.end() || earlier->second > count ? 0 : earlier->second;
+  for (const auto& [node, count] : counts) {
+    const auto previous = last_counts_.find(node);
+    // A counter that has decreased belongs to a restarted process, so count from zero.
+    const auto base = previous == last_counts_.end() || previous->second > count ? 0 : previous->second;
     by_node[node] = static_cast<double>(count - base);
     by_group[node.substr(0, node.find('-'))] += by_node[node];
   }
   for (const auto& [node, count] : by_node) {
-    const auto all = by_group[node.substr(0, node.find('-'))];
-    std::snprintf(head.data(), head.size(), " %s %.0f%%", node.c_str(), all > 0 ? 100 * count / all : 0.);
-    text += head.data();
+    const auto group_total = by_group[node.substr(0, node.find('-'))];
+    std::snprintf(buffer.data(), buffer.size(), " %s %.0f%%", node.c_str(),
+                  group_total > 0 ? 100 * count / group_total : 0.);
+    text += buffer.data();
   }
-  taken_ = taken;
-  last_ = now;
+  last_counts_ = counts;
+  last_printed_ = now;
   return text;
 }
 

@@ -1,4 +1,5 @@
-// One line a second while the demo runs: throughput, latency, and who answers how much.
+// Prints a status line to stderr every second while the demo runs: throughput, latency, failures and each
+// replica's share of the traffic.
 #pragma once
 
 #include <atomic>
@@ -12,17 +13,17 @@ namespace troupe::demo {
 
 class live_view {
  public:
-  explicit live_view(const fixture& of);
+  explicit live_view(const fixture& env);
   ~live_view();
 
  private:
   void run();
-  std::string line();
+  std::string next_status_line();
 
-  const fixture& of_;
-  time_point begun_;
-  time_point last_;
-  std::map<std::string, std::uint64_t> taken_;
+  const fixture& env_;
+  time_point started_;
+  time_point last_printed_;
+  std::map<std::string, std::uint64_t> last_counts_;
   std::atomic<bool> stopping_{false};
   std::thread thread_;
 };

@@ -1,10 +1,11 @@
-// The demo: a search cluster over this machine's own texts, a steady load on it, a stream, and six things
-// that go wrong with its processes. At the end, what the callers noticed.
+// The Troupe demo. It starts a search cluster that indexes this machine's documentation, and sends it a
+// steady load while also reading a stream from it. It then disrupts the cluster in six ways and reports the
+// effect on callers.
 //
-//   troupe-demo                   about a minute
-//   troupe-demo --quick           half a minute
-//   troupe-demo --keep-running    and goes on afterwards, with the cluster's page
-//   troupe-demo -o json           the result as JSON on stdout; everything else is on stderr
+//   troupe-demo                   runs for about a minute
+//   troupe-demo --quick           runs for about 30 seconds
+//   troupe-demo --keep-running    keeps the cluster and its dashboard running afterwards
+//   troupe-demo -o json           prints the result to stdout as JSON; progress goes to stderr
 #include <cstdio>
 #include <filesystem>
 #include <local_cluster/readiness.hpp>
@@ -23,18 +24,45 @@
 
 namespace {
 
-enum exit_code : int { passed = 0, calls_failed = 1, not_run = 2 };
+enum exit_code : int { passed = 0, calls_failed = 1, run_failed = 2 };
 
-void say(const std::string& text) { std::fprintf(stderr, "\n== %s\n", text.c_str()); }
+void print_heading(const std::string& text) { std::fprintf(stderr, "\n== %s\n", text.c_str()); }
 
-/// For whoever wants to look around.
-void go_on(troupe::demo::fixture& on, const troupe::demo::settings& how) {
-  on.begin(how);
-  say("all of it goes on, with its page at " + on.page() + "; Ctrl+C ends it");
-  say("operator token, for the page's actions and its Calls view: " +
-      troupe::local::operator_token(on.cluster().folder()));
-  const troupe::until_interrupted staying(troupe::duration::max());
-  while (staying.goes_on()) staying.pause(std::chrono::seconds(1));
+/// Restarts the load and keeps the cluster running until Ctrl+C, so that the user can explore the dashboard.
+void run_until_interrupted(troupe::demo::fixture& env, const troupe::demo::settings& config) {
+  env.start_load(config);
+  print_heading("the cluster and its load keep running; the dashboard is at " + env.dashboard_url() +
+                "; press Ctrl+C to stop");
+  print_heading("operator token, for the dashboard's actions and Calls view: " +
+                troupe::local::operator_token(env.cluster().directory()));
+  const troupe::until_interrupted running(troupe::duration::max());
+  while (running.should_continue()) running.pause(std::chrono::seconds(1));
+}
+
+/// Returns false, and prints the end of the node's log, if a node has exited that the demo did not kill on
+/// purpose. Such a crash would otherwise go unnoticed, because calls fail over to other replicas.
+bool check_no_node_crashed(troupe::demo::fixture& env) {
+  using namespace troupe;
+  for (const auto& node : env.cluster().nodes()) {
+    if (node.state != local::process_state::exited || node.name == demo::killed_node) continue;
+    std::fprintf(stderr, "troupe-demo: %s exited unexpectedly: %s\n", node.name.c_str(),
+                 node.exit_reason.c_str());
+    for (const auto& line : local::tail_log(node.log, 5)) std::fprintf(stderr, "  %s\n", line.c_str());
+    return false;
+  }
+  return true;
+}
+
+void add_call_totals(troupe::demo::fixture& env, troupe::time_point start_time,
+                     troupe::demo::results& report) {
+  report.calls = env.queries_sent();
+  // Calls that never completed also count as failed.
+  report.failed = env.queries().failed() + (env.queries_sent() - env.queries().completed());
+  report.overall = env.queries().summarize(start_time, troupe::runtime::now());
+  report.non_idempotent_calls = env.clicks_sent();
+  report.non_idempotent_failed = env.clicks().failed();
+  report.failures = env.queries().failures();
+  report.stream = env.ticks();
 }
 
 }  // namespace
@@ -42,60 +70,55 @@ void go_on(troupe::demo::fixture& on, const troupe::demo::settings& how) {
 int main(int argc, char** argv) {
   using namespace troupe;
   CLI::App parser(
-      "Runs a cluster, breaks it in six ways, and shows what its callers noticed.\n"
-      "Exit codes: 0 no idempotent call failed, no non-idempotent one was executed twice and the stream was "
-      "whole, 1 "
-      "otherwise, 2 it could not be run.");
+      "Run a cluster, disrupt it in six ways and report the effect on its callers.\n"
+      "Exit codes:\n"
+      "  0  no idempotent call failed, no non-idempotent call ran twice, and the stream was intact\n"
+      "  1  one of these checks failed\n"
+      "  2  the demo could not run");
   bool quick = false;
-  bool stays = false;
+  bool keep_running = false;
   std::string format = "table";
-  demo::settings how;
-  how.cluster_file = TROUPE_SEARCH_EXAMPLE;
-  parser.add_flag("--quick", quick, "half a minute instead of one");
-  parser.add_flag("--keep-running", stays, "the cluster and its load go on afterwards, until Ctrl+C");
-  parser.add_option("-o,--output", format, "table or json")->check(CLI::IsMember({"table", "json"}));
-  parser.add_option("--rate", how.queries_per_second, "queries a second")->check(CLI::Range(1., 100'000.));
+  demo::settings config;
+  config.cluster_file = TROUPE_SEARCH_EXAMPLE;
+  parser.add_flag("--quick", quick, "run for about 30 seconds instead of a minute");
+  parser.add_flag("--keep-running", keep_running,
+                  "keep the cluster and its load running afterwards, until Ctrl+C");
+  parser.add_option("-o,--output", format, "output format: table or json")
+      ->check(CLI::IsMember({"table", "json"}));
+  parser.add_option("--rate", config.queries_per_second, "queries per second")
+      ->check(CLI::Range(1., 100'000.));
   CLI11_PARSE(parser, argc, argv);
   signal(SIGPIPE, SIG_IGN);
 
-  say("starting a cluster from " + how.cluster_file.string());
-  auto set = demo::fixture::set(how);
-  if (!set) return std::fprintf(stderr, "troupe-demo: %s\n", set.error().message.c_str()), not_run;
-  auto& on = **set;
-  demo::results found;
-  found.processes = on.cluster().nodes().size();
-  say(std::to_string(found.processes) +
-      " processes serve; a steady load of queries and clicks begins. The page: " + on.page());
-  const auto begun = runtime::now();
+  print_heading("starting a cluster from " + config.cluster_file.string());
+  auto started = demo::fixture::start(config);
+  if (!started) return std::fprintf(stderr, "troupe-demo: %s\n", started.error().message.c_str()), run_failed;
+  auto& env = **started;
+  demo::results report;
+  report.processes = env.cluster().nodes().size();
+  print_heading(std::to_string(report.processes) +
+                " processes are ready; starting a steady load of queries and clicks. Dashboard: " +
+                env.dashboard_url());
+  const auto start_time = runtime::now();
   {
-    const demo::live_view view(on);
+    const demo::live_view view(env);
     std::this_thread::sleep_for(quick ? std::chrono::milliseconds(2500) : std::chrono::seconds(5));
-    auto incidents = demo::run_incidents(on, quick ? std::chrono::seconds(4) : std::chrono::seconds(10), say);
+    auto incidents =
+        demo::run_incidents(env, quick ? std::chrono::seconds(4) : std::chrono::seconds(10), print_heading);
     if (!incidents)
-      return std::fprintf(stderr, "troupe-demo: %s\n", incidents.error().message.c_str()), not_run;
-    found.incidents = std::move(*incidents);
+      return std::fprintf(stderr, "troupe-demo: %s\n", incidents.error().message.c_str()), run_failed;
+    report.incidents = std::move(*incidents);
   }
-  // A process that ended without being told to is nothing to be balanced away.
-  for (const auto& node : on.cluster().nodes()) {
-    if (node.state != local::process_state::exited || node.name == demo::killed_node) continue;
-    std::fprintf(stderr, "troupe-demo: %s has ended by itself: %s\n", node.name.c_str(), node.ending.c_str());
-    for (const auto& line : local::end_of_log(node.log, 5)) std::fprintf(stderr, "  %s\n", line.c_str());
-    return not_run;
-  }
-  const auto twice = on.executed_twice();
-  if (!twice) return std::fprintf(stderr, "troupe-demo: %s\n", twice.error().message.c_str()), not_run;
-  found.executed_twice = *twice;
-  found.length = runtime::now() - begun;
-  found.calls = on.queries_sent();
-  // A call that never ended at all would be the worst of failures.
-  found.failed = on.queries().failed() + (on.queries_sent() - on.queries().ended());
-  found.all = on.queries().over(begun, runtime::now());
-  found.unsafe_calls = on.clicks_sent();
-  found.unsafe_failed = on.clicks().failed();
-  found.failures = on.queries().failures();
-  found.stream = on.ticks();
-  std::printf("%s\n", (format == "json" ? demo::as_json(found) : demo::as_table(found)).c_str());
+  if (!check_no_node_crashed(env)) return run_failed;
+  const auto duplicates = env.stop_and_count_duplicates();
+  if (!duplicates)
+    return std::fprintf(stderr, "troupe-demo: %s\n", duplicates.error().message.c_str()), run_failed;
+  report.executed_twice = *duplicates;
+  report.length = runtime::now() - start_time;
+  add_call_totals(env, start_time, report);
+  std::printf("%s\n",
+              (format == "json" ? demo::format_as_json(report) : demo::format_as_table(report)).c_str());
   std::fflush(stdout);
-  if (stays) go_on(on, how);
-  return found.passed() ? passed : calls_failed;
+  if (keep_running) run_until_interrupted(env, config);
+  return report.passed() ? passed : calls_failed;
 }

@@ -1,4 +1,4 @@
-// What the demo found: a table for people, JSON for machines.
+// The demo's results, formatted as a table or as JSON.
 #pragma once
 
 #include <cstdint>
@@ -14,22 +14,24 @@ namespace troupe::demo {
 struct results {
   std::size_t processes = 0;
   duration length{0};
-  std::uint64_t calls = 0;  // idempotent
+  std::uint64_t calls = 0;  // number of search queries sent, all of which are idempotent
   std::uint64_t failed = 0;
-  load::summary all;
-  std::uint64_t unsafe_calls = 0;
-  std::uint64_t unsafe_failed = 0;  // may happen: a lost answer is not repeated
+  load::summary overall;
+  std::uint64_t non_idempotent_calls = 0;
+  /// The number of non-idempotent calls that failed. These failures do not fail the demo, because such a call
+  /// cannot be retried safely if its response is lost.
+  std::uint64_t non_idempotent_failed = 0;
   std::uint64_t executed_twice = 0;
-  tick_reader::seen stream;
+  tick_reader::status stream;
   std::vector<incident> incidents;
   std::vector<std::string> failures;
 
   bool passed() const {
-    return failed == 0 && executed_twice == 0 && stream.ticks.misplaced == 0 && stream.problem.empty();
+    return failed == 0 && executed_twice == 0 && stream.ticks.out_of_sequence == 0 && stream.error.empty();
   }
 };
 
-std::string as_table(const results& what);
-std::string as_json(const results& what);
+std::string format_as_table(const results& report);
+std::string format_as_json(const results& report);
 
 }  // namespace troupe::demo

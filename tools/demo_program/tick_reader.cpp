@@ -5,33 +5,33 @@
 
 namespace troupe::demo {
 
-tick_reader::tick_reader(const node& by) : reader_([this, &by] { read(by); }) {}
+tick_reader::tick_reader(const node& observer) : reader_([this, &observer] { read_stream(observer); }) {}
 
 tick_reader::~tick_reader() {
-  over_ = true;
+  stopping_ = true;
   reader_.join();
 }
 
-tick_reader::seen tick_reader::look() const {
-  const std::lock_guard held(mutex_);
-  return seen_;
+tick_reader::status tick_reader::snapshot() const {
+  const std::lock_guard lock(mutex_);
+  return status_;
 }
 
-void tick_reader::read(const node& by) {
+void tick_reader::read_stream(const node& observer) {
   try {
-    auto ticks = by.client<feed::Ticker>().watch("ACME", 0).wait();
-    seen_.ticks.at = runtime::now();
+    auto ticks = observer.client<feed::Ticker>().watch("ACME", 0).wait();
+    status_.ticks.last_received = runtime::now();
     while (const auto tick = ticks.next().wait()) {
-      const std::lock_guard held(mutex_);
-      seen_.ticks.came(tick->getNumber(), runtime::now());
-      seen_.from = tick->getFrom().cStr();
-      if (over_) return;
+      const std::lock_guard lock(mutex_);
+      status_.ticks.record(tick->getNumber(), runtime::now());
+      status_.replica = tick->getFrom().cStr();
+      if (stopping_) return;
     }
-    const std::lock_guard held(mutex_);
-    seen_.problem = "its service ended it";
-  } catch (const call_failed& broke) {
-    const std::lock_guard held(mutex_);
-    seen_.problem = broke.error().explain();
+    const std::lock_guard lock(mutex_);
+    status_.error = "the server closed the stream";
+  } catch (const call_failed& failure) {
+    const std::lock_guard lock(mutex_);
+    status_.error = failure.error().explain();
   }
 }
 

@@ -1,4 +1,5 @@
-// Reads one stream for as long as the demo lasts.
+// Reads a server stream of numbered messages (ticks) from the `feed.Ticker` example service on a background
+// thread, and counts the ticks that are lost or duplicated during the demo.
 #pragma once
 
 #include <atomic>
@@ -13,26 +14,26 @@ namespace troupe::demo {
 
 class tick_reader {
  public:
-  explicit tick_reader(const node& by);
-  /// Once the next tick is there.
+  explicit tick_reader(const node& observer);
+  /// Stops the reader thread. Blocks until that thread receives its next tick or the stream ends.
   ~tick_reader();
   tick_reader(const tick_reader&) = delete;
   tick_reader& operator=(const tick_reader&) = delete;
 
-  struct seen {
+  struct status {
     load::sequence ticks;
-    std::string from;     // the replica that sent the last one
-    std::string problem;  // why it ended, if so
+    std::string replica;  // the replica that sent the latest tick
+    std::string error;    // why the stream ended; empty while it is open
   };
-  /// Until now.
-  seen look() const;
+  /// Returns the current status. Thread-safe.
+  status snapshot() const;
 
  private:
-  void read(const node& by);
+  void read_stream(const node& observer);
 
-  std::atomic<bool> over_{false};
-  mutable std::mutex mutex_;  // guards what follows
-  seen seen_;
+  std::atomic<bool> stopping_{false};
+  mutable std::mutex mutex_;  // guards `status_`
+  status status_;
 
   std::thread reader_;
 };

@@ -1,7 +1,7 @@
-# Sourced by tools/demo, tools/test and the other scripts. Everything here prints to stderr, because stdout belongs to
-# the program that runs afterwards.
+# Shell helpers for tools/demo, tools/test and the other scripts. Progress messages go to stderr, so that stdout is left
+# to the program that runs afterwards.
 #
-#   install_packages        installs those of $packages that are missing, if this system uses apt
+#   install_packages        installs the missing packages in $packages, if this system uses apt
 #   configure [option]...   configures build/release; with TROUPE_WERROR=ON in the environment, warnings become errors
 #   build [target]...       builds with all cores
 #   first_and_last_core     prints two of the usable cores, for benchmarks that keep client and server apart
@@ -11,7 +11,7 @@
 troupe_root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 troupe_build=$troupe_root/build/release
 
-# Debian's names.
+# Debian package names.
 packages=(
   cmake ninja-build g++ pkg-config ccache python3 git iproute2
   libcaf-dev capnproto libcapnp-dev libspdlog-dev doctest-dev
@@ -27,7 +27,7 @@ fail_to_install() {
   exit 1
 }
 
-# Prints those of $packages that are not installed. Needs no network.
+# Prints the packages in $packages that are not installed. Needs no network access.
 missing_packages() {
   local installed name
   installed=" $(dpkg-query -W -f '${Package}=${db:Status-Status} ' "${packages[@]}" 2>/dev/null || true) "
@@ -43,7 +43,7 @@ apt() { "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock
 install_packages() {
   [ "${TROUPE_PACKAGES:-}" != skip ] || return 0
   if ! command -v apt-get >/dev/null || ! command -v dpkg-query >/dev/null; then
-    say "This system does not use apt, so nothing is installed. These are needed, by their Debian names: ${packages[*]}"
+    say "This system does not use apt, so nothing is installed. Required Debian packages: ${packages[*]}"
     say "Continuing; CMake reports any library that it cannot find."
     return 0
   fi
@@ -63,7 +63,7 @@ install_packages() {
     if is_available "$name"; then available+=("$name"); else unavailable+=("$name"); fi
   done
   [ ${#unavailable[@]} -eq 0 ] ||
-    say "Continuing without these packages, which this system's sources lack (Debian 12 and 13 have them): ${unavailable[*]}"
+    say "Skipping packages that this system's apt sources lack (Debian 12 and 13 have them): ${unavailable[*]}"
   [ ${#available[@]} -gt 0 ] || return 0
   apt install -y --no-install-recommends "${available[@]}" ||
     fail_to_install "apt-get could not install ${available[*]}; its messages are above."

@@ -1,4 +1,4 @@
-// The median, as every table of the simulators and of the benchmarks means it.
+// The median, as used in the reports of the simulators and benchmarks.
 #pragma once
 
 #include <algorithm>
@@ -6,12 +6,12 @@
 
 namespace troupe {
 
-/// The middle one, or the mean of the two in the middle; 0 of none.
-inline double median(std::vector<double> of) {
-  if (of.empty()) return 0;
-  std::sort(of.begin(), of.end());
-  const auto half = of.size() / 2;
-  return of.size() % 2 == 1 ? of[half] : (of[half - 1] + of[half]) / 2;
+/// Returns the middle value, or the mean of the two middle values. Returns 0 if `values` is empty.
+inline double median(std::vector<double> values) {
+  if (values.empty()) return 0;
+  std::sort(values.begin(), values.end());
+  const auto half = values.size() / 2;
+  return values.size() % 2 == 1 ? values[half] : (values[half - 1] + values[half]) / 2;
 }
 
 }  // namespace troupe

@@ -1,4 +1,4 @@
-// A check of an option that is a number with a fraction. CLI11's own range lets "nan" pass.
+// A range validator for floating-point options. Unlike `CLI::Range`, it rejects NaN.
 #pragma once
 
 #include <cstdlib>
@@ -8,14 +8,15 @@
 
 namespace troupe {
 
-/// The bounds as they are to be shown: "0.01".
-inline CLI::Validator number_between(const std::string& least, const std::string& most) {
+/// Returns a validator that accepts numbers from `minimum` to `maximum`, inclusive. The bounds are strings,
+/// such as "0.01", so that messages show them exactly as written.
+inline CLI::Validator number_between(const std::string& minimum, const std::string& maximum) {
   const auto check = [=](const std::string& text) {
     const double value = std::strtod(text.c_str(), nullptr);
-    const bool fits = value >= std::stod(least) && value <= std::stod(most);
-    return fits ? "" : "'" + text + "' is no number from " + least + " to " + most;
+    const bool is_in_range = value >= std::stod(minimum) && value <= std::stod(maximum);
+    return is_in_range ? "" : "'" + text + "' is not a number from " + minimum + " to " + maximum;
   };
-  return {check, least + " to " + most};
+  return {check, minimum + " to " + maximum};
 }
 
 }  // namespace troupe

@@ -1,4 +1,4 @@
-// The table printer of the command and the simulator.
+// Formats text tables for the command-line tool and the simulator.
 #pragma once
 
 #include <algorithm>
@@ -11,7 +11,7 @@ namespace troupe {
 
 enum class align : bool { left, right };
 
-/// The number of UTF-8 characters in `text`, not counting colour escape sequences.
+/// Returns the number of UTF-8 characters in `text`, excluding ANSI color escape sequences.
 inline std::size_t display_width(std::string_view text) {
   std::size_t width = 0;
   bool in_escape = false;
@@ -24,17 +24,17 @@ inline std::size_t display_width(std::string_view text) {
   return width;
 }
 
-/// Returns one line for each row, with two spaces between columns. Rows may differ in length. Columns beyond
-/// the end of `alignments` are aligned right.
-inline std::string format_table(const std::vector<std::vector<std::string>>& lines,
+/// Formats `rows` as a table, with two spaces between columns. Rows may differ in length. Columns without an
+/// entry in `alignments` are aligned right.
+inline std::string format_table(const std::vector<std::vector<std::string>>& rows,
                                 const std::vector<align>& alignments, std::string_view indent = {}) {
   std::vector<std::size_t> widths;
-  for (const auto& row : lines) {
+  for (const auto& row : rows) {
     widths.resize(std::max(widths.size(), row.size()));
     for (std::size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], display_width(row[i]));
   }
   std::string text;
-  for (const auto& row : lines) {
+  for (const auto& row : rows) {
     for (std::size_t i = 0; i < row.size(); ++i) {
       const std::string padding(widths[i] - display_width(row[i]), ' ');
       text += i == 0 ? indent : "  ";

@@ -1,14 +1,14 @@
-# The simulator: virtual clusters of the real cores. A library that tests and the command link, and a small
-# program of its own that needs neither CAF nor Cap'n Proto.
+# The simulator runs the production routing, admission and membership logic in virtual time. It is built as a library
+# for the tests and the `troupe` command, and as a standalone program that needs neither CAF nor Cap'n Proto.
 file(GLOB_RECURSE balance_sources CONFIGURE_DEPENDS balance/*.cpp)
 file(GLOB other_sources CONFIGURE_DEPENDS *.cpp graphs/*.cpp membership/*.cpp)
 list(REMOVE_ITEM other_sources "${CMAKE_CURRENT_SOURCE_DIR}/main.cpp")
 add_library(troupe_simulator STATIC ${balance_sources} ${other_sources})
-# Two translation units. Names in anonymous namespaces must be unique within each.
+# The unity build has two translation units. Names in anonymous namespaces must be unique within each of them.
 set_target_properties(troupe_simulator PROPERTIES UNITY_BUILD_MODE GROUP)
 set_source_files_properties(${balance_sources} PROPERTIES UNITY_GROUP balance)
 set_source_files_properties(${other_sources} PROPERTIES UNITY_GROUP other)
-# Included as "simulator/balance/world.hpp".
+# Headers are included relative to tools/, as in "simulator/balance/world.hpp".
 target_include_directories(troupe_simulator PUBLIC "${PROJECT_SOURCE_DIR}/tools")
 target_compile_definitions(troupe_simulator PRIVATE TROUPE_SCENARIOS="${CMAKE_CURRENT_SOURCE_DIR}/scenarios")
 target_link_libraries(troupe_simulator

@@ -1,4 +1,4 @@
-// Small line charts as SVG: axes, a legend, and a logarithmic scale where values span decades.
+// Renders small line charts as SVG, with axes, a legend, and a linear or logarithmic y axis.
 #pragma once
 
 #include <filesystem>
@@ -14,18 +14,18 @@ enum class scale : bool { linear, logarithmic };
 
 struct curve {
   std::string name;
-  std::vector<std::pair<double, double>> points;  // ascending x
+  std::vector<std::pair<double, double>> points;  // (x, y) pairs, sorted by x
 };
 
 struct chart {
   std::string title, x_label, y_label;
-  scale y = scale::linear;
+  scale y_scale = scale::linear;
   std::vector<curve> curves;
 };
 
-/// The document. Without any point: axes only.
-std::string draw(const chart& what);
-/// Errors: unavailable naming the file.
-result<void> write_chart(const chart& what, const std::filesystem::path& file);
+/// Returns the chart as an SVG document. A chart without points shows only the axes.
+std::string render_svg(const chart& plot);
+/// Writes the chart to `file` as SVG. Returns `unavailable` if the file cannot be written.
+result<void> write_chart(const chart& plot, const std::filesystem::path& file);
 
 }  // namespace troupe::simulator

@@ -22,11 +22,11 @@ namespace troupe::simulator {
 
 namespace {
 
-struct wishes {
+struct sim_args {
   std::vector<std::string> scenarios;
-  std::vector<std::string> columns;  // policies, or modes
+  std::vector<std::string> columns;  // the policies or membership protocol variants to compare
   std::vector<std::string> settings;
-  std::uint64_t schedules = 0;
+  std::uint64_t random_runs = 0;
   std::uint64_t seeds = 5;
   std::uint64_t first_seed = 1;
   std::uint64_t seed = 0;
@@ -36,277 +36,299 @@ struct wishes {
   std::string format = "table";
   std::string chart_dir;
   std::string traffic;
-  double pace = 1;
+  double speed = 1;
 };
 
-constexpr double quick_share = .2;
-constexpr std::uint32_t quick_nodes = 200;
+constexpr double quick_duration_factor = .2;
+constexpr std::uint32_t max_quick_nodes = 200;
 
 template <class T>
-T take(result<T> from) {
-  if (!from) throw std::runtime_error(from.error().message);
-  if constexpr (!std::is_void_v<T>) return std::move(*from);
+T value_or_throw(result<T> maybe_value) {
+  if (!maybe_value) throw std::runtime_error(maybe_value.error().message);
+  if constexpr (!std::is_void_v<T>) return std::move(*maybe_value);
 }
 
-settings read_settings(const std::vector<std::string>& from,
-                       result<void> (*read)(std::string_view, std::string_view, settings&)) {
-  settings into;
-  for (const auto& each : from) {
-    const auto at = each.find('=');
-    if (at == 0 || at == std::string::npos)
-      throw std::runtime_error("--set takes NAME=VALUE, not '" + each + "'");
-    if (const auto done = read(each.substr(0, at), each.substr(at + 1), into); !done)
-      throw std::runtime_error("--set: " + done.error().message);
+settings parse_setting_args(const std::vector<std::string>& assignments,
+                            result<void> (*parse_setting)(std::string_view, std::string_view, settings&)) {
+  settings parsed;
+  for (const auto& assignment : assignments) {
+    const auto separator = assignment.find('=');
+    if (separator == 0 || separator == std::string::npos)
+      throw std::runtime_error("--set expects NAME=VALUE, but got '" + assignment + "'");
+    if (const auto status =
+            parse_setting(assignment.substr(0, separator), assignment.substr(separator + 1), parsed);
+        !status)
+      throw std::runtime_error("--set: " + status.error().message);
   }
-  return into;
+  return parsed;
 }
 
 template <class Scenario>
-std::vector<Scenario> read_all(const std::string& kind, std::vector<std::string> names,
-                               result<std::vector<Scenario>> (*read)(const std::filesystem::path&)) {
+std::vector<Scenario> load_scenarios(
+    const std::string& kind, std::vector<std::string> names,
+    result<std::vector<Scenario>> (*read_file)(const std::filesystem::path&)) {
   std::vector<Scenario> cells;
   if (names.empty()) names.emplace_back();
   for (const auto& name : names)
-    for (const auto& file : take(find_scenarios(kind, name)))
-      for (auto& cell : take(read(file))) cells.push_back(std::move(cell));
+    for (const auto& file : value_or_throw(find_scenarios(kind, name)))
+      for (auto& cell : value_or_throw(read_file(file))) cells.push_back(std::move(cell));
   return cells;
 }
 
-std::vector<std::uint64_t> seeds_of(const wishes& what) {
-  if (what.seed > 0) return {what.seed};
+std::vector<std::uint64_t> selected_seeds(const sim_args& args) {
+  if (args.seed > 0) return {args.seed};
   std::vector<std::uint64_t> seeds;
-  for (std::uint64_t k = 0; k < (what.quick ? 1 : what.seeds); ++k) seeds.push_back(what.first_seed + k);
+  for (std::uint64_t k = 0; k < (args.quick ? 1 : args.seeds); ++k) seeds.push_back(args.first_seed + k);
   return seeds;
 }
 
 template <class Results>
-void write_requested_charts(const Results& results, const wishes& what) {
-  if (!what.chart_dir.empty()) take(write_charts(results, what.chart_dir));
+void write_requested_charts(const Results& results, const sim_args& args) {
+  if (!args.chart_dir.empty()) value_or_throw(write_charts(results, args.chart_dir));
 }
 
 template <class Results, class Options>
-void show(const Results& results, const Options& how, const wishes& what) {
-  if (what.format == "json") std::fputs(json(results, how).c_str(), stdout);
-  if (what.format != "json") std::fputs(table(results).c_str(), stdout);
-  if (what.format == "json" && what.table) std::fputs(table(results).c_str(), stderr);
+void print_results(const Results& results, const Options& options, const sim_args& args) {
+  if (args.format == "json") std::fputs(format_comparison_json(results, options).c_str(), stdout);
+  if (args.format != "json") std::fputs(format_comparison(results).c_str(), stdout);
+  if (args.format == "json" && args.table) std::fputs(format_comparison(results).c_str(), stderr);
 }
 
-comparison_options comparison_of(const wishes& what) {
-  comparison_options how;
-  how.policies = what.columns;
-  how.settings = read_settings(what.settings, read_setting);
-  how.threads = what.threads;
-  how.shorten = what.quick ? quick_share : 1;
-  how.seeds = seeds_of(what);
-  return how;
+comparison_options make_comparison_options(const sim_args& args) {
+  comparison_options options;
+  options.policies = args.columns;
+  options.settings = parse_setting_args(args.settings, read_setting);
+  options.threads = args.threads;
+  options.duration_scale = args.quick ? quick_duration_factor : 1;
+  options.seeds = selected_seeds(args);
+  return options;
 }
 
-void hold_traffic(const wishes& what, const recorded_traffic& recorded) {
-  auto how = comparison_of(what);
-  how.shorten = 1;
-  if (how.policies.empty()) how.policies = built_in_policies();
-  auto results = take(run_comparison({take(scenario_of(recorded, what.pace))}, how));
-  rank(results.front());
-  const bool as_json = what.format == "json";
-  if (as_json) std::fputs(json(results, how).c_str(), stdout);
-  if (!as_json || what.table)
-    std::fputs(advice(results.front(), recorded.policy).c_str(), as_json ? stderr : stdout);
+void run_recorded_traffic(const sim_args& args, const recorded_traffic& recorded) {
+  auto options = make_comparison_options(args);
+  options.duration_scale = 1;
+  if (options.policies.empty()) options.policies = built_in_policies();
+  auto results =
+      value_or_throw(run_comparison({value_or_throw(make_replay_scenario(recorded, args.speed))}, options));
+  rank_policies(results.front());
+  const bool as_json = args.format == "json";
+  if (as_json) std::fputs(format_comparison_json(results, options).c_str(), stdout);
+  if (!as_json || args.table)
+    std::fputs(format_recommendation(results.front(), recorded.policy).c_str(), as_json ? stderr : stdout);
 }
 
-void hold_balance(const wishes& what, traffic_reader read) {
-  if (!what.traffic.empty()) return hold_traffic(what, read(what.traffic));
-  auto cells = read_all("balance", what.scenarios, read_scenario);
-  const auto how = comparison_of(what);
-  const auto results = take(run_comparison(std::move(cells), how));
-  write_requested_charts(results, what);
-  show(results, how, what);
+void run_balance_command(const sim_args& args, traffic_reader read_traffic) {
+  if (!args.traffic.empty()) return run_recorded_traffic(args, read_traffic(args.traffic));
+  auto cells = load_scenarios("balance", args.scenarios, read_scenario);
+  const auto options = make_comparison_options(args);
+  const auto results = value_or_throw(run_comparison(std::move(cells), options));
+  write_requested_charts(results, args);
+  print_results(results, options, args);
 }
 
-void hold_schedules(const wishes& what) {
-  const auto came = run_schedules(what.first_seed, what.schedules, what.threads);
-  std::printf("%llu schedules of random faults; fired:\n", static_cast<unsigned long long>(came.runs));
-  rows all;
-  for (const auto& [name, count] : came.fired) all.push_back({name, std::to_string(count)});
-  std::fputs(aligned(all).c_str(), stdout);
-  if (!came.failing) return void(std::printf("no rule was broken\n"));
-  std::printf("\n# %s\n# Save this and run it: troupe sim membership FILE\n%s", "what is left of it",
-              text_of(*came.failing).c_str());
-  throw std::runtime_error(came.complaint);
+void run_random_schedules(const sim_args& args) {
+  const auto summary = run_schedules(args.first_seed, args.random_runs, args.threads);
+  std::printf("Ran %llu random fault schedules. Injected faults:\n",
+              static_cast<unsigned long long>(summary.runs));
+  table_rows fault_rows;
+  for (const auto& [name, count] : summary.fired_faults) fault_rows.push_back({name, std::to_string(count)});
+  std::fputs(format_columns(fault_rows).c_str(), stdout);
+  if (!summary.failing) return void(std::printf("No invariant was violated.\n"));
+  std::printf(
+      "\n# %s\n"
+      "# To reproduce, save this scenario to a file and run: troupe sim membership FILE\n"
+      "%s",
+      "Minimized failing schedule", to_toml(*summary.failing).c_str());
+  throw std::runtime_error(summary.failure_message);
 }
 
-void hold_membership(const wishes& what) {
-  if (what.schedules > 0) return hold_schedules(what);
-  trial_options how;
-  how.modes = what.columns;
-  how.settings = read_settings(what.settings, read_setting_of_ours);
-  how.threads = what.threads;
-  how.seeds = seeds_of(what);
-  auto cells = read_all("membership", what.scenarios, read_cluster_scenario);
-  if (what.quick) std::erase_if(cells, [](const cluster_scenario& each) { return each.nodes > quick_nodes; });
-  for (const auto& each : cells) {
-    auto both = how.settings;
-    both.insert(each.settings.begin(), each.settings.end());
-    (void)take(with_settings({}, both));
+void run_membership_command(const sim_args& args) {
+  if (args.random_runs > 0) return run_random_schedules(args);
+  trial_options options;
+  options.modes = args.columns;
+  options.settings = parse_setting_args(args.settings, read_membership_setting);
+  options.threads = args.threads;
+  options.seeds = selected_seeds(args);
+  auto cells = load_scenarios("membership", args.scenarios, read_cluster_scenario);
+  if (args.quick)
+    std::erase_if(cells, [](const cluster_scenario& cell) { return cell.nodes > max_quick_nodes; });
+  for (const auto& cell : cells) {
+    auto merged_settings = options.settings;
+    merged_settings.insert(cell.settings.begin(), cell.settings.end());
+    (void)value_or_throw(with_settings({}, merged_settings));
   }
-  const auto results = hold_trials(std::move(cells), how);
-  write_requested_charts(results, what);
-  show(results, how, what);
-  if (const auto wrong = complaint(results); !wrong.empty()) throw std::runtime_error(wrong);
+  const auto results = run_trials(std::move(cells), options);
+  write_requested_charts(results, args);
+  print_results(results, options, args);
+  if (const auto violation_text = describe_first_violation(results); !violation_text.empty())
+    throw std::runtime_error(violation_text);
 }
 
-void surge_random_graphs(const wishes& what) {
-  const auto rule = what.columns.empty() ? "troupe" : what.columns.front();
-  const auto told =
-      run_random_graphs(what.first_seed, what.schedules, what.threads, *take(find_graph_policy(rule)));
-  std::printf("%llu random graphs, each with a surge; back to normal after %.1f s at the latest\n",
-              static_cast<unsigned long long>(told.runs), told.longest_s);
-  if (told.stayed > 0)
-    throw std::runtime_error(std::to_string(told.stayed) + " took more than 2 s; the first is that of seed " +
-                             std::to_string(told.first_seed));
+void run_random_surges(const sim_args& args) {
+  const auto policy_name = args.columns.empty() ? "troupe" : args.columns.front();
+  const auto summary = run_random_graphs(args.first_seed, args.random_runs, args.threads,
+                                         *value_or_throw(find_graph_policy(policy_name)));
+  std::printf("Ran %llu random call graphs, each with a traffic surge. The slowest recovery took %.1f s.\n",
+              static_cast<unsigned long long>(summary.runs), summary.max_recovery_s);
+  if (summary.failures > 0)
+    throw std::runtime_error(
+        std::to_string(summary.failures) +
+        " of the graphs took more than 2 s to recover from the surge; the first has seed " +
+        std::to_string(summary.first_failed_seed));
 }
 
-void hold_graphs(const wishes& what) {
-  if (what.schedules > 0) return surge_random_graphs(what);
-  graph_trial_options how;
-  how.policies = what.columns;
-  how.threads = what.threads;
-  how.seeds = seeds_of(what);
-  show(take(hold_graph_trials(read_all("graphs", what.scenarios, read_graph_scenario), how)), how, what);
+void run_graphs_command(const sim_args& args) {
+  if (args.random_runs > 0) return run_random_surges(args);
+  graph_trial_options options;
+  options.policies = args.columns;
+  options.threads = args.threads;
+  options.seeds = selected_seeds(args);
+  print_results(value_or_throw(
+                    run_graph_trials(load_scenarios("graphs", args.scenarios, read_graph_scenario), options)),
+                options, args);
 }
 
-/// What all subcommands take.
-void add_common(CLI::App* command, const std::shared_ptr<wishes>& what) {
-  command->add_option("--seeds", what->seeds, "how many seeds the medians are of")
+void add_common_options(CLI::App* command, const std::shared_ptr<sim_args>& args) {
+  command
+      ->add_option("--seeds", args->seeds, "number of seeds to run; the results are medians over the seeds")
       ->check(CLI::Range(1, 1000))
       ->capture_default_str();
-  command->add_option("--first-seed", what->first_seed, "of those; tune on some, report on others")
+  command
+      ->add_option("--first-seed", args->first_seed,
+                   "first seed to run; use different seeds for tuning and for reporting")
       ->check(CLI::PositiveNumber)
       ->capture_default_str();
-  command->add_option("--seed", what->seed, "one seed alone, to replay a run")->check(CLI::PositiveNumber);
-  command->add_option("--threads", what->threads, "runs at the same time")
+  command->add_option("--seed", args->seed, "run only this seed, to reproduce a run")
+      ->check(CLI::PositiveNumber);
+  command->add_option("--threads", args->threads, "number of simulations to run in parallel")
       ->check(CLI::Range(1, 2))
       ->capture_default_str();
-  command->add_flag("--table", what->table, "the table, also beside JSON: there on the error output");
-  command->add_option("-o,--output", what->format, "table or json")->check(CLI::IsMember({"table", "json"}));
+  command->add_flag("--table", args->table, "with JSON output, also print the table to stderr");
+  command->add_option("-o,--output", args->format, "output format: table or json")
+      ->check(CLI::IsMember({"table", "json"}));
 }
 
-void add_chart_option(CLI::App* command, const std::shared_ptr<wishes>& what) {
-  command->add_option("--chart-dir", what->chart_dir, "writes SVG files there")->type_name("DIR");
+void add_chart_option(CLI::App* command, const std::shared_ptr<sim_args>& args) {
+  command->add_option("--chart-dir", args->chart_dir, "write SVG charts to this directory")->type_name("DIR");
 }
 
 }  // namespace
 
-void add_balance_command(CLI::App& to, std::function<void()>& chosen, traffic_reader read) {
-  auto what = std::make_shared<wishes>();
-  auto* command =
-      to.add_subcommand("balance", "Choosing a replica: policies against each other in virtual time");
-  command->add_option("scenarios", what->scenarios, "names or files; all of them unless said")
+void add_balance_command(CLI::App& parent, std::function<void()>& action, traffic_reader read_traffic) {
+  auto args = std::make_shared<sim_args>();
+  auto* command = parent.add_subcommand("balance", "Compare load-balancing policies in virtual time");
+  command
+      ->add_option("scenarios", args->scenarios, "scenario names or files (default: all built-in scenarios)")
       ->type_name("SCENARIO");
-  command->add_option("--policies", what->columns, "only these, such as dynamic_score,oracle")
+  command->add_option("--policies", args->columns, "run only these policies, such as dynamic_score,oracle")
       ->delimiter(',')
       ->allow_extra_args(false)
       ->type_name("NAME");
-  add_common(command, what);
-  add_chart_option(command, what);
-  command->add_flag("--quick", what->quick,
-                    "one seed, a fifth of the time where nothing happens at set times");
+  add_common_options(command, args);
+  add_chart_option(command, args);
+  command->add_flag(
+      "--quick", args->quick,
+      "run one seed; a scenario that has no timed events also runs for only a fifth of its duration");
   command
-      ->add_option("--set", what->settings,
-                   "an option of balancing, for ours, or of retry or routing, for the whole router: "
-                   "cost_floor=2ms, outlier_detection.base_ejection_time=2s (framework/docs/options.md, and "
-                   "the internal members "
-                   "of the option structs)")
+      ->add_option(
+          "--set", args->settings,
+          "override a balancing option of Troupe's policies, such as cost_floor=2ms, or a retry or routing "
+          "option of the policy named 'troupe' (see framework/docs/reference/options.md; internal "
+          "options are accepted too)")
       ->allow_extra_args(false)
       ->type_name("NAME=VALUE");
-  if (read != nullptr) {
-    auto* const file = command
-                           ->add_option("--traffic", what->traffic,
-                                        "instead: which policy serves the calls of troupe record best")
-                           ->type_name("FILE")
-                           ->excludes("scenarios")
-                           ->excludes("--chart-dir");
-    command->add_option("--speed", what->pace, "at so many times their rate")
+  if (read_traffic != nullptr) {
+    auto* const traffic_option =
+        command
+            ->add_option(
+                "--traffic", args->traffic,
+                "compare the policies on a recording made by 'troupe record' instead of on scenarios")
+            ->type_name("FILE")
+            ->excludes("scenarios")
+            ->excludes("--chart-dir");
+    command->add_option("--speed", args->speed, "multiply the recorded request rate by this factor")
         ->check(number_between("0.001", "1000000"))
-        ->needs(file);
+        ->needs(traffic_option);
   }
   command->footer(
       "Examples:\n"
-      "  troupe sim balance                             every scenario, every policy\n"
-      "  troupe sim balance prequal_grid --quick        a first look\n"
-      "  troupe sim balance sinkhole --seed 3           one run again\n"
-      "  troupe sim balance mine.toml --chart-dir out   a scenario of your own");
-  command->callback(
-      [what, read, chosen = &chosen] { *chosen = [what, read] { hold_balance(*what, read); }; });
+      "  troupe sim balance                               run all scenarios with all policies\n"
+      "  troupe sim balance prequal_grid --quick          get a quick estimate\n"
+      "  troupe sim balance sinkhole --seed 3             reproduce one run\n"
+      "  troupe sim balance custom.toml --chart-dir out   run your own scenario and write charts");
+  command->callback([args, read_traffic, action = &action] {
+    *action = [args, read_traffic] { run_balance_command(*args, read_traffic); };
+  });
 }
 
-void add_membership_command(CLI::App& to, std::function<void()>& chosen) {
-  auto what = std::make_shared<wishes>();
-  what->seeds = 3;
+void add_membership_command(CLI::App& parent, std::function<void()>& action) {
+  auto args = std::make_shared<sim_args>();
+  args->seeds = 3;
   auto* command =
-      to.add_subcommand("membership", "Who is there: whole clusters under faults in virtual time");
-  command->add_option("scenarios", what->scenarios, "names or files; all of them unless said")
+      parent.add_subcommand("membership", "Simulate cluster membership under faults in virtual time");
+  command
+      ->add_option("scenarios", args->scenarios, "scenario names or files (default: all built-in scenarios)")
       ->type_name("SCENARIO");
-  command->add_option("--modes", what->columns, "only these: troupe, memberlist, swim")
+  command->add_option("--modes", args->columns, "run only these protocol variants: troupe, memberlist, swim")
       ->delimiter(',')
       ->allow_extra_args(false)
       ->check(CLI::IsMember({"troupe", "memberlist", "swim"}))
       ->type_name("NAME");
-  add_common(command, what);
-  add_chart_option(command, what);
-  command->add_flag("--quick", what->quick, "one seed, and only clusters of up to 200 nodes");
+  add_common_options(command, args);
+  add_chart_option(command, args);
+  command->add_flag("--quick", args->quick, "run one seed, and skip clusters of more than 200 nodes");
   command
-      ->add_option("--schedules", what->schedules,
-                   "instead: so many schedules of random faults, from --first-seed on; the first that breaks "
-                   "a rule is shrunk and printed as a scenario")
+      ->add_option("--schedules", args->random_runs,
+                   "run this many random fault schedules instead of scenarios, starting at --first-seed; the "
+                   "first schedule that violates an invariant is minimized and printed as a scenario")
       ->check(CLI::Range(1, 100'000'000))
       ->type_name("COUNT");
   command
-      ->add_option(
-          "--set", what->settings,
-          "an option of membership, such as suspicion_multiplier=3 (framework/docs/options.md, and the "
-          "internal members of membership::options)")
+      ->add_option("--set", args->settings,
+                   "override a membership option, such as suspicion_multiplier=3 (see "
+                   "framework/docs/reference/options.md; internal options are accepted too)")
       ->allow_extra_args(false)
       ->type_name("NAME=VALUE");
   command->footer(
       "Examples:\n"
-      "  troupe sim membership --table                  every row, beside SWIM and memberlist\n"
-      "  troupe sim membership split --seed 3           one run again\n"
-      "  troupe sim membership --schedules 10000        random faults, a nightly length\n"
-      "  troupe sim membership mine.toml --chart-dir out a scenario of your own, or one that failed");
-  command->callback([what, chosen = &chosen] { *chosen = [what] { hold_membership(*what); }; });
+      "  troupe sim membership --table                       compare Troupe with SWIM and memberlist\n"
+      "  troupe sim membership split --seed 3                reproduce one run\n"
+      "  troupe sim membership --schedules 10000             run 10,000 random fault schedules\n"
+      "  troupe sim membership custom.toml --chart-dir out   run your own scenario and write charts");
+  command->callback([args, action = &action] { *action = [args] { run_membership_command(*args); }; });
 }
 
-void add_graphs_command(CLI::App& to, std::function<void()>& chosen) {
-  auto what = std::make_shared<wishes>();
-  what->seeds = 3;
-  auto* command = to.add_subcommand("graphs", "Overload in graphs of services: who is refused, and where");
-  command->add_option("scenarios", what->scenarios, "names or files; all of them unless said")
+void add_graphs_command(CLI::App& parent, std::function<void()>& action) {
+  auto args = std::make_shared<sim_args>();
+  args->seeds = 3;
+  auto* command = parent.add_subcommand("graphs", "Compare overload-control policies on service call graphs");
+  command
+      ->add_option("scenarios", args->scenarios, "scenario names or files (default: all built-in scenarios)")
       ->type_name("SCENARIO");
-  command->add_option("--policies", what->columns, "only these, such as troupe,rajomon")
+  command->add_option("--policies", args->columns, "run only these policies, such as troupe,rajomon")
       ->delimiter(',')
       ->allow_extra_args(false)
       ->type_name("NAME");
-  add_common(command, what);
+  add_common_options(command, args);
   command
-      ->add_option(
-          "--random", what->schedules,
-          "instead: so many graphs drawn at random, from --first-seed on, each with a surge that must be "
-          "over within 2 s of its end")
+      ->add_option("--random", args->random_runs,
+                   "run this many random call graphs instead of scenarios, starting at --first-seed; each "
+                   "gets a traffic surge and must recover within 2 s after the surge ends")
       ->check(CLI::Range(1, 100'000'000))
       ->type_name("COUNT");
   command->footer(
       "Examples:\n"
-      "  troupe sim graphs                              every scenario, every rule\n"
-      "  troupe sim graphs mine.toml --policies troupe  a graph of your own");
-  command->callback([what, chosen = &chosen] { *chosen = [what] { hold_graphs(*what); }; });
+      "  troupe sim graphs                                 run all scenarios with all policies\n"
+      "  troupe sim graphs custom.toml --policies troupe   run your own call graph with one policy");
+  command->callback([args, action = &action] { *action = [args] { run_graphs_command(*args); }; });
 }
 
-void add_sim_command(CLI::App& to, std::function<void()>& chosen, traffic_reader read) {
-  auto* command = to.add_subcommand("sim", "Simulates clusters in virtual time");
+void add_sim_command(CLI::App& parent, std::function<void()>& action, traffic_reader read_traffic) {
+  auto* command = parent.add_subcommand("sim", "Simulate clusters in virtual time");
   command->require_subcommand(1);
-  add_balance_command(*command, chosen, read);
-  add_membership_command(*command, chosen);
-  add_graphs_command(*command, chosen);
+  add_balance_command(*command, action, read_traffic);
+  add_membership_command(*command, action);
+  add_graphs_command(*command, action);
 }
 
 }  // namespace troupe::simulator

@@ -1,4 +1,6 @@
-// The subcommand `sim` of `troupe` and `troupe_sim`: simulated clusters, with tables and charts as output.
+// The command-line interface of the simulator, shared by `troupe sim` and the standalone program
+// `troupe_sim`. Each subcommand runs simulations in virtual time and prints the results as a table or as
+// JSON.
 #pragma once
 
 #include <functional>
@@ -9,20 +11,23 @@
 namespace troupe::simulator {
 
 struct recorded_traffic;
-/// Of the file that --traffic names; it throws as the subcommands do. Null: there is no such option.
+/// Loads the recording named by `--traffic`. Throws `std::runtime_error` on failure.
 using traffic_reader = recorded_traffic (*)(const std::string& path);
 
-/// Adds `balance` to `to`, and says in `chosen` what is to be done after the command line has been read.
-/// It throws std::runtime_error with one clear sentence when it cannot be done.
-void add_balance_command(CLI::App& to, std::function<void()>& chosen, traffic_reader read = nullptr);
+/// Adds the `balance` subcommand to `parent`. If the user selects this subcommand, parsing sets `action` to a
+/// function that runs it and throws `std::runtime_error` on failure. The option `--traffic` is only available
+/// if `read_traffic` is not null.
+void add_balance_command(CLI::App& parent, std::function<void()>& action,
+                         traffic_reader read_traffic = nullptr);
 
-/// The same for `membership`.
-void add_membership_command(CLI::App& to, std::function<void()>& chosen);
+/// Adds the `membership` subcommand to `parent`. If the user selects this subcommand, parsing sets `action`
+/// to a function that runs it.
+void add_membership_command(CLI::App& parent, std::function<void()>& action);
 
-/// The same for `graphs`.
-void add_graphs_command(CLI::App& to, std::function<void()>& chosen);
+/// Like `add_balance_command`, but adds the `graphs` subcommand.
+void add_graphs_command(CLI::App& parent, std::function<void()>& action);
 
-/// Adds `sim` with its subcommands.
-void add_sim_command(CLI::App& to, std::function<void()>& chosen, traffic_reader read = nullptr);
+/// Adds the `sim` command with the subcommands `balance`, `membership` and `graphs`.
+void add_sim_command(CLI::App& parent, std::function<void()>& action, traffic_reader read_traffic = nullptr);
 
 }  // namespace troupe::simulator

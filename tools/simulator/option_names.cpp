@@ -12,9 +12,9 @@ namespace troupe::simulator {
 
 namespace {
 
-/// Whether `end` is all of the name, or its last parts.
-bool ends_with_parts(std::string_view name, std::string_view end) {
-  return name == end || (name.ends_with(end) && name[name.size() - end.size() - 1] == '.');
+/// Returns true if `suffix` is the whole dotted name, or its last components.
+bool has_dotted_suffix(std::string_view name, std::string_view suffix) {
+  return name == suffix || (name.ends_with(suffix) && name[name.size() - suffix.size() - 1] == '.');
 }
 
 std::optional<double> read_value(std::string_view text) {
@@ -29,50 +29,56 @@ std::optional<double> read_value(std::string_view text) {
 }  // namespace
 
 std::vector<const option_names::entry*> option_names::ending_with(std::string_view name) const {
-  std::vector<const entry*> found;
-  for (const auto& each : entries_)
-    if (ends_with_parts(each.name, name)) found.push_back(&each);
-  return found;
+  std::vector<const entry*> matching;
+  for (const auto& candidate : entries_)
+    if (has_dotted_suffix(candidate.name, name)) matching.push_back(&candidate);
+  return matching;
 }
 
 result<const option_names::entry*> option_names::find(std::string_view name) const {
-  const auto found = ending_with(normalize_option_name(name));
-  if (found.size() == 1) return found.front();
+  const auto matching = ending_with(normalize_option_name(name));
+  if (matching.size() == 1) return matching.front();
   std::vector<std::string_view> names;
-  std::string all;
-  for (const auto& each : entries_) names.push_back(each.name);
-  for (const auto* each : found) all.append(all.empty() ? "" : " or ").append(each->name);
-  const auto text = "'" + std::string(name) + "'";
-  if (!found.empty()) return error{code::invalid_argument, "the option " + text + " may be " + all};
-  for (const auto& each : entries_) all.append(all.empty() ? "" : ", ").append(shortest_name(each));
-  const auto meant = did_you_mean(normalize_option_name(name), names);
-  return error{code::invalid_argument,
-               "there is no option " + text + (meant.empty() ? "; there are " + all : meant)};
+  std::string listing;
+  for (const auto& candidate : entries_) names.push_back(candidate.name);
+  for (const auto* candidate : matching)
+    listing.append(listing.empty() ? "" : " or ").append(candidate->name);
+  const auto quoted_name = "'" + std::string(name) + "'";
+  if (!matching.empty())
+    return error{code::invalid_argument, "option " + quoted_name + " is ambiguous; write " + listing};
+  for (const auto& candidate : entries_)
+    listing.append(listing.empty() ? "" : ", ").append(shortest_name(candidate));
+  const auto suggestion = did_you_mean(normalize_option_name(name), names);
+  return error{
+      code::invalid_argument,
+      "unknown option " + quoted_name + (suggestion.empty() ? "; valid options are " + listing : suggestion)};
 }
 
-std::string option_names::shortest_name(const entry& of) const {
-  for (auto dot = of.name.rfind('.'); dot != std::string::npos; dot = of.name.rfind('.', dot - 1)) {
-    auto end = of.name.substr(dot + 1);
-    if (ending_with(end).size() == 1) return end;
+std::string option_names::shortest_name(const entry& target) const {
+  for (auto dot = target.name.rfind('.'); dot != std::string::npos; dot = target.name.rfind('.', dot - 1)) {
+    auto suffix = target.name.substr(dot + 1);
+    if (ending_with(suffix).size() == 1) return suffix;
   }
-  return of.name;
+  return target.name;
 }
 
-result<void> option_names::read(std::string_view name, std::string_view value, settings& into) const {
-  const auto known = find(name);
-  if (!known) return known.error();
+result<void> option_names::read(std::string_view name, std::string_view value, settings& overrides) const {
+  const auto match = find(name);
+  if (!match) return match.error();
   const auto number = read_value(value);
   if (!number)
-    return option_error(name, "'" + std::string(value) + "'", "a number, a time such as 2ms, true or false");
-  into[shortest_name(**known)] = *number;
+    return option_error(name, "'" + std::string(value) + "'",
+                        "a number, a duration such as 2ms, true or false");
+  overrides[shortest_name(**match)] = *number;
   return {};
 }
 
-result<void> option_names::apply(const settings& from, void* object) const {
-  for (const auto& [name, value] : from) {
-    const auto known = find(name);
-    if (!known) return known.error();
-    if (auto done = (*known)->what->set_number((*known)->home(object), value, name); !done) return done;
+result<void> option_names::apply(const settings& overrides, void* object) const {
+  for (const auto& [name, value] : overrides) {
+    const auto match = find(name);
+    if (!match) return match.error();
+    if (auto status = (*match)->descriptor->set_number((*match)->locate(object), value, name); !status)
+      return status;
   }
   return {};
 }

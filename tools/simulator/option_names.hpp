@@ -1,9 +1,8 @@
-// Options of the cores by name, as --set and scenario files change them.
+// Looks up and sets framework options by name, for `--set` and for the `[settings]` table of scenario files.
 //
-// The names come from the lists of the sections. A name's last parts do where only one option ends so:
-// "base_ejection_time", "outlier_detection.base_ejection_time" and
-// "balancing.outlier_detection.base_ejection_time". Values are numbers, times in seconds and flags as 0 and
-// 1, or texts: 0.002, "2ms", "true".
+// Any unambiguous suffix of a dotted name is accepted, so "base_ejection_time" means
+// "balancing.outlier_detection.base_ejection_time". Values are stored as numbers, with durations in seconds
+// and flags as 0 or 1. They can be written as 0.002, "2ms" or "true".
 #pragma once
 
 #include <map>
@@ -16,35 +15,38 @@
 
 namespace troupe::simulator {
 
-/// Options that differ, by the shortest name that means each.
+/// Option overrides, keyed by the shortest unambiguous name of each option.
 using settings = std::map<std::string, double>;
 
 class option_names {
  public:
-  /// Adds the options of a list, including the internal ones. `home` returns their struct within the object
-  /// that `apply` changes.
+  /// Registers the options in `list`, including the internal ones. `locate` receives the `object` argument of
+  /// `apply`, and must return the address of the `Struct` inside it that holds these options.
   template <class Struct>
-  void add(const option_list<Struct>& list, void* (*home)(void* object)) {
-    for (const auto& each : list.internal) entries_.push_back({list.full_name(each), &each, home});
-    for (const auto& each : list.options) entries_.push_back({list.full_name(each), &each, home});
+  void add(const option_list<Struct>& list, void* (*locate)(void* object)) {
+    for (const auto& descriptor : list.internal)
+      entries_.push_back({list.full_name(descriptor), &descriptor, locate});
+    for (const auto& descriptor : list.options)
+      entries_.push_back({list.full_name(descriptor), &descriptor, locate});
   }
 
-  /// Adds one to `into`. Errors: invalid_argument, for a name that none or several have, with what was
-  /// probably meant, and for a value that is none.
-  result<void> read(std::string_view name, std::string_view value, settings& into) const;
-  /// Changes `object`. Errors: invalid_argument, for an unknown name, and for a value out of its bounds.
-  result<void> apply(const settings& from, void* object) const;
+  /// Parses one override and adds it to `overrides`. Returns `invalid_argument` if the name is unknown or
+  /// ambiguous, or if the value cannot be parsed.
+  result<void> read(std::string_view name, std::string_view value, settings& overrides) const;
+  /// Applies `overrides` to `object`. Returns `invalid_argument` if a name is unknown or a value is out of
+  /// range.
+  result<void> apply(const settings& overrides, void* object) const;
 
  private:
   struct entry {
-    std::string name;  // in full
-    const option* what;
-    void* (*home)(void* object);
+    std::string name;  // the full dotted name
+    const option* descriptor;
+    void* (*locate)(void* object);
   };
 
   std::vector<const entry*> ending_with(std::string_view name) const;
   result<const entry*> find(std::string_view name) const;
-  std::string shortest_name(const entry& of) const;
+  std::string shortest_name(const entry& target) const;
 
   std::vector<entry> entries_;
 };

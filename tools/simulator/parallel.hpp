@@ -1,4 +1,4 @@
-// Runs that have nothing to do with each other, on a few threads.
+// A minimal parallel for loop, used to run independent simulations on several threads.
 #pragma once
 
 #include <atomic>
@@ -12,13 +12,13 @@ namespace troupe::simulator {
 template <class Work>
 void for_each_in_parallel(std::size_t count, unsigned threads, Work&& work) {
   std::atomic<std::size_t> next{0};
-  const auto take = [&] {
-    for (std::size_t at = next++; at < count; at = next++) work(at);
+  const auto run_worker = [&] {
+    for (std::size_t index = next++; index < count; index = next++) work(index);
   };
-  std::vector<std::thread> others;
-  for (unsigned k = 1; k < threads; ++k) others.emplace_back(take);
-  take();
-  for (auto& each : others) each.join();
+  std::vector<std::thread> workers;
+  for (unsigned k = 1; k < threads; ++k) workers.emplace_back(run_worker);
+  run_worker();
+  for (auto& worker : workers) worker.join();
 }
 
 }  // namespace troupe::simulator

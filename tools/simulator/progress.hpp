@@ -1,4 +1,4 @@
-// A progress bar on stderr, for a person: nothing at all when stderr is no terminal.
+// A progress bar on stderr. It prints nothing if stderr is not a terminal.
 #pragma once
 
 #include <chrono>
@@ -11,19 +11,19 @@ namespace troupe::simulator {
 class progress {
  public:
   explicit progress(std::size_t steps);
-  /// Wipes the bar.
+  /// Erases the bar.
   ~progress();
   progress(const progress&) = delete;
   progress& operator=(const progress&) = delete;
 
-  /// One more step is done; `what` is shown behind the bar. From any thread.
-  void advance(const std::string& what);
+  /// Marks one more step as done and shows `label` after the bar. Thread-safe.
+  void advance(const std::string& label);
 
  private:
   std::mutex mutex_;
   std::size_t steps_;
-  std::size_t done_ = 0;
-  bool shown_;
+  std::size_t completed_steps_ = 0;
+  bool is_visible_;
   std::chrono::steady_clock::time_point started_;
 };
 

@@ -1,4 +1,5 @@
-// Where scenario files are: in the folders that come with the command, or wherever somebody says.
+// Locates and reads scenario files. Built-in scenarios are looked up in the installation's share/ directory
+// first, then in the source tree.
 #pragma once
 
 #include <filesystem>
@@ -9,11 +10,12 @@
 
 namespace troupe::simulator {
 
-/// Files of scenarios: `kind` is "balance" or "membership". By path, or by name in the known folders; all of
-/// them when `name` is empty, in the order of their names. Errors: not_found, with the names there are.
+/// Returns the scenario file for `name`, which is a path or the name of a built-in scenario. If `name` is
+/// empty, returns all built-in scenarios, sorted by name. `kind` is "balance", "membership" or "graphs".
+/// Returns `not_found`, listing the available names, if nothing matches.
 result<std::vector<std::filesystem::path>> find_scenarios(const std::string& kind, const std::string& name);
 
-/// What is in a file. Errors: not_found naming it.
+/// Returns the contents of `file`, or `not_found` if it cannot be read.
 result<std::string> read_scenario_text(const std::filesystem::path& file);
 
 }  // namespace troupe::simulator

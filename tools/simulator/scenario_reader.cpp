@@ -4,53 +4,55 @@
 
 namespace troupe::simulator {
 
-void complaints::note(const toml::table& table, const std::string& path) {
+void error_collector::record_lines(const toml::table& table, const std::string& path) {
   for (const auto& [key, value] : table) {
-    // What overrides a key is found under the key's own name.
-    const bool overrides = path.empty() && (key == "cell" || key == "grid");
-    const auto deeper = overrides ? std::string() : path + std::string(key.str());
-    if (!overrides) lines[deeper].insert(key.source().begin.line);
-    if (const auto* inner = value.as_table()) note(*inner, overrides ? "" : deeper + ".");
+    // Keys inside `[[cell]]` and `[grid]` override top-level keys, so record them under the top-level name.
+    const bool is_override = path.empty() && (key == "cell" || key == "grid");
+    const auto nested_path = is_override ? std::string() : path + std::string(key.str());
+    if (!is_override) lines[nested_path].insert(key.source().begin.line);
+    if (const auto* inner = value.as_table()) record_lines(*inner, is_override ? "" : nested_path + ".");
     if (const auto* list = value.as_array())
-      for (const auto& each : *list)
-        if (const auto* inner = each.as_table()) note(*inner, overrides ? "" : deeper + ".");
+      for (const auto& element : *list)
+        if (const auto* inner = element.as_table())
+          record_lines(*inner, is_override ? "" : nested_path + ".");
   }
 }
 
-void complaints::add(const std::string& path, const std::string& what) {
-  if (first) return;
-  std::string where;
-  if (const auto at = lines.find(path); at != lines.end())
-    for (const auto line : at->second) where += (where.empty() ? ", line " : " or ") + std::to_string(line);
-  first = error{code::invalid_argument, file + where + ": " + what};
+void error_collector::add(const std::string& path, const std::string& message) {
+  if (first_error) return;
+  std::string location;
+  if (const auto found = lines.find(path); found != lines.end())
+    for (const auto line : found->second)
+      location += (location.empty() ? ", line " : " or ") + std::to_string(line);
+  first_error = error{code::invalid_argument, file + location + ": " + message};
 }
 
-threshold read_threshold(section& from, std::string of) {
-  threshold it;
-  it.of = std::move(of);
-  from.text("metric", it.figure);
-  from.text("subject", it.of);
-  if (from.has("at_least")) it.is = threshold::side::at_least;
-  from.number("at_most", it.factor, 0, 1e9);
-  from.number("at_least", it.factor, 0, 1e9);
-  from.text("baseline", it.times);
-  from.text("cell", it.cell);
-  from.number("margin", it.plus, 0, 1e9);
-  if (it.figure.empty()) from.complain("this [[threshold]] has no metric");
-  return it;
+threshold read_threshold(section& reader, std::string default_subject) {
+  threshold spec;
+  spec.subject = std::move(default_subject);
+  reader.read_string("metric", spec.metric);
+  reader.read_string("subject", spec.subject);
+  if (reader.has("at_least")) spec.bound = threshold::bound_kind::at_least;
+  reader.read_number("at_most", spec.factor, 0, 1e9);
+  reader.read_number("at_least", spec.factor, 0, 1e9);
+  reader.read_string("baseline", spec.baseline);
+  reader.read_string("cell", spec.cell);
+  reader.read_number("margin", spec.margin, 0, 1e9);
+  if (spec.metric.empty()) reader.report_error("[[threshold]] is missing the required key 'metric'");
+  return spec;
 }
 
 namespace {
 
-using cell_reader = std::function<void(section&, const cell_place&)>;
+using cell_reader = std::function<void(section&, const cell_info&)>;
 
-void merge(toml::table& into, const toml::table& over) {
-  for (const auto& [key, value] : over) {
-    auto* there = into.get(key);
-    if (there != nullptr && there->is_table() && value.is_table())
-      merge(*there->as_table(), *value.as_table());
+void merge_tables(toml::table& target, const toml::table& overrides) {
+  for (const auto& [key, value] : overrides) {
+    auto* existing = target.get(key);
+    if (existing != nullptr && existing->is_table() && value.is_table())
+      merge_tables(*existing->as_table(), *value.as_table());
     else
-      value.visit([&, name = key.str()](const auto& concrete) { into.insert_or_assign(name, concrete); });
+      value.visit([&, name = key.str()](const auto& concrete) { target.insert_or_assign(name, concrete); });
   }
 }
 
@@ -59,29 +61,29 @@ struct grid_axis {
   const toml::array* values;
 };
 
-void find_axes(const toml::table& from, const std::vector<std::string>& path, std::vector<grid_axis>& into,
-               complaints& to) {
-  for (const auto& [key, value] : from) {
-    auto deeper = path;
-    deeper.emplace_back(key.str());
+void find_axes(const toml::table& grid, const std::vector<std::string>& path, std::vector<grid_axis>& axes,
+               error_collector& errors) {
+  for (const auto& [key, value] : grid) {
+    auto nested_path = path;
+    nested_path.emplace_back(key.str());
     if (value.is_table())
-      find_axes(*value.as_table(), deeper, into, to);
+      find_axes(*value.as_table(), nested_path, axes, errors);
     else if (value.is_array() && !value.as_array()->empty())
-      into.push_back({deeper, value.as_array()});
+      axes.push_back({nested_path, value.as_array()});
     else
-      to.add("", "grid." + deeper.back() + " is a list of values that is not empty");
+      errors.add("", "invalid grid." + nested_path.back() + ": expected a non-empty list of values");
   }
 }
 
 std::string toml_text(const toml::node& value) {
   if (const auto text = value.value_exact<std::string>()) return *text;
-  std::ostringstream into;
+  std::ostringstream out;
   if (const auto* list = value.as_array()) {
-    for (std::size_t k = 0; k < list->size(); ++k) into << (k > 0 ? "/" : "") << toml_text((*list)[k]);
-    return into.str();
+    for (std::size_t k = 0; k < list->size(); ++k) out << (k > 0 ? "/" : "") << toml_text((*list)[k]);
+    return out.str();
   }
-  into << value.value<double>().value_or(0);
-  return into.str();
+  out << value.value<double>().value_or(0);
+  return out.str();
 }
 
 double coordinate(const toml::node& value) {
@@ -102,32 +104,33 @@ void set_at(toml::table& root, const std::vector<std::string>& path, const toml:
   value.visit([&](const auto& concrete) { table->insert_or_assign(path.back(), concrete); });
 }
 
-/// Every combination of the axes over one base, the last axis fastest.
-void expand(const toml::table& base, const std::vector<grid_axis>& axes, const std::string& name,
-            complaints& to, const cell_reader& read) {
+/// Expands a parameter sweep: calls `read_cell` with a copy of `base` for each combination of the values in
+/// `axes`. The last axis varies fastest.
+void expand_grid(const toml::table& base, const std::vector<grid_axis>& axes, const std::string& name,
+                 error_collector& errors, const cell_reader& read_cell) {
   std::size_t combinations = 1;
-  for (const auto& each : axes) combinations *= each.values->size();
+  for (const auto& dimension : axes) combinations *= dimension.values->size();
   for (std::size_t k = 0; k < combinations; ++k) {
     toml::table root = base;
     std::string cell = name;
     double x = 0;
-    std::size_t rest = combinations, index = k;
-    for (const auto& each : axes) {
-      rest /= each.values->size();
-      const auto& value = (*each.values)[index / rest];
-      index %= rest;
-      set_at(root, each.path, value);
-      cell += (cell.empty() ? "" : ", ") + each.path.back() + " " + toml_text(value);
+    std::size_t stride = combinations, index = k;
+    for (const auto& dimension : axes) {
+      stride /= dimension.values->size();
+      const auto& value = (*dimension.values)[index / stride];
+      index %= stride;
+      set_at(root, dimension.path, value);
+      cell += (cell.empty() ? "" : ", ") + dimension.path.back() + " " + toml_text(value);
       x = coordinate(value);
     }
-    section from(&root, "", to);
-    read(from, {std::filesystem::path(to.file).stem().string(), cell, x});
+    section reader(&root, "", errors);
+    read_cell(reader, {std::filesystem::path(errors.file).stem().string(), cell, x});
   }
 }
 
-result<void> read_root(toml::table root, const std::string& name, const cell_reader& read) {
-  complaints to{name, {}, {}};
-  to.note(root, "");
+result<void> read_root(toml::table root, const std::string& name, const cell_reader& read_cell) {
+  error_collector errors{name, {}, {}};
+  errors.record_lines(root, "");
   std::vector<grid_axis> axes;
   toml::table grid;
   toml::array cells;
@@ -135,32 +138,32 @@ result<void> read_root(toml::table root, const std::string& name, const cell_rea
   if (const auto* found = root.get("cell"); found != nullptr && found->is_array()) cells = *found->as_array();
   root.erase("grid");
   root.erase("cell");
-  find_axes(grid, {}, axes, to);
+  find_axes(grid, {}, axes, errors);
   if (cells.empty()) cells.push_back(toml::table{});
-  for (const auto& each : cells) {
-    if (!each.is_table()) {
-      to.add("", "cell is a list of tables: write [[cell]]");
+  for (const auto& element : cells) {
+    if (!element.is_table()) {
+      errors.add("", "invalid 'cell': expected an array of tables, written as [[cell]]");
       break;
     }
-    toml::table over = *each.as_table();
-    const auto cell = over["name"].value_or(std::string());
-    over.erase("name");
+    toml::table overrides = *element.as_table();
+    const auto cell = overrides["name"].value_or(std::string());
+    overrides.erase("name");
     toml::table base = root;
-    merge(base, over);
-    expand(base, axes, cell, to, read);
+    merge_tables(base, overrides);
+    expand_grid(base, axes, cell, errors, read_cell);
   }
-  if (to.first) return *to.first;
+  if (errors.first_error) return *errors.first_error;
   return {};
 }
 
 }  // namespace
 
-result<void> read_cells(std::string_view text, const std::string& name, const cell_reader& read) {
+result<void> read_cells(std::string_view text, const std::string& name, const cell_reader& read_cell) {
   try {
-    return read_root(toml::parse(text), name, read);
-  } catch (const toml::parse_error& problem) {
-    return error{code::invalid_argument, name + ", line " + std::to_string(problem.source().begin.line) +
-                                             ": " + std::string(problem.description())};
+    return read_root(toml::parse(text), name, read_cell);
+  } catch (const toml::parse_error& failure) {
+    return error{code::invalid_argument, name + ", line " + std::to_string(failure.source().begin.line) +
+                                             ": " + std::string(failure.description())};
   }
 }
 

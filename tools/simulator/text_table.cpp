@@ -7,20 +7,20 @@
 
 namespace troupe::simulator {
 
-std::string shown(double value) {
+std::string format_number(double value) {
   char text[32];
-  const double size = std::abs(value);
-  if (size >= 100)
+  const double magnitude = std::abs(value);
+  if (magnitude >= 100)
     std::snprintf(text, sizeof text, "%.0f", value);
-  else if (size >= 10)
+  else if (magnitude >= 10)
     std::snprintf(text, sizeof text, "%.1f", value);
   else
     std::snprintf(text, sizeof text, "%.3g", value);
   return text;
 }
 
-std::string shown(const std::optional<double>& value) { return value ? shown(*value) : "-"; }
+std::string format_number(const std::optional<double>& value) { return value ? format_number(*value) : "-"; }
 
-std::string aligned(const rows& all) { return format_table(all, {align::left}, "  "); }
+std::string format_columns(const table_rows& lines) { return format_table(lines, {align::left}, "  "); }
 
 }  // namespace troupe::simulator

@@ -1,4 +1,4 @@
-// Tables for people: figures with three significant digits, in columns.
+// Helpers for printing results as text tables.
 #pragma once
 
 #include <optional>
@@ -7,13 +7,14 @@
 
 namespace troupe::simulator {
 
-std::string shown(double value);
-/// "-" for nothing.
-std::string shown(const std::optional<double>& value);
+/// Formats `value` with three significant digits, or as an integer if it is 100 or more.
+std::string format_number(double value);
+/// Formats `value` like the overload above, or returns "-" if it is empty.
+std::string format_number(const std::optional<double>& value);
 
-using rows = std::vector<std::vector<std::string>>;
+using table_rows = std::vector<std::vector<std::string>>;
 
-/// The first column to the left, the others to the right.
-std::string aligned(const rows& all);
+/// Formats a table with the first column left-aligned and the others right-aligned.
+std::string format_columns(const table_rows& lines);
 
 }  // namespace troupe::simulator

@@ -16,23 +16,23 @@ const char* name_of(enum threshold_result::state state) {
   return "unknown";
 }
 
-threshold_result judge(const threshold& wanted, const figure_lookup& figure) {
-  const auto own = figure(wanted.of, wanted.figure, {});
-  const auto other =
-      wanted.times.empty() ? std::optional<double>(1) : figure(wanted.times, wanted.figure, wanted.cell);
-  const bool at_most = wanted.is == threshold::side::at_most;
-  threshold_result into;
-  into.text =
-      wanted.of + " " + wanted.figure + " " + shown(own) + (at_most ? " <= " : " >= ") + shown(wanted.factor);
-  if (!wanted.times.empty()) into.text += " x " + wanted.times + " " + shown(other);
-  if (!wanted.cell.empty()) into.text += " (" + wanted.cell + ")";
-  if (wanted.plus > 0) into.text += (at_most ? " + " : " - ") + shown(wanted.plus);
-  if (!own || !other) return into;
-  const double bound = wanted.factor * *other + (at_most ? wanted.plus : -wanted.plus);
-  if (!wanted.times.empty() || wanted.plus > 0) into.text += " = " + shown(bound);
-  const bool met = at_most ? *own <= bound : *own >= bound;
-  into.state = met ? threshold_result::state::met : threshold_result::state::missed;
-  return into;
+threshold_result evaluate_threshold(const threshold& spec, const metric_lookup& lookup) {
+  const auto value = lookup(spec.subject, spec.metric, {});
+  const auto baseline_value =
+      spec.baseline.empty() ? std::optional<double>(1) : lookup(spec.baseline, spec.metric, spec.cell);
+  const bool at_most = spec.bound == threshold::bound_kind::at_most;
+  threshold_result check;
+  check.text = spec.subject + " " + spec.metric + " " + format_number(value) + (at_most ? " <= " : " >= ") +
+               format_number(spec.factor);
+  if (!spec.baseline.empty()) check.text += " x " + spec.baseline + " " + format_number(baseline_value);
+  if (!spec.cell.empty()) check.text += " (" + spec.cell + ")";
+  if (spec.margin > 0) check.text += (at_most ? " + " : " - ") + format_number(spec.margin);
+  if (!value || !baseline_value) return check;
+  const double limit = spec.factor * *baseline_value + (at_most ? spec.margin : -spec.margin);
+  if (!spec.baseline.empty() || spec.margin > 0) check.text += " = " + format_number(limit);
+  const bool met = at_most ? *value <= limit : *value >= limit;
+  check.state = met ? threshold_result::state::met : threshold_result::state::missed;
+  return check;
 }
 
 }  // namespace troupe::simulator

@@ -1,4 +1,4 @@
-// What a table should show, and whether it does.
+// Thresholds: pass/fail criteria on the metrics of a simulation, as in k6.
 #pragma once
 
 #include <cstdint>
@@ -8,28 +8,36 @@
 
 namespace troupe::simulator {
 
-/// Figure of `of` <= at_most * the figure of `times` (1 when empty) + plus; or >= at_least * that - plus.
+/// A bound on one metric of `subject`, which names a simulated policy or a membership protocol variant:
+///
+///   at_most:  metric(subject) <= factor * metric(baseline) + margin
+///   at_least: metric(subject) >= factor * metric(baseline) - margin
+///
+/// If `baseline` is empty, metric(baseline) is 1, which makes the bound absolute.
 struct threshold {
-  std::string figure;
-  std::string of = "dynamic_score";
+  std::string metric;
+  std::string subject = "dynamic_score";
   double factor = 1;
-  enum class side : bool { at_most, at_least } is = side::at_most;
-  std::string times;  // who else: a policy, a mode, "best_published", "published"
-  std::string cell;   // of the same file, whose figure `times` means; empty: this one
-  double plus = 0;
+  enum class bound_kind : bool { at_most, at_least } bound = bound_kind::at_most;
+  /// What to compare with: another value of `subject`, "published" (the value in the literature), or
+  /// "best_published" (the best third-party policy).
+  std::string baseline;
+  std::string cell;  // the scenario variant in which `baseline` is measured; if empty, the current one
+  double margin = 0;
 };
 
 struct threshold_result {
-  std::string text;  // "dynamic_score p99_ms 206 <= 0.8 x best_published 272 = 218"
+  std::string text;  // for example, "dynamic_score p99_ms 206 <= 0.8 x best_published 272 = 218"
   enum class state : std::uint8_t { met, missed, unknown } state = state::unknown;
 };
 
-/// Whose figure it is, its name, and the cell; an empty cell is the one that is judged.
-using figure_lookup = std::function<std::optional<double>(const std::string& who, const std::string& figure,
-                                                          const std::string& cell)>;
-threshold_result judge(const threshold& wanted, const figure_lookup& figure);
+/// Returns the value of `metric` for `subject` in the scenario variant named `cell`, or nullopt if it was not
+/// measured. An empty `cell` means the variant that is being evaluated.
+using metric_lookup = std::function<std::optional<double>(
+    const std::string& subject, const std::string& metric, const std::string& cell)>;
+threshold_result evaluate_threshold(const threshold& spec, const metric_lookup& lookup);
 
-/// "met", "missed", "unknown".
+/// Returns "met", "missed" or "unknown".
 const char* name_of(enum threshold_result::state state);
 
 }  // namespace troupe::simulator

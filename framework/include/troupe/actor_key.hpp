@@ -1,4 +1,5 @@
-// What a virtual actor is found by: the affinity key of its methods.
+// The key that identifies a virtual actor within its service. It is the value of the call's
+// `$Troupe.affinityKey` parameter, and is passed to the actor's constructor.
 #pragma once
 
 #include <cstdint>
@@ -10,13 +11,14 @@
 namespace troupe {
 
 struct actor_key {
-  /// A call with a longer one fails as INVALID_ARGUMENT.
+  /// Calls with a longer key fail with INVALID_ARGUMENT.
   static constexpr std::size_t max_bytes = 1024;
-  /// Text and Data as they are; integers, Bool and enums as their decimal number.
+  /// The key as a string. Text and Data keys are stored unchanged; integers, Bool and enums are written in
+  /// decimal.
   std::string text;
 };
 
-// For generated code.
+// Converts an affinity key parameter to an `actor_key`. Generated code calls these overloads.
 
 template <class T>
 requires(std::is_integral_v<T> || std::is_enum_v<T>) actor_key actor_key_of(T key) {

@@ -1,5 +1,5 @@
-// The hash of an affinity key: equal keys, equal hashes, whoever computes it (a generated stub or a
-// caller that works by reflection), on every machine.
+// Hashing of affinity keys, which route calls with the same key to the same replica. Equal keys have equal
+// hashes on every machine, whether the call comes from a generated stub or from a dynamic client.
 #pragma once
 
 #include <cstdint>
@@ -11,13 +11,13 @@
 
 namespace troupe {
 
-/// Integers, Bool and enums, by value: 5 as UInt8 and 5 as Int64 are equal keys.
+/// Hashes an integer, Bool or enum by value, so 5 as UInt8 and 5 as Int64 have the same hash.
 template <class T>
 requires(std::is_integral_v<T> || std::is_enum_v<T>) std::uint64_t affinity_of(T key) {
   return mix(static_cast<std::uint64_t>(key) + 0x9e3779b97f4a7c15ULL);
 }
 
-/// Text and Data, by their bytes.
+/// Hashes the bytes of a Text or Data key.
 inline std::uint64_t affinity_of(capnp::Text::Reader key) { return hash_of(key.begin(), key.size()); }
 inline std::uint64_t affinity_of(capnp::Data::Reader key) { return hash_of(key.begin(), key.size()); }
 

@@ -1,4 +1,8 @@
-// What a handler throws to answer with an error of its own choice.
+// Exceptions that a handler can throw to fail a request or to restart its service.
+//
+//   throw troupe::application_error(troupe::code::not_found, "no such cart");
+//
+// Any other exception is logged, and fails only the current request, with INTERNAL.
 #pragma once
 
 #include <stdexcept>
@@ -8,33 +12,36 @@
 
 namespace troupe {
 
-/// `throw troupe::application_error(troupe::code::not_found, "no such cart")`: the caller sees this code and
-/// text. Never repeated by the router: the handler was executed.
+/// Fails the current request. The caller receives the given code and message. The router does not retry the
+/// call, because the handler has executed.
 class application_error : public std::runtime_error {
  public:
-  application_error(troupe::code code, const std::string& text) : std::runtime_error(text), code_(code) {}
+  application_error(troupe::code code, const std::string& message)
+      : std::runtime_error(message), code_(code) {}
   troupe::code code() const { return code_; }
 
  private:
   troupe::code code_;
 };
 
-/// For a service whose state cannot be trusted any more: its actor ends, all its calls under way are answered
-/// INTERNAL, and it is made anew, after 100 ms at first. Whatever else is thrown ends what threw it alone.
+/// Restarts the service. Throw it if the service's state can no longer be trusted. All of the service's
+/// requests in flight fail with INTERNAL, and the service object is destroyed and constructed again after a
+/// backoff that starts at 100 ms.
 class restart_service : public std::runtime_error {
  public:
   using std::runtime_error::runtime_error;
 };
 
-/// What `response::value()` throws. Uncaught in a handler, it becomes the handler's own answer.
+/// Thrown by `response::value()` if the call failed, and when reading from a stream that has failed. If a
+/// handler does not catch it, the handler's own request fails with the same code and message.
 class call_failed : public std::runtime_error {
  public:
-  explicit call_failed(call_error problem)
-      : std::runtime_error(problem.explain()), problem_(std::move(problem)) {}
-  const call_error& error() const { return problem_; }
+  explicit call_failed(call_error failure)
+      : std::runtime_error(failure.explain()), error_(std::move(failure)) {}
+  const call_error& error() const { return error_; }
 
  private:
-  call_error problem_;
+  call_error error_;
 };
 
 }  // namespace troupe

@@ -1,10 +1,12 @@
-// Order among handlers that interleave: each `co_await` lets other turns in, and where that would hurt they
-// wait here.
+// A mutex and a counting semaphore for coroutines. The handlers of a service interleave at every `co_await`,
+// so a critical section that contains a `co_await` needs a lock. Waiting suspends the handler and does not
+// block its thread.
 //
-//   troupe::async_mutex stock_;                       // a member of the service
-//   const auto held = co_await stock_.lock();         // until `held` goes
+//   troupe::async_mutex stock_mutex_;                  // a member of the service
+//   const auto guard = co_await stock_mutex_.lock();   // unlocks when `guard` is destroyed
 //
-// First come, first served. For the handlers of one service: their turns need no other lock.
+// Waiters are served in FIFO order. These classes are not thread-safe: use each object from the handlers of
+// one service instance only.
 #pragma once
 
 #include <cstddef>
@@ -19,98 +21,104 @@ namespace troupe {
 
 namespace internal {
 
-/// What a semaphore, its permits and those who wait share. A waiter's value: whether it has been given a
-/// permit.
-struct permits {
-  std::size_t free = 0;
-  std::deque<std::shared_ptr<await_state<bool>>> waiting;
+/// The state shared by a semaphore, its permits and its waiters. The `bool` in each waiter becomes true when
+/// that waiter is granted a permit.
+struct permit_pool {
+  std::size_t available = 0;
+  std::deque<std::shared_ptr<await_state<bool>>> waiters;
 
-  /// Thread-safe: a permit may have been moved into work that runs on another thread.
-  static void release(std::shared_ptr<permits> pool, const std::shared_ptr<runtime::run_queue>& owner) {
-    if (owner == runtime::run_queue::current()) return pool->give_back();
-    owner->post([pool = std::move(pool)] { pool->give_back(); });
+  /// Gives one permit back to `pool`. The pool is updated on the actor whose run queue is `owner`. This
+  /// function is thread-safe, because the application may have moved the permit to another thread.
+  static void release(std::shared_ptr<permit_pool> pool, const std::shared_ptr<runtime::run_queue>& owner) {
+    if (owner == runtime::run_queue::current()) return pool->return_permit();
+    owner->post([pool = std::move(pool)] { pool->return_permit(); });
   }
 
-  void give_back() {
-    while (!waiting.empty()) {
-      const auto next = std::move(waiting.front());
-      waiting.pop_front();
-      if (!next->is_awaited()) continue;
-      next->value = true;
-      // In a turn of its own: whoever gives it back goes on first.
-      runtime::run_queue::current()->post([next] { next->resume(); });
+  void return_permit() {
+    while (!waiters.empty()) {
+      const auto waiter = std::move(waiters.front());
+      waiters.pop_front();
+      if (!waiter->is_awaited()) continue;
+      waiter->value = true;
+      // Queue the waiter instead of resuming it inline, so that the releasing handler continues first.
+      runtime::run_queue::current()->post([waiter] { waiter->resume(); });
       return;
     }
-    ++free;
+    ++available;
   }
 };
 
 }  // namespace internal
 
-/// Lets so many in at once.
+/// A counting semaphore that lets at most `permits` handlers proceed at a time.
 class async_semaphore {
  public:
-  explicit async_semaphore(std::size_t permits) : permits_(std::make_shared<internal::permits>()) {
-    permits_->free = permits;
+  explicit async_semaphore(std::size_t permits) : permits_(std::make_shared<internal::permit_pool>()) {
+    permits_->available = permits;
   }
   // Copies share the permits. There are no move operations, so an object that was "moved from" stays valid.
   async_semaphore(const async_semaphore&) = default;
   async_semaphore& operator=(const async_semaphore&) = default;
 
-  /// Released by its destructor, which may run on any thread.
+  /// Holds one permit. The destructor releases it, and may run on any thread.
   class permit {
    public:
-    explicit permit(std::shared_ptr<internal::permits> of) : of_(std::move(of)) {}
+    explicit permit(std::shared_ptr<internal::permit_pool> pool) : pool_(std::move(pool)) {}
     permit(permit&&) noexcept = default;
     permit& operator=(permit&&) = delete;
     ~permit() {
-      if (of_) internal::permits::release(std::move(of_), owner_);
+      if (pool_) internal::permit_pool::release(std::move(pool_), owner_);
     }
 
    private:
-    std::shared_ptr<internal::permits> of_;
+    std::shared_ptr<internal::permit_pool> pool_;
     std::shared_ptr<runtime::run_queue> owner_ = runtime::run_queue::current();
   };
 
-  /// Throws std::logic_error outside of a handler.
+  /// Returns an awaitable that yields a `permit` as soon as one is available. Throws `std::logic_error` if
+  /// called outside a handler.
   auto acquire() {
     (void)runtime::run_queue::require_current("an async_mutex or async_semaphore");
     struct awaiter : internal::resumable<bool> {
-      explicit awaiter(std::shared_ptr<internal::permits> from) : of(std::move(from)) {}
+      explicit awaiter(std::shared_ptr<internal::permit_pool> shared_pool) : pool(std::move(shared_pool)) {}
       awaiter(awaiter&&) = delete;
       ~awaiter() {
-        if (this->cell_->value) of->give_back();  // the handler ended before it could go on
+        // If the handler is destroyed after it was granted a permit but before it resumed, release the
+        // permit.
+        if (this->await_state_->value) pool->return_permit();
       }
       bool await_ready() {
-        if (of->free == 0) return false;
-        --of->free;
-        return this->cell_->value = true;
+        if (pool->available == 0) return false;
+        --pool->available;
+        return this->await_state_->value = true;
       }
       void await_suspend(std::coroutine_handle<> handler) {
-        this->cell_->suspend(handler);
-        of->waiting.push_back(this->cell_);
+        this->await_state_->suspend(handler);
+        pool->waiters.push_back(this->await_state_);
       }
       permit await_resume() {
-        this->cell_->value = false;
-        return permit(of);
+        this->await_state_->value = false;
+        return permit(pool);
       }
 
-      std::shared_ptr<internal::permits> of;
+      std::shared_ptr<internal::permit_pool> pool;
     };
     return awaiter(permits_);
   }
 
  private:
-  std::shared_ptr<internal::permits> permits_;
+  std::shared_ptr<internal::permit_pool> permits_;
 };
 
-/// Lets one in.
+/// A mutex for coroutines. It is not recursive.
 class async_mutex {
  public:
-  auto lock() { return one_.acquire(); }
+  /// Returns an awaitable that yields a guard, which unlocks the mutex when it is destroyed. Throws
+  /// `std::logic_error` if called outside a handler.
+  auto lock() { return semaphore_.acquire(); }
 
  private:
-  async_semaphore one_{1};
+  async_semaphore semaphore_{1};
 };
 
 }  // namespace troupe

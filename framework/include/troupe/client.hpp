@@ -1,8 +1,15 @@
-// The base of every generated client stub, the call that a stub's method returns, and its response.
+// The client API. Each method of a generated stub, `client<Interface>`, returns a `call`. Set options on the
+// call, then send it in one of three ways to get a `response`:
 //
-//   auto reply = cart.get("ann").timeout(250ms).wait();        // anywhere but in an actor
-//   auto reply = co_await cart.get(ctx, "ann");               // in a handler: deadline and trace go along
-//   cart.get("ann").then([](auto reply) { ... });             // in the actor's turn, or on the event loop
+//   auto reply = cart.get("ann").timeout(250ms).wait();  // blocks; not allowed in a handler
+//   auto reply = co_await cart.get(ctx, "ann");          // in a handler; propagates deadline and trace
+//   cart.get("ann").then([](auto reply) { ... });        // runs a callback
+//
+//   if (!reply) std::cerr << reply.error().explain();
+//   else use(reply->getItems());
+//
+// The node's router picks a replica, and retries or hedges the call as far as the method's annotations allow.
+// See framework/docs/concepts/life-of-a-call.md.
 #pragma once
 
 #include <concepts>
@@ -31,61 +38,65 @@
 namespace troupe {
 
 namespace internal {
-/// Throws bad_result_access because the results of `failed` were read. Null means a moved-from response.
-[[noreturn]] void throw_no_results(const router::call_ptr& failed);
-/// The error of `call`. Throws bad_result_access if the call succeeded or is null.
+/// Throws `bad_result_access` for reading the results of a failed call. `call` is null if the response was
+/// moved from.
+[[noreturn]] void throw_no_results(const router::call_ptr& call);
+/// Returns the error of `call`. Throws `bad_result_access` if the call succeeded or is null.
 const call_error& error_of(const router::call_ptr& call);
-/// Throws std::logic_error because `object` ("an upload") was used after it was moved from.
+/// Throws `std::logic_error` because `object`, such as "a stream", was used after it was moved from.
 [[noreturn]] void throw_moved_from(const char* object);
 }  // namespace internal
 
-/// The results of a call, or why there are none. Keeps the message alive that the results are read from.
-/// A response that was moved from has neither: it converts to false, and reading it throws bad_result_access.
+/// The outcome of a call: either its results or a `call_error`. It converts to true on success. The results
+/// are a view into the received message, which this object owns. A moved-from response converts to false, and
+/// reading it throws `bad_result_access`.
 template <class Results>
 class [[nodiscard]] response {
  public:
   using reader = typename Results::Reader;
 
   explicit response(router::call_ptr call) : call_(std::move(call)) {
-    if (call_->problem()) return;
-    const auto read = wire::catching_kj("the results cannot be read", [this] {
+    if (call_->failure()) return;
+    const auto decoded = wire::catch_kj_errors("cannot decode the results", [this] {
       if constexpr (std::is_same_v<Results, capnp::AnyPointer>)
         results_ = call_->results();
       else
         results_ = call_->results().template getAs<Results>();
     });
-    if (!read) {
-      call_error problem;
-      problem.code = code::data_loss;
-      problem.message = read.error().message;
-      call_->fail(std::move(problem));
+    if (!decoded) {
+      call_error failure;
+      failure.code = code::data_loss;
+      failure.message = decoded.error().message;
+      call_->fail(std::move(failure));
     }
   }
 
-  explicit operator bool() const { return call_ && !call_->problem(); }
-  /// The node that answered, or else the one that was asked last; nobody where none was.
+  explicit operator bool() const { return call_ && !call_->failure(); }
+  /// Returns the node that responded or, if none did, the node of the last attempt. Returns an empty id if no
+  /// attempt was sent.
   node_id replica() const { return call_ ? call_->replica : node_id(); }
-  /// The size in bytes of the message that holds the results. 0 if there is none.
+  /// Returns the size in bytes of the message that holds the results, or 0 if there is none.
   std::size_t message_bytes() const { return call_ ? call_->response_bytes() : 0; }
 
-  // Results are read where they lie, in the response, and only as long as it lives. So it needs a name:
+  // The results are a view into memory that the response owns, so calling these accessors on a temporary does
+  // not compile. Store the response in a variable first:
   // `const auto reply = cart.get("ann").wait();`
 
-  /// The results. Throws bad_result_access if the call failed.
+  /// Returns the results. Throws `bad_result_access` if the call failed.
   const reader* operator->() const& { return &**this; }
   const reader& operator*() const& {
     if (!*this) internal::throw_no_results(call_);
     return results_;
   }
-  /// The results, or call_failed thrown.
+  /// Returns the results. Throws `call_failed`, which carries the call's error, if the call failed.
   const reader& value() const& {
-    if (call_ && call_->problem()) throw call_failed(*call_->problem());
+    if (call_ && call_->failure()) throw call_failed(*call_->failure());
     return **this;
   }
   const reader* operator->() const&& = delete;
   const reader& operator*() const&& = delete;
   const reader& value() const&& = delete;
-  /// Why the call failed. Throws bad_result_access if it succeeded.
+  /// Returns the reason for the failure. Throws `bad_result_access` if the call succeeded.
   const call_error& error() const& { return internal::error_of(call_); }
   call_error error() const&& { return internal::error_of(call_); }
 
@@ -94,156 +105,166 @@ class [[nodiscard]] response {
   reader results_{};
 };
 
-/// A call that was made, and that nobody needs an answer to once this is gone: then it is withdrawn.
+/// A handle to a call in flight, returned by `call::start`. Destroying the handle cancels the call.
 class pending_call {
  public:
-  pending_call(router::call_ptr what, std::shared_ptr<router::channel> port)
-      : call_(std::move(what)), port_(std::move(port)) {}
+  pending_call(router::call_ptr outgoing, std::shared_ptr<router::channel> channel)
+      : call_(std::move(outgoing)), channel_(std::move(channel)) {}
   pending_call(pending_call&&) = default;
   pending_call& operator=(pending_call&&) = delete;
   ~pending_call() {
-    if (call_) port_->withdraw(std::move(call_));
+    if (call_) channel_->cancel(std::move(call_));
   }
-  /// It has ended, or may go on without this.
+  /// Releases the call, so that destroying this handle no longer cancels it.
   void detach() { call_ = nullptr; }
 
  private:
   router::call_ptr call_;
-  std::shared_ptr<router::channel> port_;
+  std::shared_ptr<router::channel> channel_;
 };
 
-/// A call that has not been made yet: `wait`, `then` or `co_await` makes it, once. After that, every member
-/// of it and of its copies throws std::logic_error.
+/// A call that has not been sent yet. `wait`, `then`, `start` or `co_await` sends it. A call can be sent only
+/// once; afterwards every member of it and of its copies throws `std::logic_error`. Not thread-safe.
 template <class Results, class Response = response<Results>>
-class [[nodiscard("a call is made by wait(), then() or co_await")]] call {
+class [[nodiscard("a call is not sent until you use wait(), then() or co_await")]] call {
  public:
-  call(router::call_ptr what, std::shared_ptr<router::channel> port)
-      : call_(std::move(what)), port_(std::move(port)) {}
+  call(router::call_ptr outgoing, std::shared_ptr<router::channel> channel)
+      : call_(std::move(outgoing)), channel_(std::move(channel)) {}
 
-  /// How long it may take in all, attempts included: up to 24 h. A handler's deadline still holds.
+  /// Sets the timeout for the whole call, including retries, and overrides `$Troupe.timeout`. The maximum is
+  /// 24 hours. A deadline inherited from a handler's context still applies if it is earlier.
   call&& timeout(duration limit)&& {
     unsent().traits.timeout = limit;
     return std::move(*this);
   }
-  /// Only this node may answer.
+  /// Pins the call to one node, bypassing load balancing.
   call&& to_node(node_id node)&& {
-    unsent().only = node;
+    unsent().pinned_node = node;
     return std::move(*this);
   }
-  /// How much it matters, whatever the IDL says.
+  /// Sets the call's criticality for load shedding. It overrides both `$Troupe.criticality` and the
+  /// criticality inherited from a handler's context.
   call&& criticality(rpc::criticality value)&& {
     unsent().traits.criticality = value;
     return std::move(*this);
   }
-  /// Travels to the handler as metadata; in place of what the client says of the same key.
+  /// Adds a metadata entry, which the handler reads with `context::metadata`. It overrides an entry with the
+  /// same key that was set on the stub.
   call&& metadata(std::string key, std::string value)&& {
     router::metadata& entries = unsent().metadata;
     router::set_metadata(entries, std::move(key), std::move(value));
     return std::move(*this);
   }
 
-  /// Goes on with a trace that came from outside: see rpc::trace_context::parse.
+  /// Makes the call part of a trace that started outside Troupe. See `trace_context::parse`.
   call&& parent_trace(const trace_context& parent)&& {
     unsent().trace = parent;
     return std::move(*this);
   }
 
-  /// For proxies, which must bound the memory of many calls together: see router::partial_admission.
+  /// Sets a callback that is given the size of a large response as it starts to arrive, and can fail the call
+  /// to avoid buffering it. Intended for proxies, which must bound the total memory of many calls.
   call&& limit_memory(router::partial_admission admit)&& {
     unsent().admission = std::make_unique<const router::partial_admission>(std::move(admit));
     return std::move(*this);
   }
 
-  /// Blocks until the answer or the deadline. In an actor's turn and on the event loop, where blocking
-  /// would stop others, it is refused as FAILED_PRECONDITION at once.
+  /// Sends the call and blocks until it completes or its deadline expires. Fails immediately with
+  /// FAILED_PRECONDITION if called from a handler or on the event loop, where blocking would stall other
+  /// work.
   Response wait()&& {
     require_unsent();
-    const auto refuse = [this](const char* why, const char* hint) {
-      auto problem = call_->failure(code::failed_precondition, why);
-      problem.hint = hint;
-      call_->fail(std::move(problem));
+    const auto reject = [this](const char* reason, const char* hint) {
+      auto failure = call_->make_error(code::failed_precondition, reason);
+      failure.hint = hint;
+      call_->fail(std::move(failure));
     };
-    if (runtime::run_queue::current() || port_->on_event_loop()) {
-      refuse("wait() would block an actor's thread",
-             "co_await the call, or give it a continuation with then()");
-    } else if (!port_->is_in_this_process()) {
-      refuse("this process was forked from that of the node", "make a node after the fork");
+    if (runtime::run_queue::current() || channel_->is_on_event_loop()) {
+      reject("wait() would block an actor's thread", "co_await the call, or pass a callback to then()");
+    } else if (!channel_->is_in_this_process()) {
+      reject("this client belongs to the parent process", "create a node after fork()");
     } else {
-      port_->submit(call_);
+      channel_->submit(call_);
       call_->wait();
     }
     return Response(std::move(call_));
   }
 
-  /// Makes the call; `next` gets the response, in a turn of the calling actor, or on the event loop's thread
-  /// (where it must not block) when called from outside of actors. Of a call that is made there after the
-  /// node has stopped, `next` is never run.
-  template <std::invocable<Response> Next>
-  void then(Next next)&& {
-    unsent().home = runtime::run_queue::current();
-    call_->done = [next = std::move(next)](router::call_ptr ended) mutable {
-      next(Response(std::move(ended)));
+  /// Sends the call and passes the response to `callback`. If `then` is called from a handler, the callback
+  /// runs on that handler's actor. Otherwise it runs on the event loop thread, where it must not block; in
+  /// that case it never runs if the node has already stopped.
+  template <std::invocable<Response> Callback>
+  void then(Callback callback)&& {
+    unsent().completion_queue = runtime::run_queue::current();
+    call_->on_done = [callback = std::move(callback)](router::call_ptr finished) mutable {
+      callback(Response(std::move(finished)));
     };
-    port_->submit(std::move(call_));
+    channel_->submit(std::move(call_));
   }
 
-  /// As `then`. Where the call is withdrawn, `next` gets CANCELLED, later.
-  template <std::invocable<Response> Next>
-  [[nodiscard("the call is withdrawn when this is gone")]] pending_call start(Next next)&& {
+  /// Like `then`, but returns a handle that cancels the call when it is destroyed. After a cancellation,
+  /// `callback` is invoked asynchronously with CANCELLED.
+  template <std::invocable<Response> Callback>
+  [[nodiscard("destroying the returned handle cancels the call")]] pending_call start(Callback callback)&& {
     require_unsent();
-    pending_call made(call_, port_);
-    std::move(*this).then(std::move(next));
-    return made;
+    pending_call handle(call_, channel_);
+    std::move(*this).then(std::move(callback));
+    return handle;
   }
 
+  /// Sends the call and suspends the handler until the response arrives.
   auto operator co_await()&& {
     struct awaiter {
-      awaiter(router::call_ptr what, std::shared_ptr<router::channel> where)
-          : awaited(std::move(what)), port(std::move(where)) {}
+      awaiter(router::call_ptr unsent_call, std::shared_ptr<router::channel> target_channel)
+          : awaited(std::move(unsent_call)), channel(std::move(target_channel)) {}
       awaiter(awaiter&&) = delete;
       bool await_ready() const noexcept { return false; }
       void await_suspend(std::coroutine_handle<> handler) {
-        awaited->home = runtime::run_queue::current();
-        awaited->done = [handler](const router::call_ptr&) { handler.resume(); };
+        awaited->completion_queue = runtime::run_queue::current();
+        awaited->on_done = [handler](const router::call_ptr&) { handler.resume(); };
         suspended = true;
-        const auto keep = port;  // the frame, and with it this awaiter, may be gone before submit returns
-        keep->submit(awaited);
+        // Keep a local reference to the channel, because the coroutine frame, which contains this awaiter,
+        // may be destroyed before `submit` returns.
+        const auto keep_alive = channel;
+        keep_alive->submit(awaited);
       }
       Response await_resume() {
         suspended = false;
         return Response(std::move(awaited));
       }
-      // A handler that is destroyed while it waits: its actor's own turn, so nobody else reads `done` now.
+      // Prevents a late response from resuming a destroyed handler. This destructor and `on_done` both run on
+      // the handler's actor, so they cannot race.
       ~awaiter() {
-        if (suspended) awaited->done = nullptr;
+        if (suspended) awaited->on_done = nullptr;
       }
 
       router::call_ptr awaited;
-      std::shared_ptr<router::channel> port;
+      std::shared_ptr<router::channel> channel;
       bool suspended = false;
     };
     require_unsent();
-    return awaiter(std::move(call_), std::move(port_));
+    return awaiter(std::move(call_), std::move(channel_));
   }
 
  private:
   void require_unsent() const {
-    // Copies share `call_`, and submitting it sets `started`.
+    // Copies of this object share `call_`, so a set `started` time also reveals that a copy was sent.
     if (!call_ || call_->started != time_point{})
-      throw std::logic_error("a call was made twice, or was moved from; get a new one from the client");
+      throw std::logic_error(
+          "a call was sent twice or used after it was moved from; get a new one from the client");
   }
   router::outgoing_call& unsent() { return require_unsent(), *call_; }
 
   router::call_ptr call_;
-  std::shared_ptr<router::channel> port_;
+  std::shared_ptr<router::channel> channel_;
 };
 
-/// Of a method whose results have a stream (stream_response.hpp).
+/// A call to a server-streaming method; see stream_response.hpp.
 template <class Results, class Item>
 class stream_response;
 template <class Results, class Item>
 using stream_call = call<Results, stream_response<Results, Item>>;
-/// Of one that takes a stream, or takes one and gives one (upload.hpp).
+/// Calls to client-streaming and bidirectional streaming methods; see upload.hpp.
 template <class Results, class Sent>
 class upload;
 template <class Results, class Sent>
@@ -254,22 +275,29 @@ template <class Results, class Item, class Sent>
 using bidi_call = call<Results, bidi_stream<Results, Item, Sent>>;
 
 namespace internal {
-/// Throws call_failed if waiting would block an actor or the event loop, or never end in a forked child.
-void refuse_to_block(const router::channel& port, const char* instead);
+/// Throws `call_failed` if the current thread must not block: in an actor, on the event loop, or in a forked
+/// child, where the wait would never end. In the first two cases, the error includes `hint`, which should
+/// name a non-blocking alternative.
+void require_blocking_allowed(const router::channel& channel, const char* hint);
 }  // namespace internal
 
-/// What fills a parameter struct in place: `cart.add([&](auto params) { params.setUser("ann"); })`.
+/// A callable that fills in a call's parameter struct in place, as in:
+///
+///   cart.add([&](auto params) { params.setUser("ann"); })
 template <class Build, class Params>
 concept params_builder = std::invocable<Build, typename Params::Builder>;
 
+/// The base class of all generated stubs. Stubs are cheap to copy, and several threads may make calls through
+/// the same stub.
 class client_base {
  public:
-  /// `service` is the name to call; empty is the IDL's.
-  explicit client_base(std::shared_ptr<router::channel> port, std::string service = {})
-      : port_(std::move(port)),
+  /// `service` is the name of the service to call. If it is empty, the name declared in the IDL is used.
+  explicit client_base(std::shared_ptr<router::channel> channel, std::string service = {})
+      : channel_(std::move(channel)),
         service_(service.empty() ? nullptr : std::make_shared<const std::string>(std::move(service))) {}
 
-  /// Of every call from here on. See with_metadata.
+  /// Adds a metadata entry to all later calls made through this stub. Not thread-safe; see also
+  /// `with_metadata`.
   void add_metadata(std::string key, std::string value) {
     router::set_metadata(metadata_, std::move(key), std::move(value));
   }
@@ -278,72 +306,74 @@ class client_base {
   template <class Params, class Results, class Build>
   call<Results> start(const interface_descriptor& interface, const method_descriptor& method,
                       const context* ctx, Build&& build) const {
-    return call<Results>(made<Params>(interface, method, ctx, std::forward<Build>(build)), port_);
+    return call<Results>(make_call<Params>(interface, method, ctx, std::forward<Build>(build)), channel_);
   }
-  /// Of a method whose results have a stream.
+  /// Creates a call to a server-streaming method.
   template <class Params, class Results, class Item, class Build>
   stream_call<Results, Item> start_stream(const interface_descriptor& interface,
                                           const method_descriptor& method, const context* ctx,
                                           Build&& build) const {
-    auto what = made<Params>(interface, method, ctx, std::forward<Build>(build));
-    what->items = std::make_shared<router::incoming_stream>(port_, method.resume);
-    return stream_call<Results, Item>(std::move(what), port_);
+    auto outgoing = make_call<Params>(interface, method, ctx, std::forward<Build>(build));
+    outgoing->response_stream = std::make_shared<router::incoming_stream>(channel_, method.resume);
+    return stream_call<Results, Item>(std::move(outgoing), channel_);
   }
-  /// Of a method that takes a stream: Response is an `upload` or a `bidi_stream`.
+  /// Creates a call to a method that takes a stream. `Response` is an `upload` or a `bidi_stream`.
   template <class Params, class Results, class Response, class Build>
   call<Results, Response> start_sending(const interface_descriptor& interface,
                                         const method_descriptor& method, const context* ctx,
                                         Build&& build) const {
-    auto what = made<Params>(interface, method, ctx, std::forward<Build>(build));
-    what->items = std::make_shared<router::incoming_stream>(
-        port_, method.resume, std::make_shared<router::client_stream_writer>(port_));
-    return call<Results, Response>(std::move(what), port_);
+    auto outgoing = make_call<Params>(interface, method, ctx, std::forward<Build>(build));
+    outgoing->response_stream = std::make_shared<router::incoming_stream>(
+        channel_, method.resume, std::make_shared<router::client_stream_writer>(channel_));
+    return call<Results, Response>(std::move(outgoing), channel_);
   }
 
  private:
   template <class Params, class Build>
-  router::call_ptr made(const interface_descriptor& interface, const method_descriptor& method,
-                        const context* ctx, Build&& build) const {
-    auto what = router::outgoing_call::make();
-    prepare(what, interface, method, ctx);
-    auto params = what->params();
+  router::call_ptr make_call(const interface_descriptor& interface, const method_descriptor& method,
+                             const context* ctx, Build&& build) const {
+    auto outgoing = router::outgoing_call::make();
+    prepare(outgoing, interface, method, ctx);
+    auto params = outgoing->params();
     build(params.initAs<Params>());
-    if (method.affinity != nullptr) what->affinity = method.affinity(params.asReader());
-    return what;
+    if (method.affinity != nullptr) outgoing->affinity = method.affinity(params.asReader());
+    return outgoing;
   }
-  void prepare(const router::call_ptr& what, const interface_descriptor& interface,
+  void prepare(const router::call_ptr& call, const interface_descriptor& interface,
                const method_descriptor& method, const context* ctx) const;
 
-  std::shared_ptr<router::channel> port_;
+  std::shared_ptr<router::channel> channel_;
   std::shared_ptr<const std::string> service_;  // shared with the calls, which may outlive the stub
   router::metadata metadata_;
 };
 
-/// The same client, whose every call carries this: `auto cart = with_metadata(node.client<shop::Cart>(),
-/// "tenant", "a")`.
+/// Returns a copy of `stub` that adds a metadata entry to every call.
+///
+///   auto cart = troupe::with_metadata(node.client<shop::Cart>(), "tenant", "acme");
 template <std::derived_from<client_base> Client>
-Client with_metadata(Client of, std::string key, std::string value) {
-  of.add_metadata(std::move(key), std::move(value));
-  return of;
+Client with_metadata(Client stub, std::string key, std::string value) {
+  stub.add_metadata(std::move(key), std::move(value));
+  return stub;
 }
 
-/// The generated stub of an interface: `troupe::client<shop::Cart>`.
+/// The generated stub for an interface, such as `troupe::client<shop::Cart>`. Get one from `node::client`.
 template <class Interface>
 class client;
 
-// For generated code.
+// Helpers for generated code.
 
-inline void assign(capnp::Text::Builder to, std::string_view from) {
-  if (!from.empty()) std::memcpy(to.begin(), from.data(), from.size());
+inline void assign(capnp::Text::Builder target, std::string_view value) {
+  if (!value.empty()) std::memcpy(target.begin(), value.data(), value.size());
 }
-inline void assign(capnp::Data::Builder to, std::span<const std::byte> from) {
-  if (!from.empty()) std::memcpy(to.begin(), from.data(), from.size());
+inline void assign(capnp::Data::Builder target, std::span<const std::byte> value) {
+  if (!value.empty()) std::memcpy(target.begin(), value.data(), value.size());
 }
-/// Throws std::length_error from 512 MiB on, which is Cap'n Proto's limit on a text or a list of bytes.
+/// Converts `size` to Cap'n Proto's size type. Throws `std::length_error` if it is 512 MiB or more, the limit
+/// for Text and Data.
 inline capnp::uint checked_size(std::size_t size) {
   if (size >= (1u << 29))
-    throw std::length_error("a parameter has " + std::to_string(size) +
-                            " bytes, and must have less than 512 MiB; send it as a stream");
+    throw std::length_error("a parameter of " + std::to_string(size) +
+                            " bytes is too large; keep it below 512 MiB or send it as a stream");
   return static_cast<capnp::uint>(size);
 }
 

@@ -1,14 +1,14 @@
-// Clocks for services. Unlike those of std::chrono, they follow the virtual time of a simulation.
+// Clocks for use in services. Unlike the `std::chrono` clocks, they follow virtual time in a simulation.
 #pragma once
 
 #include <troupe/base/time.hpp>
 
 namespace troupe {
 
-/// The monotonic clock, on the same axis as `context::deadline`. Thread-safe.
+/// Returns the current monotonic time, which is comparable with `context::deadline`. Thread-safe.
 time_point steady_now();
 
-/// The time since the Unix epoch. It may jump in either direction. Thread-safe.
+/// Returns the wall-clock time since the Unix epoch. It may jump in either direction. Thread-safe.
 duration wall_now();
 
 }  // namespace troupe

@@ -1,4 +1,13 @@
-// What a handler knows about the call that it answers.
+// The per-request context that is passed to every handler, like gRPC's `ServerContext`. It provides the
+// request's deadline, caller and metadata, and lets the handler fail the request. Pass it to outgoing calls
+// to propagate the deadline, criticality and trace.
+//
+//   troupe::task<> checkout(troupe::context& ctx, CheckoutParams::Reader params,
+//                           CheckoutResults::Builder results) override {
+//     const auto charge = co_await payment_.charge(ctx, params.getUser());
+//     if (!charge) co_return ctx.fail(charge.error());
+//     ctx.log().info("checked out for {}", ctx.caller());
+//   }
 #pragma once
 
 #include <concepts>
@@ -37,125 +46,143 @@ namespace internal {
 struct context_access;
 }
 
-/// Lives as long as the handler's task. Not to be kept beyond it.
+/// A context is valid until its handler finishes; do not keep a reference to it. Not thread-safe.
 class context {
  public:
-  /// `port` and `host` must outlive it.
-  context(std::unique_ptr<server::incoming_request, runtime::hand_back> request,
-          const std::shared_ptr<router::channel>& port, handler_host& host);
+  /// For internal use. `channel` and `host` must outlive the context.
+  context(std::unique_ptr<server::incoming_request, runtime::request_returner> request,
+          const std::shared_ptr<router::channel>& channel, handler_host& host);
   context(const context&) = delete;
   context& operator=(const context&) = delete;
   ~context();
 
-  /// Time left until the caller gives up; negative when it has. Calls made with this context inherit it. Once
-  /// a stream has begun there is no limit.
+  /// Returns the time left until the deadline, which is negative once the deadline has passed.
   duration remaining() const;
+  /// Returns the request's deadline, which calls made with this context inherit. For a streaming method,
+  /// returns `never` once the stream has started.
   time_point deadline() const;
-  /// True once nobody waits for the answer any more. Worth a look in long handlers. Where the method only
-  /// reads, and has no stream, its calls that only read end as CANCELLED then.
+  /// Returns true if the caller is no longer waiting for the response. Long-running handlers should check it
+  /// periodically.
+  ///
+  /// If the caller cancels a request to a non-streaming `readOnly` method, the `readOnly` calls that the
+  /// handler has made are cancelled too and fail with CANCELLED. If the caller timed out instead, those calls
+  /// are not cancelled but left to expire at their deadline.
   bool cancelled() const;
 
-  /// How much it matters. Calls made with this context are as critical, unless their method says otherwise.
+  /// Returns the request's criticality. Calls made with this context inherit it, unless their method declares
+  /// its own.
   rpc::criticality criticality() const;
-  /// 1 for the first attempt of the call.
+  /// Returns the attempt number, which is 1 for the first attempt of a call.
   unsigned attempt() const;
-  /// Names the call in the whole cluster, the same in each of its attempts; `troupe explain` takes it.
+  /// Returns the call's cluster-wide unique id, which is the same for all attempts. `troupe explain` accepts
+  /// it.
   std::string call_id() const;
-  /// The caller's name, for logs: "shop-1" for a node; "client:web", "operator:ann" or "anonymous" for a
-  /// client with a certificate or a gateway's caller. Base access decisions on `peer_identity`, which is
-  /// authenticated.
+  /// Returns the caller's name, for logging. A node appears as its name, such as "shop-1". A client with a
+  /// certificate, or a caller behind a gateway, appears as "client:web", "operator:ann" or "anonymous". For
+  /// access decisions, use `peer_identity`, which is authenticated.
   const std::string& caller() const;
-  /// The principal that was authorized for this call. For a call through a gateway it is the gateway's
-  /// caller, whose kind may be "anonymous". Null if the caller is a node or client without a certificate.
+  /// Returns the authenticated identity of the caller, or null if the caller is a node or client without a
+  /// certificate. For a call through a gateway, returns the identity of the gateway's client, which may be
+  /// "anonymous".
   const principal* peer_identity() const;
-  /// The name of the gateway node that forwarded this call; empty for a direct call.
+  /// Returns the name of the gateway node that forwarded this call, or an empty string for a direct call.
   const std::string& forwarded_by() const;
-  /// The principal that began the chain of calls: "spiffe://shop/client/ann" or "anonymous"; empty if there
-  /// is none. Any node in the chain could have changed it, so use it for logs and not for access decisions.
+  /// Returns the principal that started the call chain, such as "spiffe://shop/client/ann" or "anonymous", or
+  /// an empty string if there is none. Any node in the chain could have changed it, so use it for logging and
+  /// not for access decisions.
   std::string origin_identity() const;
+  /// Returns the request's W3C trace context, which calls made with this context inherit.
   trace_context trace() const;
-  /// The services whose handlers wait for this call, as rpc/call_chain.hpp has it: "shop.Front shop.Cart".
+  /// Returns the upstream services whose handlers are waiting for this request, outermost first and separated
+  /// by spaces: "shop.Front shop.Cart".
   std::string_view call_chain() const;
-  /// Since the outermost call of them was made. Of the requests that wait for a service, the oldest goes
-  /// first.
+  /// Returns the time since the first call in `call_chain` started. A service that is not congested uses this
+  /// age to order its queue, oldest first.
   duration chain_age() const;
-  /// The metadata value for `key`; empty where there is none.
+  /// Returns the metadata value for `key`, or an empty string if there is none.
   std::string_view metadata(std::string_view key) const;
 
-  /// The node's log, where each line says which call it is of: `ctx.log().info("{} reserved", count)`.
-  /// `troupe logs --call` and `troupe trace` find it by that.
+  /// Returns a logger that tags each line with this call's id. To find the lines, use `troupe logs --call` or
+  /// `troupe trace`.
   spdlog::logger& log();
 
-  /// Answers with an error: `co_return ctx.fail(charge.error());`. The last one counts.
-  void fail(code code, std::string_view text);
-  void fail(const error& problem) { fail(problem.code, problem.message); }
-  /// Of a call that this handler made: advice not to retry goes up to its own caller. A template, so that
-  /// `fail({code, text})` means the one above.
-  template <std::same_as<call_error> Problem>
-  void fail(const Problem& problem) {
-    fail_with_advice(problem);
+  /// Makes the request fail with an error instead of returning results. It does not stop the handler, so
+  /// write `co_return ctx.fail(...)`. If called more than once, the last error is sent.
+  void fail(code code, std::string_view message);
+  void fail(const error& failure) { fail(failure.code, failure.message); }
+  /// Fails the request with the error of a downstream call, including whether that error advises against a
+  /// retry. This is a template so that `fail({code, message})` unambiguously selects the `error` overload.
+  template <std::same_as<call_error> CallError>
+  void fail(const CallError& failure) {
+    fail_with_advice(failure);
   }
 
-  /// Answers with an error, and with the word that nothing was done: the caller's router may go to another
-  /// replica, also with a method that is not safe.
-  void reject(code code, std::string_view text);
+  /// Fails the request and reports that it was not executed. The caller's router may then retry on another
+  /// replica, even if the method is non-idempotent, so call this only before any side effects.
+  void reject(code code, std::string_view message);
 
-  /// In an interceptor's `before_request`: these are the results, and the handler does not run.
+  /// Responds with a copy of `results` and skips the handler. For use in `interceptor::before_request`.
   template <class Results>
   void respond(typename Results::Reader results) {
     results_builder().setAs<Results>(results);
     skip_handler();
   }
 
-  /// `co_await ctx.sleep(20ms)`: other handlers go on meanwhile; of virtual actors, those of other keys.
-  auto sleep(duration time) const {
+  /// Suspends the handler without blocking its thread: `co_await ctx.sleep(20ms)`. Other handlers of the
+  /// service run in the meantime. A virtual actor, however, starts no other handler for the same key.
+  auto sleep(duration delay) const {
     struct awaiter : internal::resumable<> {
-      awaiter(router::channel& where, duration how_long) : port(where), time(how_long) {}
+      awaiter(router::channel& timer_channel, duration sleep_time)
+          : channel(timer_channel), time(sleep_time) {}
       bool await_ready() const noexcept { return false; }
       void await_suspend(std::coroutine_handle<> handler) {
-        cell_->suspend(handler);
-        port.after(time, runtime::run_queue::current(), [cell = cell_] { cell->resume(); });
+        await_state_->suspend(handler);
+        channel.run_after(time, runtime::run_queue::current(), [state = await_state_] { state->resume(); });
       }
       void await_resume() const noexcept {}
 
-      router::channel& port;
+      router::channel& channel;
       duration time;
     };
-    return awaiter(*port_, time);
+    return awaiter(*channel_, delay);
   }
 
-  /// Starts a task that nobody waits for: it goes on in the service's turns when the handler has ended, and
-  /// ends with the service. It must not use this context. What it throws is in the log.
-  /// Of a virtual actor it is a later turn, unless that is deactivated before.
-  void spawn(task<> what) const;
-  /// As virtual_actor::set_reminder. In any other service it throws application_error.
-  void set_reminder(std::string_view name, const schedule& when) const;
+  /// Starts a background task on the service's actor. The task may outlive the handler, so it must not use
+  /// this context. It is destroyed with the service, and exceptions that it throws are logged. In a virtual
+  /// actor, the task starts after the current handler has finished, or never if the actor is deactivated
+  /// first.
+  void spawn(task<> work) const;
+  /// Sets a reminder; see `virtual_actor::set_reminder`. Throws `application_error` if the service is not a
+  /// virtual actor.
+  void set_reminder(std::string_view name, const schedule& timing) const;
 
  private:
   friend struct internal::context_access;
 
-  void fail_with_advice(const call_error& problem);
+  void fail_with_advice(const call_error& failure);
   capnp::AnyPointer::Builder results_builder();
   void skip_handler();
 
-  std::unique_ptr<server::incoming_request, runtime::hand_back> request_;
-  const std::shared_ptr<router::channel>& port_;
+  std::unique_ptr<server::incoming_request, runtime::request_returner> request_;
+  const std::shared_ptr<router::channel>& channel_;
   handler_host& host_;
-  activation_context* actor_ = nullptr;  // in the turn of a virtual one
-  std::shared_ptr<spdlog::logger> log_;  // null until something is written
+  activation_context* activation_ = nullptr;  // null unless a virtual actor handles the request
+  std::shared_ptr<spdlog::logger> log_;       // created on first use
   std::shared_ptr<server::result_stream> stream_;
-  mutable cancellation_scope* reads_ = nullptr;  // the request's; null until the first
+  /// The read-only calls to cancel if the request is cancelled. Owned by the request, and null until the
+  /// handler makes such a call.
+  mutable cancellation_scope* cancellation_scope_ = nullptr;
 };
 
-/// The framework's own access to a context. Not part of the public API.
+/// Gives framework code access to the private members of a `context`. Not part of the public API.
 struct internal::context_access {
   static server::incoming_request& request(const context& ctx) { return *ctx.request_; }
-  static const std::shared_ptr<router::channel>& port(const context& ctx) { return ctx.port_; }
-  /// Registers a read-only call, so that it is cancelled when the request is.
+  static const std::shared_ptr<router::channel>& channel(const context& ctx) { return ctx.channel_; }
+  /// Registers an outgoing read-only call, so that it is cancelled if the request of `ctx` is cancelled.
   static void track_read(const context& ctx, const router::call_ptr& call,
                          const std::shared_ptr<router::channel>& channel);
-  static void set_activation(context& ctx, activation_context* activation) { ctx.actor_ = activation; }
-  /// Creates the stream on first use. Call it only from the service's actor.
+  static void set_activation(context& ctx, activation_context* activation) { ctx.activation_ = activation; }
+  /// Returns the request's result stream, creating it on first use. Call it only from the service's actor.
   static const std::shared_ptr<server::result_stream>& stream(context& ctx);
 };
 

@@ -1,14 +1,16 @@
-// What sees every call that a node makes and every request that it executes: for tokens, tenants, an audit,
-// numbers of one's own. Given to a node as node_options::interceptors, in whose order they are asked.
+// Interceptors: hooks that run around every call that a node makes and every request that it executes. Use
+// them for authentication tokens, tenancy, auditing or custom metrics. Register them in
+// `node_options::interceptors`; they run in that order.
 //
-//   class tenancy final : public troupe::interceptor {
+//   class tenant_interceptor final : public troupe::interceptor {
 //     troupe::result<void> before_call(troupe::intercepted_call& call) override {
-//       return call.add_metadata("tenant", here()), troupe::result<void>();
-//     }
-//     void before_request(troupe::context& ctx, std::string_view) override {
-//       if (ctx.metadata("tenant").empty()) ctx.fail(troupe::code::unauthenticated, "no tenant is named");
+//       call.add_metadata("tenant", current_tenant());
+//       return {};
 //     }
 //   };
+//
+// Interceptors also see the calls of the built-in `troupe.Admin` service, which `troupe up` and the other
+// commands use. Before you reject requests in `before_request`, read framework/docs/guides/middleware.md.
 #pragma once
 
 #include <string>
@@ -22,41 +24,47 @@
 
 namespace troupe {
 
-/// A call on its way out. Not to be kept.
+/// An interceptor's view of an outgoing call. It is valid only until the hook returns.
 class intercepted_call {
  public:
-  explicit intercepted_call(router::outgoing_call& what) : what_(what) {}
+  explicit intercepted_call(router::outgoing_call& outgoing) : call_(outgoing) {}
 
-  std::string_view service() const { return what_.service; }
-  std::string_view method() const { return what_.method; }
-  /// In `before_call`: true if this call resumes a stream. It then starts with the previous call's metadata.
-  bool resumes_stream() const { return what_.has_stream_started(); }
-  /// Travels to the handler as metadata; in place of what the caller says of the same key.
+  std::string_view service() const { return call_.service; }
+  std::string_view method() const { return call_.method; }
+  /// Returns true, in `before_call`, if the router made this call to resume an interrupted stream. Such a
+  /// call initially has the metadata of the interrupted call.
+  bool resumes_stream() const { return call_.has_stream_started(); }
+  /// Adds a metadata entry, which the handler reads with `context::metadata`. It replaces any existing entry
+  /// with the same key.
   void add_metadata(std::string key, std::string value) {
-    router::set_metadata(what_.metadata, std::move(key), std::move(value));
+    router::set_metadata(call_.metadata, std::move(key), std::move(value));
   }
 
  private:
-  router::outgoing_call& what_;
+  router::outgoing_call& call_;
 };
 
-/// Shared by all threads of a node: what it keeps must bear that.
+/// The base class of interceptors. All threads of a node share one instance, so it must be thread-safe.
 class interceptor {
  public:
   virtual ~interceptor() = default;
 
-  /// On the thread that makes the call. An error refuses it: nothing is sent.
+  /// Runs before a call is sent, on the calling thread. Returning an error fails the call without sending it.
+  ///
   /// It runs again each time a stream is resumed, so that it can replace an expired token. That happens on
-  /// the event loop's thread, where it must not block. An error or an exception then ends the stream.
+  /// the event loop thread, where it must not block. An error or an exception then ends the stream.
   virtual result<void> before_call(intercepted_call&) { return {}; }
-  /// On the event loop's thread, where nothing may block. `problem`: null where there is an answer.
-  virtual void after_call(const intercepted_call&, const call_error* /*problem*/, duration /*took*/) {}
+  /// Runs when a call has completed, on the event loop thread, so it must not block. `failure` is null if the
+  /// call succeeded.
+  virtual void after_call(const intercepted_call&, const call_error* /*failure*/, duration /*elapsed*/) {}
 
-  /// In the service's turn. `ctx.fail` or `ctx.respond` answers, and the handler does not run; after
-  /// `ctx.reject` the caller tries another replica.
+  /// Runs before the handler, on the service's actor. Calling `ctx.fail`, `ctx.respond` or `ctx.reject` skips
+  /// the handler and the remaining `before_request` hooks. After `ctx.reject`, the caller may retry on
+  /// another replica.
   virtual void before_request(context&, std::string_view /*method*/) {}
-  /// Of those that ran, or were answered in their place.
-  virtual void after_request(context&, std::string_view /*method*/, duration /*took*/) {}
+  /// Runs on the service's actor after the handler has finished, or after an interceptor has responded in its
+  /// place.
+  virtual void after_request(context&, std::string_view /*method*/, duration /*elapsed*/) {}
 };
 
 }  // namespace troupe

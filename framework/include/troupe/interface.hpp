@@ -1,4 +1,5 @@
-// What generated code says about an interface: its name, its methods, and what its author declared.
+// Static descriptors of a service interface and its methods. The code generator emits them from the IDL.
+// Client stubs and server-side code use them to look up names, ids and annotations.
 #pragma once
 
 #include <cstdint>
@@ -19,61 +20,67 @@ namespace troupe {
 using rpc::criticality;
 using rpc::hedging;
 
-/// One method, inherited ones included. Lives in static storage of the generated code.
+/// Describes one method, which may be inherited. Descriptors have static storage duration.
 struct method_descriptor {
-  std::uint64_t interface_id = 0;  // of the interface that declares it
+  std::uint64_t interface_id = 0;  // id of the interface that declares the method
   std::uint16_t ordinal = 0;
-  std::string_view name;  // "get"
+  std::string_view name;  // unqualified, such as "get"
   rpc::method_traits traits;
-  /// The hash of the affinity key in a parameter struct; null where no key is declared.
+  /// A function that returns the hash of the affinity key (the field by which calls are routed) in `params`.
+  /// The pointer is null if the method has no affinity key.
   std::uint64_t (*affinity)(capnp::AnyPointer::Reader params) = nullptr;
-  /// The key itself; null but in a service of virtual actors.
+  /// Extracts the virtual actor's key from `params`. Null unless the service consists of virtual actors.
   actor_key (*key)(capnp::AnyPointer::Reader params) = nullptr;
-  /// Has parameters ask for what follows an item of its stream; null where positions are not declared.
+  /// Updates `params` so that a new call resumes the stream after `item`. Null if the stream is not
+  /// resumable.
   void (*resume)(capnp::AnyPointer::Builder params, capnp::AnyPointer::Reader item) = nullptr;
-  std::string_view
-      allow;  // its `$Troupe.allow` annotations (security/authorization/authorization_policy.hpp)
+  /// The principals that may call the method, from `$Troupe.allow`; see framework/docs/guides/security.md.
+  std::string_view allow;
 };
 
-/// One interface with a `$Troupe.service` annotation. Lives in static storage of the generated code.
+/// Describes an interface that has a `$Troupe.service` annotation. Descriptors have static storage duration.
 struct interface_descriptor {
   std::uint64_t id = 0;
-  std::string_view service;  // "shop.Cart"
+  std::string_view service;  // such as "shop.Cart"
   std::span<const method_descriptor> methods;
   capnp::InterfaceSchema (*schema)() = nullptr;
-  std::string_view policy;  // by which callers choose a replica, where nobody says otherwise; empty: theirs
-  /// For each of `methods`, whether the class that serves it leaves it out (descriptor_of); empty: none.
+  /// The load-balancing policy declared with `$Troupe.policy`. If empty, callers use their own default.
+  std::string_view policy;
+  /// One flag per entry of `methods`, which is true if the service class does not override that method (see
+  /// `descriptor_of`). If empty, all methods are implemented.
   std::span<const bool> unimplemented_methods;
 
+  /// Returns the method with the given ids, or null if there is none.
   const method_descriptor* find(std::uint64_t interface_id, std::uint16_t ordinal) const {
     for (const auto& method : methods)
       if (method.interface_id == interface_id && method.ordinal == ordinal) return &method;
     return nullptr;
   }
-  /// By its position in `methods`, counted from 1, as the server's statistics number it. Null for 0.
+  /// Looks up a method by its 1-based position in `methods`, as used in the server's statistics. Returns null
+  /// if `number` is 0 or out of range.
   const method_descriptor* find_by_number(std::uint64_t number) const {
     return number >= 1 && number <= methods.size() ? &methods[number - 1] : nullptr;
   }
-  /// What a replica tells the cluster.
+  /// Returns the set of implemented methods, which a replica advertises to the cluster.
   method_set implemented() const {
     std::vector<std::uint64_t> keys;
     for (std::size_t i = 0; i < methods.size(); ++i)
       if (unimplemented_methods.empty() || !unimplemented_methods[i])
         keys.push_back(method_set::key_of({methods[i].interface_id, methods[i].ordinal}));
-    return method_set::of(std::move(keys));
+    return method_set::from_keys(std::move(keys));
   }
 };
 
-/// The interface of a user's service, with the methods that it does not override as left out. A class
-/// without a generated base says that itself.
+/// Returns the descriptor of `Service`, with the methods that the class does not override marked as
+/// unimplemented. For a class without a generated base, returns `Service::descriptor()` unchanged.
 template <class Service>
 const interface_descriptor& descriptor_of() {
   if constexpr (requires { Service::template unimplemented_by<Service>(); }) {
-    static constexpr auto left_out = Service::template unimplemented_by<Service>();
+    static constexpr auto unimplemented_flags = Service::template unimplemented_by<Service>();
     static const auto served = [] {
-      auto made = Service::descriptor();
-      made.unimplemented_methods = left_out;
-      return made;
+      auto descriptor = Service::descriptor();
+      descriptor.unimplemented_methods = unimplemented_flags;
+      return descriptor;
     }();
     return served;
   } else {

@@ -1,14 +1,15 @@
-// What would hold an actor up runs elsewhere, and the handler goes on with its result in a turn of its own.
+// Runs blocking or CPU-heavy work outside a service's actor. The handler is suspended meanwhile, and resumes
+// on its actor with the result.
 //
 //   const auto rows = co_await troupe::on_thread([](auto& db, int id) { return db->select(id); }, db_, 7);
 //   const auto digest = co_await troupe::on_pool(sha256, bytes);
 //
-//   troupe::oneshot<int> done;  // for a library that calls back
+//   troupe::oneshot<int> done;  // for libraries that use callbacks
 //   fetch(url, [done](int status) { done.set(status); });
 //   const int status = co_await done;
 //
-// Other turns go on meanwhile. The service may end meanwhile, too: so what runs elsewhere owns what it uses,
-// or shares it, and touches nothing of the service's.
+// Other handlers keep running during the work, and the service may even be destroyed. The work must therefore
+// own or share everything that it uses, and must not access the service's members.
 #pragma once
 
 #include <exception>
@@ -28,124 +29,129 @@
 
 namespace troupe {
 
-/// A value that somebody else brings, from any thread. Made in a turn of the actor that awaits it, once;
-/// whoever brings the value has a copy. Any other use throws std::logic_error.
+/// A single-use channel that delivers one value from any thread to a handler. Create it in a handler, give a
+/// copy to the producer, and await it once, on the same actor. Any other use throws `std::logic_error`.
 template <class Value>
 class oneshot {
  public:
-  /// `abandoned` is told, in a turn, where this ends without having given the value: to cancel what would
-  /// bring it. What it throws is in the log.
-  explicit oneshot(std::function<void()> abandoned = {})
-      : home_(runtime::run_queue::require_current("a oneshot")),
-        cell_(std::make_shared<internal::await_state<std::optional<Value>>>(std::nullopt)) {
-    if (abandoned) farewell_ = std::make_unique<farewell>(std::move(abandoned), home_);
+  /// `on_abandoned` is called if this object is destroyed before the awaiting handler has received the value.
+  /// Use it to cancel the operation that produces the value. It runs on the handler's actor, and exceptions
+  /// that it throws are logged.
+  explicit oneshot(std::function<void()> on_abandoned = {})
+      : queue_(runtime::run_queue::require_current("a oneshot")),
+        state_(std::make_shared<internal::await_state<std::optional<Value>>>(std::nullopt)) {
+    if (on_abandoned) guard_ = std::make_unique<abandon_guard>(std::move(on_abandoned), queue_);
   }
-  /// Without `abandoned`, which may hold who has the copy.
-  oneshot(const oneshot& other) : home_(other.home_), cell_(other.cell_) {}
+  /// Creates another handle to the same pending value, without the `on_abandoned` callback. That callback may
+  /// own the object that produces the value, and that object holds the copy, so sharing the callback would
+  /// create a reference cycle.
+  oneshot(const oneshot& other) : queue_(other.queue_), state_(other.state_) {}
   oneshot(oneshot&&) noexcept = default;
   oneshot& operator=(const oneshot&) = delete;
   oneshot& operator=(oneshot&&) noexcept = default;
   ~oneshot() = default;
 
-  /// The first one counts. Nothing happens where nobody waits any more.
+  /// Delivers the value. Thread-safe. Does nothing if a value was already set or the handler is no longer
+  /// waiting.
   void set(Value value) const {
     require_valid();
-    home_->post([cell = cell_, carried = std::make_shared<Value>(std::move(value))] {
-      if (!cell->is_awaited() || cell->value) return;
-      cell->value.emplace(std::move(*carried));
-      cell->resume();
+    queue_->post([state = state_, boxed = std::make_shared<Value>(std::move(value))] {
+      if (!state->is_awaited() || state->value) return;
+      state->value.emplace(std::move(*boxed));
+      state->resume();
     });
   }
 
   auto operator co_await() const {
     struct awaiter {
-      awaiter(const oneshot& of) : cell(of.cell_), unsaid(of.farewell_.get()) {}
+      awaiter(const oneshot& owner) : state(owner.state_), guard(owner.guard_.get()) {}
       awaiter(awaiter&&) = delete;
-      ~awaiter() { cell->abandon(); }
-      bool await_ready() const noexcept { return cell->value.has_value(); }
-      void await_suspend(std::coroutine_handle<> handler) { cell->suspend(handler); }
+      ~awaiter() { state->abandon(); }
+      bool await_ready() const noexcept { return state->value.has_value(); }
+      void await_suspend(std::coroutine_handle<> handler) { state->suspend(handler); }
       Value await_resume() {
-        if (unsaid != nullptr) unsaid->abandoned = nullptr;
-        return std::move(*cell->value);
+        if (guard != nullptr) guard->callback = nullptr;
+        return std::move(*state->value);
       }
 
-      std::shared_ptr<internal::await_state<std::optional<Value>>> cell;
-      farewell* unsaid;
+      std::shared_ptr<internal::await_state<std::optional<Value>>> state;
+      abandon_guard* guard;
     };
     require_valid();
-    if (home_ != runtime::run_queue::current())
-      throw std::logic_error("a oneshot was awaited by another service than the one that created it");
-    if (!cell_->is_awaited() || cell_->is_suspended())
+    if (queue_ != runtime::run_queue::current())
+      throw std::logic_error(
+          "a oneshot was awaited by a different service; await it in the service that created it");
+    if (!state_->is_awaited() || state_->is_suspended())
       throw std::logic_error("a oneshot was awaited twice; await it once");
     return awaiter(*this);
   }
 
  private:
   void require_valid() const {
-    if (!cell_) throw std::logic_error("a oneshot was used after it was moved from; pass a copy instead");
+    if (!state_) throw std::logic_error("a oneshot was used after it was moved from; pass a copy instead");
   }
 
-  /// Told at its end, unless that was taken away before.
-  struct farewell {
-    farewell(std::function<void()> what, std::shared_ptr<runtime::run_queue> where)
-        : abandoned(std::move(what)), home(std::move(where)) {}
-    farewell(farewell&&) = delete;
-    ~farewell() {
+  /// Invokes `callback` on destruction, unless it has been cleared.
+  struct abandon_guard {
+    abandon_guard(std::function<void()> on_abandoned, std::shared_ptr<runtime::run_queue> owner_queue)
+        : callback(std::move(on_abandoned)), queue(std::move(owner_queue)) {}
+    abandon_guard(abandon_guard&&) = delete;
+    ~abandon_guard() {
       try {
-        if (abandoned) abandoned();
+        if (callback) callback();
       } catch (...) {
-        home->post([thrown = std::current_exception()] { std::rethrow_exception(thrown); });
+        queue->post([exception = std::current_exception()] { std::rethrow_exception(exception); });
       }
     }
-    std::function<void()> abandoned;
-    std::shared_ptr<runtime::run_queue> home;
+    std::function<void()> callback;
+    std::shared_ptr<runtime::run_queue> queue;
   };
 
-  std::shared_ptr<runtime::run_queue> home_;
-  std::shared_ptr<internal::await_state<std::optional<Value>>> cell_;
-  std::unique_ptr<farewell> farewell_;
+  std::shared_ptr<runtime::run_queue> queue_;
+  std::shared_ptr<internal::await_state<std::optional<Value>>> state_;
+  std::unique_ptr<abandon_guard> guard_;
 };
 
 namespace internal {
 
-/// What `work` gives, or what it throws, as `oneshot` can carry it.
+/// Captures the return value or exception of `Work` in a form that a `oneshot` can deliver.
 template <class Work>
-struct outcome_of {
-  using value = std::invoke_result_t<Work&>;
-  using kept = std::conditional_t<std::is_void_v<value>, std::monostate, value>;
-  using carried = std::variant<std::exception_ptr, kept>;
+struct work_outcome {
+  using return_type = std::invoke_result_t<Work&>;
+  using stored_type = std::conditional_t<std::is_void_v<return_type>, std::monostate, return_type>;
+  using outcome_type = std::variant<std::exception_ptr, stored_type>;
 
-  static carried run(Work& work) {
+  static outcome_type run(Work& work) {
     try {
-      if constexpr (std::is_void_v<value>)
-        return work(), carried(std::in_place_index<1>);
+      if constexpr (std::is_void_v<return_type>)
+        return work(), outcome_type(std::in_place_index<1>);
       else
-        return carried(std::in_place_index<1>, work());
+        return outcome_type(std::in_place_index<1>, work());
     } catch (...) {
-      return carried(std::in_place_index<0>, std::current_exception());
+      return outcome_type(std::in_place_index<0>, std::current_exception());
     }
   }
-  static value take(carried what) {
-    if (what.index() == 0) std::rethrow_exception(std::get<0>(what));
-    if constexpr (!std::is_void_v<value>) return std::move(std::get<1>(what));
+  static return_type unwrap(outcome_type outcome) {
+    if (outcome.index() == 0) std::rethrow_exception(std::get<0>(outcome));
+    if constexpr (!std::is_void_v<return_type>) return std::move(std::get<1>(outcome));
   }
 };
 
-/// g++ before 13 destroys twice what a lambda has captured that is written within the expression of a
-/// co_await.
+/// False if `Work` is affected by a bug in g++ before version 13, which destroys the captures of a lambda
+/// twice if the lambda is written inside a `co_await` expression.
 template <class Work>
-inline constexpr bool survives_await =
+inline constexpr bool is_safe_in_co_await =
 #if defined(__GNUC__) && !defined(__clang__) && __GNUC__ < 13
     std::is_lvalue_reference_v<Work> || std::is_trivially_destructible_v<Work>;
 #else
     true;
 #endif
-#define TROUPE_CAPTURES_AS_ARGUMENTS                                                             \
-  "this g++ would destroy the lambda's captures twice: give them as arguments, on_thread(work, " \
-  "arguments...)"
+#define TROUPE_CAPTURES_AS_ARGUMENTS                                                          \
+  "g++ before 13 would destroy the lambda's captures twice; pass them as arguments instead: " \
+  "on_thread(work, arguments...)"
 
 template <class Work, class... Arguments>
-auto bound(Work&& work, Arguments&&... arguments) {
+auto bind_arguments(Work&& work, Arguments&&... arguments) {
   return
       [work = std::decay_t<Work>(std::forward<Work>(work)),
        ... held = std::decay_t<Arguments>(std::forward<Arguments>(arguments))]() mutable -> decltype(auto) {
@@ -153,17 +159,17 @@ auto bound(Work&& work, Arguments&&... arguments) {
       };
 }
 
-/// `start` brings about that it runs, on some other thread.
-template <class Work, class Start>
-task<std::invoke_result_t<Work&>> elsewhere(Work work, Start start) {
-  using outcome = outcome_of<Work>;
-  const oneshot<typename outcome::carried> done;
-  const auto shared = std::make_shared<Work>(std::move(work));
-  start([done, shared] { done.set(outcome::run(*shared)); });
-  co_return outcome::take(co_await done);
+/// Runs `work` on another thread and returns its result. `submit` hands a job to that thread.
+template <class Work, class Submit>
+task<std::invoke_result_t<Work&>> offload(Work work, Submit submit) {
+  using outcome = work_outcome<Work>;
+  const oneshot<typename outcome::outcome_type> done;
+  const auto shared_work = std::make_shared<Work>(std::move(work));
+  submit([done, shared_work] { done.set(outcome::run(*shared_work)); });
+  co_return outcome::unwrap(co_await done);
 }
 
-inline void start_blocking(std::function<void()> job) {
+inline void submit_blocking(std::function<void()> job) {
   if (const auto queued = runtime::run_queue::current()->run_blocking(std::move(job)); !queued)
     throw application_error(queued.error().code,
                             "on_thread cannot take more work (server.max_blocking_threads, "
@@ -173,24 +179,30 @@ inline void start_blocking(std::function<void()> job) {
 
 }  // namespace internal
 
-/// Runs `work(arguments...)`, with copies of the arguments, on the node's pool for blocking work, and
-/// rethrows its exceptions here. If all `server.max_blocking_threads` threads are busy, the job waits in a
-/// queue of `server.max_blocking_queue_size` jobs. If that is full, awaiting throws application_error with
-/// RESOURCE_EXHAUSTED. A stopping node waits for running jobs and discards queued ones. Only in a handler.
+/// Runs `work(arguments...)` on the node's thread pool for blocking work, with copies of the arguments.
+/// Awaiting the returned task yields the result or rethrows the exception.
+///
+/// If all `server.max_blocking_threads` threads are busy, the job waits in a queue of up to
+/// `server.max_blocking_queue_size` jobs. If the queue is full, awaiting throws `application_error` with
+/// RESOURCE_EXHAUSTED. A stopping node waits for running jobs and discards queued ones.
+/// REQUIRES: called from a handler.
 template <class Work, class... Arguments>
 auto on_thread(Work&& work, Arguments&&... arguments) {
-  static_assert(internal::survives_await<Work>, TROUPE_CAPTURES_AS_ARGUMENTS);
-  return internal::elsewhere(internal::bound(std::forward<Work>(work), std::forward<Arguments>(arguments)...),
-                             internal::start_blocking);
+  static_assert(internal::is_safe_in_co_await<Work>, TROUPE_CAPTURES_AS_ARGUMENTS);
+  return internal::offload(
+      internal::bind_arguments(std::forward<Work>(work), std::forward<Arguments>(arguments)...),
+      internal::submit_blocking);
 }
 
-/// The same on the node's pool, whose threads are few (the option pool_threads): it must not block. The node
-/// waits for it before it ends. Only in a handler.
+/// Like `on_thread`, but runs CPU-bound work on the node's worker pool. That pool has only `pool_threads`
+/// threads, so `work` must not block. A stopping node waits for the work to finish.
+/// REQUIRES: called from a handler.
 template <class Work, class... Arguments>
 auto on_pool(Work&& work, Arguments&&... arguments) {
-  static_assert(internal::survives_await<Work>, TROUPE_CAPTURES_AS_ARGUMENTS);
-  return internal::elsewhere(internal::bound(std::forward<Work>(work), std::forward<Arguments>(arguments)...),
-                             [](auto run) { runtime::run_queue::current()->run_on_pool(std::move(run)); });
+  static_assert(internal::is_safe_in_co_await<Work>, TROUPE_CAPTURES_AS_ARGUMENTS);
+  return internal::offload(
+      internal::bind_arguments(std::forward<Work>(work), std::forward<Arguments>(arguments)...),
+      [](auto job) { runtime::run_queue::current()->run_on_pool(std::move(job)); });
 }
 
 }  // namespace troupe

@@ -1,4 +1,7 @@
-// When a virtual actor's timer or reminder fires.
+// The schedule of a virtual actor's timer or reminder.
+//
+//   set_timer("flush", {.delay = 5s});                       // once, in 5 s
+//   set_reminder("interest", {.delay = 1h, .period = 24h});  // in 1 h, then daily
 #pragma once
 
 #include <cstdint>
@@ -7,16 +10,17 @@
 
 namespace troupe {
 
-/// What becomes of the times that have passed while nobody could fire it. Stores have the numbers.
+/// What to do about firings that were missed, for example while the actor's node was down. The numbers are
+/// persisted in stores.
 enum class missed_policy : std::uint8_t {
-  coalesce = 0,  // it fires once for all of them
-  catch_up = 1,  // for each of them
-  skip = 2,      // not where it would be more than 5 s late
+  coalesce = 0,  // fire once for all missed firings
+  catch_up = 1,  // fire once for each missed firing
+  skip = 2,      // drop firings that would be more than 5 s late
 };
 
 struct schedule {
-  duration delay{0};   // from now
-  duration period{0};  // from then on, at least 1 ms; 0: not again
+  duration delay{0};   // time until the first firing
+  duration period{0};  // time between firings, at least 1 ms; 0 fires only once
   troupe::missed_policy missed = missed_policy::coalesce;
 };
 

@@ -1,10 +1,11 @@
-// What a handler sends a stream of results with.
+// The handler's end of a server stream, like gRPC's `ServerWriter`.
 //
-//   results.setFirst(first_);  // the head, which leaves with the first item
-//   for (const auto& each : log_) co_await events.send([&](auto event) { event.setText(each); });
+//   results.setCount(entries.size());  // the results are sent with the first item
+//   for (const auto& entry : entries) co_await events.send([&](auto event) { event.setText(entry); });
 //
-// A reader that is slow makes `send` wait, and other turns go on meanwhile. Where it has gone, `send` throws,
-// which ends the handler as it should: nobody waits for an answer.
+// The stream ends when the handler returns. `send` applies backpressure: it suspends the handler while the
+// reader is behind. If the reader has gone away, `send` throws `application_error` with CANCELLED, which
+// normally needs no handling. See framework/docs/guides/streaming.md.
 #pragma once
 
 #include <concepts>
@@ -23,59 +24,63 @@ namespace troupe {
 
 namespace internal {
 
-/// Goes on once a stream has room for an item.
+/// Suspends until the stream has capacity for another item. Throws if the stream has ended.
 class capacity_awaiter {
  public:
-  explicit capacity_awaiter(std::shared_ptr<server::result_stream> in) : stream_(std::move(in)) {}
+  explicit capacity_awaiter(std::shared_ptr<server::result_stream> stream) : stream_(std::move(stream)) {}
   capacity_awaiter(capacity_awaiter&&) = delete;
   ~capacity_awaiter() {
-    if (waits_) stream_->when_ready({});
+    if (is_waiting_) stream_->when_ready({});
   }
 
-  bool await_ready() const { return stream_->has_room() || stream_->is_over(); }
+  bool await_ready() const { return stream_->has_capacity() || stream_->is_finished(); }
   void await_suspend(std::coroutine_handle<> handler) {
     if (stream_->has_waiter()) throw_concurrent_use();
-    waits_ = true;
-    // As little as std::function keeps in itself: most streams wait here for most of their time.
+    is_waiting_ = true;
+    // Keep the captures small enough for the inline storage of `std::function`. That avoids a heap allocation
+    // that each waiting stream would hold.
     stream_->when_ready([this, handler] {
-      waits_ = false;
+      is_waiting_ = false;
       handler.resume();
     });
-    if (!stream_->has_begun()) stream_->open();
+    if (!stream_->has_started()) stream_->open();
   }
   void await_resume() const {
-    if (stream_->is_over()) throw application_error(code::cancelled, "nobody reads the stream any more");
+    if (stream_->is_finished())
+      throw application_error(code::cancelled, "the caller is no longer reading the stream");
   }
 
  protected:
   std::shared_ptr<server::result_stream> stream_;
 
  private:
-  bool waits_ = false;
+  bool is_waiting_ = false;
 };
 
-/// Who sends items: `send_with(fill)` of Derived sends the one that `fill` makes. Cap'n Proto's AnyPointer is
-/// an item whose type is known at run time.
+/// A CRTP base that provides the `send` overloads. `Derived::send_with(fill)` must send the item that `fill`
+/// builds. `Item` is `capnp::AnyPointer` if its type is known only at run time.
 template <class Derived, class Item>
 class item_sender {
  public:
-  /// `build` gets the item's Builder. Of what it captures by value nothing may need a destructor.
+  /// Sends an item that `build` fills in place. Anything that `build` captures by value must be trivially
+  /// destructible, because g++ before version 13 destroys the captures twice if the lambda is written inside
+  /// a `co_await` expression (see offload.hpp).
   template <std::invocable<typename Item::Builder> Build>
   auto send(Build build) {
-    return self().send_with([build = std::move(build)](capnp::AnyPointer::Builder to) mutable {
+    return self().send_with([build = std::move(build)](capnp::AnyPointer::Builder target) mutable {
       if constexpr (std::is_same_v<Item, capnp::AnyPointer>)
-        build(to);
+        build(target);
       else
-        build(to.initAs<Item>());
+        build(target.initAs<Item>());
     });
   }
-  /// Copies the item: a text, bytes, or what was read elsewhere. It must live until it is sent.
+  /// Sends a copy of `item`, which must stay valid until the send completes.
   auto send(typename Item::Reader item) {
-    return self().send_with([item](capnp::AnyPointer::Builder to) {
+    return self().send_with([item](capnp::AnyPointer::Builder target) {
       if constexpr (std::is_same_v<Item, capnp::AnyPointer>)
-        to.set(item);
+        target.set(item);
       else
-        to.setAs<Item>(item);
+        target.setAs<Item>(item);
     });
   }
 
@@ -85,18 +90,20 @@ class item_sender {
 
 }  // namespace internal
 
-/// Item: a struct of Cap'n Proto's, capnp::Text, capnp::Data or a list.
+/// Writes the result stream of a request with `co_await send(...)`, one item at a time. Use it only in the
+/// request's handler. `Item` is a Cap'n Proto struct, a list, `capnp::Text` or `capnp::Data`.
 template <class Item>
 class sink : public internal::item_sender<sink<Item>, Item> {
  public:
   explicit sink(context& ctx) : stream_(internal::context_access::stream(ctx)), attempt_(stream_->attempt()) {
-    stream_->give_items();
+    stream_->enable_items();
   }
   // No move operations, so that a sink that was "moved from" stays valid.
   sink(const sink&) = default;
   sink& operator=(const sink&) = default;
 
-  /// Sends the head now, for a reader that may wait long for the first item. Only in the handler, as `send`.
+  /// Awaiting `open()` sends the method's results to the caller now, instead of with the first item. Use it
+  /// if the first item may take a long time.
   auto open() { return internal::capacity_awaiter(stream_); }
 
  private:
@@ -105,11 +112,11 @@ class sink : public internal::item_sender<sink<Item>, Item> {
   template <class Fill>
   auto send_with(Fill fill) {
     struct awaiter : internal::capacity_awaiter {
-      awaiter(std::shared_ptr<server::result_stream> in, attempt_id of, Fill how)
-          : capacity_awaiter(std::move(in)), attempt(of), fill(std::move(how)) {}
+      awaiter(std::shared_ptr<server::result_stream> stream, attempt_id id, Fill filler)
+          : capacity_awaiter(std::move(stream)), attempt(id), fill(std::move(filler)) {}
       void await_resume() {
         capacity_awaiter::await_resume();
-        wire::item_envelope item(attempt, stream_->usual_words());
+        wire::item_envelope item(attempt, stream_->last_item_words());
         fill(item.content());
         stream_->add(item);
       }

@@ -1,9 +1,10 @@
-// What a handler reads a stream of parameters with.
+// The handler's end of a client stream, like gRPC's `ServerReader`.
 //
-//   while (const auto part = co_await bytes.next()) file_.write(*part);
-//   results.setSize(file_.size());
+//   while (const auto chunk = co_await chunks.next()) file.write(*chunk);
+//   results.setSize(file.size());
 //
-// Where the caller has gone, `next` throws, which ends the handler as it should: nobody waits for an answer.
+// If the caller has gone away, `next` throws `application_error`, which normally needs no handling. See
+// framework/docs/guides/streaming.md.
 #pragma once
 
 #include <memory>
@@ -18,27 +19,29 @@
 
 namespace troupe {
 
-/// Item: a struct of Cap'n Proto's, capnp::Text, capnp::Data or a list.
+/// Reads the parameter stream of a request. Use it only in the request's handler. `Item` is a Cap'n Proto
+/// struct, a list, `capnp::Text` or `capnp::Data`.
 template <class Item>
 class source {
  public:
-  explicit source(context& ctx) : stream_(internal::context_access::stream(ctx)) { stream_->take_params(); }
-  // No move operations, so that a source that was "moved from" stays valid.
+  explicit source(context& ctx) : stream_(internal::context_access::stream(ctx)) { stream_->enable_params(); }
+  // There are deliberately no move operations. Moving a `source` copies it, so the original stays valid.
   source(const source&) = default;
   source& operator=(const source&) = default;
 
-  /// The next item; none: its caller has sent all. One at a time, and only in the handler.
+  /// Returns an awaitable that yields the next item, or an empty item once the caller has sent all of them.
+  /// Await one item at a time.
   auto next() {
     struct awaiter : internal::message_awaiter<server::param_stream> {
       using message_awaiter::message_awaiter;
       stream_item<Item> await_resume() {
-        if (auto next = message()) return stream_item<Item>(std::move(next));
-        if (const auto* const problem = stream_->problem())
-          throw application_error(problem->code, problem->message);
+        if (auto received = take_message()) return stream_item<Item>(std::move(received));
+        if (const auto* const failure = stream_->failure())
+          throw application_error(failure->code, failure->message);
         return {};
       }
     };
-    if (!stream_->has_begun()) stream_->open();
+    if (!stream_->has_started()) stream_->open();
     return awaiter(std::shared_ptr<server::param_stream>(stream_, stream_->params()));
   }
 

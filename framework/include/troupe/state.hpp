@@ -1,4 +1,5 @@
-// What a virtual actor keeps beyond its life: one Cap'n Proto struct, always as it was saved last.
+// The persistent state of a virtual actor: one Cap'n Proto struct that survives deactivation and node
+// failures. Reads always return the last saved version, and `save` is the only way to modify it.
 //
 //   co_await state_.save([&](auto next) { next.setBalance(state_->getBalance() + cents); });
 //   results.setBalance(state_->getBalance());
@@ -11,46 +12,51 @@
 
 namespace troupe {
 
-/// Given to the actor's constructor, with what the store has. Fields that this program's schema lacks are
-/// kept, and those that the saved one lacked have their defaults.
+/// A handle to a virtual actor's state, which is loaded from the store and passed to the actor's constructor.
+/// The schema may evolve: stored fields that this program does not know are preserved, and fields that are
+/// missing from the stored data have their default values.
 template <class Struct>
 class state {
  public:
   using reader = typename Struct::Reader;
 
-  explicit state(activation_context& of) : home_(&of) {}
+  explicit state(activation_context& activation) : activation_(&activation) {}
 
-  /// Read in place. What is got from it holds until the turn ends, and does not change by a save.
-  reader operator*() const { return home_->state().template getAs<Struct>(); }
+  /// Returns a reader for the last saved version. The reader stays valid until the current handler or hook
+  /// finishes, and does not reflect later saves.
+  reader operator*() const { return activation_->state().template getAs<Struct>(); }
   auto operator->() const {
-    struct arrow {
+    struct arrow_proxy {
       reader held;
       const reader* operator->() const { return &held; }
     };
-    return arrow{**this};
+    return arrow_proxy{**this};
   }
-  /// False before the first save, and after `clear`: all fields have their defaults then.
-  bool exists() const { return !home_->state().isNull(); }
+  /// Returns true if the actor has saved state. Before the first save and after `clear`, it returns false and
+  /// all fields have their default values.
+  bool exists() const { return !activation_->state().isNull(); }
 
-  /// `change` gets a copy, at once; the task ends when that is committed. In a turn, one at a time, 16 MiB at
-  /// most: else application_error is thrown.
+  /// Calls `modify` immediately on a copy of the state, and returns a task that completes when the copy has
+  /// been committed to the store. Throws `application_error` if it is called outside the actor's handlers and
+  /// hooks, if another save is in progress, or if the state exceeds 16 MiB.
   ///
-  /// It throws, too, where the store fails or another owner has saved. Whether or not that is caught, the
-  /// actor ends with this turn, and its caller hears that nobody knows how far the call came: it is repeated
-  /// where its idempotency allows.
-  template <std::invocable<typename Struct::Builder> Change>
-  task<> save(Change&& change) {
-    static_assert(internal::survives_await<Change>,
-                  "this g++ would destroy the lambda's captures twice: capture by reference");
-    return home_->save([&](capnp::AnyPointer::Builder next) { change(next.getAs<Struct>()); });
+  /// It also throws if the store fails, or if another node has taken over the key and saved in the meantime.
+  /// The actor is then deactivated when the handler finishes, even if the exception is caught. The remote
+  /// caller is told that the outcome is unknown, and retries only if the method's idempotency allows it.
+  template <std::invocable<typename Struct::Builder> Modify>
+  task<> save(Modify&& modify) {
+    static_assert(internal::is_safe_in_co_await<Modify>,
+                  "g++ before 13 would destroy the lambda's captures twice; capture by reference instead");
+    return activation_->save([&](capnp::AnyPointer::Builder draft) { modify(draft.getAs<Struct>()); });
   }
-  /// As `save`. Reminders stay.
+  /// Deletes the state, with the same guarantees and errors as `save`. The actor's reminders (persistent
+  /// timers) are kept.
   task<> clear() {
-    return home_->save([](capnp::AnyPointer::Builder next) { next.clear(); });
+    return activation_->save([](capnp::AnyPointer::Builder draft) { draft.clear(); });
   }
 
  private:
-  activation_context* home_;
+  activation_context* activation_;
 };
 
 }  // namespace troupe

@@ -1,10 +1,11 @@
-// What a call gives whose answer is a stream: its head, as any response, and the items behind it.
+// The caller's end of a server stream, like gRPC's `ClientReader`. A `stream_response` holds the method's
+// results, as any `response` does, and yields the items that follow them.
 //
-//   auto events = co_await feed.watch(ctx, "sport");                  // or .wait() outside of actors
+//   auto events = co_await feed.watch(ctx, "sport");  // or .wait() outside a handler
 //   if (!events) co_return ctx.fail(events.error());
 //   while (const auto event = co_await events.next()) use(event->getText());
 //
-// An item is read where it lies, as long as it lives. Whoever drops the response ends the stream.
+// Destroying the response cancels the stream. See framework/docs/guides/streaming.md.
 #pragma once
 
 #include <concepts>
@@ -30,7 +31,8 @@
 
 namespace troupe {
 
-/// An item of a stream, or none at its end.
+/// One received item of a stream. This object owns the item's memory. An empty `stream_item` marks the end of
+/// the stream and converts to false.
 template <class Item>
 class [[nodiscard]] stream_item {
  public:
@@ -38,27 +40,28 @@ class [[nodiscard]] stream_item {
 
   stream_item() = default;
   explicit stream_item(wire::message_ptr message) : message_(std::move(message)) {
-    const auto read = wire::catching_kj("an item that cannot be read", [this] {
+    const auto decoded = wire::catch_kj_errors("cannot decode a stream item", [this] {
       const auto content = wire::read_item(*message_).value().content;
       if constexpr (std::is_same_v<Item, capnp::AnyPointer>)
         item_ = content;
       else
         item_ = content.template getAs<Item>();
     });
-    if (read) return;
-    call_error problem;
-    problem.code = code::data_loss;
-    problem.message = read.error().message;
-    throw call_failed(std::move(problem));
+    if (decoded) return;
+    call_error failure;
+    failure.code = code::data_loss;
+    failure.message = decoded.error().message;
+    throw call_failed(std::move(failure));
   }
 
   explicit operator bool() const { return message_ != nullptr; }
-  /// The size in bytes of the message that holds the item. 0 at the end of the stream.
+  /// Returns the size in bytes of the message that holds the item, or 0 if the item is empty.
   std::size_t message_bytes() const { return message_ ? message_->bytes() : 0; }
-  /// The item is read in place, so store this object in a variable first. Throws bad_result_access if empty.
+  /// Returns a view of the item, which is valid only as long as this object, so store the object in a
+  /// variable first. Throws `bad_result_access` if the item is empty.
   const reader* operator->() const& { return &**this; }
   const reader& operator*() const& {
-    if (!*this) throw bad_result_access("read an item past the end of a stream; check the item first");
+    if (!*this) throw bad_result_access("cannot read an item past the end of a stream; check the item first");
     return item_;
   }
   const reader* operator->() const&& = delete;
@@ -71,43 +74,44 @@ class [[nodiscard]] stream_item {
 
 namespace internal {
 
-/// Of either end of a stream, for threads outside of actors.
+/// Blocks until a stream reader or writer is ready. Throws `call_failed` if the current thread must not
+/// block.
 template <class Stream>
-void block_until_ready(Stream& which) {
-  refuse_to_block(*which.port(), "co_await it");
+void block_until_ready(Stream& stream) {
+  require_blocking_allowed(*stream.router_channel(), "use co_await instead of wait()");
   const auto ready = std::make_shared<std::promise<void>>();
-  auto told = ready->get_future();
-  which.when_ready([ready] { ready->set_value(); });
-  runtime::block_on(std::move(told));
+  auto future = ready->get_future();
+  stream.when_ready([ready] { ready->set_value(); });
+  runtime::block_on(std::move(future));
 }
 
-/// Waits until a reader of a stream has a message, or knows that there are no more.
+/// Suspends a coroutine until the stream has a message to read or has ended.
 template <class Reader>
-class message_awaiter : public seldom_resumable {
+class message_awaiter : public lazy_resumable {
  public:
-  explicit message_awaiter(std::shared_ptr<Reader> of) : stream_(std::move(of)) {}
+  explicit message_awaiter(std::shared_ptr<Reader> stream) : stream_(std::move(stream)) {}
 
   bool await_ready() {
     if (stream_->is_awaited) throw_concurrent_use();
     message_ = stream_->take();
-    return message_ != nullptr || stream_->is_over();
+    return message_ != nullptr || stream_->is_finished();
   }
   void await_suspend(std::coroutine_handle<> handler) {
-    const auto& home = runtime::run_queue::require_current("co_await on a stream");
+    const auto& queue = runtime::run_queue::require_current("co_await on a stream");
     wait_.begin(stream_->is_awaited);
-    stream_->when_ready([home, resume = suspend(handler)] { home->post(resume); });
+    stream_->when_ready([queue, resume = suspend(handler)] { queue->post(resume); });
   }
-  /// For event loops of others: runs `ready` once `await_resume` has something to give, at once or on the
-  /// node's event loop.
-  void when_ready(std::function<void()> ready) { stream_->when_ready(std::move(ready)); }
+  /// For integration with other event loops. Runs `callback` once `await_resume` can return, either
+  /// immediately or on the node's event loop.
+  void when_ready(std::function<void()> callback) { stream_->when_ready(std::move(callback)); }
 
  protected:
-  /// For `wait`, by which threads outside of actors wait.
+  /// Blocks the thread until `await_resume` can return. Implements `wait()`.
   void block() {
     if (!await_ready()) block_until_ready(*stream_);
   }
-  /// Null at the end.
-  wire::message_ptr message() {
+  /// Returns the next message, or null at the end of the stream.
+  wire::message_ptr take_message() {
     wait_.end();
     return message_ ? std::move(message_) : stream_->take();
   }
@@ -119,95 +123,101 @@ class message_awaiter : public seldom_resumable {
   exclusive_wait wait_;
 };
 
-/// The next item of a stream, for whoever waits for it.
+/// The awaitable returned by `stream_response::next`.
 template <class Item>
-class [[nodiscard("the next item is waited for by co_await or wait()")]] next_item
+class [[nodiscard("use co_await or wait() to receive the next item")]] item_awaiter
     : public message_awaiter<router::incoming_stream> {
  public:
   using message_awaiter::message_awaiter;
 
-  /// Blocks until it is there; in an actor's turn and on the event loop it throws, as the stream would stop.
+  /// Blocks until the next item arrives. Throws `call_failed` if called from a handler or on the event loop.
   stream_item<Item> wait()&& {
     block();
     return await_resume();
   }
   stream_item<Item> await_resume() {
-    if (auto next = message()) return stream_item<Item>(std::move(next));
-    if (const auto* const problem = stream_->problem()) throw call_failed(*problem);
+    if (auto received = take_message()) return stream_item<Item>(std::move(received));
+    if (const auto* const failure = stream_->failure()) throw call_failed(*failure);
     return {};
   }
 };
 
-/// Turns where this was made: of its actor, or of the event loop when that was outside of actors.
-class turns_here {
+/// Runs functions on the actor that created this object, or on the event loop if it was created outside an
+/// actor.
+class callback_executor {
  public:
-  void post(router::channel& port, std::function<void()> run) const {
-    if (home_) return home_->post(std::move(run));
-    port.after(duration{0}, nullptr, std::move(run));
+  void post(router::channel& channel, std::function<void()> callback) const {
+    if (queue_) return queue_->post(std::move(callback));
+    channel.run_after(duration{0}, nullptr, std::move(callback));
   }
 
  private:
-  std::shared_ptr<runtime::run_queue> home_ = runtime::run_queue::current();
+  std::shared_ptr<runtime::run_queue> queue_ = runtime::run_queue::current();
 };
 
-/// So many items of a stream may be handled in one of them.
-inline constexpr int items_a_turn = 100;
+/// The maximum number of items that a callback-driven stream processes before it yields to other work.
+inline constexpr int max_items_per_turn = 100;
 
-/// In a `catch` block: the error that ends a stream because the caller's `callback` ("the reader") threw.
-inline call_error thrown_by(const char* callback) {
-  call_error problem;
-  problem.code = code::internal;
-  problem.message = std::string(callback) + " " + threw();
-  return problem;
+/// Converts the current exception into the error that ends a stream. `callback` names the user's function
+/// that threw it.
+/// REQUIRES: called from a `catch` block.
+inline call_error callback_error(const char* callback) {
+  call_error failure;
+  failure.code = code::internal;
+  failure.message = std::string(callback) + " " + describe_current_exception();
+  return failure;
 }
 
-/// Hands the items of a stream to a function, some at a time, so that others have their turns between.
-template <class Response, class Each, class Ended>
-class item_pump : public std::enable_shared_from_this<item_pump<Response, Each, Ended>> {
+/// Implements `stream_response::for_each`. It delivers items in batches, so that other work can run in
+/// between.
+template <class Response, class OnItem, class OnEnd>
+class item_pump : public std::enable_shared_from_this<item_pump<Response, OnItem, OnEnd>> {
  public:
-  item_pump(Response from, Each each, Ended ended)
-      : from_(std::move(from)), each_(std::move(each)), ended_(std::move(ended)) {}
+  item_pump(Response stream, OnItem on_item, OnEnd on_end)
+      : response_(std::move(stream)), on_item_(std::move(on_item)), on_end_(std::move(on_end)) {}
 
   void run_later() {
-    turns_.post(*from_.items_->port(), [self = this->shared_from_this()] { self->run(); });
+    executor_.post(*response_.items_->router_channel(), [self = this->shared_from_this()] { self->run(); });
   }
 
  private:
   void run() {
-    auto& items = *from_.items_;
-    for (int i = 0; i < items_a_turn; ++i) {
+    auto& items = *response_.items_;
+    for (int i = 0; i < max_items_per_turn; ++i) {
       auto message = items.take();
       if (!message) {
-        if (items.is_over()) return ended_(items.problem());
+        if (items.is_finished()) return on_end_(items.failure());
         return items.when_ready([self = this->shared_from_this()] { self->run_later(); });
       }
       try {
         const typename Response::item item(std::move(message));
-        each_(*item);
-      } catch (const call_failed& broke) {
-        return ended_(&broke.error());
+        on_item_(*item);
+      } catch (const call_failed& failed) {
+        return on_end_(&failed.error());
       } catch (...) {
-        const auto problem = thrown_by("the reader");
-        return ended_(&problem);
+        const auto failure = callback_error("the for_each() callback");
+        return on_end_(&failure);
       }
     }
     run_later();
   }
 
-  Response from_;
-  Each each_;
-  Ended ended_;
-  turns_here turns_;
+  Response response_;
+  OnItem on_item_;
+  OnEnd on_end_;
+  callback_executor executor_;
 };
 
 }  // namespace internal
 
+/// The response of a server-streaming call. Move-only and not thread-safe.
 template <class Results, class Item>
 class [[nodiscard]] stream_response : public response<Results> {
  public:
   using item = stream_item<Item>;
 
-  explicit stream_response(const router::call_ptr& call) : response<Results>(call), items_(call->items) {}
+  explicit stream_response(const router::call_ptr& call)
+      : response<Results>(call), items_(call->response_stream) {}
   stream_response(stream_response&&) noexcept = default;
   stream_response& operator=(stream_response&& other) noexcept {
     std::swap(items_, other.items_);
@@ -215,29 +225,31 @@ class [[nodiscard]] stream_response : public response<Results> {
     return *this;
   }
   ~stream_response() {
-    if (items_) items_->leave();
+    if (items_) items_->cancel();
   }
 
-  /// `co_await events.next()` in a handler, `events.next().wait()` outside of actors. One at a time. None:
-  /// the stream has ended. Where it broke, or never began, call_failed is thrown. Throws std::logic_error if
-  /// another task waits for an item, or if this object was moved from.
+  /// Reads the next item: use `co_await events.next()` in a handler and `events.next().wait()` elsewhere.
+  /// Yields an empty item at the end of the stream, and throws `call_failed` if the stream broke or never
+  /// started. Throws `std::logic_error` if another task is already waiting for an item, or if this object was
+  /// moved from.
   auto next() {
     require_stream();
-    return internal::next_item<Item>(items_);
+    return internal::item_awaiter<Item>(items_);
   }
 
-  /// Without waiting: `each` gets the items as they come, in turns of the calling actor, or on the event
-  /// loop's thread (where it must not block) when called from outside of actors. `ended` gets a null at the
-  /// stream's end, else why there are no more: it broke, or `each` threw.
-  template <std::invocable<const typename item::reader&> Each, std::invocable<const call_error*> Ended>
-  void for_each(Each each, Ended ended) && {
+  /// Consumes the stream asynchronously, calling `on_item` for each item and then `on_end` once. `on_end`
+  /// receives null at a normal end, or the error if the stream broke or `on_item` threw. If `for_each` is
+  /// called from a handler, the callbacks run on the same actor. Otherwise they run on the event loop thread
+  /// and must not block.
+  template <std::invocable<const typename item::reader&> OnItem, std::invocable<const call_error*> OnEnd>
+  void for_each(OnItem on_item, OnEnd on_end) && {
     require_stream();
-    using pump = internal::item_pump<stream_response, Each, Ended>;
-    std::make_shared<pump>(std::move(*this), std::move(each), std::move(ended))->run_later();
+    using pump = internal::item_pump<stream_response, OnItem, OnEnd>;
+    std::make_shared<pump>(std::move(*this), std::move(on_item), std::move(on_end))->run_later();
   }
 
  private:
-  template <class Response, class Each, class Ended>
+  template <class Response, class OnItem, class OnEnd>
   friend class internal::item_pump;
 
   void require_stream() const {

@@ -1,15 +1,21 @@
-// `task<T>`: a coroutine that runs inside one actor's turns.
+// `task<T>` is the coroutine type of handlers and of the functions that they await.
 //
-// It starts when it is awaited (or when the host starts a handler), runs on its actor's thread, and hands
-// its result or its exception to whoever awaits it. Destroying a task destroys its frame, and with it the
-// tasks that it was awaiting: when an actor dies, nothing of its handlers is left.
+//   troupe::task<std::int64_t> price_of(troupe::context& ctx, std::string item) {
+//     const auto reply = co_await prices_.get(ctx, item);
+//     co_return reply.value().getCents();
+//   }
+//
+// A task is lazy: it starts when it is awaited, runs on the awaiting actor, and passes its result or
+// exception to the awaiter. Destroying a task destroys its coroutine frame and all tasks that it is awaiting,
+// so no handler outlives its actor.
 #pragma once
 
 #include <exception>
 #include <optional>
 #include <utility>
 
-// clang 14 ships libstdc++'s <coroutine> but does not announce the feature under C++20's name.
+// clang 14 supports coroutines but does not define the C++20 feature-test macro that libstdc++'s <coroutine>
+// checks.
 #if defined(__clang__) && !defined(__cpp_impl_coroutine)
 #define __cpp_impl_coroutine 201902L
 #endif
@@ -18,8 +24,9 @@
 
 #include <troupe/detail/wire/pool_allocator.hpp>
 
-// A handler without co_return or co_await is an ordinary function that returns no task, which is undefined
-// behaviour. Compilers only warn about it by default. This applies to the rest of the including file.
+// Make a missing return a compile error. A handler without `co_return` or `co_await` is not a coroutine and
+// never returns its task, which is undefined behavior that compilers only warn about. The pragma also applies
+// to the rest of any file that includes this header.
 #pragma GCC diagnostic error "-Wreturn-type"
 
 namespace troupe {
@@ -29,32 +36,33 @@ class [[nodiscard]] task;
 
 namespace internal {
 
-class task_promise_base : public wire::recycled {
+class task_promise_base : public wire::pool_allocated {
  public:
   std::suspend_always initial_suspend() noexcept { return {}; }
 
   auto final_suspend() noexcept {
-    struct hand_over {
+    struct final_awaiter {
       bool await_ready() noexcept { return false; }
       std::coroutine_handle<> await_suspend(std::coroutine_handle<>) noexcept {
-        if (self.ended_ != nullptr) self.ended_(self.ended_argument_);
+        if (self.on_done_ != nullptr) self.on_done_(self.on_done_argument_);
         return self.continuation_ ? self.continuation_ : std::noop_coroutine();
       }
       void await_resume() noexcept {}
       task_promise_base& self;
     };
-    return hand_over{*this};
+    return final_awaiter{*this};
   }
 
   void unhandled_exception() noexcept { failure_ = std::current_exception(); }
-  void continue_with(std::coroutine_handle<> next) { continuation_ = next; }
-  /// `ended` is told once the body has run to its end. It must not destroy the task.
-  void when_ended(void (*ended)(void*), void* argument) {
-    ended_ = ended;
-    ended_argument_ = argument;
+  void set_continuation(std::coroutine_handle<> continuation) { continuation_ = continuation; }
+  /// Arranges for `on_done(argument)` to be called when the coroutine finishes. `on_done` must not destroy
+  /// the task.
+  void set_on_done(void (*on_done)(void*), void* argument) {
+    on_done_ = on_done;
+    on_done_argument_ = argument;
   }
   std::exception_ptr failure() const { return failure_; }
-  /// Returns false if the task had been started before.
+  /// Marks the task as started. Returns false if it had already been started.
   bool mark_started() { return !std::exchange(started_, true); }
 
  protected:
@@ -64,8 +72,8 @@ class task_promise_base : public wire::recycled {
 
  private:
   std::coroutine_handle<> continuation_;
-  void (*ended_)(void*) = nullptr;
-  void* ended_argument_ = nullptr;
+  void (*on_done_)(void*) = nullptr;
+  void* on_done_argument_ = nullptr;
   std::exception_ptr failure_;
   bool started_ = false;
 };
@@ -98,6 +106,7 @@ class task_promise<void> final : public task_promise_base {
 
 }  // namespace internal
 
+/// A move-only coroutine that produces a `T`. It can be awaited once.
 template <class T>
 class [[nodiscard]] task {
  public:
@@ -114,16 +123,17 @@ class [[nodiscard]] task {
     if (frame_) frame_.destroy();
   }
 
-  /// Throws std::logic_error if the task is empty, was moved from, or was started before.
+  /// Runs the task and yields its result. Throws `std::logic_error` if the task is empty, was moved from, or
+  /// was already started.
   auto operator co_await() && {
     struct awaiter {
       bool await_ready() const noexcept { return false; }
-      /// Not by handing over to it: unoptimised, g++ would leave something on the stack for each that ends at
-      /// once, and a loop of them would use it up.
+      /// Calls `resume` instead of using symmetric transfer. Without optimization, g++ does not make the
+      /// transfer a tail call, so a loop over tasks that complete synchronously would overflow the stack.
       bool await_suspend(std::coroutine_handle<> caller) noexcept {
         frame.resume();
         if (frame.done()) return false;
-        frame.promise().continue_with(caller);
+        frame.promise().set_continuation(caller);
         return true;
       }
       T await_resume() { return frame.promise().take(); }
@@ -133,13 +143,16 @@ class [[nodiscard]] task {
     return awaiter{frame_};
   }
 
-  // For the host of handlers: nobody awaits a handler. Throws as `co_await` does.
-  void start(void (*ended)(void*) = nullptr, void* argument = nullptr) {
+  // Starts the task without awaiting it, which is how the framework runs handlers. `on_done(argument)` is
+  // called when the task finishes. Throws as `co_await` does.
+  void start(void (*on_done)(void*) = nullptr, void* argument = nullptr) {
     claim();
-    frame_.promise().when_ended(ended, argument);
+    frame_.promise().set_on_done(on_done, argument);
     frame_.resume();
   }
+  /// Returns true if the task has finished or is empty.
   bool done() const { return !frame_ || frame_.done(); }
+  /// Returns the exception that ended the task, or null if there was none.
   std::exception_ptr failure() const { return frame_ ? frame_.promise().failure() : nullptr; }
 
  private:

@@ -1,13 +1,15 @@
-// Troupe's public API. An application includes only this header:
+// Troupe's public API. An application needs to include only this header:
 //
 //   #include <troupe/troupe.hpp>
 //
-// The headers in this folder and the generated code are public; from 1.0 on they change incompatibly only
+// Start with node/node.hpp to run a node, service.hpp to implement a service, and client.hpp to call one.
+//
+// The headers in this directory and the generated code are public; from 1.0 on, they change incompatibly only
 // with a major version. The headers in detail/ exist because templates need them, and may change in any
 // release.
 #pragma once
 
-// Values: results and errors, durations, identities and addresses, hashes of keys.
+// Basic types: results and errors, time, ids, addresses and hashing.
 #include <troupe/base/endpoint.hpp>
 #include <troupe/base/hash.hpp>
 #include <troupe/base/ids.hpp>
@@ -16,14 +18,14 @@
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
 
-// Calls: stubs, what a call failed of, several at once.
+// Clients: stubs, call errors and concurrent calls.
 #include <troupe/affinity.hpp>
 #include <troupe/client.hpp>
 #include <troupe/router/call_error.hpp>
 #include <troupe/when_all.hpp>
 #include <troupe/when_quorum.hpp>
 
-// Services: tasks, the context of a request, how a service is hosted.
+// Services: tasks, the request context, streams, interceptors and hosting options.
 #include <troupe/application_error.hpp>
 #include <troupe/async_mutex.hpp>
 #include <troupe/context.hpp>
@@ -37,7 +39,7 @@
 #include <troupe/task.hpp>
 #include <troupe/upload.hpp>
 
-// Virtual actors: one object for each key, its state, and where that is kept.
+// Virtual actors: keys, persistent state, timers and stores.
 #include <troupe/actor_key.hpp>
 #include <troupe/schedule.hpp>
 #include <troupe/state.hpp>
@@ -45,16 +47,16 @@
 #include <troupe/virtual_actors/sharding/options.hpp>
 #include <troupe/virtual_actors/storage/store.hpp>
 
-// Interfaces that are known at run time only: their shape, calls, JSON.
+// Reflection: run-time schemas, dynamic calls and JSON conversion.
 #include <troupe/reflection/dynamic_client.hpp>
 #include <troupe/reflection/interface_view.hpp>
 #include <troupe/reflection/json.hpp>
 
-// Choosing replicas: policies of one's own, and why one was chosen.
+// Load balancing: custom policies and explanations of their decisions.
 #include <troupe/balancing/explanation.hpp>
 #include <troupe/balancing/policy.hpp>
 
-// The node.
+// The node and its configuration.
 #include <troupe/config/options.hpp>
 #include <troupe/config/program_options.hpp>
 #include <troupe/node/node.hpp>

@@ -1,5 +1,16 @@
-// The base of a service that says $Troupe.virtualActor: one object for each key, somewhere in the cluster,
-// made at its first call. framework/docs/virtual-actors.md tells when to use one.
+// Virtual actors, as in Orleans. A service annotated with `$Troupe.virtualActor` has one object per key,
+// which is activated on some node by its first call and deactivated when it is idle.
+//
+//   class account final : public bank::AccountService {
+//    public:
+//     using State = bank::AccountState;
+//     account(const troupe::actor_key&, troupe::state<State> state) : state_(state) {}
+//     ...
+//   };
+//
+//   node.host_virtual<account>(troupe::open_store("bank.db"));
+//
+// See framework/docs/guides/virtual-actors.md.
 #pragma once
 
 #include <cstddef>
@@ -20,64 +31,84 @@ namespace virtual_actors {
 class activation;
 }
 
-/// Here a turn is a whole handler or hook, with all that it awaits: no other one of the same key comes
-/// between. So a call that comes back to its own key waits until its deadline. The object may go whenever no
-/// turn is under way: nothing else, such as a continuation by `then`, may refer to it.
+/// The base class of generated virtual actor services. Virtual actors are not reentrant: a handler or hook
+/// runs to completion, including everything that it awaits, before the next one for the same key starts. Such
+/// a run is called a turn. A call that cycles back to its own key therefore waits until its deadline.
+///
+/// The object may be destroyed between any two turns, so nothing that outlives a turn, such as a `call::then`
+/// callback, may refer to it.
 class virtual_actor : public service {
  public:
-  /// Before its first call, which fails with what this throws.
+  /// Runs after the actor is constructed and before it handles its first call. If it throws, that call fails
+  /// with the exception.
   virtual task<> on_activate() { co_return; }
-  /// It is idle, or moves; it may save. Not where its node dies, or it has lost its key: do not count on it.
+  /// Runs before the actor is deactivated because it is idle or is moving to another node. It may save state.
+  /// It does not run if the node dies or loses ownership of the key, so do not rely on it.
   virtual task<> on_deactivate() { co_return; }
+  /// Runs when a timer set with `set_timer` fires.
   virtual task<> on_timer(const std::string& /*name*/) { co_return; }
-  /// At least once: again where it throws, or its node dies before it has ended.
+  /// Runs when a reminder fires. Delivery is at least once: it runs again if it throws or if the node dies
+  /// before it finishes.
   virtual task<> on_reminder(const std::string& /*name*/) { co_return; }
 
  protected:
-  // In a turn, else application_error is thrown. Each replaces the one of its name.
+  // These functions throw `application_error` if called outside the actor's handlers and hooks. Setting a
+  // timer or reminder replaces an existing one with the same name.
 
-  /// Ends with this object, and does not keep it from being idle.
-  void set_timer(std::string_view name, const schedule& when) { home().set_timer(name, when); }
-  void cancel_timer(std::string_view name) { home().set_timer(name, std::nullopt); }
-  /// Outlives this object and its node: the key's owner fires it, by its wall clock. Committed with the
-  /// turn's next save, or else at its end, unless it throws. Only of an actor with a state. In
-  /// `on_activate` it replaces none, which would be put off again and again.
-  void set_reminder(std::string_view name, const schedule& when) { home().set_reminder(name, when); }
-  void cancel_reminder(std::string_view name) { home().set_reminder(name, std::nullopt); }
+  /// Sets an in-memory timer. The timer does not prevent an idle actor from being deactivated, and is lost
+  /// when that happens.
+  void set_timer(std::string_view name, const schedule& timing) {
+    require_activation().set_timer(name, timing);
+  }
+  void cancel_timer(std::string_view name) { require_activation().set_timer(name, std::nullopt); }
+  /// Sets a persistent reminder, which survives deactivation and node failures. The node that owns the actor
+  /// fires it according to that node's wall clock. The reminder is stored with the next `state::save`, or
+  /// when the current handler finishes without throwing. Throws `application_error` if the actor has no
+  /// `State`.
+  ///
+  /// If called from `on_activate`, leaves an existing reminder unchanged, because each activation would
+  /// otherwise postpone it.
+  void set_reminder(std::string_view name, const schedule& timing) {
+    require_activation().set_reminder(name, timing);
+  }
+  void cancel_reminder(std::string_view name) { require_activation().set_reminder(name, std::nullopt); }
 
  private:
-  friend class virtual_actors::activation;  // sets `home_` after the constructor
+  friend class virtual_actors::activation;  // sets `activation_` after construction
 
-  activation_context& home() const {
-    if (home_ != nullptr) return *home_;
+  activation_context& require_activation() const {
+    if (activation_ != nullptr) return *activation_;
     throw application_error(code::failed_precondition,
-                            "a constructor cannot set timers or reminders: do it in on_activate()");
+                            "cannot set timers or reminders in a constructor; set them in on_activate()");
   }
 
-  activation_context* home_ = nullptr;
+  activation_context* activation_ = nullptr;
 };
 
-/// A class of virtual actors, for what hosts them.
+/// A type-erased factory for one class of virtual actors. Used by `node::host_virtual`.
 struct actor_class {
   std::function<std::unique_ptr<virtual_actor>(const actor_key&, activation_context&)> make;
   std::optional<capnp::StructSchema> state;
   std::size_t object_bytes = 0;
 
-  /// As node::host_virtual has it.
+  /// Creates the factory for `Actor`. See `node::host_virtual` for the constructor's signature.
   template <class Actor, class... Arguments>
   static actor_class of(Arguments... arguments) {
-    static_assert(std::is_base_of_v<virtual_actor, Actor>, "its interface must say $Troupe.virtualActor");
+    static_assert(std::is_base_of_v<virtual_actor, Actor>,
+                  "host_virtual() requires an interface annotated with $Troupe.virtualActor");
     if constexpr (requires { typename Actor::State; }) {
-      return {[... each = std::move(arguments)](const actor_key& key, activation_context& home) {
-                return std::make_unique<Actor>(key, troupe::state<typename Actor::State>(home), each...);
+      return {[... captured = std::move(arguments)](const actor_key& key, activation_context& activation) {
+                return std::make_unique<Actor>(key, troupe::state<typename Actor::State>(activation),
+                                               captured...);
               },
               capnp::Schema::from<typename Actor::State>(), sizeof(Actor)};
     } else {
-      static_assert(std::is_constructible_v<Actor, const actor_key&, const Arguments&...>,
-                    "it is made of its troupe::actor_key and the arguments; for a troupe::state<Struct> "
-                    "between them it needs a public `using State = Struct;`");
-      return {[... each = std::move(arguments)](const actor_key& key, activation_context&) {
-                return std::make_unique<Actor>(key, each...);
+      static_assert(
+          std::is_constructible_v<Actor, const actor_key&, const Arguments&...>,
+          "the actor must be constructible from a troupe::actor_key followed by the given arguments; to also "
+          "receive a troupe::state<Struct> after the key, declare a public `using State = Struct;`");
+      return {[... captured = std::move(arguments)](const actor_key& key, activation_context&) {
+                return std::make_unique<Actor>(key, captured...);
               },
               std::nullopt, sizeof(Actor)};
     }

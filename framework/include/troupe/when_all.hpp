@@ -1,13 +1,13 @@
-// Several calls at once: a handler that asks many goes on when all of them have answered.
+// Fan-out: sends several calls concurrently and resumes the handler when all of them have completed.
 //
-//   std::vector<troupe::call<Shard::QueryResults>> asked;
-//   for (auto& shard : shards) asked.push_back(shard.query(ctx, words));
-//   for (auto& answer : co_await when_all(std::move(asked))) ...      // in the order of `asked`
+//   std::vector<troupe::call<Shard::QueryResults>> calls;
+//   for (auto& shard : shards) calls.push_back(shard.query(ctx, words));
+//   for (auto& reply : co_await when_all(std::move(calls))) ...  // in the order of `calls`
 //
 //   auto [stock, price] = co_await when_all(inventory.stock(ctx, item), prices.price(ctx, item));
 //
-// Every call is made before the first is waited for, and each has its own answer or its own problem: one
-// that fails does not end the others. It takes as long as the slowest; `timeout` bounds that.
+// Each call succeeds or fails on its own, and a failure does not cancel the others. The wait lasts as long as
+// the slowest call; bound it with `call::timeout`.
 #pragma once
 
 #include <cstddef>
@@ -24,37 +24,40 @@ namespace troupe {
 
 namespace internal {
 
-/// What the handler is resumed with once every answer is there.
-template <class Answers>
-struct gathering {
-  Answers answers;
-  std::size_t missing = 0;
+/// The responses collected so far, and the number still outstanding.
+template <class Slots>
+struct gather_state {
+  Slots responses;
+  std::size_t outstanding = 0;
 };
 
-template <class Answers>
-using gathering_ptr = std::shared_ptr<await_state<gathering<Answers>>>;
+template <class Slots>
+using gather_state_ptr = std::shared_ptr<await_state<gather_state<Slots>>>;
 
-/// Puts an answer into its slot; the last one resumes the handler. REQUIRES: the handler waits.
-template <class Answers, class Answer>
-void arrived(await_state<gathering<Answers>>& cell, std::optional<Answer>& slot, Answer answer) {
-  slot.emplace(std::move(answer));
-  if (--cell.value.missing == 0) cell.resume();
+/// Stores `reply` in `slot`, and resumes the handler if no other response is outstanding.
+/// REQUIRES: the handler has not been destroyed.
+template <class Slots, class Response>
+void store_response(await_state<gather_state<Slots>>& state, std::optional<Response>& slot, Response reply) {
+  slot.emplace(std::move(reply));
+  if (--state.value.outstanding == 0) state.resume();
 }
 
-/// `Start` makes every call: it gets the cell that the answers go to.
-template <class Answers, class Start>
-class gathering_awaiter : public resumable<gathering<Answers>> {
+/// The common part of the `when_all` awaiters. `Start` is a callable that sends all calls; its argument is
+/// the shared state that collects their responses.
+template <class Slots, class Start>
+class gather_awaiter : public resumable<gather_state<Slots>> {
  public:
-  gathering_awaiter(Answers empty, std::size_t count, Start start)
-      : resumable<gathering<Answers>>({std::move(empty), count}), start_(std::move(start)) {}
+  gather_awaiter(Slots empty_slots, std::size_t count, Start start)
+      : resumable<gather_state<Slots>>({std::move(empty_slots), count}), start_(std::move(start)) {}
 
-  bool await_ready() const noexcept { return this->cell_->value.missing == 0; }
+  bool await_ready() const noexcept { return this->await_state_->value.outstanding == 0; }
   bool await_suspend(std::coroutine_handle<> handler) {
-    const auto keep = this->cell_;
-    start_(keep);
-    // Only now: a call may be answered while it is made, and the last one must not resume us from in here.
-    if (keep->value.missing == 0) return false;
-    keep->suspend(handler);
+    const auto state = this->await_state_;
+    start_(state);
+    // Mark the handler as suspended only after all calls were sent. Otherwise, a call that completes
+    // synchronously could resume the handler from inside this function.
+    if (state->value.outstanding == 0) return false;
+    state->suspend(handler);
     return true;
   }
 
@@ -64,54 +67,56 @@ class gathering_awaiter : public resumable<gathering<Answers>> {
 
 }  // namespace internal
 
-/// The answers, in the order of `calls`. Only in a handler.
+/// Returns an awaitable that sends all `calls` and yields a vector of their responses, in the same order.
+/// REQUIRES: awaited in a handler.
 template <class Results, class Response>
 auto when_all(std::vector<call<Results, Response>> calls) {
   using slots = std::vector<std::optional<Response>>;
   const auto count = calls.size();
-  auto start = [calls = std::move(calls)](const internal::gathering_ptr<slots>& cell) mutable {
+  auto start = [calls = std::move(calls)](const internal::gather_state_ptr<slots>& state) mutable {
     for (std::size_t i = 0; i < calls.size(); ++i)
-      std::move(calls[i]).then([cell, i](Response answer) {
-        if (cell->is_awaited()) internal::arrived(*cell, cell->value.answers[i], std::move(answer));
+      std::move(calls[i]).then([state, i](Response reply) {
+        if (state->is_awaited())
+          internal::store_response(*state, state->value.responses[i], std::move(reply));
       });
   };
-  using base = internal::gathering_awaiter<slots, decltype(start)>;
+  using base = internal::gather_awaiter<slots, decltype(start)>;
   struct awaiter : base {
     using base::base;
     std::vector<Response> await_resume() {
-      std::vector<Response> all;
-      auto& filled = this->cell_->value.answers;
-      all.reserve(filled.size());
-      for (auto& slot : filled) all.push_back(std::move(*slot));
-      return all;
+      std::vector<Response> replies;
+      auto& filled = this->await_state_->value.responses;
+      replies.reserve(filled.size());
+      for (auto& slot : filled) replies.push_back(std::move(*slot));
+      return replies;
     }
   };
   return awaiter(slots(count), count, std::move(start));
 }
 
-/// The same for calls of different kinds: a tuple of their answers.
+/// An overload for calls of different types. The awaitable yields a tuple of their responses.
 template <class... Results, class... Responses>
 auto when_all(call<Results, Responses>... calls) {
   using slots = std::tuple<std::optional<Responses>...>;
   auto start =
-      [calls = std::make_tuple(std::move(calls)...)](const internal::gathering_ptr<slots>& cell) mutable {
-        const auto one = [&]<std::size_t I>(std::integral_constant<std::size_t, I>) {
-          std::move(std::get<I>(calls)).then([cell](auto answer) {
-            if (cell->is_awaited())
-              internal::arrived(*cell, std::get<I>(cell->value.answers), std::move(answer));
+      [calls = std::make_tuple(std::move(calls)...)](const internal::gather_state_ptr<slots>& state) mutable {
+        const auto start_call = [&]<std::size_t I>(std::integral_constant<std::size_t, I>) {
+          std::move(std::get<I>(calls)).then([state](auto reply) {
+            if (state->is_awaited())
+              internal::store_response(*state, std::get<I>(state->value.responses), std::move(reply));
           });
         };
         [&]<std::size_t... I>(std::index_sequence<I...>) {
-          (one(std::integral_constant<std::size_t, I>{}), ...);
+          (start_call(std::integral_constant<std::size_t, I>{}), ...);
         }
         (std::index_sequence_for<Results...>{});
       };
-  using base = internal::gathering_awaiter<slots, decltype(start)>;
+  using base = internal::gather_awaiter<slots, decltype(start)>;
   struct awaiter : base {
     using base::base;
     std::tuple<Responses...> await_resume() {
       return std::apply([](auto&... slot) { return std::tuple<Responses...>(std::move(*slot)...); },
-                        this->cell_->value.answers);
+                        this->await_state_->value.responses);
     }
   };
   return awaiter(slots(), sizeof...(Results), std::move(start));

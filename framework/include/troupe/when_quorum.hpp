@@ -1,10 +1,11 @@
-// As many answers of several calls as are needed: two of three replicas, the first of five.
+// Quorum fan-out: sends several calls concurrently and waits until enough of them have succeeded, such as two
+// of three replicas or the first of five.
 //
-//   for (auto& answer : co_await when_quorum(2, std::move(asked)))      // in the order of `asked`
-//     if (answer && *answer) ...
+//   for (auto& reply : co_await when_quorum(2, std::move(calls)))  // in the order of `calls`
+//     if (reply && *reply) ...                                     // completed, and succeeded
 //
-// The handler goes on once so many calls have succeeded, or so many have failed that the others are too few.
-// Those others are withdrawn then: nothing is there in their place.
+// The handler resumes as soon as the quorum is reached or has become unreachable. The calls still in flight
+// are then cancelled.
 #pragma once
 
 #include <algorithm>
@@ -22,63 +23,70 @@ namespace internal {
 
 template <class Response>
 struct quorum {
-  std::size_t missing;  // answers, until there are enough
-  std::size_t spare;    // calls that may fail
+  std::size_t successes_needed;
+  std::size_t failures_allowed;
   bool is_decided;
-  std::vector<std::optional<Response>> answers;
-  std::vector<pending_call> made;
+  std::vector<std::optional<Response>> responses;
+  std::vector<pending_call> pending;
 
-  void take(std::size_t which, Response answer) {
-    if (!answer && spare == 0)
+  void record(std::size_t index, Response reply) {
+    if (!reply && failures_allowed == 0)
       is_decided = true;
     else
-      --(answer ? missing : spare);
-    answers[which].emplace(std::move(answer));
-    is_decided = is_decided || missing == 0;
+      --(reply ? successes_needed : failures_allowed);
+    responses[index].emplace(std::move(reply));
+    is_decided = is_decided || successes_needed == 0;
   }
 };
 
 }  // namespace internal
 
-/// Only in a handler. More than there are calls means all of them.
+/// Returns an awaitable that sends all `calls` and waits until `required` of them have succeeded, or until
+/// that has become impossible. It yields one optional response per call, in the same order; an entry is empty
+/// if its call had not completed by then. If `required` exceeds the number of calls, all of them must
+/// succeed.
+/// REQUIRES: awaited in a handler.
 template <class Results, class Response>
-auto when_quorum(std::size_t enough, std::vector<call<Results, Response>> calls) {
+auto when_quorum(std::size_t required, std::vector<call<Results, Response>> calls) {
   using quorum = internal::quorum<Response>;
   class awaiter : public internal::resumable<quorum> {
    public:
-    awaiter(std::size_t enough, std::vector<call<Results, Response>> calls)
-        : internal::resumable<quorum>(
-              {enough, calls.size() - enough, enough == 0, decltype(quorum::answers)(calls.size()), {}}),
+    awaiter(std::size_t required, std::vector<call<Results, Response>> calls)
+        : internal::resumable<quorum>({required,
+                                       calls.size() - required,
+                                       required == 0,
+                                       decltype(quorum::responses)(calls.size()),
+                                       {}}),
           calls_(std::move(calls)) {}
 
-    bool await_ready() const noexcept { return this->cell_->value.is_decided; }
+    bool await_ready() const noexcept { return this->await_state_->value.is_decided; }
     bool await_suspend(std::coroutine_handle<> handler) {
-      const auto cell = this->cell_;
-      auto& all = cell->value;
-      all.made.reserve(calls_.size());
-      for (std::size_t i = 0; i < calls_.size() && !all.is_decided; ++i) {
-        all.made.push_back(std::move(calls_[i]).start([cell, i](Response answer) {
-          if (!cell->is_awaited() || cell->value.is_decided) return;
-          cell->value.take(i, std::move(answer));
-          if (i < cell->value.made.size()) cell->value.made[i].detach();
-          if (cell->value.is_decided) cell->resume();
+      const auto state = this->await_state_;
+      auto& progress = state->value;
+      progress.pending.reserve(calls_.size());
+      for (std::size_t i = 0; i < calls_.size() && !progress.is_decided; ++i) {
+        progress.pending.push_back(std::move(calls_[i]).start([state, i](Response reply) {
+          if (!state->is_awaited() || state->value.is_decided) return;
+          state->value.record(i, std::move(reply));
+          if (i < state->value.pending.size()) state->value.pending[i].detach();
+          if (state->value.is_decided) state->resume();
         }));
-        // It may have been answered while it was made.
-        if (all.answers[i]) all.made[i].detach();
+        // The call may have completed synchronously.
+        if (progress.responses[i]) progress.pending[i].detach();
       }
-      if (!all.is_decided) cell->suspend(handler);
-      return !all.is_decided;
+      if (!progress.is_decided) state->suspend(handler);
+      return !progress.is_decided;
     }
     std::vector<std::optional<Response>> await_resume() {
-      this->cell_->value.made.clear();
-      return std::move(this->cell_->value.answers);
+      this->await_state_->value.pending.clear();
+      return std::move(this->await_state_->value.responses);
     }
 
    private:
     std::vector<call<Results, Response>> calls_;
   };
-  enough = std::min(enough, calls.size());
-  return awaiter(enough, std::move(calls));
+  required = std::min(required, calls.size());
+  return awaiter(required, std::move(calls));
 }
 
 }  // namespace troupe

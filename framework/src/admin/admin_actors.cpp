@@ -1,4 +1,4 @@
-// What the admin service tells of virtual actors.
+// The methods of the admin service that inspect virtual actors.
 #include <algorithm>
 
 #include <troupe/reflection/json.hpp>
@@ -13,111 +13,117 @@ namespace {
 
 using virtual_actors::activation_manager;
 
-template <class Answer, class Take>
-task<> pass_on(task<Answer> asked, Take take) {
-  take(co_await std::move(asked));
+template <class Result, class Callback>
+task<> deliver_result(task<Result> pending, Callback on_result) {
+  on_result(co_await std::move(pending));
 }
 
-/// Runs `question` on a service's activation manager and returns its result. Throws application_error.
-template <class Answer>
-task<Answer> ask_activation_manager(managed_node& of, capnp::Text::Reader service,
-                                    const std::function<task<Answer>(activation_manager&)>& question) {
-  const auto port = of.find_virtual_actors(wire::view_of(service));
-  if (!port)
+/// Runs `query` on the `activation_manager` that holds the in-memory virtual actors of `service`, and returns
+/// the result. Throws `application_error` if this node does not host `service` as virtual actors.
+template <class Result>
+task<Result> query_activation_manager(managed_node& node, capnp::Text::Reader service,
+                                      const std::function<task<Result>(activation_manager&)>& query) {
+  const auto handle = node.find_virtual_actors(wire::view_of(service));
+  if (!handle)
     throw application_error(
-        code::not_found, "node " + of.shared->name + " has no virtual actors of " + wire::text_of(service));
-  co_return co_await ask<Answer>([&](auto take) {
-    port->post([question, take](activation_manager& there) { there.start(pass_on(question(there), take)); });
+        code::not_found,
+        "node " + node.shared->name + " hosts no virtual actors of service " + wire::text_of(service));
+  co_return co_await await_callback<Result>([&](auto on_result) {
+    handle->post([query, on_result](activation_manager& manager) {
+      manager.start_background_task(deliver_result(query(manager), on_result));
+    });
   });
 }
 
-/// Throws application_error.
-task<virtual_actors::whereabouts> locate_actor(managed_node& of, capnp::Text::Reader service,
-                                               capnp::Text::Reader key) {
-  const std::function question = [interface = of.interface_of(wire::view_of(service)),
-                                  key = wire::text_of(key)](activation_manager& there) {
-    return locate(there, *interface, key);
+/// Finds the actor with the given key. Throws `application_error` if the lookup fails.
+task<virtual_actors::actor_location> locate_actor(managed_node& node, capnp::Text::Reader service,
+                                                  capnp::Text::Reader key) {
+  const std::function query = [interface = node.interface_of(wire::view_of(service)),
+                               key = wire::text_of(key)](activation_manager& manager) {
+    return locate(manager, *interface, key);
   };
-  auto found = co_await ask_activation_manager(of, service, question);
-  if (!found) throw application_error(found.error().code, found.error().message);
-  co_return std::move(*found);
+  auto location = co_await query_activation_manager(node, service, query);
+  if (!location) throw application_error(location.error().code, location.error().message);
+  co_return std::move(*location);
 }
 
-void write_actors(capnp::List<admin::LiveActor>::Builder to,
-                  const std::vector<virtual_actors::activation_stats::entry>& from) {
-  for (capnp::uint i = 0; i < to.size(); ++i) {
-    wire::fill(to[i].initKey(wire::size_of(from[i].key)), from[i].key);
-    to[i].setCalls(from[i].calls);
-    to[i].setBytes(from[i].bytes);
+void write_actors(capnp::List<admin::LiveActor>::Builder list,
+                  const std::vector<virtual_actors::activation_stats::entry>& entries) {
+  for (capnp::uint i = 0; i < list.size(); ++i) {
+    wire::fill(list[i].initKey(wire::size_of(entries[i].key)), entries[i].key);
+    list[i].setCalls(entries[i].calls);
+    list[i].setBytes(entries[i].bytes);
   }
 }
 
 }  // namespace
 
-void admin_service::write_totals(admin::ServiceInfo::Builder of) const {
-  const auto port = of_.find_virtual_actors(wire::view_of(of.getName()));
-  if (!port) return;
-  const auto from = port->counted();
-  auto to = of.initActors();
-  to.setLive(from.live);
-  to.setBytes(from.bytes);
-  to.setShards(from.shards);
-  to.setActivations(from.activations);
-  to.setSaves(from.saves);
-  to.setSaveConflicts(from.save_conflicts);
-  to.setFailedSaves(from.failed_saves);
-  to.setReminders(from.reminders);
-  to.setHandoffs(from.handoffs);
-  to.setRedirected(from.redirected);
-  to.setError(from.trouble);
+void admin_service::write_actor_totals(admin::ServiceInfo::Builder service_info) const {
+  const auto handle = node_.find_virtual_actors(wire::view_of(service_info.getName()));
+  if (!handle) return;
+  const auto totals = handle->counters();
+  auto builder = service_info.initActors();
+  builder.setLive(totals.live);
+  builder.setBytes(totals.bytes);
+  builder.setShards(totals.shards);
+  builder.setActivations(totals.activations);
+  builder.setSaves(totals.saves);
+  builder.setSaveConflicts(totals.save_conflicts);
+  builder.setFailedSaves(totals.failed_saves);
+  builder.setReminders(totals.reminders);
+  builder.setHandoffs(totals.handoffs);
+  builder.setRedirected(totals.redirected);
+  builder.setError(totals.health_problem);
 }
 
 task<> admin_service::actors(context& ctx, ActorsParams::Reader params, ActorsResults::Builder results) {
   audit(ctx, "actors");
-  const std::function question = [interface = of_.interface_of(wire::view_of(params.getService())),
-                                  most = params.getLimit()](activation_manager& there) {
-    return collect_activation_stats(there, *interface, most);
+  const std::function query = [interface = node_.interface_of(wire::view_of(params.getService())),
+                               limit = params.getLimit()](activation_manager& manager) {
+    return collect_activation_stats(manager, *interface, limit);
   };
-  const auto found = co_await ask_activation_manager(of_, params.getService(), question);
-  write_actors(results.initBusiest(static_cast<capnp::uint>(found.busiest.size())), found.busiest);
-  write_actors(results.initLargest(static_cast<capnp::uint>(found.largest.size())), found.largest);
+  const auto stats = co_await query_activation_manager(node_, params.getService(), query);
+  write_actors(results.initBusiest(static_cast<capnp::uint>(stats.busiest.size())), stats.busiest);
+  write_actors(results.initLargest(static_cast<capnp::uint>(stats.largest.size())), stats.largest);
 }
 
 task<> admin_service::locate(context&, LocateParams::Reader params, LocateResults::Builder results) {
-  const auto found = co_await locate_actor(of_, params.getService(), params.getKey());
-  const auto age_of = [](std::uint64_t wall) {
-    return to_micros(runtime::wall_age(std::chrono::microseconds(wall)));
+  const auto location = co_await locate_actor(node_, params.getService(), params.getKey());
+  const auto age_of = [](std::uint64_t wall_micros) {
+    return to_micros(runtime::wall_age(std::chrono::microseconds(wall_micros)));
   };
-  auto to = results.initActor();
-  to.setShard(found.shard);
-  to.setError(of_.find_virtual_actors(wire::view_of(params.getService()))->counted().trouble);
-  to.setOwner(found.owner);
-  to.setPreviousOwner(found.former);
-  to.setSinceMicros(age_of(found.since));
-  to.setLive(found.is_live);
-  to.setBusyMicros(to_micros(found.busy));
-  to.setQueuedCalls(static_cast<std::uint32_t>(found.waiting));
-  to.setVersion(found.version);
-  to.setBytes(found.saved->bytes().size());
-  to.setSavedAgoMicros(age_of(found.saved->get().getSavedAt()));
-  to.setReminders(found.saved->get().getReminders().size());
+  auto builder = results.initActor();
+  builder.setShard(location.shard);
+  builder.setError(node_.find_virtual_actors(wire::view_of(params.getService()))->counters().health_problem);
+  builder.setOwner(location.owner);
+  builder.setPreviousOwner(location.previous_owner);
+  builder.setSinceMicros(age_of(location.owned_since));
+  builder.setLive(location.is_live);
+  builder.setBusyMicros(to_micros(location.turn_elapsed));
+  builder.setQueuedCalls(static_cast<std::uint32_t>(location.queued_calls));
+  builder.setVersion(location.version);
+  builder.setBytes(location.record->bytes().size());
+  builder.setSavedAgoMicros(age_of(location.record->get().getSavedAt()));
+  builder.setReminders(location.record->get().getReminders().size());
 }
 
 task<> admin_service::inspect(context& ctx, InspectParams::Reader params, InspectResults::Builder results) {
   audit(ctx, "inspect");
-  const auto found = co_await locate_actor(of_, params.getService(), params.getKey());
-  if (!found.type || !found.saved->get().hasState())
+  const auto location = co_await locate_actor(node_, params.getService(), params.getKey());
+  if (!location.state_schema || !location.record->get().hasState())
     co_return ctx.fail(code::not_found, wire::text_of(params.getService()) + " '" +
-                                            wire::text_of(params.getKey()) + "' has saved no state");
-  if (const auto fits = found.saved->check_type(*found.type); !fits) co_return ctx.fail(fits.error());
-  // Not on the event loop: a state may have megabytes.
-  const auto text = co_await on_pool(
-      [](const virtual_actors::whereabouts& of) {
-        return reflection::to_json_text(of.saved->get().getState().getAs<capnp::DynamicStruct>(*of.type));
+                                            wire::text_of(params.getKey()) + "' has no saved state");
+  if (const auto type_check = location.record->check_type(*location.state_schema); !type_check)
+    co_return ctx.fail(type_check.error());
+  // The state can be megabytes in size, so convert it on the thread pool instead of the event loop.
+  const auto json = co_await on_pool(
+      [](const virtual_actors::actor_location& actor) {
+        return reflection::to_json_text(
+            actor.record->get().getState().getAs<capnp::DynamicStruct>(*actor.state_schema));
       },
-      found);
-  if (!text) co_return ctx.fail(text.error());
-  results.setJson(*text);
+      location);
+  if (!json) co_return ctx.fail(json.error());
+  results.setJson(*json);
 }
 
 }  // namespace troupe

@@ -1,5 +1,7 @@
-// How the admin service records calls: an observer at the dispatcher copies them, without their secrets, and
-// the handler sends the copies on. Both run on the event loop. No request ever waits for the reader.
+// Traffic recording (`troupe.Admin.record`). A hook that sees every executed request copies sampled calls,
+// with their secret fields removed, into a bounded buffer. The `record` handler streams the copies to the
+// client. Both run on the event loop. If the client reads too slowly, calls are left out of the recording;
+// requests are never delayed.
 #include <algorithm>
 #include <deque>
 #include <memory>
@@ -22,89 +24,97 @@ namespace {
 
 class call_recorder final : public server::request_observer {
  public:
-  using copy = std::unique_ptr<capnp::MallocMessageBuilder>;  // of a RecordedItem
+  using item_ptr = std::unique_ptr<capnp::MallocMessageBuilder>;  // The root is a `RecordedItem`.
 
-  call_recorder(reflection::interface_view of, admin::Admin::RecordParams::Reader wanted,
+  call_recorder(reflection::interface_view interface, admin::Admin::RecordParams::Reader params,
                 std::size_t pool_threads)
-      : interface_(std::move(of)),
-        method_(wire::text_of(wanted.getMethod())),
-        one_in_(std::max(wanted.getSampleOneIn(), 1u)),
+      : interface_(std::move(interface)),
+        method_(wire::text_of(params.getMethod())),
+        sample_one_in_(std::max(params.getSampleOneIn(), 1u)),
         pool_threads_(pool_threads) {}
 
-  void note(server::incoming_request& one, std::string_view service, code how) override {
-    if (service != interface_.service() || !is_in_sample(one)) return;
-    const auto* const method = interface_.find(one.method().interface_id, one.method().ordinal);
+  void on_request_completed(server::incoming_request& request, std::string_view service,
+                            code status) override {
+    if (service != interface_.service() || !is_sampled(request)) return;
+    const auto* const method = interface_.find(request.method().interface_id, request.method().ordinal);
     if (method == nullptr || method->result_item_type || method->param_item_type) return;
     if (!method_.empty() && method->info.name != method_) return;
-    auto made = kept_bytes_ < kept_bytes_max ? copy_of(one, *method, how) : nullptr;
-    if (!made) return void(++missed_);
-    kept_bytes_ += wire::frame_bytes(*made);
-    kept_.push_back(std::move(made));
+    auto item = buffered_bytes_ < max_buffered_bytes ? copy_call(request, *method, status) : nullptr;
+    if (!item) return void(++missed_);
+    buffered_bytes_ += wire::frame_bytes(*item);
+    buffer_.push_back(std::move(item));
   }
 
-  /// Null: there is nothing to tell.
-  copy take() {
-    copy next;
+  /// Returns the next item to send to the client. The item is either a recorded call or the number of calls
+  /// that could not be recorded. Returns null if there is nothing to send.
+  item_ptr take_item() {
+    item_ptr next;
     if (missed_ > 0) {
-      next = std::make_unique<capnp::MallocMessageBuilder>(first_words);
+      next = std::make_unique<capnp::MallocMessageBuilder>(first_segment_words);
       next->initRoot<admin::RecordedItem>().setMissed(std::exchange(missed_, 0));
-    } else if (!kept_.empty()) {
-      next = std::move(kept_.front());
-      kept_.pop_front();
-      kept_bytes_ -= wire::frame_bytes(*next);
+    } else if (!buffer_.empty()) {
+      next = std::move(buffer_.front());
+      buffer_.pop_front();
+      buffered_bytes_ -= wire::frame_bytes(*next);
     }
     return next;
   }
 
  private:
-  static constexpr std::size_t part_bytes_max = 256 << 10;  // of parameters, and of results
-  static constexpr std::size_t kept_bytes_max = 4 << 20;
-  static constexpr capnp::uint first_words = 32;
+  static constexpr std::size_t max_payload_bytes = 256 << 10;  // Parameters and results each have this limit.
+  static constexpr std::size_t max_buffered_bytes = 4 << 20;
+  static constexpr capnp::uint first_segment_words = 32;
 
-  /// By the call's name, so that all replicas decide alike about its attempts.
-  bool is_in_sample(server::incoming_request& one) const {
-    if (one.arrived() < began_ || mix(caller_tag(one.caller()) ^ one.call().value) % one_in_ != 0)
+  /// Returns true if `request` should be recorded. Sampling uses a hash of the caller and the call id, so all
+  /// replicas make the same decision for the attempts of one call.
+  bool is_sampled(server::incoming_request& request) const {
+    if (request.arrived() < start_time_ ||
+        mix(caller_tag(request.caller()) ^ request.call().value) % sample_one_in_ != 0)
       return false;
-    const auto failure = one.reply().failed();
-    return !failure || failure->how == wire::ending::executed;  // else its handler has sent it elsewhere
+    const auto failure = request.reply().failed();
+    // Record only executed requests, not those that the handler rejected or referred to another replica.
+    return !failure || failure->status == wire::execution_status::executed;
   }
 
-  std::size_t workers_of(const service_config& how) const {
-    if (how.runs_on == placement::event_loop) return 1;
-    return how.runs_on == placement::pool ? std::min<std::size_t>(how.instances, pool_threads_)
-                                          : how.instances;
+  std::size_t worker_count(const service_config& config) const {
+    if (config.runs_on == placement::event_loop) return 1;
+    return config.runs_on == placement::pool ? std::min<std::size_t>(config.instances, pool_threads_)
+                                             : config.instances;
   }
 
-  /// Null where it is too long, or nonsense.
-  copy copy_of(server::incoming_request& one, const reflection::method_view& method, code how) const {
+  /// Copies a completed call, without its secret fields, into a `RecordedItem`. Returns null if the
+  /// parameters or the results are too large or malformed.
+  item_ptr copy_call(server::incoming_request& request, const reflection::method_view& method,
+                     code status) const {
     using reflection::copy_without_secrets;
-    auto made = std::make_unique<capnp::MallocMessageBuilder>(first_words);
-    auto to = made->initRoot<admin::RecordedItem>().initCall();
-    if (!copy_without_secrets(one.params(), method.params, to.getParams(), part_bytes_max)) return nullptr;
-    if (how == code::ok &&
-        !copy_without_secrets(one.results().asReader(), method.results, to.getResults(), part_bytes_max))
+    auto item = std::make_unique<capnp::MallocMessageBuilder>(first_segment_words);
+    auto call = item->initRoot<admin::RecordedItem>().initCall();
+    if (!copy_without_secrets(request.params(), method.params, call.getParams(), max_payload_bytes))
+      return nullptr;
+    if (status == code::ok && !copy_without_secrets(request.results().asReader(), method.results,
+                                                    call.getResults(), max_payload_bytes))
       return nullptr;
     const auto nanos = [](duration time) { return static_cast<std::uint64_t>(std::max(time, 0ns).count()); };
-    to.setCaller(caller_tag(one.caller()));
-    to.setCall(one.call().value);
-    to.setInterfaceId(method.info.interface_id);
-    to.setOrdinal(method.info.ordinal);
-    to.setCode(static_cast<std::uint16_t>(how));
-    to.setArrivedNanos(nanos(one.arrived() - began_));
-    to.setTimeoutNanos(nanos(one.allowed()));
-    to.setExecutionNanos(nanos(one.spent().worked));
-    to.setSuspendedNanos(nanos(one.spent().awaited));
-    to.setWorkers(static_cast<std::uint16_t>(workers_of(one.notes.service->spec.how)));
-    return made;
+    call.setCaller(caller_tag(request.caller()));
+    call.setCall(request.call().value);
+    call.setInterfaceId(method.info.interface_id);
+    call.setOrdinal(method.info.ordinal);
+    call.setCode(static_cast<std::uint16_t>(status));
+    call.setArrivedNanos(nanos(request.arrived() - start_time_));
+    call.setTimeoutNanos(nanos(request.timeout()));
+    call.setExecutionNanos(nanos(request.timings().executing));
+    call.setSuspendedNanos(nanos(request.timings().suspended));
+    call.setWorkers(static_cast<std::uint16_t>(worker_count(request.dispatch.service->spec.config)));
+    return item;
   }
 
   reflection::interface_view interface_;
-  std::string method_;  // empty: all
-  std::uint32_t one_in_;
+  std::string method_;  // If empty, all methods are recorded.
+  std::uint32_t sample_one_in_;
   std::size_t pool_threads_;
-  time_point began_ = runtime::now();
-  std::deque<copy> kept_;
-  std::size_t kept_bytes_ = 0;
+  time_point start_time_ = runtime::now();
+  std::deque<item_ptr> buffer_;
+  std::size_t buffered_bytes_ = 0;
   std::uint64_t missed_ = 0;
 };
 
@@ -112,29 +122,31 @@ class call_recorder final : public server::request_observer {
 
 task<> admin_service::record(context& ctx, RecordParams::Reader params, RecordResults::Builder,
                              sink<admin::RecordedItem> items) {
-  constexpr duration sends_every = 10ms;
+  constexpr duration send_interval = 10ms;
   audit(ctx, "record");
-  if (!of_.options.trust.allow_recording)
+  if (!node_.options.trust.allow_recording)
     co_return ctx.fail(code::failed_precondition,
-                       "node " + of_.shared->name +
-                           " does not allow recording: start it with --allow-recording true, or say "
-                           "allow_recording = true in the [options] of its cluster file");
+                       "node " + node_.shared->name +
+                           " does not allow recording: start it with --allow-recording true, or set "
+                           "allow_recording = true in the [options] section of its cluster file");
   const auto name = wire::text_of(params.getService());
-  const auto* const served = of_.interface_of(name);
-  if (served == nullptr)
-    co_return ctx.fail(code::not_found, "node " + of_.shared->name + " does not serve " + name);
+  const auto* const interface = node_.interface_of(name);
+  if (interface == nullptr)
+    co_return ctx.fail(code::not_found, "node " + node_.shared->name + " does not serve " + name);
   if (name == descriptor().service)
-    co_return ctx.fail(code::invalid_argument, name + " is not recorded: it carries keys and actors' states");
-  auto view = reflection::interface_view::load(name, served->schema());
+    co_return ctx.fail(code::invalid_argument,
+                       name + " cannot be recorded because its calls contain cluster keys and actor state");
+  auto view = reflection::interface_view::load(name, interface->schema());
   if (!view) co_return ctx.fail(view.error());
 
-  const auto recorder = std::make_shared<call_recorder>(std::move(*view), params, of_.options.pool_threads);
-  of_.server().show_requests(recorder);
-  // A drain waits for what is under way, and this would last for ever.
-  while (!of_.stopped()) {
-    co_await ctx.sleep(sends_every);
-    co_await items.open();  // throws once the reader has gone
-    for (auto next = recorder->take(); next; next = recorder->take())
+  const auto recorder = std::make_shared<call_recorder>(std::move(*view), params, node_.options.pool_threads);
+  node_.server().add_observer(recorder);
+  // End the stream when the node stops. Otherwise graceful shutdown, which waits for open streams, would be
+  // held up until the client closes this one.
+  while (!node_.stopped()) {
+    co_await ctx.sleep(send_interval);
+    co_await items.open();  // Throws if the client has closed the stream.
+    for (auto next = recorder->take_item(); next; next = recorder->take_item())
       co_await items.send(next->getRoot<admin::RecordedItem>().asReader());
   }
 }

@@ -23,8 +23,8 @@ namespace {
 
 using wire::text_of;
 
-constexpr std::uint32_t max_calls = 1000;  // in one answer
-constexpr auto looks_again_after = std::chrono::milliseconds(100);
+constexpr std::uint32_t max_calls = 1000;  // The maximum number of calls in one `calls` response.
+constexpr auto watch_poll_interval = std::chrono::milliseconds(100);
 
 duration fault_delay(std::uint64_t micros) {
   return std::chrono::microseconds(std::min(micros, to_micros(1min)));
@@ -33,71 +33,71 @@ duration fault_delay(std::uint64_t micros) {
 }  // namespace
 
 void admin_service::audit(context& ctx, std::string_view method) const {
-  // This service runs on the event loop, so it may look at the connection.
-  const auto* const from = internal::context_access::request(ctx).notes.from;
-  const auto* const link = from != nullptr ? from->connection : nullptr;
-  const auto* const authorized = ctx.peer_identity();
-  // A log level above info must not hide who changed a node.
-  const auto log = of_.shared->log->clone(of_.shared->log->name());
+  // Accessing the connection is safe because this service runs on the event loop.
+  const auto* const session = internal::context_access::request(ctx).dispatch.session;
+  const auto* const connection = session != nullptr ? session->connection : nullptr;
+  const auto* const peer_identity = ctx.peer_identity();
+  // Use a copy of the logger, so that a log level above info does not suppress audit lines.
+  const auto log = node_.shared->log->clone(node_.shared->log->name());
   if (log->level() != spdlog::level::off) log->set_level(spdlog::level::info);
   log->info("audit: {} called troupe.Admin.{}{} from {}",
-            authorized != nullptr ? to_string(*authorized) : ctx.caller(), method,
+            peer_identity != nullptr ? to_string(*peer_identity) : ctx.caller(), method,
             ctx.forwarded_by().empty() ? "" : " through gateway " + ctx.forwarded_by(),
-            link != nullptr ? to_string(link->peer()) : "this node");
+            connection != nullptr ? to_string(connection->peer()) : "this node");
 }
 
-// What owns memory (a captured text) is kept out of co_await's own expression: g++ 12 destroys such
-// temporaries twice.
+// In this file, a lambda that owns memory, such as a captured string, is created in a separate statement
+// before the `co_await`. g++ 12 destroys such temporaries twice if they are part of a `co_await` expression.
 
 task<> admin_service::node(context&, NodeParams::Reader, NodeResults::Builder results) {
-  auto to = results.initNode();
-  to.setId(of_.shared->self.node().value);
-  to.setEpoch(of_.shared->self.epoch().value);
-  to.setName(of_.shared->name);
-  to.setCluster(of_.shared->cluster);
-  to.setAddress(to_string(of_.shared->address));
-  to.setPid(static_cast<std::uint32_t>(::getpid()));
-  to.setUptimeMicros(to_micros(runtime::now() - of_.started()));
-  to.setVersion(TROUPE_VERSION);
-  to.setZone(of_.shared->zone);
+  auto builder = results.initNode();
+  builder.setId(node_.shared->self.node().value);
+  builder.setEpoch(node_.shared->self.epoch().value);
+  builder.setName(node_.shared->name);
+  builder.setCluster(node_.shared->cluster);
+  builder.setAddress(to_string(node_.shared->address));
+  builder.setPid(static_cast<std::uint32_t>(::getpid()));
+  builder.setUptimeMicros(to_micros(runtime::now() - node_.started()));
+  builder.setVersion(TROUPE_VERSION);
+  builder.setZone(node_.shared->zone);
   co_return;
 }
 
 task<> admin_service::members(context&, MembersParams::Reader, MembersResults::Builder results) {
-  const auto known = co_await ask<membership::gossip_actor::report>(
-      [this](auto take) { of_.gossip().inspect(std::move(take)); });
-  auto list = results.initMembers(static_cast<capnp::uint>(known.members.size()));
+  const auto report = co_await await_callback<membership::gossip_actor::report>(
+      [this](auto on_result) { node_.gossip().inspect(std::move(on_result)); });
+  auto list = results.initMembers(static_cast<capnp::uint>(report.members.size()));
   const auto now = runtime::now();
-  for (capnp::uint i = 0; i < list.size(); ++i) write_member(list[i], known.members[i], known.members, now);
-  auto seeds = results.initSeeds(static_cast<capnp::uint>(known.seeds_failed.size()));
-  capnp::uint place = 0;
-  for (const auto& [address, why] : known.seeds_failed) {
-    auto to = seeds[place++];
-    to.setAddress(to_string(address));
-    to.setError(why.message);
+  for (capnp::uint i = 0; i < list.size(); ++i) write_member(list[i], report.members[i], report.members, now);
+  auto seeds = results.initSeeds(static_cast<capnp::uint>(report.seed_failures.size()));
+  capnp::uint index = 0;
+  for (const auto& [address, failure] : report.seed_failures) {
+    auto builder = seeds[index++];
+    builder.setAddress(to_string(address));
+    builder.setError(failure.message);
   }
 }
 
 task<> admin_service::services(context&, ServicesParams::Reader, ServicesResults::Builder results) {
-  const auto report = co_await ask<server::server_actor::report>(
-      [this](auto take) { of_.server().inspect(std::move(take)); });
+  const auto report = co_await await_callback<server::server_actor::report>(
+      [this](auto on_result) { node_.server().inspect(std::move(on_result)); });
   auto list = results.initServices(static_cast<capnp::uint>(report.services.size()));
   for (capnp::uint i = 0; i < list.size(); ++i)
-    write_service(list[i], report.services[i], of_.interface_of(report.services[i].name));
-  for (const auto each : list) write_totals(each);
+    write_service(list[i], report.services[i], node_.interface_of(report.services[i].name));
+  for (const auto service_info : list) write_actor_totals(service_info);
 }
 
 task<> admin_service::describe(context& ctx, DescribeParams::Reader params,
                                DescribeResults::Builder results) {
-  const auto* interface = of_.interface_of(text_of(params.getService()));
+  const auto* interface = node_.interface_of(text_of(params.getService()));
   if (interface == nullptr)
     co_return ctx.fail(code::not_found,
-                       "node " + of_.shared->name + " does not serve " + text_of(params.getService()));
+                       "node " + node_.shared->name + " does not serve " + text_of(params.getService()));
   const auto schema = interface->schema();
-  const auto found = reflection::schema_nodes(schema);
+  const auto schemas = reflection::schema_nodes(schema);
   results.setInterfaceId(interface->id);
-  auto nodes = results.initNodes(static_cast<capnp::uint>(found.size()));
-  for (capnp::uint i = 0; i < nodes.size(); ++i) nodes.setWithCaveats(i, found[i].getProto());
+  auto nodes = results.initNodes(static_cast<capnp::uint>(schemas.size()));
+  for (capnp::uint i = 0; i < nodes.size(); ++i) nodes.setWithCaveats(i, schemas[i].getProto());
 }
 
 task<> admin_service::explain(context& ctx, ExplainParams::Reader params, ExplainResults::Builder results) {
@@ -106,85 +106,99 @@ task<> admin_service::explain(context& ctx, ExplainParams::Reader params, Explai
     method = method_id{params.getInterfaceId(), params.getMethod()};
   std::optional<std::uint64_t> key;
   if (params.getKeyed()) key = params.getKey();
-  auto asked = ask<result<router::router_actor::service_view>>(
+  auto pending = await_callback<result<router::router_actor::service_view>>(
       [this, method, key, service = text_of(params.getService()),
-       declared = text_of(params.getDeclaredPolicy())](auto take) {
-        of_.router().explain(service, method, key, declared, std::move(take));
+       declared_policy = text_of(params.getDeclaredPolicy())](auto on_result) {
+        node_.router().explain(service, method, key, declared_policy, std::move(on_result));
       });
-  const auto told = co_await asked;
-  if (!told) co_return ctx.fail(told.error());
-  write_explanation(results.initExplanation(), *told, runtime::now());
+  const auto explanation = co_await pending;
+  if (!explanation) co_return ctx.fail(explanation.error());
+  write_explanation(results.initExplanation(), *explanation, runtime::now());
 }
 
 task<> admin_service::explainCall(context& ctx, ExplainCallParams::Reader params,
                                   ExplainCallResults::Builder results) {
-  auto asked = ask<result<router::recent_call>>(
-      [this, name = text_of(params.getCall())](auto take) { of_.router().find_call(name, std::move(take)); });
-  const auto told = co_await asked;
-  if (!told) co_return ctx.fail(told.error());
-  write_call(results.initCall(), *told, of_.shared->self, runtime::now());
+  auto pending =
+      await_callback<result<router::recent_call>>([this, name = text_of(params.getCall())](auto on_result) {
+        node_.router().find_call(name, std::move(on_result));
+      });
+  const auto call = co_await pending;
+  if (!call) co_return ctx.fail(call.error());
+  write_call(results.initCall(), *call, node_.shared->self, runtime::now());
 }
 
 task<> admin_service::calls(context&, CallsParams::Reader params, CallsResults::Builder results) {
   if (params.getTap())
-    of_.router().open_tap({text_of(params.getService()), text_of(params.getMethod()),
-                           std::chrono::microseconds(params.getMinDurationMicros())});
-  const auto choose = [service = text_of(params.getService()), most = std::min(params.getLimit(), max_calls)](
-                          const router::recent_calls& all) { return all.list(service, most); };
-  auto asked = ask<std::vector<router::recent_call>>(
-      [this, choose](auto take) { of_.router().recall(choose, std::move(take)); });
-  const auto told = co_await asked;
-  write_calls(results.initCalls(static_cast<capnp::uint>(told.size())), told);
+    node_.router().open_tap({text_of(params.getService()), text_of(params.getMethod()),
+                             std::chrono::microseconds(params.getMinDurationMicros())});
+  const auto select_calls = [service = text_of(params.getService()),
+                             limit = std::min(params.getLimit(), max_calls)](
+                                const router::recent_calls& history) { return history.list(service, limit); };
+  auto pending = await_callback<std::vector<router::recent_call>>([this, select_calls](auto on_result) {
+    node_.router().list_calls(select_calls, std::move(on_result));
+  });
+  const auto recent = co_await pending;
+  write_calls(results.initCalls(static_cast<capnp::uint>(recent.size())), recent);
 }
 
 task<> admin_service::trace(context& ctx, TraceParams::Reader params, TraceResults::Builder results) {
   const auto id = text_of(params.getId());
-  const auto which = rpc::trace_context::parse_id(id);
-  if (!which) co_return ctx.fail(code::invalid_argument, "'" + id + "' is no trace's id: 32 hex digits");
-  const auto choose = [which](const router::recent_calls& all) { return all.find_by_trace(*which); };
-  auto asked = ask<std::vector<router::recent_call>>(
-      [this, choose](auto take) { of_.router().recall(choose, std::move(take)); });
-  const auto told = co_await asked;
-  write_calls(results.initCalls(static_cast<capnp::uint>(told.size())), told);
-  const auto lines = of_.lines_of_calls->of_trace(*which);
-  auto written = results.initLogLines(static_cast<capnp::uint>(lines.size()));
-  for (capnp::uint i = 0; i < written.size(); ++i) write_line(written[i], lines[i]);
+  const auto trace_id = rpc::trace_context::parse_id(id);
+  if (!trace_id)
+    co_return ctx.fail(code::invalid_argument,
+                       "'" + id + "' is not a valid trace id; expected 32 hexadecimal digits");
+  const auto select_calls = [trace_id](const router::recent_calls& history) {
+    return history.find_by_trace(*trace_id);
+  };
+  auto pending = await_callback<std::vector<router::recent_call>>([this, select_calls](auto on_result) {
+    node_.router().list_calls(select_calls, std::move(on_result));
+  });
+  const auto recent = co_await pending;
+  write_calls(results.initCalls(static_cast<capnp::uint>(recent.size())), recent);
+  const auto lines = node_.call_logs->find_by_trace(*trace_id);
+  auto list = results.initLogLines(static_cast<capnp::uint>(lines.size()));
+  for (capnp::uint i = 0; i < list.size(); ++i) write_log_line(list[i], lines[i]);
 }
 
-void admin_service::write_calls(capnp::List<admin::RecentCall>::Builder to,
-                                const std::vector<router::recent_call>& from) const {
+void admin_service::write_calls(capnp::List<admin::RecentCall>::Builder list,
+                                const std::vector<router::recent_call>& recent) const {
   const auto now = runtime::now();
-  for (capnp::uint i = 0; i < to.size(); ++i) write_call(to[i], from[i], of_.shared->self, now);
+  for (capnp::uint i = 0; i < list.size(); ++i) write_call(list[i], recent[i], node_.shared->self, now);
 }
 
 task<> admin_service::events(context&, EventsParams::Reader params, EventsResults::Builder results) {
-  auto asked = ask<membership::gossip_actor::past>(
-      [this, after = params.getAfter()](auto take) { of_.gossip().history(after, std::move(take)); });
-  const auto told = co_await asked;
-  auto list = results.initEvents(static_cast<capnp::uint>(told.events.size()));
+  auto pending =
+      await_callback<membership::gossip_actor::event_page>([this, after = params.getAfter()](auto on_result) {
+        node_.gossip().history(after, std::move(on_result));
+      });
+  const auto history = co_await pending;
+  auto list = results.initEvents(static_cast<capnp::uint>(history.events.size()));
   const auto now = runtime::now();
-  for (capnp::uint i = 0; i < list.size(); ++i) write_event(list[i], told.events[i], now);
-  results.setLast(told.last);
+  for (capnp::uint i = 0; i < list.size(); ++i) write_event(list[i], history.events[i], now);
+  results.setLast(history.last_sequence);
 }
 
 task<> admin_service::watch(context& ctx, WatchParams::Reader, WatchResults::Builder,
                             sink<admin::MemberEvent> events) {
-  // Each stream polls. A caller with many streams polls less often, so that it cannot occupy the event loop.
+  // Each stream polls the membership history. A caller with many streams polls less often, so that it cannot
+  // monopolize the event loop.
   constexpr long streams_at_full_rate = 16;
-  std::erase_if(watchers_, [](const auto& caller) { return caller.second.expired(); });
-  auto streams = watchers_[ctx.caller()].lock();
-  if (!streams) watchers_[ctx.caller()] = streams = std::make_shared<const bool>();
+  std::erase_if(watch_streams_by_caller_, [](const auto& caller) { return caller.second.expired(); });
+  auto streams = watch_streams_by_caller_[ctx.caller()].lock();
+  if (!streams) watch_streams_by_caller_[ctx.caller()] = streams = std::make_shared<const bool>();
   for (std::uint64_t last = 0; !ctx.cancelled();) {
-    auto asked = ask<membership::gossip_actor::past>(
-        [this, last](auto take) { of_.gossip().history(last, std::move(take)); });
-    const auto told = co_await asked;
-    for (const auto& each : told.events) {
-      co_await events.send([&](admin::MemberEvent::Builder to) { write_event(to, each, runtime::now()); });
-      // A drain waits for what is under way, and this would last for ever.
-      if (each.subject.id == of_.shared->self && each.subject.mode == membership::mode::draining) co_return;
+    auto pending = await_callback<membership::gossip_actor::event_page>(
+        [this, last](auto on_result) { node_.gossip().history(last, std::move(on_result)); });
+    const auto history = co_await pending;
+    for (const auto& event : history.events) {
+      co_await events.send(
+          [&](admin::MemberEvent::Builder builder) { write_event(builder, event, runtime::now()); });
+      // End the stream when this node starts to drain, because graceful shutdown waits for open streams.
+      if (event.subject.id == node_.shared->self && event.subject.mode == membership::mode::draining)
+        co_return;
     }
-    last = told.last;
-    co_await ctx.sleep(looks_again_after * (1 + streams.use_count() / streams_at_full_rate));
+    last = history.last_sequence;
+    co_await ctx.sleep(watch_poll_interval * (1 + streams.use_count() / streams_at_full_rate));
   }
 }
 
@@ -195,135 +209,147 @@ task<> admin_service::join(context& ctx, JoinParams::Reader params, JoinResults:
     seeds.push_back(text_of(seed));
     if (const auto parts = split_host_port(seeds.back()); !parts) co_return ctx.fail(parts.error());
   }
-  of_.gossip().join(std::move(seeds));
+  node_.gossip().join(std::move(seeds));
 }
 
 task<> admin_service::keyring(context&, KeyringParams::Reader, KeyringResults::Builder results) {
-  const auto told = co_await ask<membership::keyring_manager::report>(
-      [this](auto take) { of_.gossip().inspect_keys(std::move(take)); });
-  results.setEncrypted(!told.keys.empty());
-  results.setFile(told.kept);
-  results.setError(told.problem);
-  auto list = results.initKeys(static_cast<capnp::uint>(told.keys.size()));
+  const auto report = co_await await_callback<membership::keyring_manager::report>(
+      [this](auto on_result) { node_.gossip().inspect_keyring(std::move(on_result)); });
+  results.setEncrypted(!report.keys.empty());
+  results.setFile(report.path);
+  results.setError(report.write_error);
+  auto list = results.initKeys(static_cast<capnp::uint>(report.keys.size()));
   for (capnp::uint i = 0; i < list.size(); ++i) {
-    const auto& from = told.keys[i];
-    list[i].setId(security::to_string(from.id));
-    list[i].setState(std::string(security::to_string(from.standing)));
-    list[i].setPrimary(told.primary == from.id);
-    list[i].setRetiredAt(from.retired_at);
+    const auto& key = report.keys[i];
+    list[i].setId(security::to_string(key.id));
+    list[i].setState(std::string(security::to_string(key.state)));
+    list[i].setPrimary(report.primary == key.id);
+    list[i].setRetiredAt(key.retired_at);
   }
 }
 
 task<> admin_service::mayCall(context& ctx, MayCallParams::Reader params, MayCallResults::Builder results) {
-  const auto asked = text_of(params.getService());
-  const auto wanted = text_of(params.getMethod());
-  const auto* const interface = of_.interface_of(asked);
+  const auto service_name = text_of(params.getService());
+  const auto method_name = text_of(params.getMethod());
+  const auto* const interface = node_.interface_of(service_name);
   if (interface == nullptr)
-    co_return ctx.fail(code::not_found, "node " + of_.shared->name + " does not serve " + asked);
+    co_return ctx.fail(code::not_found, "node " + node_.shared->name + " does not serve " + service_name);
   for (const auto& method : interface->methods) {
-    if (method.name != wanted) continue;
-    const auto [allowed, reason] = of_.explain_access(text_of(params.getPrincipal()), asked, method);
+    if (method.name != method_name) continue;
+    const auto [allowed, reason] = node_.explain_access(text_of(params.getPrincipal()), service_name, method);
     results.setAllowed(allowed);
     results.setReason(reason);
     co_return;
   }
-  ctx.fail(code::not_found, asked + " has no method '" + wanted + "'");
+  ctx.fail(code::not_found, service_name + " has no method '" + method_name + "'");
 }
 
 task<> admin_service::updateKeyring(context& ctx, UpdateKeyringParams::Reader params,
                                     UpdateKeyringResults::Builder results) {
   audit(ctx, "updateKeyring");
-  const auto order = params.getCommand();
-  const auto* const first = reinterpret_cast<const std::byte*>(order.begin());
-  auto asked = ask<result<std::string>>([this, bytes = std::vector<std::byte>(first, first + order.size())](
-                                            auto take) { of_.gossip().order_keys(bytes, std::move(take)); });
-  const auto done = co_await asked;
-  if (!done) co_return ctx.fail(done.error());
-  results.setMessage(*done);
+  const auto command = params.getCommand();
+  const auto* const first = reinterpret_cast<const std::byte*>(command.begin());
+  auto pending = await_callback<result<std::string>>(
+      [this, bytes = std::vector<std::byte>(first, first + command.size())](auto on_result) {
+        node_.gossip().run_keyring_command(bytes, std::move(on_result));
+      });
+  const auto outcome = co_await pending;
+  if (!outcome) co_return ctx.fail(outcome.error());
+  results.setMessage(*outcome);
 }
 
 task<> admin_service::connections(context&, ConnectionsParams::Reader, ConnectionsResults::Builder results) {
-  const auto in = co_await ask<server::server_actor::report>(
-      [this](auto take) { of_.server().inspect(std::move(take)); });
-  const auto out = co_await ask<router::router_actor::report>(
-      [this](auto take) { of_.router().inspect(std::move(take)); });
-  auto gossip = co_await ask<membership::gossip_actor::report>(
-      [this](auto take) { of_.gossip().inspect(std::move(take)); });
-  of_.count(gossip.counted);
-  write_links(results, in, out, gossip);
+  const auto inbound = co_await await_callback<server::server_actor::report>(
+      [this](auto on_result) { node_.server().inspect(std::move(on_result)); });
+  const auto outbound = co_await await_callback<router::router_actor::stats_snapshot>(
+      [this](auto on_result) { node_.router().collect_stats(std::move(on_result)); });
+  auto gossip = co_await await_callback<membership::gossip_actor::report>(
+      [this](auto on_result) { node_.gossip().inspect(std::move(on_result)); });
+  node_.collect_counters(gossip.counters);
+  write_connections(results, inbound, outbound, gossip);
 }
 
-bool admin_service::may_fault(context& ctx, const char* method) {
+bool admin_service::check_faults_allowed(context& ctx, const char* method) {
   audit(ctx, method);
-  if (of_.options.allow_faults) return true;
-  ctx.fail(code::failed_precondition,
-           "node " + of_.shared->name + " does not allow faults: start it with --allow-faults true");
+  if (node_.options.allow_faults) return true;
+  ctx.fail(
+      code::failed_precondition,
+      "node " + node_.shared->name + " does not allow fault injection: start it with --allow-faults true");
   return false;
 }
 
 task<> admin_service::fault(context& ctx, FaultParams::Reader params, FaultResults::Builder) {
-  if (!may_fault(ctx, "fault")) co_return;
+  if (!check_faults_allowed(ctx, "fault")) co_return;
   if (params.getFailPercent() + params.getRejectPercent() > 100)
-    co_return ctx.fail(code::invalid_argument, "failPercent and rejectPercent are 0 to 100 together");
-  if (text_of(params.getService()) == descriptor().service)
     co_return ctx.fail(code::invalid_argument,
-                       "a fault of " + text_of(params.getService()) + " could not be told to end again");
+                       "the sum of failPercent and rejectPercent must not exceed 100");
+  if (text_of(params.getService()) == descriptor().service)
+    co_return ctx.fail(code::invalid_argument, "cannot inject a fault into " + text_of(params.getService()) +
+                                                   ": that service is needed to clear the fault");
   const admission::injected_fault fault{.delay = fault_delay(params.getDelayMicros()),
-                                        .refuse_percent = params.getRejectPercent(),
+                                        .reject_percent = params.getRejectPercent(),
                                         .fail_percent = params.getFailPercent()};
-  auto asked = ask<result<void>>([this, fault, service = text_of(params.getService())](auto take) {
-    of_.server().set_fault(service, fault, std::move(take));
-  });
-  const auto applied = co_await asked;
+  auto pending =
+      await_callback<result<void>>([this, fault, service = text_of(params.getService())](auto on_result) {
+        node_.server().set_fault(service, fault, std::move(on_result));
+      });
+  const auto applied = co_await pending;
   if (!applied) ctx.fail(applied.error());
 }
 
 task<> admin_service::networkFault(context& ctx, NetworkFaultParams::Reader params,
                                    NetworkFaultResults::Builder results) {
-  if (!may_fault(ctx, "networkFault")) co_return;
-  const auto names = text_of(params.getFrom());
+  if (!check_faults_allowed(ctx, "networkFault")) co_return;
+  const auto pattern = text_of(params.getFrom());
   const net::network_fault fault{fault_delay(params.getDelayMicros()), params.getDropPercent()};
-  auto& loop = of_.shared->engine.loop();
-  if (fault == net::network_fault{}) co_return loop.post([&loop, names] { loop.faults().end(names); });
-  auto seen = co_await ask<membership::gossip_actor::report>(
-      [this](auto take) { of_.gossip().inspect(std::move(take)); });
-  std::erase_if(seen.members, [&](const auto& each) {
-    return each.name == of_.shared->name || !matches(names, each.name);
+  auto& loop = node_.shared->engine.loop();
+  if (fault == net::network_fault{}) co_return loop.post([&loop, pattern] { loop.faults().clear(pattern); });
+  auto report = co_await await_callback<membership::gossip_actor::report>(
+      [this](auto on_result) { node_.gossip().inspect(std::move(on_result)); });
+  std::erase_if(report.members, [&](const auto& member) {
+    return member.name == node_.shared->name || !glob_matches(pattern, member.name);
   });
-  if (seen.members.empty())
-    co_return ctx.fail(code::not_found, "node " + of_.shared->name + " knows no other member called " +
-                                            names + ": see troupe members");
-  auto told = results.initMembers(static_cast<capnp::uint>(seen.members.size()));
-  for (capnp::uint i = 0; i < told.size(); ++i) {
-    loop.post([&loop, from = seen.members[i], fault] { loop.faults().set(from.name, from.address, fault); });
-    told.set(i, seen.members[i].name);
+  if (report.members.empty())
+    co_return ctx.fail(code::not_found, "node " + node_.shared->name +
+                                            " knows no other member whose name matches '" + pattern +
+                                            "'; list the members with troupe members");
+  auto list = results.initMembers(static_cast<capnp::uint>(report.members.size()));
+  for (capnp::uint i = 0; i < list.size(); ++i) {
+    loop.post([&loop, member = report.members[i], fault] {
+      loop.faults().set(member.name, member.address, fault);
+    });
+    list.set(i, report.members[i].name);
   }
 }
 
 task<> admin_service::drain(context& ctx, DrainParams::Reader params, DrainResults::Builder) {
   audit(ctx, "drain");
-  of_.ask_to_stop(ctx.caller() + " asked for it: " + text_of(params.getReason()));
+  node_.request_shutdown(ctx.caller() + " requested a drain: " + text_of(params.getReason()));
   co_return;
 }
 
 task<> admin_service::policy(context& ctx, PolicyParams::Reader params, PolicyResults::Builder) {
   audit(ctx, "policy");
   if (params.getName().size() == 0 && params.getWeights().size() == 0) {
-    auto asked = ask<result<void>>([this, service = text_of(params.getService())](auto take) {
-      of_.router().restore(service, std::move(take));
-    });
-    const auto restored = co_await asked;
+    auto pending =
+        await_callback<result<void>>([this, service = text_of(params.getService())](auto on_result) {
+          node_.router().clear_overrides(service, std::move(on_result));
+        });
+    const auto restored = co_await pending;
     if (!restored) ctx.fail(restored.error());
     co_return;
   }
   const auto kind = balancing::parse_policy_kind(text_of(params.getName()));
   if (!kind) co_return ctx.fail(kind.error());
-  router::service_options how{*kind, {}};
-  for (const auto one : params.getWeights()) how.weights.push_back({text_of(one.getTerm()), one.getWeight()});
-  auto asked = ask<result<void>>([this, &how, service = text_of(params.getService())](auto take) {
-    of_.router().set_options(service, how, router::router_actor::unknown::refused, std::move(take));
-  });
-  const auto applied = co_await asked;
+  router::service_options overrides{*kind, {}};
+  for (const auto weight : params.getWeights())
+    overrides.weights.push_back({text_of(weight.getTerm()), weight.getWeight()});
+  auto pending = await_callback<result<void>>(
+      [this, &overrides, service = text_of(params.getService())](auto on_result) {
+        node_.router().set_options(service, overrides, router::router_actor::unknown_service_mode::reject,
+                                   std::move(on_result));
+      });
+  const auto applied = co_await pending;
   if (!applied) ctx.fail(applied.error());
 }
 

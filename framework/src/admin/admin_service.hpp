@@ -1,4 +1,6 @@
-// The service that every node answers about itself: idl/troupe/admin.capnp.
+// The admin service (`troupe.Admin`), which every node hosts for introspection and control. The `troupe`
+// command is its main client. The methods are documented in idl/troupe/admin.capnp. Handlers run on the event
+// loop.
 #pragma once
 
 #include <map>
@@ -13,7 +15,7 @@ namespace troupe {
 
 class admin_service final : public admin::AdminService {
  public:
-  explicit admin_service(managed_node& of) : of_(of) {}
+  explicit admin_service(managed_node& owner) : node_(owner) {}
 
   task<> node(context& ctx, NodeParams::Reader params, NodeResults::Builder results) override;
   task<> members(context& ctx, MembersParams::Reader params, MembersResults::Builder results) override;
@@ -40,28 +42,30 @@ class admin_service final : public admin::AdminService {
   task<> join(context& ctx, JoinParams::Reader params, JoinResults::Builder results) override;
   task<> mayCall(context& ctx, MayCallParams::Reader params, MayCallResults::Builder results) override;
 
-  // Of virtual actors (admin_actors.cpp)
+  // Virtual actors (admin_actors.cpp).
   task<> actors(context& ctx, ActorsParams::Reader params, ActorsResults::Builder results) override;
   task<> locate(context& ctx, LocateParams::Reader params, LocateResults::Builder results) override;
   task<> inspect(context& ctx, InspectParams::Reader params, InspectResults::Builder results) override;
 
-  // admin_recording.cpp
+  // Traffic recording (admin_recording.cpp).
   task<> record(context& ctx, RecordParams::Reader params, RecordResults::Builder results,
                 sink<admin::RecordedItem> items) override;
 
  private:
-  /// Else the request has failed.
-  bool may_fault(context& ctx, const char* method);
-  /// Where the service of its name has virtual actors.
-  void write_totals(admin::ServiceInfo::Builder of) const;
-  void write_calls(capnp::List<admin::RecentCall>::Builder to,
-                   const std::vector<router::recent_call>& from) const;
-  /// Writes a line of the audit log: who called `method`, and from where.
+  /// Logs the call to the audit log, and returns whether the node allows fault injection. If the node does
+  /// not, this function also fails the request with `failed_precondition`.
+  bool check_faults_allowed(context& ctx, const char* method);
+  /// Adds the virtual actor counters to `service_info`. Does nothing for a service without virtual actors.
+  void write_actor_totals(admin::ServiceInfo::Builder service_info) const;
+  void write_calls(capnp::List<admin::RecentCall>::Builder list,
+                   const std::vector<router::recent_call>& recent) const;
+  /// Writes an audit log line that records who called `method` and from which address.
   void audit(context& ctx, std::string_view method) const;
 
-  managed_node& of_;
-  /// One reference for each open `watch` stream, by the name of its caller.
-  std::map<std::string, std::weak_ptr<const bool>> watchers_;
+  managed_node& node_;
+  /// Counts the open `watch` streams of each caller, keyed by the caller's name. Every stream holds a
+  /// `shared_ptr` to its caller's value, so the `use_count` is the number of streams.
+  std::map<std::string, std::weak_ptr<const bool>> watch_streams_by_caller_;
 };
 
 }  // namespace troupe

@@ -1,4 +1,5 @@
-// The interface through which the admin service, the metrics and the gateway inspect and control their node.
+// The interface through which the admin service, the metrics exporter and the gateway inspect and control
+// their node.
 #pragma once
 
 #include <memory>
@@ -17,41 +18,47 @@
 
 namespace troupe {
 
+/// An authorization decision and a human-readable reason for it.
 struct access_explanation {
   bool allowed = false;
   std::string reason;
 };
 
-/// Thread-safe unless noted otherwise.
+/// The interface through which the admin service, the metrics exporter and the gateway inspect and control
+/// their node. All functions are thread-safe unless noted otherwise.
 class managed_node {
  public:
-  // The public functions of these three post to their actor.
+  // The node's three main actors. Their public functions post a message to the actor, so any thread may call
+  // them.
   virtual server::server_actor& server() = 0;
   virtual router::router_actor& router() = 0;
   virtual membership::gossip_actor& gossip() = 0;
 
-  /// Null if the node does not host `service`.
+  /// Returns the interface descriptor of `service`, or null if the node does not host the service.
   virtual const interface_descriptor* interface_of(std::string_view service) const = 0;
-  /// Null if the node does not host `service` as virtual actors.
+  /// Returns a handle to the manager of the virtual actors of `service`. Returns null if the node does not
+  /// host `service` as virtual actors.
   virtual std::shared_ptr<virtual_actors::activation_manager_handle> find_virtual_actors(
       std::string_view service) const = 0;
-  /// Whether the authorization rules allow `principal` to call a method, and why.
+  /// Returns whether the authorization rules allow `principal` to call `method`, and why.
   virtual access_explanation explain_access(std::string_view principal, const std::string& service,
                                             const method_descriptor& method) const = 0;
-  /// Appends the counters that belong to no actor. Event loop only.
-  virtual void count(event_counts& into) const = 0;
+  /// Appends the counters that belong to the node as a whole rather than to its server, router or gossip
+  /// actor. Must be called on the event loop.
+  virtual void collect_counters(event_counts& counters) const = 0;
 
   virtual time_point started() const = 0;
   virtual bool stopped() const = 0;
-  virtual void ask_to_stop(const std::string& why) = 0;
+  /// Requests a graceful shutdown of the node and returns without waiting for it.
+  virtual void request_shutdown(const std::string& reason) = 0;
 
   node_options options;
   /// The identity, log and runtime that all actors of the node share.
   std::unique_ptr<runtime::node_context> shared;
-  /// The channel through which stubs submit calls to the router. It is not a network port.
+  /// The in-process channel through which stubs submit calls to the router.
   std::shared_ptr<router::channel_impl> port;
   /// The recent log lines of this node's handlers.
-  const std::shared_ptr<call_log_buffer> lines_of_calls = std::make_shared<call_log_buffer>();
+  const std::shared_ptr<call_log_buffer> call_logs = std::make_shared<call_log_buffer>();
 
  protected:
   explicit managed_node(node_options config) : options(std::move(config)) {}

@@ -12,75 +12,76 @@ namespace troupe {
 
 namespace {
 
-void write_terms(capnp::List<admin::Term>::Builder to, const std::vector<balancing::term>& from) {
-  for (capnp::uint i = 0; i < to.size(); ++i) {
-    to[i].setName(std::string(from[i].name));
-    to[i].setValue(from[i].value);
-    to[i].setWeight(from[i].weight);
+void write_terms(capnp::List<admin::Term>::Builder list, const std::vector<balancing::term>& terms) {
+  for (capnp::uint i = 0; i < list.size(); ++i) {
+    list[i].setName(std::string(terms[i].name));
+    list[i].setValue(terms[i].value);
+    list[i].setWeight(terms[i].weight);
   }
 }
 
-/// Of a member; its id where it is not known.
-std::string name_of(node_id who, const std::vector<membership::member>& known) {
+/// Returns the name of a member, or its id in hexadecimal if it is not in `members`.
+std::string name_of(node_id id, const std::vector<membership::member>& members) {
   const auto found =
-      std::find_if(known.begin(), known.end(), [who](const auto& one) { return one.id.node == who; });
-  return found == known.end() ? to_hex(who.value) : found->name;
+      std::find_if(members.begin(), members.end(), [id](const auto& member) { return member.id.node == id; });
+  return found == members.end() ? to_hex(id.value) : found->name;
 }
 
-void write_candidate(admin::Candidate::Builder to, const balancing::candidate& from, time_point now) {
-  to.setNode(from.name);
-  to.setAddress(from.address);
-  to.setScore(from.score);
-  to.setInFlight(from.in_flight);
-  to.setShare(from.share);
-  to.setPickProbability(from.pick_probability);
-  to.setWeight(from.weight);
-  std::string state = from.exclusion_reason.empty() ? "healthy" : from.exclusion_reason;
-  if (from.ejected_until > now && from.ejected_until != never)
-    state += ", for " + format_duration(from.ejected_until - now) + " yet";
-  to.setState(state);
-  write_terms(to.initTerms(static_cast<capnp::uint>(from.terms.size())), from.terms);
+void write_candidate(admin::Candidate::Builder builder, const balancing::candidate& candidate,
+                     time_point now) {
+  builder.setNode(candidate.name);
+  builder.setAddress(candidate.address);
+  builder.setScore(candidate.score);
+  builder.setInFlight(candidate.in_flight);
+  builder.setShare(candidate.share);
+  builder.setPickProbability(candidate.pick_probability);
+  builder.setWeight(candidate.weight);
+  std::string state = candidate.exclusion_reason.empty() ? "healthy" : candidate.exclusion_reason;
+  if (candidate.ejected_until > now && candidate.ejected_until != never)
+    state += ", " + format_duration(candidate.ejected_until - now) + " remaining";
+  builder.setState(state);
+  write_terms(builder.initTerms(static_cast<capnp::uint>(candidate.terms.size())), candidate.terms);
 }
 
-void write_attempt(admin::Attempt::Builder to, const router::recent_call& of, std::size_t attempt,
+void write_attempt(admin::Attempt::Builder builder, const router::recent_call& call, std::size_t index,
                    const identity& caller) {
-  const auto& from = of.attempts()[attempt];
-  const auto& record = from.record;
-  to.setNode(from.name);
-  to.setAddress(from.address);
-  to.setScore(record.score);
-  to.setRunnerUpScore(from.runner_up_score);
-  to.setCandidates(from.candidates);
-  write_terms(to.initTerms(static_cast<capnp::uint>(from.terms.size())), from.terms);
-  to.setPickReason(of.pick_reason(attempt));
-  to.setStartedMicros(to_micros(record.started - of.started));
-  to.setElapsedMicros(to_micros(record.ended - record.started));
-  to.setOutcome(std::string(to_string(record.outcome)));
-  to.setCode(to_string(record.code));
-  to.setOutcomeDetail(outcome_text(record));
-  to.setNextStep(of.next_step(attempt));
-  to.setSpan(to_hex(rpc::span_of(from.id, caller)));
+  const auto& attempt = call.attempts()[index];
+  const auto& record = attempt.record;
+  builder.setNode(attempt.name);
+  builder.setAddress(attempt.address);
+  builder.setScore(record.score);
+  builder.setRunnerUpScore(attempt.runner_up_score);
+  builder.setCandidates(attempt.candidates);
+  write_terms(builder.initTerms(static_cast<capnp::uint>(attempt.terms.size())), attempt.terms);
+  builder.setPickReason(call.pick_reason(index));
+  builder.setStartedMicros(to_micros(record.started - call.started));
+  builder.setElapsedMicros(to_micros(record.ended - record.started));
+  builder.setOutcome(std::string(to_string(record.outcome)));
+  builder.setCode(to_string(record.code));
+  builder.setOutcomeDetail(describe_outcome(record));
+  builder.setNextStep(call.next_step(index));
+  builder.setSpan(to_hex(rpc::span_of(attempt.id, caller)));
 }
 
-void write_method(admin::MethodTotals::Builder to, const method_totals& from,
-                  const interface_descriptor* offers) {
-  if (const auto* const known = offers != nullptr ? offers->find_by_number(from.method) : nullptr)
-    to.setName(std::string(known->name));
-  auto ended = to.initCountsByCode(static_cast<capnp::uint>(from.ended.size()));
-  for (capnp::uint i = 0; i < ended.size(); ++i) ended.set(i, from.ended[i]);
-  auto took = to.initDurations(static_cast<capnp::uint>(from.took.size()));
-  for (capnp::uint i = 0; i < took.size(); ++i) {
-    const bool is_last = i == method_totals::bounds.size();
-    took[i].setUpperBoundMicros(is_last ? UINT64_MAX : to_micros(method_totals::bounds[i]));
-    took[i].setCount(from.took[i]);
+void write_method(admin::MethodTotals::Builder builder, const method_totals& totals,
+                  const interface_descriptor* interface) {
+  if (const auto* const method = interface != nullptr ? interface->find_by_number(totals.method) : nullptr)
+    builder.setName(std::string(method->name));
+  auto counts = builder.initCountsByCode(static_cast<capnp::uint>(totals.counts_by_code.size()));
+  for (capnp::uint i = 0; i < counts.size(); ++i) counts.set(i, totals.counts_by_code[i]);
+  auto buckets = builder.initDurations(static_cast<capnp::uint>(totals.bucket_counts.size()));
+  for (capnp::uint i = 0; i < buckets.size(); ++i) {
+    const bool is_last = i == method_totals::bucket_bounds.size();
+    buckets[i].setUpperBoundMicros(is_last ? UINT64_MAX : to_micros(method_totals::bucket_bounds[i]));
+    buckets[i].setCount(totals.bucket_counts[i]);
   }
 }
 
-void write_rejections(admin::ServiceInfo::Builder to, const admission::admission_counters& counters) {
+void write_rejections(admin::ServiceInfo::Builder builder, const admission::admission_counters& counters) {
   std::vector<admission::admission_counters::rejections> occurred;
   std::copy_if(counters.rejected.begin(), counters.rejected.end(), std::back_inserter(occurred),
                [](const auto& by_reason) { return by_reason.count > 0; });
-  auto list = to.initRejections(static_cast<capnp::uint>(occurred.size()));
+  auto list = builder.initRejections(static_cast<capnp::uint>(occurred.size()));
   for (capnp::uint i = 0; i < list.size(); ++i) {
     list[i].setReason(std::string(to_string(occurred[i].latest.reason)));
     list[i].setCount(occurred[i].count);
@@ -90,154 +91,158 @@ void write_rejections(admin::ServiceInfo::Builder to, const admission::admission
 
 }  // namespace
 
-void write_member(admin::Member::Builder to, const membership::member& from,
-                  const std::vector<membership::member>& known, time_point now) {
-  to.setId(from.id.node.value);
-  to.setEpoch(from.id.epoch.value);
-  to.setIncarnation(from.incarnation);
-  to.setName(from.name);
-  to.setAddress(to_string(from.address));
-  to.setState(std::string(to_string(from.state)));
-  to.setMode(std::string(to_string(from.mode)));
-  to.setSinceMicros(to_micros(now - from.state_since));
-  if (from.reporter) to.setReporter(name_of(from.reporter, known));
-  to.setRoundTripMicros(to_micros(from.round_trip));
-  to.setZone(from.registration.zone);
-  auto services = to.initServices(static_cast<capnp::uint>(from.registration.services.size()));
-  for (capnp::uint i = 0; i < services.size(); ++i) services.set(i, from.registration.services[i].name);
+void write_member(admin::Member::Builder builder, const membership::member& member,
+                  const std::vector<membership::member>& members, time_point now) {
+  builder.setId(member.id.node.value);
+  builder.setEpoch(member.id.epoch.value);
+  builder.setIncarnation(member.incarnation);
+  builder.setName(member.name);
+  builder.setAddress(to_string(member.address));
+  builder.setState(std::string(to_string(member.state)));
+  builder.setMode(std::string(to_string(member.mode)));
+  builder.setSinceMicros(to_micros(now - member.state_since));
+  if (member.reporter) builder.setReporter(name_of(member.reporter, members));
+  builder.setRoundTripMicros(to_micros(member.round_trip));
+  builder.setZone(member.registration.zone);
+  auto services = builder.initServices(static_cast<capnp::uint>(member.registration.services.size()));
+  for (capnp::uint i = 0; i < services.size(); ++i) services.set(i, member.registration.services[i].name);
   std::vector<capnp::Text::Reader> stuck;
-  for (const auto& service : from.registration.services)
+  for (const auto& service : member.registration.services)
     if (service.stuck) stuck.emplace_back(service.name.c_str());
-  to.setStuckServices(kj::arrayPtr(std::as_const(stuck).data(), stuck.size()));
-  to.setWorkerLag(from.worker_lag);
-  to.setDegraded(from.degraded);
-  auto observers = to.initLossReporters(static_cast<capnp::uint>(from.loss_reporters.size()));
-  for (capnp::uint i = 0; i < observers.size(); ++i) observers.set(i, name_of(from.loss_reporters[i], known));
+  builder.setStuckServices(kj::arrayPtr(std::as_const(stuck).data(), stuck.size()));
+  builder.setWorkerLag(member.worker_lag);
+  builder.setDegraded(member.degraded);
+  auto reporters = builder.initLossReporters(static_cast<capnp::uint>(member.loss_reporters.size()));
+  for (capnp::uint i = 0; i < reporters.size(); ++i)
+    reporters.set(i, name_of(member.loss_reporters[i], members));
 }
 
-void write_line(admin::LogLine::Builder to, const call_line& from) {
-  to.setCall(from.call);
-  to.setSpan(to_hex(from.trace.span));
-  to.setLevel(from.level);
-  to.setMessage(from.text);
+void write_log_line(admin::LogLine::Builder builder, const call_log_line& line) {
+  builder.setCall(line.call);
+  builder.setSpan(to_hex(line.trace.span));
+  builder.setLevel(line.level);
+  builder.setMessage(line.message);
 }
 
-void write_event(admin::MemberEvent::Builder to, const membership::past_event& from, time_point now) {
-  const auto& subject = from.subject;
-  to.setNumber(from.number);
-  to.setAgoMicros(to_micros(now - from.at));
-  to.setKind(std::string(to_string(from.kind)));
-  to.setName(subject.name);
-  to.setId(subject.id.node.value);
-  to.setEpoch(subject.id.epoch.value);
-  to.setIncarnation(subject.incarnation);
-  to.setAddress(to_string(subject.address));
-  to.setState(std::string(to_string(subject.state)));
-  to.setMode(std::string(to_string(subject.mode)));
-  to.setReporter(from.accuser);
-  to.setWorkerLag(subject.worker_lag);
-  to.setDegraded(subject.degraded);
-  to.setServices(static_cast<std::uint32_t>(from.services));
+void write_event(admin::MemberEvent::Builder builder, const membership::past_event& event, time_point now) {
+  const auto& subject = event.subject;
+  builder.setNumber(event.number);
+  builder.setAgoMicros(to_micros(now - event.time));
+  builder.setKind(std::string(to_string(event.kind)));
+  builder.setName(subject.name);
+  builder.setId(subject.id.node.value);
+  builder.setEpoch(subject.id.epoch.value);
+  builder.setIncarnation(subject.incarnation);
+  builder.setAddress(to_string(subject.address));
+  builder.setState(std::string(to_string(subject.state)));
+  builder.setMode(std::string(to_string(subject.mode)));
+  builder.setReporter(event.reporter_name);
+  builder.setWorkerLag(subject.worker_lag);
+  builder.setDegraded(subject.degraded);
+  builder.setServices(static_cast<std::uint32_t>(event.service_count));
 }
 
-void write_service(admin::ServiceInfo::Builder to, const server::service_report& from,
-                   const interface_descriptor* offers) {
-  to.setName(from.name);
-  to.setInterfaceId(from.interface_id);
-  to.setPlacement(std::string(to_string(from.runs_on)));
-  to.setInFlight(from.in_flight);
-  to.setOverdue(from.overdue);
-  to.setStreams(from.streams);
-  to.setLimit(from.limit);
-  to.setRequests(from.counted.requests);
-  to.setQueued(from.queued);
-  to.setCongested(from.congested);
-  to.setRejected(from.counted.total_rejected());
-  write_rejections(to, from.counted);
-  to.setRedirected(from.counted.redirected);
-  to.setExpired(from.counted.expired);
-  to.setFailed(from.counted.failed);
-  to.setRestarts(from.restarts);
-  to.setQueueMicros(static_cast<std::uint32_t>(to_micros(from.queue_delay)));
-  to.setServiceMicros(static_cast<std::uint32_t>(to_micros(from.service_time)));
-  auto methods = to.initMethods(static_cast<capnp::uint>(from.methods.size()));
-  for (capnp::uint i = 0; i < methods.size(); ++i) write_method(methods[i], from.methods[i], offers);
-  auto askers = to.initCallers(static_cast<capnp::uint>(from.askers.size()));
-  for (capnp::uint i = 0; i < askers.size(); ++i) {
-    askers[i].setService(from.askers[i].service);
-    askers[i].setCompleted(from.askers[i].ended);
-    askers[i].setFailed(from.askers[i].failed);
-    askers[i].setTotalDurationMicros(to_micros(from.askers[i].took));
+void write_service(admin::ServiceInfo::Builder builder, const server::service_report& report,
+                   const interface_descriptor* interface) {
+  builder.setName(report.name);
+  builder.setInterfaceId(report.interface_id);
+  builder.setPlacement(std::string(to_string(report.runs_on)));
+  builder.setInFlight(report.in_flight);
+  builder.setOverdue(report.overdue);
+  builder.setStreams(report.streams);
+  builder.setLimit(report.limit);
+  builder.setRequests(report.counters.requests);
+  builder.setQueued(report.queued);
+  builder.setCongested(report.congested);
+  builder.setRejected(report.counters.total_rejected());
+  write_rejections(builder, report.counters);
+  builder.setRedirected(report.counters.redirected);
+  builder.setExpired(report.counters.expired);
+  builder.setFailed(report.counters.failed);
+  builder.setRestarts(report.restarts);
+  builder.setQueueMicros(static_cast<std::uint32_t>(to_micros(report.queue_delay)));
+  builder.setServiceMicros(static_cast<std::uint32_t>(to_micros(report.service_time)));
+  auto methods = builder.initMethods(static_cast<capnp::uint>(report.methods.size()));
+  for (capnp::uint i = 0; i < methods.size(); ++i) write_method(methods[i], report.methods[i], interface);
+  auto callers = builder.initCallers(static_cast<capnp::uint>(report.callers.size()));
+  for (capnp::uint i = 0; i < callers.size(); ++i) {
+    callers[i].setService(report.callers[i].service);
+    callers[i].setCompleted(report.callers[i].completed);
+    callers[i].setFailed(report.callers[i].failed);
+    callers[i].setTotalDurationMicros(to_micros(report.callers[i].total_duration));
   }
 }
 
-void write_links(admin::Admin::ConnectionsResults::Builder results, const server::server_actor::report& in,
-                 const router::router_actor::report& out, const membership::gossip_actor::report& gossip) {
-  auto links = results.initConnections(static_cast<capnp::uint>(in.links.size() + out.links.size()));
+void write_connections(admin::Admin::ConnectionsResults::Builder results,
+                       const server::server_actor::report& inbound,
+                       const router::router_actor::stats_snapshot& outbound,
+                       const membership::gossip_actor::report& gossip) {
+  auto connections = results.initConnections(
+      static_cast<capnp::uint>(inbound.connections.size() + outbound.connections.size()));
   capnp::uint next = 0;
-  const auto write = [&](const runtime::connection_stats& link, const char* direction) {
-    auto to = links[next++];
-    to.setNode(link.node);
-    to.setAddress(link.address);
-    to.setDirection(direction);
-    to.setState(link.state);
-    to.setQueuedBytes(link.queued_bytes);
-    to.setSentBytes(link.sent_bytes);
-    to.setReceivedBytes(link.received_bytes);
-    to.setAuthentication(link.proof);
+  const auto write = [&](const runtime::connection_stats& stats, const char* direction) {
+    auto builder = connections[next++];
+    builder.setNode(stats.node);
+    builder.setAddress(stats.address);
+    builder.setDirection(direction);
+    builder.setState(stats.state);
+    builder.setQueuedBytes(stats.queued_bytes);
+    builder.setSentBytes(stats.sent_bytes);
+    builder.setReceivedBytes(stats.received_bytes);
+    builder.setAuthentication(stats.authentication);
   };
-  for (const auto& link : out.links) write(link, "out");
-  for (const auto& link : in.links) write(link, "in");
+  for (const auto& stats : outbound.connections) write(stats, "out");
+  for (const auto& stats : inbound.connections) write(stats, "in");
   auto counters = results.initCounters(
-      static_cast<capnp::uint>(in.counted.size() + out.counted.size() + gossip.counted.size()));
+      static_cast<capnp::uint>(inbound.counters.size() + outbound.counters.size() + gossip.counters.size()));
   next = 0;
-  for (const auto* list : {&in.counted, &out.counted, &gossip.counted})
+  for (const auto* list : {&inbound.counters, &outbound.counters, &gossip.counters})
     for (const auto& [name, value] : *list) {
       counters[next].setName(name);
       counters[next++].setValue(value);
     }
 }
 
-void write_explanation(admin::Explanation::Builder to, const router::router_actor::service_view& from,
+void write_explanation(admin::Explanation::Builder builder, const router::router_actor::service_view& view,
                        time_point now) {
-  to.setService(from.replicas.service);
-  to.setPolicy(from.replicas.policy);
-  to.setIsDefault(from.replicas.set_by == balancing::policy_source::built_in_default);
+  builder.setService(view.replicas.service);
+  builder.setPolicy(view.replicas.policy);
+  builder.setIsDefault(view.replicas.set_by == balancing::policy_source::built_in_default);
   constexpr std::array sources{"default", "interface", "options", "runtime"};
-  to.setSetBy(sources.at(static_cast<std::size_t>(from.replicas.set_by)));
-  to.setMethod(from.method.ordinal);
-  to.setInterfaceId(from.method.interface_id);
-  auto candidates = to.initCandidates(static_cast<capnp::uint>(from.replicas.candidates.size()));
+  builder.setSetBy(sources.at(static_cast<std::size_t>(view.replicas.set_by)));
+  builder.setMethod(view.method.ordinal);
+  builder.setInterfaceId(view.method.interface_id);
+  auto candidates = builder.initCandidates(static_cast<capnp::uint>(view.replicas.candidates.size()));
   for (capnp::uint i = 0; i < candidates.size(); ++i)
-    write_candidate(candidates[i], from.replicas.candidates[i], now);
-  auto methods = to.initMethods(static_cast<capnp::uint>(from.times.size()));
+    write_candidate(candidates[i], view.replicas.candidates[i], now);
+  auto methods = builder.initMethods(static_cast<capnp::uint>(view.times.size()));
   for (capnp::uint i = 0; i < methods.size(); ++i) {
-    methods[i].setMethod(from.times[i].method.ordinal);
-    methods[i].setInterfaceId(from.times[i].method.interface_id);
-    methods[i].setMedianMicros(to_micros(from.times[i].median));
-    methods[i].setP99Micros(to_micros(from.times[i].p99));
+    methods[i].setMethod(view.times[i].method.ordinal);
+    methods[i].setInterfaceId(view.times[i].method.interface_id);
+    methods[i].setMedianMicros(to_micros(view.times[i].median));
+    methods[i].setP99Micros(to_micros(view.times[i].p99));
   }
 }
 
-void write_call(admin::RecentCall::Builder to, const router::recent_call& from, const identity& caller,
+void write_call(admin::RecentCall::Builder builder, const router::recent_call& call, const identity& caller,
                 time_point now) {
-  to.setName(call_name(caller, from.id));
-  to.setService(from.service);
-  to.setMethod(from.method);
-  to.setPolicy(from.policy);
-  to.setIdempotency(std::string(to_string(from.idempotency)));
-  to.setRecordReason(std::string(to_string(from.record_reason)));
-  to.setAgoMicros(to_micros(now - from.started - from.elapsed));
-  to.setElapsedMicros(to_micros(from.elapsed));
-  to.setChainAgeMicros(to_micros(from.chain_age));
-  to.setTimeoutMicros(to_micros(from.timeout));
-  to.setCode(to_string(from.code));
-  to.setMessage(from.message);
-  to.setResumption(from.resumption);
-  to.setTrace(from.trace.id());
-  if (from.trace.span != 0) to.setParentSpan(to_hex(from.trace.span));
-  auto attempts = to.initAttempts(static_cast<capnp::uint>(from.attempts().size()));
-  for (capnp::uint i = 0; i < attempts.size(); ++i) write_attempt(attempts[i], from, i, caller);
+  builder.setName(call_name(caller, call.id));
+  builder.setService(call.service);
+  builder.setMethod(call.method);
+  builder.setPolicy(call.policy);
+  builder.setIdempotency(std::string(to_string(call.idempotency)));
+  builder.setRecordReason(std::string(to_string(call.record_reason)));
+  builder.setAgoMicros(to_micros(now - call.started - call.elapsed));
+  builder.setElapsedMicros(to_micros(call.elapsed));
+  builder.setChainAgeMicros(to_micros(call.chain_age));
+  builder.setTimeoutMicros(to_micros(call.timeout));
+  builder.setCode(to_string(call.code));
+  builder.setMessage(call.message);
+  builder.setResumption(call.resumption);
+  builder.setTrace(call.trace.id());
+  if (call.trace.span != 0) builder.setParentSpan(to_hex(call.trace.span));
+  auto attempts = builder.initAttempts(static_cast<capnp::uint>(call.attempts().size()));
+  for (capnp::uint i = 0; i < attempts.size(); ++i) write_attempt(attempts[i], call, i, caller);
 }
 
 }  // namespace troupe

@@ -1,4 +1,5 @@
-// What the admin service tells, written into its messages.
+// Converts the node's internal reports into the Cap'n Proto messages of the admin service
+// (idl/troupe/admin.capnp).
 #pragma once
 
 #include <string>
@@ -13,20 +14,24 @@
 
 namespace troupe {
 
-/// `known`: all members, which the accuser and the observers are among.
-void write_member(admin::Member::Builder to, const membership::member& from,
-                  const std::vector<membership::member>& known, time_point now);
-void write_line(admin::LogLine::Builder to, const call_line& from);
-void write_event(admin::MemberEvent::Builder to, const membership::past_event& from, time_point now);
-/// `offers`: what the service is; null where that is not known.
-void write_service(admin::ServiceInfo::Builder to, const server::service_report& from,
-                   const interface_descriptor* offers);
-void write_links(admin::Admin::ConnectionsResults::Builder results, const server::server_actor::report& in,
-                 const router::router_actor::report& out, const membership::gossip_actor::report& gossip);
-void write_explanation(admin::Explanation::Builder to, const router::router_actor::service_view& from,
+/// Serializes `member`. The full member list, `members`, is used to look up the names of the nodes that
+/// reported `member` as failing.
+void write_member(admin::Member::Builder builder, const membership::member& member,
+                  const std::vector<membership::member>& members, time_point now);
+void write_log_line(admin::LogLine::Builder builder, const call_log_line& line);
+void write_event(admin::MemberEvent::Builder builder, const membership::past_event& event, time_point now);
+/// Serializes a service's statistics. Method names are taken from `interface`, and are left empty if
+/// `interface` is null.
+void write_service(admin::ServiceInfo::Builder builder, const server::service_report& report,
+                   const interface_descriptor* interface);
+void write_connections(admin::Admin::ConnectionsResults::Builder results,
+                       const server::server_actor::report& inbound,
+                       const router::router_actor::stats_snapshot& outbound,
+                       const membership::gossip_actor::report& gossip);
+void write_explanation(admin::Explanation::Builder builder, const router::router_actor::service_view& view,
                        time_point now);
-/// `caller`: the node that made the call, and is writing this.
-void write_call(admin::RecentCall::Builder to, const router::recent_call& from, const identity& caller,
+/// Serializes a recorded call and its attempts. `caller` is the identity of this node, which made the call.
+void write_call(admin::RecentCall::Builder builder, const router::recent_call& call, const identity& caller,
                 time_point now);
 
 }  // namespace troupe

@@ -1,11 +1,12 @@
-// The admission controller of a node. It decides on arrival whether a request is admitted, using only the
-// service's state and the configured limits. An admitted request then waits in a request_queue.
+// Admission control for one node. When a request arrives, the controller decides whether to admit it, reject
+// it, or return it so that the caller picks another replica. It uses only the service's state and the
+// configured limits. An admitted request then waits in a `request_queue`.
 //
-//   const auto decision = controller.admit(service, request, [&] { return meter.under_way(); });
+//   const auto decision = controller.admit(service, request, [&] { return estimator.started_requests(); });
 //   ...
 //   controller.release(service, request.bytes, request_outcome::succeeded);  // if it was admitted
 //
-// Sans-IO and not thread-safe.
+// The controller does no I/O and is not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -24,48 +25,59 @@ namespace troupe::admission {
 
 struct arriving_request {
   rpc::criticality criticality = rpc::criticality::normal;
-  /// A request that this service has already admitted is waiting for this one.
+  /// True if an already admitted request of the same service is waiting for this request, as in the call
+  /// chain A -> B -> A.
   bool is_reentrant = false;
-  /// See service_admission::should_bounce. 0: never.
-  std::uint32_t bounce_at = 0;
+  /// If the service already has this many requests queued or running, this request is redirected: returned
+  /// unexecuted, so that the caller can try a less loaded replica. 0 disables redirects.
+  std::uint32_t redirect_threshold = 0;
   std::size_t bytes = 0;
 };
 
 class admission_controller {
  public:
-  /// `max_request_bytes` limits the total size of the requests in flight. `seed` is for injected faults.
+  /// `max_request_bytes` limits the total size of the requests in flight. `seed` seeds the random numbers
+  /// that decide which requests get an injected fault.
   admission_controller(std::size_t max_request_bytes, std::uint64_t seed)
-      : request_bytes_max_(max_request_bytes), random_(seed) {}
+      : max_request_bytes_(max_request_bytes), random_(seed) {}
 
-  /// `started()` returns a service_time_estimator::begun. It is called only if needed, because it may take a
-  /// lock.
-  template <class Started>
-  admission_decision admit(service_admission& service, const arriving_request& request, Started&& started) {
+  /// Decides whether to admit `request`, reject it, or return it unexecuted so that the caller tries a less
+  /// loaded replica (a redirect). `get_started()` must return the service's counts of started requests
+  /// (`service_time_estimator::started_counts`). That callback may take a lock, so it is called only if a
+  /// redirect is possible.
+  template <class GetStarted>
+  admission_decision admit(service_admission& service, const arriving_request& request,
+                           GetStarted&& get_started) {
     if (const auto reason = unavailable_reason(service)) return reject({.reason = *reason});
-    if (request.bounce_at > 0 && service.in_flight() >= request.bounce_at &&
-        service.should_bounce(request.bounce_at, std::forward<Started>(started)())) {
+    if (request.redirect_threshold > 0 && service.in_flight() >= request.redirect_threshold &&
+        service.should_redirect(request.redirect_threshold, std::forward<GetStarted>(get_started)())) {
       ++service.counters_.redirected;
-      return {.action = admission_decision::kind::bounce};
+      return {.action = admission_decision::kind::redirect};
     }
     return admit_within_limits(service, request);
   }
-  /// Call exactly once for each admitted request. `was_overdue`: see service_admission::mark_overdue.
+  /// Stops counting a finished request and its bytes against the limits. Call it exactly once for each
+  /// admitted request. `was_overdue` must be true if `service_admission::mark_overdue` returned true for the
+  /// request.
   void release(service_admission& service, std::size_t bytes, request_outcome outcome,
                bool was_overdue = false);
 
-  /// The service's load report, with the node's flags.
-  rpc::load_report report(const service_admission& service, const service_time_estimator::reading& times,
-                          std::uint32_t from_caller) const;
-  /// The load report for a service that this node does not host.
+  /// Returns the service's load report, including the node's draining flag.
+  rpc::load_report report(const service_admission& service, const service_time_estimator::snapshot& times,
+                          std::uint32_t caller_in_flight) const;
+  /// Returns the load report for a service that this node does not host.
   rpc::load_report empty_report() const;
 
-  /// Rejects all further requests. Those in flight have time until `limit`.
-  void drain(time_point limit);
-  bool draining() const { return draining_; }
-  /// `never` unless the node is draining.
-  time_point drain_limit() const { return drain_limit_; }
-  /// Whether the drain is over, because nothing is in flight or its time is up.
-  bool drained(time_point now) const { return draining_ && (in_flight_ == 0 || now >= drain_limit_); }
+  /// Starts a graceful shutdown. All further requests are rejected, and those in flight have until `deadline`
+  /// to finish.
+  void drain(time_point deadline);
+  bool is_draining() const { return draining_; }
+  /// Returns the time by which requests in flight must finish during a graceful shutdown, or `never` if the
+  /// node is not draining.
+  time_point drain_deadline() const { return drain_deadline_; }
+  /// Returns true if the node is draining and either no request is in flight or the drain deadline has
+  /// passed.
+  bool is_drained(time_point now) const { return draining_ && (in_flight_ == 0 || now >= drain_deadline_); }
 
   // Totals over all services.
   std::size_t in_flight() const { return in_flight_; }
@@ -78,11 +90,11 @@ class admission_controller {
     return {.action = admission_decision::kind::reject, .rejection = rejected};
   }
 
-  std::size_t request_bytes_max_;
+  std::size_t max_request_bytes_;
   std::size_t request_bytes_ = 0;
   std::size_t in_flight_ = 0;
   bool draining_ = false;
-  time_point drain_limit_ = never;
+  time_point drain_deadline_ = never;
   random_source random_;
 };
 

@@ -12,14 +12,14 @@ std::string percent(double fraction) { return std::to_string(std::lround(fractio
 
 std::string describe_queue(const rejection& rejected) {
   return "queue length " + std::to_string(rejected.count) + ", waited " + format_duration(rejected.waited) +
-         ", expected further wait " + format_duration(rejected.expected_wait) + ", allowed " +
+         ", expected further wait " + format_duration(rejected.expected_wait) + ", allowed wait " +
          format_duration(rejected.allowed_wait) + ", expected execution time " +
          format_duration(rejected.execution_time);
 }
 
 std::string describe_priority(const rejection& rejected) {
-  return "criticality " + std::string(rpc::to_string(rejected.criticality)) + ", level " +
-         percent(rejected.level);
+  return "criticality " + std::string(rpc::to_string(rejected.criticality)) + ", shedding priority " +
+         percent(rejected.shedding_priority);
 }
 
 std::string describe_overload(const rejection& rejected) {
@@ -28,7 +28,7 @@ std::string describe_overload(const rejection& rejected) {
       return "the limit for " + std::string(rpc::to_string(rejected.criticality)) + " requests is " +
              std::to_string(rejected.limit) + " in flight; raise hosting.max_in_flight or add replicas";
     case reject_reason::memory_limit:
-      return "requests in flight take " + format_bytes(rejected.count) + " of " +
+      return "requests in flight use " + format_bytes(rejected.count) + " of " +
              format_bytes(rejected.limit) + "; send fewer large requests, or raise server.max_request_bytes";
     case reject_reason::peer_memory_limit:
       return "the node already holds " + format_bytes(rejected.count) +
@@ -44,14 +44,15 @@ std::string describe_overload(const rejection& rejected) {
              describe_queue(rejected) + "); raise hosting.max_queue_delay or add replicas";
     case reject_reason::deadline_check:
       return "the request cannot meet its deadline (" + describe_queue(rejected) +
-             "); allow more time or add replicas";
+             "); increase the timeout or add replicas";
     case reject_reason::priority_shedding:
       return "not all queued requests can run in time, and this one had the lowest priority (" +
-             describe_priority(rejected) + ", " + describe_queue(rejected) + "); send less or add replicas";
+             describe_priority(rejected) + ", " + describe_queue(rejected) +
+             "); reduce the request rate or add replicas";
     case reject_reason::fair_queuing:
       return "not all queued requests can run in time, and " + percent(rejected.work_share) +
              " of the work comes from this caller and method (" + describe_queue(rejected) +
-             "); send less or add replicas";
+             "); reduce the request rate or add replicas";
     default:
       return {};
   }
@@ -70,13 +71,13 @@ std::string_view to_string(reject_reason reason) {
 std::string describe(const rejection& rejected) {
   switch (rejected.reason) {
     case reject_reason::draining:
-      return "draining";
+      return "the node is draining";
     case reject_reason::starting:
-      return "the service is being started";
+      return "the service is starting";
     case reject_reason::restarting:
-      return "the service is being restarted";
+      return "the service is restarting";
     case reject_reason::injected_fault:
-      return "a fault was injected on purpose";
+      return "rejected by fault injection";
     default:
       return "overloaded (" + std::string(to_string(rejected.reason)) + "): " + describe_overload(rejected);
   }
@@ -84,7 +85,7 @@ std::string describe(const rejection& rejected) {
 
 std::uint64_t admission_counters::total_rejected() const {
   std::uint64_t total = 0;
-  for (const auto& by_reason : rejected) total += by_reason.count;
+  for (const auto& reason_counters : rejected) total += reason_counters.count;
   return total;
 }
 

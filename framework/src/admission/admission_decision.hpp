@@ -1,4 +1,5 @@
-// The results of admission control: admit a request, send it back to its caller, or reject it with a reason.
+// The results of admission control: admit a request, redirect it (return it to its caller unexecuted, to be
+// sent to a less loaded replica), or reject it with a reason.
 #pragma once
 
 #include <array>
@@ -15,15 +16,15 @@
 
 namespace troupe::admission {
 
-/// Why a request was not executed.
+/// The reason why a request was rejected. framework/docs/concepts/overload-control.md describes the stages.
 enum class reject_reason : std::uint8_t {
-  // Stage 1: resource limits.
+  // A fixed resource limit was reached.
   in_flight_limit,
   memory_limit,
   peer_memory_limit,
   queue_size_limit,
   queue_delay_limit,
-  // Stages 2 to 4.
+  // Load shedding by the request queue.
   deadline_check,
   priority_shedding,
   fair_queuing,
@@ -35,49 +36,51 @@ enum class reject_reason : std::uint8_t {
 };
 inline constexpr std::size_t reject_reason_count = 12;
 
-/// The name of the enumerator, as errors, `troupe stats` and metrics show it.
+/// Returns the name of the enumerator, as shown in errors, metrics and `troupe stats`.
 std::string_view to_string(reject_reason reason);
 constexpr bool is_caused_by_load(reject_reason reason) { return reason < reject_reason::draining; }
 constexpr code code_of(reject_reason reason) {
   return is_caused_by_load(reason) ? code::resource_exhausted : code::unavailable;
 }
 
-/// The flag for the load report that goes with a rejection. One request's short deadline is not an overload.
+/// Returns the flag for the load report that is sent to the caller with a rejection. A request that is
+/// rejected because it cannot meet its deadline does not signal overload, since its deadline may simply be
+/// short.
 constexpr rpc::load_flag load_flag_for(reject_reason reason) {
   const bool is_overload = is_caused_by_load(reason) && reason != reject_reason::deadline_check;
   return is_overload ? rpc::load_flag::overloaded : rpc::load_flag::none;
 }
-/// The advice that goes with a rejection because of load. If a retry is rejected too, the other replicas are
-/// probably just as busy.
+/// Returns the retry advice for a request that was shed. Only a first attempt may be retried: if a retry is
+/// rejected too, the other replicas are probably just as busy.
 constexpr rpc::retry_advice retry_advice_for(rpc::attempt_kind attempt) {
   return attempt == rpc::attempt_kind::first ? rpc::retry_advice::may_retry : rpc::retry_advice::do_not_retry;
 }
 
-/// A reason, and the figures that led to it. Figures that do not apply to the reason are 0.
+/// A rejection reason and the measurements that led to it. Fields that do not apply to the reason are 0.
 struct rejection {
   reject_reason reason = reject_reason::in_flight_limit;
   std::size_t count = 0;  // requests in flight, bytes in use, or requests in the queue
   std::size_t limit = 0;  // the limit on `count`
   rpc::criticality criticality = rpc::criticality::normal;
-  double level = 0;           // see troupe/detail/rpc/shedding_level.hpp
-  double work_share = 0;      // of all arriving work, the fraction that comes from the request's flow
-  duration waited{0};         // in the queue so far
-  duration expected_wait{0};  // the further wait behind the requests ahead of it
-  duration allowed_wait{0};   // the further wait that its deadline and max_queue_delay permit
+  double shedding_priority = 0;  // 0 to 1; lower values are shed first
+  double work_share = 0;         // fraction of all arriving work that has the same original caller and method
+  duration waited{0};            // time spent in the queue so far
+  duration expected_wait{0};     // predicted additional wait for the requests ahead
+  duration allowed_wait{0};  // the longest further wait that the deadline and `max_queue_delay` would allow
   duration execution_time{0};
 };
 
-/// The error text for the caller: the reason, its figures and the remedy.
+/// Returns the error message for the caller: the reason, the measurements and the remedy.
 std::string describe(const rejection& rejected);
 
 struct admission_decision {
   enum class kind : std::uint8_t {
-    admit,   // in flight until admission_controller::release
-    bounce,  // sent back with a load report, because the caller knows a less loaded replica
+    admit,     // counts as in flight until `admission_controller::release`
+    redirect,  // returned unexecuted with a load report, so that the caller can pick a less loaded replica
     reject,
   };
   kind action = kind::admit;
-  admission::rejection rejection{};  // if rejected
+  admission::rejection rejection{};  // valid only if `action` is `reject`
 
   // The effects of an injected fault on an admitted request.
   bool injects_failure = false;
@@ -87,14 +90,14 @@ struct admission_decision {
 /// How an admitted request ended.
 enum class request_outcome : std::uint8_t {
   succeeded,
-  failed,    // executed, with an error as its result
-  expired,   // not executed: its deadline passed, it was cancelled, or its service died first
+  failed,    // executed, and returned an error
+  expired,   // not executed: its deadline passed, it was cancelled, or its service crashed first
   rejected,  // not executed: the request queue rejected it
 };
 
-/// Totals of one service since it started.
+/// Cumulative request counters of one service.
 struct admission_counters {
-  std::uint64_t requests = 0;  // admitted
+  std::uint64_t requests = 0;  // admitted requests
   std::uint64_t redirected = 0;
   std::uint64_t expired = 0;
   std::uint64_t failed = 0;

@@ -16,7 +16,8 @@
 
 namespace troupe::admission {
 
-/// 16 bits, as on the wire. This bounds the memory that callers can cause.
+/// Identifies a flow: all requests that one original caller causes by calling one method. The ID has only 16
+/// bits, which bounds the number of flows that a replica has to track.
 using flow_id = std::uint16_t;
 
 class fair_share {
@@ -24,28 +25,33 @@ class fair_share {
   static constexpr duration half_life = std::chrono::seconds(2);
 
   void record_arrival(flow_id flow, duration work, time_point now);
-  void record_start(duration work) { started_ += to_seconds(work); }
+  void record_start(duration work) { started_work_ += to_seconds(work); }
 
-  /// The number of flows with recent traffic.
+  /// Returns the number of flows (pairs of original caller and method) that have sent requests recently.
   std::size_t size() const { return demands_.size(); }
-  /// Recomputes the fair share, in O(n log n) for n flows. The functions below use the latest result.
+  /// Recomputes how much work each flow (one caller and method) may fairly send, in O(n log n) for n flows.
+  /// `is_exceeded_by` and `fraction_of` use the share and the total work that were computed by the last
+  /// update.
   void update();
   bool is_exceeded_by(flow_id flow) const { return demand_of(flow) > share_; }
-  /// The flow's fraction of all arriving work, from 0 to 1.
-  double fraction_of(flow_id flow) const { return total_ > 0 ? demand_of(flow) / total_ : 0; }
-  /// Whether the flow sends over half of the work while other flows are sending too.
-  bool dominates(flow_id flow, time_point now) const {
+  /// Returns the fraction of all arriving work, from 0 to 1, that comes from `flow` (one pair of original
+  /// caller and method).
+  double fraction_of(flow_id flow) const { return total_demand_ > 0 ? demand_of(flow) / total_demand_ : 0; }
+  /// Returns true if the flow (one caller and method) sends over half of all arriving work, and other flows
+  /// have sent requests recently too.
+  bool is_dominant(flow_id flow, time_point now) const {
     return fraction_of(flow) > 0.5 && now < several_flows_until_;
   }
 
  private:
   double demand_of(flow_id flow) const;
 
-  // All in seconds of work.
+  // Amounts of work, in seconds of worker time. `demands_` holds the work that each flow (one caller calling
+  // one method) has sent recently.
   std::unordered_map<flow_id, double> demands_;
-  double started_ = 0;
+  double started_work_ = 0;
   double share_ = 0;
-  double total_ = 0;
+  double total_demand_ = 0;
   time_point last_decay_{};
   std::optional<flow_id> last_flow_;
   time_point several_flows_until_{};

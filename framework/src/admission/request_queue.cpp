@@ -11,14 +11,18 @@ namespace {
 
 /// The fraction of its timeout that a request should have to spare when it starts.
 constexpr double margin = 0.2;
-/// Congestion and shedding each end this long after their last evidence.
-constexpr duration evidence_lasts = 1s;
-/// Checks are this far apart for each queued request or flow, which limits them to a few percent of a core.
+/// The queue stays in the `congested` or `shedding` state for this long after it last saw a reason for that
+/// state.
+constexpr duration state_hold_time = 1s;
+/// The interval between overload checks grows by this much for each entry that a check has to examine. This
+/// limits the checks to a few percent of a core.
 constexpr duration check_interval_per_entry = 2us;
-/// How many starts a paced queue may make up for at once, after the worker was busy.
+/// During congestion, the queue leaves a gap between request starts. After a period in which the worker was
+/// busy, this many requests may start without a gap to catch up.
 constexpr int pacing_burst = 16;
-/// The work that a request counts as for fairness while its kind has no estimate.
-constexpr duration minimum_work = 1us;
+/// The minimum worker time that fair queuing charges for a request. It matters while the cost of that kind of
+/// request has not been measured yet.
+constexpr duration min_work = 1us;
 
 duration scaled(duration time, double factor) {
   return duration(static_cast<duration::rep>(static_cast<double>(time.count()) * factor));
@@ -30,13 +34,14 @@ duration timeout_of(const queued_request& request) {
 
 }  // namespace
 
-/// One pass of the stages that reject requests. The queue must be sorted.
+/// One load-shedding pass over the queue: predicts which requests would start too late, and rejects requests
+/// accordingly. REQUIRES: the queue is sorted in the order in which requests will start.
 class request_queue::checker {
  public:
   checker(request_queue& queue, time_point now, std::vector<rejected_request>& rejected)
       : queue_(queue), entries_(queue.heap_), options_(queue.options_), now_(now), rejected_(rejected) {}
 
-  /// Whether some request would start too late if all of them ran.
+  /// Returns true if some request would start too late unless others are shed.
   bool predicts_miss() const {
     duration work_ahead{0};
     for (const auto& request : entries_) {
@@ -46,7 +51,7 @@ class request_queue::checker {
     return false;
   }
 
-  /// Rejects requests until all others are expected to start in time.
+  /// Rejects queued requests until the remaining ones are expected to start in time.
   void shed() {
     duration work_ahead{0};
     for (std::size_t i = 0; i < entries_.size(); ++i) {
@@ -54,11 +59,11 @@ class request_queue::checker {
       if (!request.kind->late_since)
         candidates_.push(&request);
       else if (is_hopeless(i))
-        reject(request, own_reason(request, duration::zero()), duration::zero());
+        reject(request, lateness_reason(request, duration::zero()), duration::zero());
       else if (options_.priority_shedding)
-        work_ahead = make_room_for(request, work_ahead);
+        work_ahead = shed_ahead_of(request, work_ahead);
       else if (work_ahead > std::max(allowed_wait(request), duration::zero()))
-        reject(request, own_reason(request, work_ahead), work_ahead);
+        reject(request, lateness_reason(request, work_ahead), work_ahead);
       if (!request.is_rejected) work_ahead += work_of(request);
     }
   }
@@ -77,26 +82,31 @@ class request_queue::checker {
  private:
   struct higher_priority {
     bool operator()(const entry* a, const entry* b) const {
-      return std::tie(a->tier, a->level, b->sequence) > std::tie(b->tier, b->level, a->sequence);
+      return std::tie(a->tier, a->shedding_priority, b->sequence) >
+             std::tie(b->tier, b->shedding_priority, a->sequence);
     }
   };
 
   duration work_of(const entry& request) const {
     return options_.deadline_check ? request.kind->work : duration::zero();
   }
-  /// How much longer the request can wait and still meet its deadline and max_queue_delay. May be negative.
+  /// Returns how much longer the request can wait and still meet its deadline and `max_queue_delay`. The
+  /// result may be negative.
   duration time_to_spare(const entry& request) const {
     return queue_.longest_useful_wait(request) - (now_ - request.arrived);
   }
-  /// The same with the margin, which leaves the request's caller time for its further calls.
+  /// Returns how much longer the request may wait in the queue. During sustained overload, this can be less
+  /// than `time_to_spare`, because 20% of the timeout (`margin`) is reserved for the calls that the client
+  /// makes after this one.
   duration allowed_wait(const entry& request) const {
     if (!options_.priority_shedding || !arrived_in_overload(request)) return time_to_spare(request);
     return std::min(time_to_spare(request),
                     scaled(timeout_of(request), 1 - margin) - (now_ - request.arrived));
   }
 
-  /// Whether the request should have started already. The estimate may be wrong, so the request still gets
-  /// its chance if it is the last of its tier, unless its time has actually run out.
+  /// Returns true if the request at `index` is not expected to finish in time even if it starts now. That
+  /// estimate may be wrong, so for the last queued request of each priority tier, this returns true only once
+  /// the request has actually waited for its maximum time.
   bool is_hopeless(std::size_t index) const {
     const auto& request = entries_[index];
     const bool is_last_of_tier = index + 1 == entries_.size() || entries_[index + 1].tier != request.tier;
@@ -104,9 +114,10 @@ class request_queue::checker {
                            : allowed_wait(request) < duration::zero();
   }
 
-  /// Sheds the lowest priorities among `request` and those ahead of it, until it starts in time or is shed
-  /// itself. Returns the work that remains ahead of it.
-  duration make_room_for(entry& request, duration work_ahead) {
+  /// Rejects requests, lowest priority first, until `request` can start in time or is itself rejected. Only
+  /// `request` and those ahead of it in the queue are considered. Returns the worker time still needed by the
+  /// requests ahead of it.
+  duration shed_ahead_of(entry& request, duration work_ahead) {
     candidates_.push(&request);
     while (!request.is_rejected && work_ahead > std::max(allowed_wait(request), duration::zero())) {
       auto& lowest = *candidates_.top();
@@ -122,13 +133,13 @@ class request_queue::checker {
     return options_.max_queue_delay > duration::zero() &&
            now_ - request.arrived + further_wait >= options_.max_queue_delay;
   }
-  reject_reason own_reason(const entry& request, duration further_wait) const {
+  reject_reason lateness_reason(const entry& request, duration further_wait) const {
     if (exceeds_queue_delay(request, further_wait)) return reject_reason::queue_delay_limit;
     return further_wait >= time_to_spare(request) ? reject_reason::deadline_check : shedding_reason(request);
   }
   reject_reason shedding_reason(const entry& request) const {
-    const bool dominates = options_.fair_queuing && queue_.flows_.dominates(request.flow, now_);
-    return dominates ? reject_reason::fair_queuing : reject_reason::priority_shedding;
+    const bool is_dominant = options_.fair_queuing && queue_.flows_.is_dominant(request.flow, now_);
+    return is_dominant ? reject_reason::fair_queuing : reject_reason::priority_shedding;
   }
 
   void reject(entry& request, reject_reason reason, duration expected_wait) {
@@ -138,7 +149,7 @@ class request_queue::checker {
                           .count = entries_.size(),
                           .limit = options_.max_queue_size,
                           .criticality = request.criticality,
-                          .level = request.level,
+                          .shedding_priority = request.shedding_priority,
                           .work_share = queue_.flows_.fraction_of(request.flow),
                           .waited = now_ - request.arrived,
                           .expected_wait = expected_wait,
@@ -151,7 +162,8 @@ class request_queue::checker {
   const options& options_;
   time_point now_;
   std::vector<rejected_request>& rejected_;
-  std::priority_queue<entry*, std::vector<entry*>, higher_priority> candidates_;  // the lowest on top
+  // The requests that may be shed, in a heap with the lowest priority on top.
+  std::priority_queue<entry*, std::vector<entry*>, higher_priority> candidates_;
 };
 
 bool request_queue::runs_before(const entry& a, const entry& b) {
@@ -159,8 +171,9 @@ bool request_queue::runs_before(const entry& a, const entry& b) {
 }
 
 request_queue::estimates& request_queue::estimates_for(const queued_request& request) {
-  // The timeout of the whole chain, because the time that remains for a nested call varies.
-  const double timeout = to_seconds(timeout_of(request)) + to_seconds(request.age);
+  // Keep separate estimates for each method and each range of timeouts. Use the timeout of the outermost call
+  // in the call chain, because a nested call's own timeout is whatever time remains, which varies too much.
+  const double timeout = to_seconds(timeout_of(request)) + to_seconds(request.chain_age);
   return estimates_[{request.method, std::ilogb(1 + timeout * 1000) / 2}];
 }
 
@@ -171,7 +184,8 @@ duration request_queue::max_wait(const queued_request& request) const {
 
 duration request_queue::execution_time(const entry& request) const {
   if (!options_.deadline_check) return duration::zero();
-  // Capped, so that a wrong estimate cannot reject a request that has hardly waited.
+  // Cap the estimate at a fraction of the timeout, so that a wrong estimate cannot cause the rejection of a
+  // request that has hardly waited.
   return std::min(request.kind->execution_time, scaled(timeout_of(request), 1 - margin));
 }
 
@@ -185,17 +199,18 @@ time_point request_queue::late_at(const queued_request& request) const {
 
 void request_queue::set_order(entry& request) const {
   request.tier = 0;
-  request.order_time = state_ == state::normal ? request.arrived - request.age : request.deadline;
+  request.order_time = state_ == state::normal ? request.arrived - request.chain_age : request.deadline;
   if (state_ != state::shedding) return;
   if (options_.priority_shedding) {
     const auto rank =
         request.is_reentrant ? rpc::criticality_count : static_cast<std::size_t>(request.criticality);
     request.tier = static_cast<std::uint8_t>(2 * rank);
-    // A high level moves a whole call chain forward. No request gains or loses more than the margin against
-    // the average one, so a steady load that has the margin to spare still meets its deadlines.
-    const double level = arrived_in_overload(request) ? request.level : 1;
-    const double advance = request.kind->late_since ? 2 * margin * level : 0;
-    request.order_time -= scaled(timeout_of(request), advance) + scaled(request.age, advance);
+    // Sort requests that should be shed last (high `shedding_priority`) as if their deadline were earlier.
+    // Compared with an average request, a deadline moves by at most the fraction `margin` of the timeout, so
+    // requests with that much time to spare still meet their deadlines.
+    const double priority = arrived_in_overload(request) ? request.shedding_priority : 1;
+    const double advance = request.kind->late_since ? 2 * margin * priority : 0;
+    request.order_time -= scaled(timeout_of(request), advance) + scaled(request.chain_age, advance);
   }
   if (options_.fair_queuing && !flows_.is_exceeded_by(request.flow)) ++request.tier;
 }
@@ -203,7 +218,7 @@ void request_queue::set_order(entry& request) const {
 void request_queue::push(const queued_request& request, time_point now) {
   if (state_ != state::normal && heap_.empty() && request.arrived > congested_until_) enter(state::normal);
   entry added{request, &estimates_for(request), next_sequence_++};
-  flows_.record_arrival(request.flow, std::max(added.kind->work, minimum_work), now);
+  flows_.record_arrival(request.flow, std::max(added.kind->work, min_work), now);
   earliest_late_ = std::min(earliest_late_, late_at(request));
   set_order(added);
   heap_.push_back(added);
@@ -224,7 +239,7 @@ std::optional<std::uint32_t> request_queue::pop(time_point now, std::vector<reje
   std::pop_heap(heap_.begin(), heap_.end(), runs_after);
   const entry next = heap_.back();
   heap_.pop_back();
-  flows_.record_start(std::max(next.kind->work, minimum_work));
+  flows_.record_start(std::max(next.kind->work, min_work));
   if (now >= next.deadline) return next.id;
   if (!heap_.empty()) last_start_ = start{next.kind, now};
   if (state_ != state::normal && options_.deadline_check) {
@@ -238,7 +253,8 @@ void request_queue::record_start_interval(time_point now) {
   if (!last_start_) return;
   auto& kind = *last_start_->kind;
   kind.start_intervals.add(now - last_start_->time, now);
-  // Fair queuing needs a first estimate before the queue is congested.
+  // Set the first estimate of the work per request now. Fair queuing needs the estimate before the queue
+  // becomes congested, which is when `check` runs.
   if (kind.work == duration::zero()) kind.work = kind.start_intervals.mean(now);
   last_start_.reset();
 }
@@ -252,7 +268,7 @@ bool request_queue::has_late_request(time_point now) {
 
 void request_queue::mark_late(estimates& kind, time_point now) {
   if (!kind.late_since) kind.late_since = next_sequence_;
-  congested_until_ = now + evidence_lasts;
+  congested_until_ = now + state_hold_time;
 }
 
 void request_queue::update_congestion(time_point now) {
@@ -260,10 +276,11 @@ void request_queue::update_congestion(time_point now) {
   for (const auto& request : heap_) backlog += request.kind->work;
   for (const auto& request : heap_) {
     if (now > late_at(request)) mark_late(*request.kind, now);
-    // Such a request is on time only because the congested queue lets it overtake, or sheds others for it.
-    if (backlog > scaled(longest_useful_wait(request), 1 - margin)) congested_until_ = now + evidence_lasts;
+    // The queue stays congested while this request would be late if it had to wait for the whole backlog.
+    // Such a request can be on time only because the queue reorders or sheds other requests.
+    if (backlog > scaled(longest_useful_wait(request), 1 - margin)) congested_until_ = now + state_hold_time;
   }
-  if (heap_.size() > capacity() || now < next_start_) congested_until_ = now + evidence_lasts;
+  if (heap_.size() > capacity() || now < next_start_) congested_until_ = now + state_hold_time;
 }
 
 void request_queue::enter(state next) {
@@ -291,7 +308,7 @@ void request_queue::check(time_point now, std::vector<rejected_request>& rejecte
 
   checker stages(*this, now, rejected);
   if (heap_.size() > capacity() || stages.predicts_miss()) {
-    shedding_until_ = now + evidence_lasts;
+    shedding_until_ = now + state_hold_time;
     if (state_ != state::shedding) enter(state::shedding);
   }
   if (state_ != state::shedding) return;
@@ -304,10 +321,13 @@ void request_queue::record_execution(const queued_request& request, time_point s
                                      time_point now) {
   auto& kind = estimates_for(request);
   kind.execution_times.add(now - started, now);
-  // Resumed work is not attributed to single requests, but on average each one gets its own.
+  // The time that handlers run after resuming from an await is known only as a total over all requests.
+  // Charge all of it to the next request that completes after a suspension, which is correct on average.
   const auto resumed = now > suspended ? std::exchange(resumed_work_, duration::zero()) : duration::zero();
   kind.resumed_work.add(std::min(resumed, now - suspended), now);
-  // A handler that awaits for most of the timeout misses its deadline after a wait that is not yet late.
+  // A handler that is suspended for most of its timeout can miss its deadline even though its wait in the
+  // queue was too short to count as late (see `late_at`). Treat such a miss as a sign of congestion too, if
+  // the request waited for more than `margin` (20%) of its timeout.
   const bool waited_long = started - request.arrived > scaled(timeout_of(request), margin);
   if (now > request.deadline && waited_long) mark_late(kind, now);
 }

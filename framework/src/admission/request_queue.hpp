@@ -1,20 +1,21 @@
-// The queue of admitted requests that wait to start, with the stages of overload control that act on it.
+// Deadline-aware request queue with load shedding. It holds the admitted requests that are waiting to start.
 //
-// It has three states:
+// The queue has three states:
 //
-//   normal     First in, first out, without predictions. A load that a plain FIFO server handles with a fifth
-//              of each timeout to spare never leaves this state.
-//   congested  A request has waited for four fifths of its timeout, or has missed its deadline after a long
-//              wait. The earliest deadline goes first, and the queue predicts when each request would start.
-//   shedding   Some request was predicted to start too late. Requests start in order of criticality, then
-//              flows within their fair share first (fair queuing), then by deadline and level. A request with
-//              too little time left is rejected (deadline check). The lowest priorities are rejected until
-//              all others start with a fifth of their timeout to spare (priority shedding).
+// - Normal: requests start first in, first out. The queue stays in this state as long as requests start
+//   within 80% of their timeout.
+// - Congested: a request has waited for 80% of its timeout, or has missed its deadline after a long wait. The
+//   earliest deadline goes first, and the queue predicts when each request would start.
+// - Shedding: some request was predicted to start too late. Requests are ordered by criticality, then by
+//   whether their caller stays within its fair share (fair queuing), then by deadline and shedding priority.
+//   A request with too little time left is rejected (deadline check). The lowest-priority requests are
+//   rejected until all others can start within 80% of their timeout (priority shedding).
 //
-// framework/docs/overload.md describes the whole pipeline. Sans-IO and not thread-safe.
+// framework/docs/concepts/overload-control.md describes the whole pipeline. The queue does no I/O and is not
+// thread-safe.
 //
 // Sources: Moore, "An n Job, One Machine Sequencing Algorithm for Minimizing the Number of Late Jobs" (1968);
-// Zhou et al., "Overload Control for Scaling WeChat Microservices" (SoCC 2018) for the levels.
+// Zhou et al., "Overload Control for Scaling WeChat Microservices" (SoCC 2018) for the shedding priorities.
 #pragma once
 
 #include <cstddef>
@@ -36,14 +37,16 @@ namespace troupe::admission {
 
 struct queued_request {
   std::uint32_t id = 0;      // chosen by the owner of the queue
-  std::uint32_t method = 0;  // the queue keeps estimates for each distinct value
+  std::uint32_t method = 0;  // identifies the RPC method; timing estimates are kept per method
   rpc::criticality criticality = rpc::criticality::normal;
-  bool is_reentrant = false;  // see arriving_request; it ranks above critical requests
+  /// True if a request that was already admitted is waiting for this one. Such requests are shed last.
+  bool is_reentrant = false;
   flow_id flow = 0;
-  float level = 1;  // 0 to 1; see troupe/detail/rpc/shedding_level.hpp
+  float shedding_priority = 1;  // 0 to 1; lower values are shed first
   time_point arrived{};
-  /// The age of its call chain on arrival. "First in" counts from the start of the chain.
-  duration age{0};
+  /// For a request sent by another handler, the time from the start of the top-level call until `arrived`. In
+  /// FIFO order, requests are sorted by the start of their top-level call, not by their own arrival time.
+  duration chain_age{0};
   time_point deadline = never;
 };
 
@@ -60,22 +63,25 @@ class request_queue {
 
   bool empty() const { return heap_.empty(); }
   std::size_t size() const { return heap_.size(); }
-  /// The queue is congested until this time, unless new evidence extends it.
+  /// Returns the time at which the queue stops being congested, unless further signs of congestion extend it.
   time_point congested_until() const { return congested_until_; }
 
-  /// O(log n). Limits are applied by the next `pop`.
+  /// Adds a request in O(log n), even if the queue is full. The next `pop` rejects any excess requests.
   void push(const queued_request& request, time_point now);
-  /// Call when a worker is free. Returns the id of the request to start, and appends the requests that were
-  /// rejected. If it returns nothing and the queue is not empty, call again at `next_start`. The result may
-  /// be past its deadline. O(log n), plus a periodic O(n log n) check while the queue is congested.
+  /// Dequeues the request that should start next, and returns its id. Call it when a worker is free. Requests
+  /// that were shed are appended to `rejected`. The returned request may already be past its deadline.
+  ///
+  /// If the result is `nullopt` although the queue is not empty, call again at the time that `next_start`
+  /// returns. Takes O(log n), plus a periodic O(n log n) check while the queue is congested.
   std::optional<std::uint32_t> pop(time_point now, std::vector<rejected_request>& rejected);
-  /// Handlers that await first and compute afterwards are cheap to start. A congested queue therefore spaces
-  /// their starts by the work that will follow, and starts nothing before this time.
+  /// Returns the earliest time at which `pop` will return another request. A congested queue spaces out the
+  /// starts of handlers that await first and compute afterwards. Such handlers free their worker at once, so
+  /// the queue would otherwise start more of them than the workers can finish.
   time_point next_start() const { return next_start_; }
-  /// Call after each piece of work that is not the start of a request, such as resuming a handler.
+  /// Records worker time spent on anything other than starting a request, such as resuming a handler.
   void record_resumed_work(duration work) { resumed_work_ += work; }
-  /// Call when a request has its response. `suspended` is when its first step ended, or `now` if that was
-  /// all.
+  /// Records the timing of a completed request, to estimate the cost of similar ones. `suspended` is the time
+  /// at which its handler first suspended to await something, or `now` if it never did.
   void record_execution(const queued_request& request, time_point started, time_point suspended,
                         time_point now);
   /// Removes all requests, and returns their ids.
@@ -84,24 +90,31 @@ class request_queue {
  private:
   enum class state : std::uint8_t { normal, congested, shedding };
 
-  /// The measurements for one kind of request: one method, with timeouts within a factor of four. Calls of a
-  /// method with very different timeouts usually do different amounts of work.
+  /// Timing estimates for one kind of request. Requests are of the same kind if they call the same method
+  /// with similar timeouts (within a factor of four), because very different timeouts usually mean different
+  /// amounts of work.
   struct estimates {
-    sample_window start_intervals;  // from the start of one such request to the next start in a backlog
+    // Samples of the time from starting a request of this kind to starting the next request, taken while
+    // requests are waiting.
+    sample_window start_intervals;
     sample_window execution_times;
-    sample_window resumed_work;  // the worker's time for such a request after its first suspension
-    // As of the last check.
+    // Worker time that a request of this kind uses after its handler first suspends.
+    sample_window resumed_work;
+    // Estimates that each call to `check` derives from the samples above. `work` is the worker time per
+    // request, and `work_after_start` is the part of it that follows the handler's first suspension.
     duration work{0};
     duration execution_time{0};
     duration work_after_start{0};
-    /// The next sequence number when such a request was first late in this congestion. Predictions reject
-    /// requests only on behalf of a kind that was late, so one short deadline cannot get a batch rejected.
+    /// Unset until a request of this kind comes close to timing out during the current congestion, and then
+    /// the sequence number of the next request to arrive. The queue sheds requests to make time for this kind
+    /// only if this is set. Otherwise a single request with a short deadline could get a whole batch
+    /// rejected.
     std::optional<std::uint64_t> late_since;
   };
   struct entry : queued_request {
     estimates* kind = nullptr;
     std::uint64_t sequence = 0;
-    // The order: the highest tier first, then the earliest time.
+    // The sort key: the highest `tier` runs first, then the earliest `order_time`.
     std::uint8_t tier = 0;
     bool is_rejected = false;
     time_point order_time{};
@@ -114,19 +127,21 @@ class request_queue {
 
   static bool runs_before(const entry& a, const entry& b);
   static bool runs_after(const entry& a, const entry& b) { return runs_before(b, a); }
-  /// One more than max_queue_size, because it is checked just before a request starts.
+  /// Returns the most requests that the queue may hold. That is `max_queue_size` plus one, because the size
+  /// is checked while the request that is about to start is still in the queue.
   std::size_t capacity() const { return options_.max_queue_size + std::size_t{1}; }
   estimates& estimates_for(const queued_request& request);
-  /// Its timeout, or max_queue_delay if that is shorter.
+  /// Returns the request's timeout, or `max_queue_delay` if that is shorter.
   duration max_wait(const queued_request& request) const;
   duration execution_time(const entry& request) const;
-  /// The longest total wait after which it is still expected to finish in time.
+  /// Returns the longest total wait after which the request is still expected to finish in time.
   duration longest_useful_wait(const entry& request) const;
-  /// When it has waited for four fifths of `max_wait`.
+  /// Returns the time after which the request counts as late: when it has waited for 80% of `max_wait`.
   time_point late_at(const queued_request& request) const;
   void record_start_interval(time_point now);
-  /// Whether it arrived after its kind was first late. Only such requests are held to the margin and ordered
-  /// by level, so a single burst that does not quite fit loses only its excess.
+  /// Returns true if the request arrived after similar requests had begun to run late. Only such requests are
+  /// ordered by shedding priority, and only they are shed so that requests start with 20% of their timeout to
+  /// spare. A one-off burst that is slightly too large therefore loses only the requests that do not fit.
   static bool arrived_in_overload(const entry& request) {
     return request.kind->late_since && request.sequence >= *request.kind->late_since;
   }
@@ -134,7 +149,7 @@ class request_queue {
   void set_order(entry& request) const;
   bool has_late_request(time_point now);
   void update_congestion(time_point now);
-  /// Also sorts the queue for that state.
+  /// Switches to the state `next` and re-sorts the queue for it.
   void enter(state next);
   void check(time_point now, std::vector<rejected_request>& rejected);
 
@@ -143,16 +158,18 @@ class request_queue {
   std::uint64_t next_sequence_ = 0;
   std::map<std::pair<std::uint32_t, int>, estimates> estimates_;
   fair_share flows_;
-  std::optional<start> last_start_;  // set if other requests were waiting at that time
+  /// The request that started most recently. Set only if other requests were still waiting at that time.
+  std::optional<start> last_start_;
 
   state state_ = state::normal;
   time_point congested_until_{};
   time_point shedding_until_{};
-  time_point earliest_late_ = never;  // no queued request is late before this time
+  /// A lower bound on when the first queued request will have waited too long (see `late_at`).
+  time_point earliest_late_ = never;
   time_point next_check_{};
   time_point next_flow_update_{};
   time_point next_start_{};
-  duration resumed_work_{0};  // since a request that had been suspended last ended
+  duration resumed_work_{0};  // time that handlers ran after an await, not yet attributed to a request
 };
 
 }  // namespace troupe::admission

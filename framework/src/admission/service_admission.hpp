@@ -1,6 +1,6 @@
 // The admission state of one service on one node: its requests in flight, its counters and its lifecycle.
 //
-// Requests enter and leave through admission_controller. Not thread-safe.
+// Requests are admitted and released through `admission_controller`. Not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,7 @@
 
 #include "admission/admission_decision.hpp"
 #include "admission/injected_fault.hpp"
-#include "admission/restart_policy.hpp"
+#include "admission/service_lifecycle.hpp"
 #include "admission/service_time_estimator.hpp"
 
 namespace troupe::admission {
@@ -21,41 +21,51 @@ class service_admission {
   explicit service_admission(const options& config) : options_(config) {}
 
   std::uint32_t in_flight() const { return in_flight_; }
-  /// Requests that are still executing long after their deadline. They do not count as in flight.
+  /// Returns the number of requests that are still executing long after their deadline. They do not count as
+  /// in flight.
   std::uint32_t overdue() const { return overdue_; }
 
-  /// The in-flight limit for requests of this criticality; at least 1. With priority shedding, normal
-  /// requests may use 90% of max_in_flight and sheddable ones 70%, which keeps room for more critical ones.
+  /// Returns the in-flight limit for requests of this criticality, which is at least 1. With priority
+  /// shedding, normal requests may use 90% of `max_in_flight` and sheddable ones 70%, which reserves capacity
+  /// for more critical requests.
   std::uint32_t limit(rpc::criticality criticality) const;
-  /// Whether a request that tolerates fewer than `threshold` others goes back to its caller. Suspended
-  /// requests do not count, and no request goes back unless some are waiting to start.
-  bool should_bounce(std::uint32_t threshold, const service_time_estimator::begun& started) const;
+  /// Returns true if a new request should be returned unexecuted, so that its caller can try a less loaded
+  /// replica. That is the case if at least `threshold` requests are queued or running here and at least one
+  /// has not started yet. Requests whose handler is suspended in an await do not count.
+  bool should_redirect(std::uint32_t threshold, const service_time_estimator::started_counts& started) const;
 
-  /// An admitted request that has not started waits outside the service. It is not in flight until `resume`.
+  /// `defer` removes an admitted request from the in-flight count while the server actor postpones passing it
+  /// to the service. `resume` counts the request again.
   void defer() { --in_flight_; }
   void resume() { ++in_flight_; }
-  /// Moves one request from in flight to overdue. Returns false if max_in_flight are overdue already.
+  /// Moves one request from the in-flight count to the overdue count, because it is still executing long
+  /// after its deadline. Returns false and does nothing if `max_in_flight` requests are already overdue.
   bool mark_overdue();
 
-  /// `from_caller` is the number of requests in flight from the caller that receives the report.
-  rpc::load_report report(const service_time_estimator::reading& times, std::uint32_t from_caller) const;
+  /// Builds the report of this service's load that is sent to a caller. `caller_in_flight` is the number of
+  /// that caller's own requests in flight here.
+  rpc::load_report report(const service_time_estimator::snapshot& times,
+                          std::uint32_t caller_in_flight) const;
   const admission_counters& counters() const { return counters_; }
-  /// Call once for each rejected request, whichever stage rejected it.
+  /// Adds a rejection to the counters. Call it once for each request that admission control or the request
+  /// queue rejects.
   void count_rejection(const rejection& rejected);
 
-  lifecycle& life() { return life_; }
-  const lifecycle& life() const { return life_; }
+  service_lifecycle& lifecycle() { return lifecycle_; }
+  const service_lifecycle& lifecycle() const { return lifecycle_; }
   void set_fault(const injected_fault& fault) { fault_ = fault; }
   const injected_fault& fault() const { return fault_; }
 
  private:
   friend class admission_controller;
 
-  /// How many of the suspended requests count as in flight.
+  /// Returns how many of the requests that count as in flight are suspended in an await. The argument
+  /// `suspended` also includes overdue requests (still executing long after their deadline). These are
+  /// subtracted, on the assumption that all of them are suspended.
   std::uint32_t suspended_in_flight(std::uint32_t suspended) const;
 
   options options_;
-  lifecycle life_;
+  service_lifecycle lifecycle_;
   injected_fault fault_;
   std::uint32_t in_flight_ = 0;
   std::uint32_t overdue_ = 0;

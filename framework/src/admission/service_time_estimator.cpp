@@ -6,74 +6,77 @@
 
 namespace troupe::admission {
 
-/// Worker seconds since the last turn was over.
-double service_time_estimator::waiting_for_next(time_point now) const {
-  return now > last_ ? std::min(working_, workers_) * to_seconds(now - last_) : 0;
+/// Returns the worker time, in seconds, that running handlers have used since any handler last finished or
+/// suspended.
+double service_time_estimator::unfinished_work(time_point now) const {
+  return now > last_activity_ ? std::min(running_, workers_) * to_seconds(now - last_activity_) : 0;
 }
 
-/// Worker seconds of a turn, which may have shared its worker.
-double service_time_estimator::share_of(duration worked) const {
-  const double share = working_ > workers_ ? static_cast<double>(workers_) / working_ : 1;
-  return std::max(to_seconds(worked), 0.) * share;
+/// Returns the worker time, in seconds, of a handler that ran for `turn_time`. If more handlers are running
+/// than there are workers, each gets only its share of the elapsed time.
+double service_time_estimator::worker_seconds(duration turn_time) const {
+  const double share = running_ > workers_ ? static_cast<double>(workers_) / running_ : 1;
+  return std::max(to_seconds(turn_time), 0.) * share;
 }
 
-void service_time_estimator::began(duration wait, time_point now) {
-  ++serving_;
-  resumed(now);
-  wait_ += (to_seconds(wait) - wait_) / wait_memory;
+void service_time_estimator::on_start(duration wait, time_point now) {
+  ++started_;
+  on_resume(now);
+  mean_queue_delay_ += (to_seconds(wait) - mean_queue_delay_) / queue_delay_window;
 }
 
-void service_time_estimator::resumed(time_point now) {
-  if (working_++ == 0) last_ = std::max(last_, now);
+void service_time_estimator::on_resume(time_point now) {
+  if (running_++ == 0) last_activity_ = std::max(last_activity_, now);
 }
 
-void service_time_estimator::suspended(duration worked, time_point now) {
-  before_ += share_of(worked);
-  rest(now);
+void service_time_estimator::on_suspend(duration turn_time, time_point now) {
+  pending_work_ += worker_seconds(turn_time);
+  end_turn(now);
 }
 
-void service_time_estimator::ended(duration worked, time_point now) {
-  count(share_of(worked) + std::exchange(before_, 0), now);
-  abandoned(now);
+void service_time_estimator::on_finish(duration turn_time, time_point now) {
+  add_sample(worker_seconds(turn_time) + std::exchange(pending_work_, 0), now);
+  on_abandon(now);
 }
 
-void service_time_estimator::opened(time_point now) {
-  count(std::exchange(before_, 0), now);
-  serving_ -= serving_ > 0;
+void service_time_estimator::on_stream_open(time_point now) {
+  add_sample(std::exchange(pending_work_, 0), now);
+  started_ -= started_ > 0;
 }
 
-void service_time_estimator::count(double work, time_point now) {
-  if (served_ > 1) work = std::min(work, outlier * spent_ / served_);
-  if (served_ < few && work > 0)
-    spent_ = std::min(spent_, outlier * work * served_);  // it was the first that were unusual
-  const double idle = std::max(to_seconds(now - counted_), 0.);
-  const double kept = (1 - 1 / memory) * std::exp(-idle / memory_seconds);
-  counted_ = std::max(counted_, now);
-  spent_ = spent_ * kept + work;
-  served_ = served_ * kept + 1;
+void service_time_estimator::add_sample(double work, time_point now) {
+  if (completed_ > 1) work = std::min(work, max_outlier_ratio * total_work_ / completed_);
+  // If this sample is far below the first few, those were slowed by a cold start, so scale them down.
+  if (completed_ < warmup_requests && work > 0)
+    total_work_ = std::min(total_work_, max_outlier_ratio * work * completed_);
+  const double elapsed = std::max(to_seconds(now - last_sample_at_), 0.);
+  const double decay = (1 - 1 / window_requests) * std::exp(-elapsed / window_seconds);
+  last_sample_at_ = std::max(last_sample_at_, now);
+  total_work_ = total_work_ * decay + work;
+  completed_ = completed_ * decay + 1;
 }
 
-void service_time_estimator::abandoned(time_point now) {
-  serving_ -= serving_ > 0;
-  rest(now);
+void service_time_estimator::on_abandon(time_point now) {
+  started_ -= started_ > 0;
+  end_turn(now);
 }
 
-void service_time_estimator::rest(time_point now) {
-  working_ -= working_ > 0;
-  last_ = std::max(last_, now);
+void service_time_estimator::end_turn(time_point now) {
+  running_ -= running_ > 0;
+  last_activity_ = std::max(last_activity_, now);
 }
 
 duration service_time_estimator::service_time(time_point now) const {
-  if (served_ <= 0) return duration{0};
-  return from_seconds((spent_ + waiting_for_next(now)) / served_);
+  if (completed_ <= 0) return duration{0};
+  return from_seconds((total_work_ + unfinished_work(now)) / completed_);
 }
 
 duration service_time_estimator::queue_delay(time_point now) const {
-  return from_seconds(wait_ * std::exp(-to_seconds(service_age(now)) / memory_seconds));
+  return from_seconds(mean_queue_delay_ * std::exp(-to_seconds(service_age(now)) / window_seconds));
 }
 
 duration service_time_estimator::service_age(time_point now) const {
-  return working_ > 0 || served_ <= 0 ? duration{0} : std::max(now - last_, duration{0});
+  return running_ > 0 || completed_ <= 0 ? duration{0} : std::max(now - last_activity_, duration{0});
 }
 
 }  // namespace troupe::admission

@@ -1,13 +1,15 @@
-// How long a service takes for a request, as its server measures it for the load report.
+// Estimates a service's mean service time and queue delay on the server, for the load reports sent to
+// callers.
 //
-// It is worker time: a handler that awaits something holds memory and no worker, so only its turns count, and
-// with more requests at work than workers they share. So what is reported does not grow with the queue, nor
-// with what handlers wait for; the router multiplies by the queue that it expects.
+// Service time is the time for which a request occupies a worker. Time that a handler spends suspended in an
+// await does not count, because it occupies no worker then. If more requests are running than there are
+// workers, they share the workers' time. The estimate therefore does not grow with the queue. The caller's
+// load balancer multiplies it by the expected queue length.
 //
-// The mean of about the last twenty requests, and what those that are at work have taken since the last one
-// was done: a server that slows down says so before the slow requests are done, and one that is stuck
-// says so ever more loudly, but one request that is stuck beside others that are not counts once, and no
-// more than `outlier` times the mean.
+// The estimate is a decaying mean over about the last 20 requests, plus the time that running requests have
+// used since any handler last suspended or finished. A server that slows down thus reports the slowdown
+// before the slow requests finish, and the estimate of a stuck server keeps rising. A single stuck request
+// among healthy ones adds only one sample, capped at `max_outlier_ratio` times the mean.
 #pragma once
 
 #include <cstdint>
@@ -18,66 +20,78 @@ namespace troupe::admission {
 
 class service_time_estimator {
  public:
-  /// `workers`: how many requests can be at work at once without slowing each other; >= 1.
+  /// `workers` is the number of requests that can run at once without slowing each other down. It must be at
+  /// least 1.
   explicit service_time_estimator(std::uint32_t workers = 1) : workers_(workers) {}
 
-  /// A request that waited for `wait` has its first turn.
-  void began(duration wait, time_point now);
-  /// One of them awaits something: its turn is over after `worked`.
-  void suspended(duration worked, time_point now);
-  /// One of those has a turn again.
-  void resumed(time_point now);
-  /// One is done, and its last turn has taken `worked`.
-  void ended(duration worked, time_point now);
-  /// One whose turn it is has begun to answer by a stream: it is no request under way any more, though it
-  /// goes on. The rest of this turn, and its later ones, are ended by `suspended`.
-  void opened(time_point now);
-  /// One will never be done.
-  void abandoned(time_point now);
+  /// Records that a request's handler starts running after the request was queued for `wait`.
+  void on_start(duration wait, time_point now);
+  /// Records that a handler suspends to await something, after running uninterrupted for `turn_time`.
+  void on_suspend(duration turn_time, time_point now);
+  /// Records that a suspended handler starts running again.
+  void on_resume(time_point now);
+  /// Records that a request completes. `turn_time` is how long its handler ran since it started or last
+  /// resumed.
+  void on_finish(duration turn_time, time_point now);
+  /// Records that the running request has opened a response stream. The request counts as completed, although
+  /// its handler keeps running. From now on, call `on_suspend` whenever that handler stops running, even when
+  /// it returns.
+  void on_stream_open(time_point now);
+  /// Records that a started request will never complete.
+  void on_abandon(time_point now);
 
-  /// As a load report tells it.
-  struct reading {
+  /// The estimates that go into a load report.
+  struct snapshot {
     duration queue_delay{0}, service_time{0}, service_age{0};
     std::uint32_t suspended = 0;
   };
-  reading read(time_point now) const {
-    return {queue_delay(now), service_time(now), service_age(now), under_way().suspended};
+  snapshot read(time_point now) const {
+    return {queue_delay(now), service_time(now), service_age(now), started_requests().suspended};
   }
 
-  /// Mean worker time of a request, over about the last `memory` of them; 0 before the first.
+  /// Returns the mean worker time of about the last `window_requests` requests, or 0 before the first one
+  /// completes.
   duration service_time(time_point now) const;
-  /// How old that evidence is: since a request was at work.
+  /// Returns the age of the service time estimate, which is the time since a request last ran.
   duration service_age(time_point now) const;
-  /// The mean wait of about the last ten requests. It decays to 0 while the service is idle.
+  /// Returns the mean queue delay of about the last ten requests. It decays to 0 while the service is idle.
   duration queue_delay(time_point now) const;
 
-  /// Requests that have had their first turn and are not done, and how many of them await something.
-  struct begun {
-    std::uint32_t serving = 0, suspended = 0;
+  /// The number of requests that have started but not completed, and how many of them are suspended.
+  struct started_counts {
+    std::uint32_t total = 0, suspended = 0;
   };
-  begun under_way() const { return {serving_, serving_ > working_ ? serving_ - working_ : 0}; }
+  started_counts started_requests() const {
+    return {started_, started_ > running_ ? started_ - running_ : 0};
+  }
 
  private:
-  static constexpr double memory = 20;         // requests; the mean's deviation is about 1 / sqrt(2 * memory)
-  static constexpr double memory_seconds = 2;  // or as many of them as fit in here, where requests are rare
-  static constexpr double wait_memory = 10;
-  static constexpr double outlier = 8;
-  static constexpr double few = 4;  // requests; of so few, the first are the outliers: a cold process is slow
+  /// The approximate number of recent requests over which the service time is averaged. The relative error of
+  /// that mean is about 1 / sqrt(2 * window_requests).
+  static constexpr double window_requests = 20;
+  /// The time constant with which old samples decay, so that they are forgotten even if requests are rare.
+  static constexpr double window_seconds = 2;
+  static constexpr double queue_delay_window = 10;
+  static constexpr double max_outlier_ratio = 8;
+  /// A process that has just started is unusually slow. So until this many requests have completed, a much
+  /// faster request causes the service times recorded before it to be scaled down.
+  static constexpr double warmup_requests = 4;
 
-  double waiting_for_next(time_point now) const;
-  double share_of(duration worked) const;
-  void rest(time_point now);
-  void count(double work, time_point now);
+  double unfinished_work(time_point now) const;
+  double worker_seconds(duration turn_time) const;
+  void end_turn(time_point now);
+  void add_sample(double work, time_point now);
 
   std::uint32_t workers_;
-  std::uint32_t serving_ = 0;  // begun and not done
-  std::uint32_t working_ = 0;  // of them, those whose turn it is
-  time_point last_{};          // when a turn ended, or the first of those under way began
-  time_point counted_{};       // when a request was done
-  double before_ = 0;          // worker seconds of turns after which their requests were not done
-  double spent_ = 0;           // worker seconds, fading with every request served and with time
-  double served_ = 0;          // requests, fading alike
-  double wait_ = 0;            // s
+  std::uint32_t started_ = 0;    // requests that have started but not completed
+  std::uint32_t running_ = 0;    // started requests whose handler is running, not suspended
+  time_point last_activity_{};   // when a handler last stopped running, or an idle period last ended
+  time_point last_sample_at_{};  // when a request last completed
+  double pending_work_ = 0;      // worker seconds used before handlers suspended; joins the next sample
+  /// Seconds of worker time used by requests; decays with each completion and with time.
+  double total_work_ = 0;
+  double completed_ = 0;         // completed requests; decays like `total_work_`
+  double mean_queue_delay_ = 0;  // seconds
 };
 
 }  // namespace troupe::admission

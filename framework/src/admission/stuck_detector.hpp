@@ -1,7 +1,8 @@
-// Decides whether an instance of a service is stuck: it has work, but has not finished a step for too long.
+// Watchdog for one instance of a service. The instance is stuck if it has work but has not finished a step
+// for too long.
 //
-// A step is one run of a handler up to its next suspension. An instance that is busy finishes steps, and one
-// that is idle or only awaits something has no work, so neither is stuck.
+// A step is one run of a handler up to its next suspension. A busy instance finishes steps, and an instance
+// that is idle or only awaiting has no work, so neither counts as stuck.
 #pragma once
 
 #include <algorithm>
@@ -14,18 +15,21 @@ namespace troupe::admission {
 
 class stuck_detector {
  public:
-  /// How often `observe` is to be called.
+  /// The interval at which `observe` should be called.
   static constexpr duration interval = std::chrono::seconds(1);
 
-  /// Takes a sample. `steps` changes with every finished step; `has_work` tells whether one runs or is due.
+  /// Records the service's progress. `steps` is a counter that changes whenever a handler finishes or
+  /// suspends. `has_work` is true if a handler is running or ready to run.
   void observe(std::uint64_t steps, bool has_work, time_point now) {
     const bool unchanged = has_work && last_ && last_->steps == steps;
-    // If the sample itself is late, the whole process was probably paused: that is not the service's fault.
+    // Count at most one interval. If this sample is late, the whole process was probably paused, which does
+    // not mean that the service is stuck.
     stalled_for_ = unchanged ? stalled_for_ + std::min(now - last_->taken_at, interval) : duration::zero();
     last_ = has_work ? std::optional(sample{steps, now}) : std::nullopt;
   }
 
-  /// `threshold` must be positive.
+  /// Returns true if the service instance has had work but has made no progress for at least `threshold`,
+  /// which must be positive.
   bool is_stuck(duration threshold) const { return stalled_for_ >= threshold; }
 
  private:
@@ -34,7 +38,8 @@ class stuck_detector {
     time_point taken_at;
   };
 
-  std::optional<sample> last_;  // empty if the instance had no work
+  /// The previous progress sample. Empty if the service instance had no work at that time.
+  std::optional<sample> last_;
   duration stalled_for_{0};
 };
 

@@ -1,6 +1,6 @@
-// Awaiting something that answers through a callback on another thread.
+// Adapts a callback-based operation, which may complete on another thread, so that a handler can await it.
 //
-//   auto report = co_await ask<server::report>([&](auto take) { server.inspect(std::move(take)); });
+//   auto report = co_await await_callback<report_type>([&](auto done) { server.inspect(std::move(done)); });
 #pragma once
 
 #include <functional>
@@ -13,28 +13,30 @@
 
 namespace troupe {
 
-/// Only in a handler. `begin` gets a function that takes the answer, once, from any thread; the handler goes
-/// on in a turn of its own actor. If no answer ever comes, the handler waits until its actor ends.
-template <class Answer, class Begin>
-auto ask(Begin begin) {
-  struct awaiter : internal::resumable<std::optional<Answer>> {
-    explicit awaiter(Begin what) : begin(std::move(what)) {}
+/// Calls `start_operation` with a callback that accepts the result. The callback must be called once, from
+/// any thread. The handler then resumes on its own actor. If the callback is never called, the handler stays
+/// suspended until its actor is destroyed.
+/// REQUIRES: called from a handler.
+template <class Value, class Start>
+auto await_callback(Start start_operation) {
+  struct awaiter : internal::resumable<std::optional<Value>> {
+    explicit awaiter(Start starter) : start(std::move(starter)) {}
     bool await_ready() const noexcept { return false; }
     void await_suspend(std::coroutine_handle<> handler) {
-      this->cell_->suspend(handler);
-      begin([home = runtime::run_queue::current(), cell = this->cell_](Answer answer) {
-        home->post([cell, answer = std::make_shared<Answer>(std::move(answer))] {
-          if (!cell->is_awaited()) return;
-          cell->value.emplace(std::move(*answer));
-          cell->resume();
+      this->await_state_->suspend(handler);
+      start([queue = runtime::run_queue::current(), state = this->await_state_](Value value) {
+        queue->post([state, boxed = std::make_shared<Value>(std::move(value))] {
+          if (!state->is_awaited()) return;
+          state->value.emplace(std::move(*boxed));
+          state->resume();
         });
       });
     }
-    Answer await_resume() { return std::move(*this->cell_->value); }
+    Value await_resume() { return std::move(*this->await_state_->value); }
 
-    Begin begin;
+    Start start;
   };
-  return awaiter(std::move(begin));
+  return awaiter(std::move(start_operation));
 }
 
 }  // namespace troupe

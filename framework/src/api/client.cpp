@@ -13,81 +13,86 @@ namespace troupe {
 namespace {
 
 [[noreturn]] void throw_empty_response() {
-  throw bad_result_access("read a response that was moved from; read the object that it was moved to");
+  throw bad_result_access("cannot read a response that was moved from; read the object that it was moved to");
 }
 
 }  // namespace
 
-void internal::throw_no_results(const router::call_ptr& failed) {
-  if (!failed) throw_empty_response();
-  const auto& failure = *failed->problem();
-  throw bad_result_access("read the results of a failed call; check the response first. " + failure.target +
-                          " failed with " + failure.describe());
+void internal::throw_no_results(const router::call_ptr& call) {
+  if (!call) throw_empty_response();
+  const auto& failure = *call->failure();
+  throw bad_result_access("cannot read the results of a failed call; check the response first. " +
+                          failure.target + " failed with " + failure.describe());
 }
 
 const call_error& internal::error_of(const router::call_ptr& call) {
   if (!call) throw_empty_response();
-  if (!call->problem())
-    throw bad_result_access("read the error of a successful call; check the response first");
-  return *call->problem();
+  if (!call->failure())
+    throw bad_result_access("cannot read the error of a successful call; check the response first");
+  return *call->failure();
 }
 
 void internal::throw_moved_from(const char* object) {
   throw std::logic_error(std::string(object) + " was used after it was moved from");
 }
 
-void internal::refuse_to_block(const router::channel& port, const char* instead) {
-  const bool in_actor = runtime::run_queue::current() || port.on_event_loop();
-  if (!in_actor && port.is_in_this_process()) return;
-  call_error problem;
-  problem.code = code::failed_precondition;
-  problem.message =
-      in_actor ? "wait() would block an actor's thread" : "this stream belongs to the parent process";
-  problem.hint = in_actor ? instead : "create a node after fork()";
-  throw call_failed(std::move(problem));
+void internal::require_blocking_allowed(const router::channel& channel, const char* hint) {
+  const bool in_actor = runtime::run_queue::current() || channel.is_on_event_loop();
+  if (!in_actor && channel.is_in_this_process()) return;
+  call_error failure;
+  failure.code = code::failed_precondition;
+  failure.message = in_actor ? "wait() would block an actor's thread"
+                             : "cannot use a stream that the parent process opened before fork()";
+  failure.hint = in_actor ? hint : "create a node after fork()";
+  throw call_failed(std::move(failure));
 }
 
 namespace {
 
-/// A call that a handler makes says who waits for it.
-void prolong_chain(router::outgoing_call& made, const server::incoming_request& above) {
-  const auto chain = made.envelope().set_chain(above.chain(), above.method().service, above.flow());
-  made.envelope().set_level(above.assigned_level());
-  made.chain_began = above.chain_began();
-  const bool comes_back = rpc::is_in_chain(made.service, chain);
-  made.comes_back = comes_back && made.traits.on_call_cycle == rpc::call_cycle::admit;
-  const auto refuse = [&](const std::string& why) {
-    made.fail(made.failure(code::failed_precondition,
-                           why + ": " + rpc::chain_text(chain) + " -> " + std::string(made.service)));
+/// Prepares `outgoing`, a call that a handler makes while serving the request `parent`. Records the chain of
+/// upstream services in the call, and copies the request's load-shedding priority. Fails `outgoing` if the
+/// chain is too long, or if it forms a cycle and the method rejects cycles.
+void extend_call_chain(router::outgoing_call& outgoing, const server::incoming_request& parent) {
+  const auto chain = outgoing.envelope().set_chain(parent.chain(), parent.method().service, parent.flow());
+  outgoing.envelope().set_shedding_priority(parent.shedding_priority());
+  outgoing.chain_started = parent.chain_start();
+  const bool is_cycle = rpc::is_in_chain(outgoing.service, chain);
+  outgoing.is_reentrant = is_cycle && outgoing.traits.on_call_cycle == rpc::call_cycle::admit;
+  const auto reject = [&](const std::string& reason) {
+    outgoing.fail(outgoing.make_error(code::failed_precondition, reason + ": " + rpc::format_chain(chain) +
+                                                                     " -> " + std::string(outgoing.service)));
   };
-  if (rpc::chain_length(chain) > rpc::chain_length_max)
-    refuse(fmt::format("the call goes in circles, as {} handlers wait for it", rpc::chain_length_max));
-  else if (comes_back && made.traits.on_call_cycle == rpc::call_cycle::reject)
-    refuse("the method refuses calls that come back to a service which waits for them");
+  if (rpc::chain_length(chain) > rpc::max_chain_length)
+    reject(fmt::format("the call chain is more than {} services deep, which indicates a cycle",
+                       rpc::max_chain_length));
+  else if (is_cycle && outgoing.traits.on_call_cycle == rpc::call_cycle::reject)
+    reject("call cycle rejected because the method declares $Troupe.onCallCycle(reject)");
 }
 
 }  // namespace
 
-void client_base::prepare(const router::call_ptr& what, const interface_descriptor& interface,
+void client_base::prepare(const router::call_ptr& call, const interface_descriptor& interface,
                           const method_descriptor& method, const context* ctx) const {
-  if (!port_) internal::throw_moved_from("a client");
-  auto& made = *what;
-  made.init({service_ ? std::string_view(*service_) : interface.service, method.interface_id, method.ordinal},
-            method.name);
-  made.names = service_;
-  made.metadata = metadata_;
-  made.policy = interface.policy;
-  made.traits = method.traits;
+  if (!channel_) internal::throw_moved_from("a client");
+  auto& outgoing = *call;
+  outgoing.init(
+      {service_ ? std::string_view(*service_) : interface.service, method.interface_id, method.ordinal},
+      method.name);
+  outgoing.name_storage = service_;
+  outgoing.metadata = metadata_;
+  outgoing.policy = interface.policy;
+  outgoing.traits = method.traits;
   if (ctx != nullptr) {
-    if (!made.traits.criticality) made.traits.criticality = ctx->criticality();
-    made.not_after = ctx->deadline();
-    made.trace = ctx->trace();
-    if (const auto state = ctx->metadata(rpc::trace_state_key); !state.empty())
-      router::set_metadata(made.metadata, rpc::trace_state_key, std::string(state));
-    prolong_chain(made, internal::context_access::request(*ctx));
-    if (const auto first = ctx->origin_identity(); !first.empty()) made.envelope().set_first_caller(first);
-    if (made.traits.idempotency == rpc::idempotency::read_only)
-      internal::context_access::track_read(*ctx, what, port_);
+    if (!outgoing.traits.criticality) outgoing.traits.criticality = ctx->criticality();
+    outgoing.parent_deadline = ctx->deadline();
+    outgoing.trace = ctx->trace();
+    if (const auto trace_state = ctx->metadata(rpc::trace_state_key); !trace_state.empty())
+      router::set_metadata(outgoing.metadata, rpc::trace_state_key, std::string(trace_state));
+    extend_call_chain(outgoing, internal::context_access::request(*ctx));
+    if (const auto origin = ctx->origin_identity(); !origin.empty())
+      outgoing.envelope().set_origin_identity(origin);
+    if (outgoing.traits.idempotency == rpc::idempotency::read_only)
+      internal::context_access::track_read(*ctx, call, channel_);
   }
 }
 

@@ -6,6 +6,6 @@ namespace troupe {
 
 time_point steady_now() { return runtime::now(); }
 
-duration wall_now() { return runtime::wall(); }
+duration wall_now() { return runtime::wall_time(); }
 
 }  // namespace troupe

@@ -14,43 +14,43 @@
 
 namespace troupe {
 
-/// The handler's last word, where it was an exception.
-void coroutine_host::answer_exception(context& ctx, const std::exception_ptr& thrown) {
-  std::string problem;
+/// Fails the request with the error that corresponds to the exception its handler threw.
+void coroutine_host::fail_with_exception(context& ctx, const std::exception_ptr& exception) {
+  std::string message;
   try {
-    std::rethrow_exception(thrown);
-  } catch (const application_error& meant) {
-    return ctx.fail(meant.code(), meant.what());
-  } catch (const call_failed& meant) {
-    return ctx.fail(meant.error());
-  } catch (const restart_service& wanted) {
-    problem = std::string("the service is made anew: ") + wanted.what();
-    restart_ = thrown;
-  } catch (const kj::Exception& unreadable) {
-    problem = "the handler could not read or write a message: " + wire::reason_of(unreadable);
+    std::rethrow_exception(exception);
+  } catch (const application_error& intended) {
+    return ctx.fail(intended.code(), intended.what());
+  } catch (const call_failed& intended) {
+    return ctx.fail(intended.error());
+  } catch (const restart_service& restart) {
+    message = std::string("the service is restarting: ") + restart.what();
+    pending_restart_ = exception;
+  } catch (const kj::Exception& message_error) {
+    message = "the handler could not read or write a message: " + wire::describe_exception(message_error);
   } catch (...) {
-    problem = "the handler " + threw();
+    message = "the handler " + describe_current_exception();
   }
-  report(ctx, problem);
-  ctx.fail(code::internal, problem);
+  log_failure(ctx, message);
+  ctx.fail(code::internal, message);
 }
 
-const method_descriptor* coroutine_host::method_of(const server::incoming_request& request) const {
-  return hosted_->interface().find(request.method().interface_id, request.method().ordinal);
+const method_descriptor* coroutine_host::find_method(const server::incoming_request& request) const {
+  return service_->interface().find(request.method().interface_id, request.method().ordinal);
 }
 
-bool coroutine_host::only_reads(const server::incoming_request& request) const {
-  const auto* const method = method_of(request);
+bool coroutine_host::is_read_only(const server::incoming_request& request) const {
+  const auto* const method = find_method(request);
   return method != nullptr && method->traits.idempotency == rpc::idempotency::read_only;
 }
 
 std::string_view coroutine_host::method_name(context& ctx) const {
-  const auto* const method = method_of(internal::context_access::request(ctx));
-  return method != nullptr ? std::string_view(method->name) : "a method";
+  const auto* const method = find_method(internal::context_access::request(ctx));
+  return method != nullptr ? std::string_view(method->name) : "unknown method";
 }
 
-void coroutine_host::report(context& ctx, const std::string& problem) {
-  complain_(std::string(method_name(ctx)) + ", called by " + ctx.caller() + ": " + problem, ctx.log());
+void coroutine_host::log_failure(context& ctx, const std::string& message) {
+  error_log_(std::string(method_name(ctx)) + ", called by " + ctx.caller() + ": " + message, ctx.log());
 }
 
 void coroutine_host::caught() {
@@ -59,96 +59,97 @@ void coroutine_host::caught() {
   } catch (const restart_service&) {
     throw;
   } catch (...) {
-    complain_("a continuation " + threw());
+    error_log_("a continuation " + describe_current_exception());
   }
 }
 
 time_point coroutine_host::start(server::request_ptr request) {
-  auto& fresh = running_.emplace_back(*this, std::move(request));
-  fresh.self = std::prev(running_.end());
-  auto& asked = internal::context_access::request(fresh.ctx);
+  auto& record = in_flight_.emplace_back(*this, std::move(request));
+  record.self = std::prev(in_flight_.end());
+  auto& incoming = internal::context_access::request(record.ctx);
   try {
-    const auto& method = asked.method();
-    for (const auto& each : interceptors_)
-      if (!asked.is_answered()) each->before_request(fresh.ctx, method_name(fresh.ctx));
-    if (asked.is_answered()) {
-      ended_.push_back(fresh.self);
+    const auto& method = incoming.method();
+    for (const auto& hook : interceptors_)
+      if (!incoming.has_outcome()) hook->before_request(record.ctx, method_name(record.ctx));
+    if (incoming.has_outcome()) {
+      finished_.push_back(record.self);
     } else {
-      fresh.body =
-          hosted_->dispatch(fresh.ctx, method.interface_id, method.ordinal, asked.params(), asked.results());
-      fresh.body.start(note_end, &fresh);
+      record.body = service_->dispatch(record.ctx, method.interface_id, method.ordinal, incoming.params(),
+                                       incoming.results());
+      record.body.start(on_handler_done, &record);
     }
   } catch (...) {
-    // Only what dispatch itself throws lands here (parameters that cannot be read): a task keeps its own.
-    answer_exception(fresh.ctx, std::current_exception());
-    ended_.push_back(fresh.self);
+    // The exception comes from an interceptor, or from `dispatch` if the parameters are unreadable. An
+    // exception from the handler is stored in its task instead.
+    fail_with_exception(record.ctx, std::current_exception());
+    finished_.push_back(record.self);
   }
-  const auto after = runtime::now();
-  if (!background_ended_.empty()) reap_background();
-  if (ended_.empty())
-    asked.suspend(after);
+  const auto now = runtime::now();
+  if (!finished_background_.empty()) reap_background();
+  if (finished_.empty())
+    incoming.suspend(now);
   else
-    reap(asked.began(), after);
-  return after;
+    reap(incoming.execution_start(), now);
+  return now;
 }
 
-void coroutine_host::note_end(void* record) {
-  auto& ended = *static_cast<running*>(record);
-  ended.host.ended_.push_back(ended.self);
+void coroutine_host::on_handler_done(void* record) {
+  auto& finished = *static_cast<request_record*>(record);
+  finished.host.finished_.push_back(finished.self);
 }
 
-// --- Tasks that no request waits for -------------------------------------------------------------------
+// --- Background tasks ----------------------------------------------------------------------------------
 
-void coroutine_host::keep(task<> what) {
-  auto& fresh = background_.emplace_back(background{std::move(what), *this, {}});
-  fresh.self = std::prev(background_.end());
+void coroutine_host::spawn(task<> work) {
+  auto& entry = background_.emplace_back(background_task{std::move(work), *this, {}});
+  entry.self = std::prev(background_.end());
   try {
-    fresh.body.start(
+    entry.body.start(
         [](void* record) {
-          auto& ended = *static_cast<background*>(record);
-          ended.host.background_ended_.push_back(ended.self);
+          auto& finished = *static_cast<background_task*>(record);
+          finished.host.finished_background_.push_back(finished.self);
         },
-        &fresh);
-  } catch (...) {  // the task was empty, or had been started
-    background_.erase(fresh.self);
+        &entry);
+  } catch (...) {  // the task was empty or had already been started
+    background_.erase(entry.self);
     throw;
   }
 }
 
 void coroutine_host::reap_background() {
-  for (const auto record : std::exchange(background_ended_, {})) {
-    const auto thrown = record->body.failure();
+  for (const auto record : std::exchange(finished_background_, {})) {
+    const auto exception = record->body.failure();
     background_.erase(record);
-    if (!thrown) continue;
+    if (!exception) continue;
     try {
-      std::rethrow_exception(thrown);
+      std::rethrow_exception(exception);
     } catch (const restart_service&) {
       throw;
     } catch (...) {
-      complain_("a background task " + threw());
+      error_log_("a background task " + describe_current_exception());
     }
   }
 }
 
-// --- Ends ----------------------------------------------------------------------------------------------
+// --- Request completion --------------------------------------------------------------------------------
 
 bool coroutine_host::reap(time_point began, time_point now) {
-  if (!background_ended_.empty()) reap_background();
-  if (ended_.empty()) return false;
-  for (const auto record : ended_) {
-    if (const auto thrown = record->body.failure()) answer_exception(record->ctx, thrown);
+  if (!finished_background_.empty()) reap_background();
+  if (finished_.empty()) return false;
+  for (const auto record : finished_) {
+    if (const auto exception = record->body.failure()) fail_with_exception(record->ctx, exception);
     try {
-      for (const auto& each : interceptors_)
-        each->after_request(record->ctx, method_name(record->ctx),
-                            now - internal::context_access::request(record->ctx).began());
+      for (const auto& hook : interceptors_)
+        hook->after_request(record->ctx, method_name(record->ctx),
+                            now - internal::context_access::request(record->ctx).execution_start());
     } catch (...) {
-      answer_exception(record->ctx, std::current_exception());
+      fail_with_exception(record->ctx, std::current_exception());
     }
     internal::context_access::request(record->ctx).complete(std::exchange(began, now), now);
-    running_.erase(record);
+    in_flight_.erase(record);
   }
-  ended_.clear();
-  if (restart_) std::rethrow_exception(restart_);
+  finished_.clear();
+  if (pending_restart_) std::rethrow_exception(pending_restart_);
   return true;
 }
 

@@ -1,4 +1,6 @@
-// Hosts a user's service in its actor: one record a request that is under way, each with its task.
+// Runs the handlers of a user's service as coroutines on the service's actor. The host keeps a record with a
+// `context` and a task for each request in flight, runs the interceptors, and converts exceptions into error
+// responses. Not thread-safe: only that actor may use it.
 #pragma once
 
 #include <exception>
@@ -19,64 +21,65 @@ namespace troupe {
 
 class coroutine_host final : public server::request_handler, private handler_host {
  public:
-  /// `log` is told of each exception that its author did not mean as an answer: who threw, and what. `name`
-  /// is the service's.
-  coroutine_host(std::unique_ptr<service> hosted, std::shared_ptr<router::channel> port,
-                 const std::shared_ptr<spdlog::logger>& log, std::string name,
+  /// Creates the host that runs the handlers of `instance`. Unexpected exceptions are logged to `logger`
+  /// under `service_name`, at a limited rate. An `application_error` or `call_failed` thrown by a handler is
+  /// an intended response and is not logged.
+  coroutine_host(std::unique_ptr<service> instance, std::shared_ptr<router::channel> channel,
+                 const std::shared_ptr<spdlog::logger>& logger, std::string service_name,
                  std::vector<std::shared_ptr<interceptor>> interceptors = {})
-      : hosted_(std::move(hosted)),
-        port_(std::move(port)),
-        log_(log),
-        complain_(log, std::move(name)),
+      : service_(std::move(instance)),
+        channel_(std::move(channel)),
+        log_(logger),
+        error_log_(logger, std::move(service_name)),
         interceptors_(std::move(interceptors)) {}
 
-  void wake_after(duration wait) override {
-    port_->after(wait, runtime::run_queue::current(), [] {});
+  void wake_after(duration delay) override {
+    channel_->run_after(delay, runtime::run_queue::current(), [] {});
   }
   time_point start(server::request_ptr request) override;
   bool reap(time_point began, time_point now) override;
   void caught() override;
 
  private:
-  struct running;
-  using running_list = std::list<running, wire::recycling_allocator<running>>;
+  struct request_record;
+  using request_list = std::list<request_record, wire::pool_allocator<request_record>>;
 
-  struct running {
-    running(coroutine_host& owner, server::request_ptr request)
-        : ctx(std::move(request), owner.port_, owner), host(owner) {}
+  struct request_record {
+    request_record(coroutine_host& owner, server::request_ptr request)
+        : ctx(std::move(request), owner.channel_, owner), host(owner) {}
     context ctx;
-    task<> body;  // after ctx: its frame refers to it, so it must go first
+    task<> body;  // Declared after `ctx` so that it is destroyed first: the coroutine frame refers to `ctx`.
     coroutine_host& host;
-    running_list::iterator self;
+    request_list::iterator self;
   };
 
-  /// A task that no request waits for.
-  struct background {
+  /// A task started by `context::spawn`. It is not tied to any request.
+  struct background_task {
     task<> body;
     coroutine_host& host;
-    std::list<background>::iterator self;
+    std::list<background_task>::iterator self;
   };
 
-  void keep(task<> what) override;
+  void spawn(task<> work) override;
   spdlog::logger& log() override { return *log_; }
-  bool only_reads(const server::incoming_request& request) const override;
-  const method_descriptor* method_of(const server::incoming_request& request) const;
+  bool is_read_only(const server::incoming_request& request) const override;
+  const method_descriptor* find_method(const server::incoming_request& request) const;
   void reap_background();
   std::string_view method_name(context& ctx) const;
-  static void note_end(void* record);
-  void answer_exception(context& ctx, const std::exception_ptr& thrown);
-  void report(context& ctx, const std::string& problem);
+  static void on_handler_done(void* record);
+  void fail_with_exception(context& ctx, const std::exception_ptr& exception);
+  void log_failure(context& ctx, const std::string& message);
 
-  std::unique_ptr<service> hosted_;
-  std::shared_ptr<router::channel> port_;
+  std::unique_ptr<service> service_;
+  std::shared_ptr<router::channel> channel_;
   std::shared_ptr<spdlog::logger> log_;
-  runtime::rate_limited_logger complain_;
+  runtime::rate_limited_logger error_log_;
   std::vector<std::shared_ptr<interceptor>> interceptors_;
-  std::list<background> background_;
-  std::vector<std::list<background>::iterator> background_ended_;
-  running_list running_;
-  std::vector<running_list::iterator> ended_;
-  std::exception_ptr restart_;  // that a handler asked for
+  std::list<background_task> background_;
+  std::vector<std::list<background_task>::iterator> finished_background_;
+  request_list in_flight_;
+  std::vector<request_list::iterator> finished_;
+  std::exception_ptr pending_restart_;  // the `restart_service` that a handler threw, if any
 };
 
 }  // namespace troupe

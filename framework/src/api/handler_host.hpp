@@ -1,4 +1,4 @@
-// The interface through which a request's context reaches the host of its handler.
+// The operations that a request's `context` needs from the object that runs the service's handlers.
 #pragma once
 
 #include <troupe/detail/runtime/logger.hpp>
@@ -10,12 +10,13 @@ namespace troupe {
 
 class handler_host {
  public:
-  /// Of a task that outlives its handler.
-  virtual void keep(task<> what) = 0;
-  /// Where handlers write.
+  /// Starts a background task and keeps it alive until it finishes. It may outlive the handler that started
+  /// it.
+  virtual void spawn(task<> work) = 0;
+  /// Returns the logger that handlers write to.
   virtual spdlog::logger& log() = 0;
-  /// Whether its method is declared readOnly.
-  virtual bool only_reads(const server::incoming_request& request) const = 0;
+  /// Returns true if the request's method is declared `readOnly`.
+  virtual bool is_read_only(const server::incoming_request& request) const = 0;
 
  protected:
   ~handler_host() = default;

@@ -4,24 +4,24 @@
 
 namespace troupe::balancing {
 
-aperture::aperture(std::uint32_t replicas, router_place at, std::uint32_t wanted)
+aperture::aperture(std::uint32_t replicas, router_position place, std::uint32_t target_size)
     : replicas_(replicas),
-      first_(static_cast<std::uint32_t>(std::uint64_t{at.rank} * replicas / at.routers)),
+      first_(static_cast<std::uint32_t>(std::uint64_t{place.rank} * replicas / place.routers)),
       size_(replicas) {
-  if (wanted == 0) return;
-  const auto between_routers =
-      static_cast<std::uint32_t>((std::uint64_t{replicas} + at.routers - 1) / at.routers);
-  size_ = std::min(replicas, std::max(wanted, between_routers));
+  if (target_size == 0) return;
+  const auto router_spacing =
+      static_cast<std::uint32_t>((std::uint64_t{replicas} + place.routers - 1) / place.routers);
+  size_ = std::min(replicas, std::max(target_size, router_spacing));
 }
 
 std::uint32_t aperture::at(std::uint32_t n) const {
-  const std::uint32_t left = replicas_ - first_;  // before the circle closes
-  return n < left ? first_ + n : n - left;
+  const std::uint32_t until_wrap = replicas_ - first_;
+  return n < until_wrap ? first_ + n : n - until_wrap;
 }
 
 bool aperture::includes(std::uint32_t position) const {
-  const std::uint32_t n = position >= first_ ? position - first_ : position + (replicas_ - first_);
-  return n < size_;
+  const std::uint32_t offset = position >= first_ ? position - first_ : position + (replicas_ - first_);
+  return offset < size_;
 }
 
 }  // namespace troupe::balancing

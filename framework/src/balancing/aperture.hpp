@@ -1,41 +1,47 @@
-// Which replicas of a large service one router uses, so that hundreds of routers and hundreds of replicas
-// need not all be connected, nor every router keep statistics of everybody.
+// Deterministic subsetting (aperture): selects the replicas of a large service that one router uses. With
+// hundreds of routers and replicas, this avoids a full mesh of connections and statistics.
 //
-// All routers see the same two circles: the replicas in the order of their hashes, and themselves in the
-// order of theirs. A router's place on its circle is where its window on the other begins; so windows begin
-// at even distances, each replica is in as many windows as any other, to within one, and nobody has to agree
-// on anything but who is there. Random subsets are less even: with a tenth of 300 replicas for each of 300
-// routers, the loads are half to one and a half of the mean (Site Reliability Engineering, chapter 20).
+// Replicas form one ring and routers another, both sorted by hash, so every router sees the same two rings. A
+// router's position on its ring determines where its window starts on the replica ring. Windows therefore
+// start at even distances, all replicas are in the same number of windows to within one, and routers need to
+// agree only on membership. Random subsets are less even: if each of 300 routers uses a tenth of 300
+// replicas, loads range from 0.5 to 1.5 times the mean (Site Reliability Engineering, chapter 20).
 //
-// Source: the deterministic aperture of Finagle (Twitter, 2019). Finagle rounds windows up to whole multiples
-// of the distance between routers, which is exactly even, but changes every window by that distance when one
-// replica more or less moves the rounding; here a window keeps its size.
+// Source: Finagle's deterministic aperture (Twitter, 2019). Finagle rounds windows up to a multiple of the
+// distance between routers. That is exactly even, but adding or removing one replica can then resize every
+// window by that distance. Here a window keeps its size.
 #pragma once
 
 #include <cstdint>
 
 namespace troupe::balancing {
 
-/// Where a router stands among those that use the same service; every one of them must come to the same
-/// answer.
-struct router_place {
-  std::uint32_t rank = 0;     // < routers
-  std::uint32_t routers = 1;  // >= 1
+/// A router's rank among all routers (calling nodes) that use the same service. Every router must sort the
+/// routers in the same order.
+struct router_position {
+  std::uint32_t rank = 0;     // zero-based position; less than `routers`
+  std::uint32_t routers = 1;  // at least 1
 };
 
-/// Positions in the order of the replicas' hashes: `size` of them from `first` on, around the circle.
+/// The subset of replicas that one router uses: a window of `size()` consecutive positions on the ring of all
+/// replicas, which is sorted by hash.
 class aperture {
  public:
-  /// As many as `wanted`; more where that would leave a replica to nobody; all, when there are no more than
-  /// that, or `wanted` is 0. With x = routers * size / replicas >= 1, each replica is in floor(x) or ceil(x)
-  /// windows. A replica that comes or goes changes any window by at most two others at its ends; a router
-  /// that comes or goes shifts windows by at most replicas / routers.
-  aperture(std::uint32_t replicas, router_place at, std::uint32_t wanted);
+  /// Chooses the replicas that the router at `place` uses, as a contiguous range (window) of the ring of all
+  /// replicas. The window has `target_size` replicas, or more if some replica would otherwise be in no
+  /// router's window. It covers all replicas if `target_size` is 0 or at least `replicas`.
+  ///
+  /// Each replica is in routers * size / replicas windows, rounded up or down. Adding or removing a replica
+  /// changes at most two other replicas in a window, at its ends. Adding or removing a router shifts each
+  /// window by at most replicas / routers positions.
+  aperture(std::uint32_t replicas, router_position place, std::uint32_t target_size);
 
   std::uint32_t size() const { return size_; }
-  /// The position of the nth, n < size().
+  /// Returns the position, on the ring of all replicas, of the `n`th replica in the subset (window) that this
+  /// router uses. REQUIRES: `n < size()`.
   std::uint32_t at(std::uint32_t n) const;
-  /// `position` < replicas.
+  /// Returns true if the replica at `position` on the ring of all replicas is in the subset (window) that
+  /// this router uses. REQUIRES: `position` is less than the number of replicas.
   bool includes(std::uint32_t position) const;
 
  private:

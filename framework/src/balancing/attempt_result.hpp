@@ -1,4 +1,4 @@
-// The end of one attempt at a replica: what the replica's evidence is made of.
+// The result of one attempt at a replica. The load balancer derives its statistics from these results.
 #pragma once
 
 #include <cstdint>
@@ -9,23 +9,24 @@
 
 namespace troupe::balancing {
 
-/// How an attempt ended, as far as the replica is to blame.
+/// The outcome of an attempt, classified by what it reveals about the replica.
 enum class outcome : std::uint8_t {
-  success,     // answered with results
-  error,       // answered with an error of the application's: its own business, unless its peers have none
-  failure,     // answered with a sign of illness, or not at all by a deadline that left it time
-  overloaded,  // refused for lack of capacity: cuts its capacity, is no failure
-  expired,     // not begun, as too little time was left: its load report tells whether the replica is full
-  bounced,     // met as many others as `picked_replica::bounce_at` said, and came back unexecuted
-  withdrawn,   // nobody waited any more; its latency is at least its age
-  lost,        // with its link; the link's break is counted once, by `link_broke`
+  success,  // the replica responded with results
+  error,    // application error; penalized only if other replicas return fewer of them
+  /// An error that indicates an unhealthy replica, or a timeout although the replica had enough time to
+  /// respond.
+  failure,
+  overloaded,  // rejected for lack of capacity; lowers the capacity estimate but is not a failure
+  expired,     // not started because the deadline was too close; not a failure
+  redirected,  // the replica sent it back unexecuted, being busier than the router expected
+  cancelled,   // the caller stopped waiting, so the elapsed time is a lower bound on the latency
+  lost,        // the connection broke; `replica_set::on_connection_lost` counts that as one failure
 };
 
-/// One end of one attempt.
 struct attempt_result {
-  std::uint32_t group = 0;  // of `replica_set::group_of`
+  std::uint32_t group = 0;  // the method's statistics group, from `replica_set::group_of`
   time_point started{};
-  double depth = 1;  // of the choice that led to it
+  double depth = 1;  // the replica's expected requests per worker, as estimated when it was picked
   balancing::outcome outcome = balancing::outcome::success;
   const rpc::load_report* load = nullptr;
   std::optional<std::uint64_t> key;  // the call's affinity key

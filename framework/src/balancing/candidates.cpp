@@ -9,61 +9,67 @@
 
 namespace troupe::balancing {
 
-candidates::candidates(const replica_estimates& at, const score_cache& kept, std::vector<float>& scratch)
-    : replica_estimates(at), list_(kept.all()), kept_(&kept), scratch_(&scratch), whole_(true) {}
+candidates::candidates(const replica_estimates& estimates, const score_cache& cache,
+                       std::vector<float>& scratch)
+    : replica_estimates(estimates),
+      indices_(cache.eligible()),
+      cache_(&cache),
+      scratch_(&scratch),
+      is_full_list_(true) {}
 
 bool candidates::contains(replica_index i) const {
-  return whole_ ? cached_score(i) != min_score_index::out : std::binary_search(list_.begin(), list_.end(), i);
+  return is_full_list_ ? cached_score(i) != min_score_index::excluded
+                       : std::binary_search(indices_.begin(), indices_.end(), i);
 }
 
 float candidates::score(replica_index i) const {
-  const float kept = cached_score(i);
-  return kept == min_score_index::out ? computed_score(i) : kept;
+  const float cached = cached_score(i);
+  return cached == min_score_index::excluded ? computed_score(i) : cached;
 }
 
-float candidates::cached_score(replica_index i) const { return kept_->scores()[i]; }
+float candidates::cached_score(replica_index i) const { return cache_->scores()[i]; }
 
 double candidates::soft_load_bound() const {
-  return settings().hash_balance_factor * (baseline().load_mean + 1);
+  return settings().hash_balance_factor * (baseline().mean_load + 1);
 }
 
 double candidates::hard_load_bound() const {
-  const double mean = baseline().load_mean + 1;
+  const double mean = baseline().mean_load + 1;
   return std::max(soft_load_bound(), mean + 4 * std::sqrt(mean));
 }
 
 float candidates::lowest_score() const {
-  if (whole_) return kept_->scores().lowest();
-  float lowest = min_score_index::out;
-  for (const replica_index i : list_) lowest = std::min(lowest, score(i));
+  if (is_full_list_) return cache_->scores().lowest();
+  float lowest = min_score_index::excluded;
+  for (const replica_index i : indices_) lowest = std::min(lowest, score(i));
   return lowest;
 }
 
 pick_result candidates::pick_lowest(random_source& random) const {
-  const auto tie = static_cast<float>(settings().score_tolerance);
-  if (whole_) {
-    const min_score_index::drawn found = kept_->scores().draw(tie, random);
-    return {found.index, found.runner_up};
+  const auto tolerance = static_cast<float>(settings().score_tolerance);
+  if (is_full_list_) {
+    const min_score_index::draw_result best = cache_->scores().draw(tolerance, random);
+    return {best.index, best.runner_up};
   }
   std::vector<float>& scores = *scratch_;
-  scores.resize(list_.size());
-  float lowest = min_score_index::out;
-  for (std::size_t k = 0; k < list_.size(); ++k) {
-    scores[k] = score(list_[k]);
+  scores.resize(indices_.size());
+  float lowest = min_score_index::excluded;
+  for (std::size_t k = 0; k < indices_.size(); ++k) {
+    scores[k] = score(indices_[k]);
     lowest = std::min(lowest, scores[k]);
   }
-  std::uint32_t equals = 0;
-  for (const float each : scores) equals += each <= lowest + tie;
-  std::uint32_t left = random.below(equals);
-  pick_result found{list_[0], min_score_index::out};
-  for (std::size_t k = 0; k < list_.size(); ++k) {
-    if (scores[k] <= lowest + tie && left-- == 0) {
-      found.replica = list_[k];
+  std::uint32_t tie_count = 0;
+  for (const float candidate_score : scores) tie_count += candidate_score <= lowest + tolerance;
+  std::uint32_t ties_to_skip = random.below(tie_count);
+  pick_result choice{indices_[0], min_score_index::excluded};
+  for (std::size_t k = 0; k < indices_.size(); ++k) {
+    if (scores[k] <= lowest + tolerance && ties_to_skip-- == 0) {
+      choice.replica = indices_[k];
     } else {
-      found.runner_up_score = std::min(found.runner_up_score, scores[k]);
+      choice.runner_up_score = std::min(choice.runner_up_score, scores[k]);
     }
   }
-  return found;
+  return choice;
 }
 
 std::optional<replica_index> candidates::owner(std::uint64_t key, double bound) const {

@@ -1,7 +1,8 @@
-// What is to be expected of a replica at a given moment: the formulas behind the score (score.hpp), each as
-// written there, over what is known of the replica and of its peers. Times are in seconds.
+// The cost model: the formulas behind a replica's load-balancing score, in the notation of score.hpp. Each
+// one estimates a quantity for one replica from that replica's statistics and from statistics over all
+// replicas, such as medians (`pick_baseline`). Times are in seconds.
 //
-// Inline, since a policy that compares everybody evaluates them for everybody.
+// The functions are inline because some policies evaluate them for every replica on each pick.
 #pragma once
 
 #include <algorithm>
@@ -16,108 +17,137 @@
 
 namespace troupe::balancing {
 
-/// Others' requests there: as reported, fading toward the median of all.
-inline double expected_others(const replica_stats& of, const pick_baseline& at) {
-  if (of.reported < 0) return at.others_median;
-  const double kept = at.news_kept * std::exp(-(at.seconds - of.reported) * at.report_fading);
-  return of.others * kept + at.others_median * (1 - kept);
+/// Estimates how many requests from other callers are queued or running at the replica. As the replica's last
+/// report ages, the estimate decays from the reported value toward the median of all replicas.
+inline double expected_other_load(const replica_stats& stats, const pick_baseline& baseline) {
+  if (stats.reported_at < 0) return baseline.median_other_load;
+  const double decay = baseline.report_freshness *
+                       std::exp(-(baseline.now_seconds - stats.reported_at) * baseline.report_decay_rate);
+  return stats.other_load * decay + baseline.median_other_load * (1 - decay);
 }
 
-/// Requests of ours there: those in flight, but for as many as are usually on their way.
-inline double expected_own(const replica_stats& of, const pick_baseline& at) {
-  return std::max(0., of.own_at_work() - at.on_the_way);
+/// Returns the number of this router's requests that are queued or running at the replica: its calls in
+/// flight that are not suspended, minus the mean number that are still on the network.
+inline double expected_local_load(const replica_stats& stats, const pick_baseline& baseline) {
+  return std::max(0., stats.local_active() - baseline.mean_in_transit);
 }
 
-/// R_i: requests there that want a worker, ours (counted also for the other routers that choose as we do) and
-/// others'.
-inline double expected_load(const replica_stats& of, const pick_baseline& at) {
-  return expected_own(of, at) * at.own_scale + expected_others(of, at);
+/// Returns the number of requests that are queued or running at the replica (R_i in score.hpp). Each of this
+/// router's calls counts as more than one, because other routers tend to pick the same replica at the same
+/// time.
+inline double expected_load(const replica_stats& stats, const pick_baseline& baseline) {
+  return expected_local_load(stats, baseline) * baseline.local_call_weight +
+         expected_other_load(stats, baseline);
 }
 
-/// Requests per worker with one more, >= 1: how many times its service time that one takes.
-inline double expected_depth(const replica_stats& of, const pick_baseline& at) {
-  return std::max(1., (expected_load(of, at) + 1) / of.workers);
+/// Returns the replica's number of requests per worker if it were sent one more, but at least 1. That
+/// request's expected latency is this number times the service time.
+inline double expected_depth(const replica_stats& stats, const pick_baseline& baseline) {
+  return std::max(1., (expected_load(stats, baseline) + 1) / stats.workers);
 }
 
-/// What is left as of `seconds` of how much its service time differs from the usual: without news less and
-/// less, so that a replica that has recovered is found out, not remembered.
-inline double service_kept(const replica_stats& of, double memory, double seconds) {
-  // Faster than e^-x in the end: at little load nobody would try it before nothing is left of the difference.
-  const double age = std::max(seconds - of.service_at, 0.) / memory;
+/// Returns how much the replica's last known service time still counts, from 1 (fully) down to 0 (the median
+/// of all replicas is used instead). This weight decays while the replica sends no load reports, so that a
+/// slow replica that has recovered gets traffic again.
+inline double service_time_decay(const replica_stats& stats, double decay_time, double now_seconds) {
+  // Decay faster than exponentially as the measurement gets old. At low load, a replica that was slow gets no
+  // calls until the weight of that measurement is almost 0.
+  const double age = std::max(now_seconds - stats.service_time_at, 0.) / decay_time;
   return std::exp(-age * (1 + age / 4));
 }
 
-/// A mean request's, as of `seconds`; by as much as differences are trusted.
-inline double expected_service(const replica_stats& of, const pick_baseline& at, double seconds) {
-  if (of.service <= 0) return at.service;
-  return at.service + (of.service - at.service) * service_kept(of, at.memory, seconds) * at.trust;
+/// Returns the replica's expected service time for an average request, in seconds. The result lies between
+/// the replica's own measurement and the median of all replicas. It is closer to the median if the
+/// measurement is old, or if such measurements have predicted later requests poorly.
+inline double expected_service_time(const replica_stats& stats, const pick_baseline& baseline,
+                                    double now_seconds) {
+  if (stats.service_time <= 0) return baseline.median_service_time;
+  return baseline.median_service_time + (stats.service_time - baseline.median_service_time) *
+                                            service_time_decay(stats, baseline.decay_time, now_seconds) *
+                                            baseline.predictability;
 }
 
-/// What of a round trip is neither wait nor service, signed. `usual`: its peers'. The first answers of a
-/// process come late (connections, code that nobody has touched yet): the fewer there were, the sooner they
-/// are forgotten.
-inline double expected_path(const replica_stats& of, double usual, double seconds, double memory) {
-  constexpr double samples_many = 10;  // what fewer say is forgotten sooner, in proportion
-  if (of.is_unseen()) return usual;
-  const double lasts = memory * std::clamp(of.samples / samples_many, .1, 1.);
-  const double kept = std::exp(-(seconds - of.last_answer) / lasts);
-  return of.path * kept + usual * (1 - kept);
+/// Estimates the network latency to the replica, in seconds: the part of a round trip that is neither
+/// queueing nor service time. The estimate may be negative. As it ages, it decays toward `fleet_latency`, the
+/// mean of all replicas. It decays faster if it is based on few samples, because the first responses of a
+/// process are unusually slow (new connections, cold code).
+inline double expected_network_latency(const replica_stats& stats, double fleet_latency, double now_seconds,
+                                       double decay_time) {
+  /// An estimate from fewer samples than this decays proportionally faster.
+  constexpr double reliable_sample_count = 10;
+  if (stats.is_unmeasured()) return fleet_latency;
+  const double effective_decay_time = decay_time * std::clamp(stats.samples / reliable_sample_count, .1, 1.);
+  const double decay = std::exp(-(now_seconds - stats.last_response_at) / effective_decay_time);
+  return stats.network_latency * decay + fleet_latency * (1 - decay);
 }
 
-/// The await time of a replica that is an outlier. It decays toward the median of all replicas without new
-/// samples. It is that median while the replica seems to have recovered; otherwise the replica would get too
-/// few calls to prove it.
-inline double expected_awaited(const suspend_time_estimator& of, const pick_baseline& at) {
-  if (of.seems_recovered(at.awaited)) return at.awaited;
-  const double kept = std::exp(-(at.seconds - of.noted) / at.memory);
-  return at.awaited + std::max(std::min(of.median.value(), of.last) - at.awaited, 0.) * kept;
+/// Returns how many seconds a handler is expected to spend suspended in `co_await`, at a replica whose
+/// handlers have been suspended unusually long. Without new samples, the result decays toward the median of
+/// all replicas. If the latest samples look normal, the median is returned at once, because the replica would
+/// otherwise get too few calls to prove its recovery.
+inline double expected_suspend_time(const suspend_time_estimator& estimator, const pick_baseline& baseline) {
+  if (estimator.seems_recovered(baseline.median_suspend_time)) return baseline.median_suspend_time;
+  const double decay = std::exp(-(baseline.now_seconds - estimator.sampled_at) / baseline.decay_time);
+  return baseline.median_suspend_time +
+         std::max(std::min(estimator.median.value(), estimator.last) - baseline.median_suspend_time, 0.) *
+             decay;
 }
 
-/// The time behind `queued` requests per worker, at a replica whose recent requests took `service` each.
+/// Returns the expected queueing time behind `queued` requests per worker, at a replica whose recent requests
+/// took `service_time` each.
 ///
-/// Only the first few count at the replica's own service time, and the rest at the median. A replica's
-/// recent requests may just have been cheaper than its peers', and a burst would multiply that error by its
-/// size.
-inline double expected_queue_time(double service, double queued, const pick_baseline& at) {
-  constexpr double at_own_speed = 4;  // requests per worker
-  return service * std::min(queued, at_own_speed) + at.service * std::max(queued - at_own_speed, 0.);
+/// Only the first four queued requests are assumed to take `service_time`, and the rest the median of all
+/// replicas. The replica may look fast only because its recent requests were cheap, and a long queue would
+/// multiply that error.
+inline double expected_queue_time(double service_time, double queued, const pick_baseline& baseline) {
+  constexpr double max_queued_at_own_speed = 4;  // queued requests per worker that cost `service_time` each
+  return service_time * std::min(queued, max_queued_at_own_speed) +
+         baseline.median_service_time * std::max(queued - max_queued_at_own_speed, 0.);
 }
 
-/// L_i: what a request takes there, failures left out: the way, the wait for a worker, its own work, and what
-/// it awaits; more where nothing is heard from it though calls of ours are at work there. `awaited`: of
-/// expected_awaited.
-inline double expected_latency(const replica_stats& of, double awaited, const pick_baseline& at) {
-  constexpr double patience = 2;  // expected latencies without news: then they are late
-  const double path = std::max(expected_path(of, at.path, at.seconds, at.memory), 0.);
-  const double service = expected_service(of, at, at.seconds);
-  const double usual =
-      path + expected_queue_time(service, expected_depth(of, at) - 1, at) + service * at.weight + awaited;
-  if (of.own_at_work() <= 0) return usual;
-  return usual + std::max(0., at.seconds - of.quiet_since - patience * usual);
+/// Returns the expected latency of a request that does not fail (L_i in score.hpp): network latency + queue
+/// time + service time + `suspend_time`, the time that the handler spends awaiting. If the replica stops
+/// responding to this router's calls, the estimate grows with the time since its last response.
+inline double expected_latency(const replica_stats& stats, double suspend_time,
+                               const pick_baseline& baseline) {
+  constexpr double overdue_factor = 2;  // responses are overdue after this many expected latencies
+  const double network_latency = std::max(
+      expected_network_latency(stats, baseline.network_latency, baseline.now_seconds, baseline.decay_time),
+      0.);
+  const double service_time = expected_service_time(stats, baseline, baseline.now_seconds);
+  const double latency = network_latency +
+                         expected_queue_time(service_time, expected_depth(stats, baseline) - 1, baseline) +
+                         service_time * baseline.group_weight + suspend_time;
+  if (stats.local_active() <= 0) return latency;
+  return latency + std::max(0., baseline.now_seconds - stats.quiet_since - overdue_factor * latency);
 }
 
-/// C_i = (L_i + (1 - p_i) P) / max(p_i, .02): what a success costs there.
-inline double expected_cost(const replica_stats& of, double awaited, const outcome_counts& counts,
-                            const pick_baseline& at, const options& settings) {
-  constexpr double min_success_rate = .02;  // bounds what a failure can cost: 50 tries
-  const double p = counts.success(at, settings);
-  // Errors are usually fast. A replica must not look fast because it returns more of them than the best one.
-  const double extra_errors = std::max(counts.error_share() - at.errors_least, 0.);
-  const double latency =
-      std::max(expected_latency(of, awaited, at), extra_errors * at.success_latency + awaited);
-  return (latency + (1 - p) * at.penalty) / std::max(p, min_success_rate);
+/// Returns the expected time until a call succeeds, in seconds, including failed attempts. It is C_i in
+/// score.hpp: (latency + failure rate * failure penalty) / max(success rate, .02).
+inline double expected_cost(const replica_stats& stats, double suspend_time, const outcome_counts& counts,
+                            const pick_baseline& baseline, const options& settings) {
+  constexpr double min_success_rate = .02;  // caps the cost at that of 50 attempts
+  const double success_rate = counts.success_rate(baseline, settings);
+  // Errors usually return quickly, which makes a broken replica look fast. To offset this, take the amount by
+  // which its error rate exceeds the lowest of any replica, and assume that this share of calls takes as long
+  // as a success.
+  const double extra_errors = std::max(counts.error_share() - baseline.min_error_share, 0.);
+  const double latency = std::max(expected_latency(stats, suspend_time, baseline),
+                                  extra_errors * baseline.success_latency + suspend_time);
+  return (latency + (1 - success_rate) * baseline.failure_penalty) / std::max(success_rate, min_success_rate);
 }
 
-/// K_i: how many it can serve at once, while it is cold or has just refused for overload: fewer.
-inline double expected_capacity(const replica_stats& of, double seconds, const options& settings) {
-  constexpr double cold_share = .25;
+/// Returns the number of requests that the replica can serve at once (K_i in score.hpp). The result is
+/// reduced during slow start and after the replica has rejected a request because of overload.
+inline double expected_capacity(const replica_stats& stats, double now_seconds, const options& settings) {
+  constexpr double initial_share = .25;
   double share = 1;
-  if (of.warm_since >= 0 && settings.slow_start_window > 0s) {
-    const double warmth = (seconds - of.warm_since) / to_seconds(settings.slow_start_window);
-    share = std::min(1., cold_share + (1 - cold_share) * warmth);
+  if (stats.slow_start_at >= 0 && settings.slow_start_window > 0s) {
+    const double progress = (now_seconds - stats.slow_start_at) / to_seconds(settings.slow_start_window);
+    share = std::min(1., initial_share + (1 - initial_share) * progress);
   }
-  if (of.shed > 0) share *= 1 - of.capacity_cut(seconds);
-  return std::min(of.workers, of.limit) * share;
+  if (stats.overload_cut > 0) share *= 1 - stats.capacity_cut(now_seconds);
+  return std::min(stats.workers, stats.limit) * share;
 }
 
 }  // namespace troupe::balancing

@@ -13,60 +13,63 @@ namespace troupe::balancing {
 
 namespace {
 
-std::vector<term> terms_with_weights(const weights& all, const term_values& values) {
+std::vector<term> terms_with_weights(const weights& term_weights, const term_values& values) {
   std::vector<term> terms;
   for (std::size_t t = 0; t < score_term_count; ++t) {
-    const auto which = static_cast<score_term>(t);
-    terms.push_back({to_string(which), values[t], weight_of(all, which)});
+    const auto kind = static_cast<score_term>(t);
+    terms.push_back({to_string(kind), values[t], weight_of(term_weights, kind)});
   }
   return terms;
 }
 
-/// Why it is not picked now; empty if it may be. `out`: the ejection that concerns it.
-std::string why_not(const replica_table& everyone, replica_index i, const ejection& out) {
-  if (everyone.is(i, health_flag::unreachable) && everyone.is(i, health_flag::outside_aperture))
-    return "outside: beyond this node's aperture; connected to when a call must go there";
-  if (everyone.is(i, health_flag::unreachable))
-    return "unreachable: no connection to it, or none that takes more";
-  if (everyone.is(i, health_flag::unresponsive)) return "silent: its connection does not answer";
-  if (const health state = out.state_of(i); state != health::healthy) {
-    std::string why = std::string(to_string(state)) + ": " + std::string(out.why(i));
-    if (out.ignored()) why += " (ignored: more than half are out)";
-    return why;
+/// Returns the reason why replica `i` is currently excluded, or an empty string if it can be picked.
+std::string exclusion_reason_of(const replica_table& table, replica_index i,
+                                const outlier_detector& detector) {
+  if (table.has_flag(i, health_flag::unreachable) && table.has_flag(i, health_flag::outside_aperture))
+    return "outside aperture: not among the replicas that this node balances over, so it is connected only "
+           "on demand";
+  if (table.has_flag(i, health_flag::unreachable))
+    return "unreachable: no connection, or the connection cannot accept more calls";
+  if (table.has_flag(i, health_flag::unresponsive)) return "unresponsive: no response to keepalive pings";
+  if (const health state = detector.state_of(i); state != health::healthy) {
+    std::string reason = std::string(to_string(state)) + ": " + std::string(detector.ejection_reason(i));
+    if (detector.is_in_panic_mode())
+      reason += " (ejection ignored because more than half of the replicas are ejected)";
+    return reason;
   }
-  if (everyone.is(i, health_flag::draining)) return "draining: it is leaving";
+  if (table.has_flag(i, health_flag::draining)) return "draining: the node is shutting down";
   return {};
 }
 
 }  // namespace
 
-std::vector<candidate> explain(const options& settings, const replica_table& everyone, service_stats known,
+std::vector<candidate> explain(const options& settings, const replica_table& table, service_stats stats,
                                const traffic_share& shares, std::uint32_t group, time_point now) {
-  const method_stats& method = known.look(group, now);
-  const replica_estimates at(settings, everyone, known, method);
-  const double seconds = at.baseline().seconds;
-  const double picks = shares.recent(seconds);
-  std::vector<candidate> all;
-  for (replica_index i = 0; i < everyone.size(); ++i) {
-    if (everyone.is(i, health_flag::absent)) continue;
-    if (!everyone.is(i, health_flag::unresponsive)) known.turn(i, group, now);
-    const term_values values = at.terms(i);
-    const ejection& out = method.ejection();
-    candidate one;
-    one.node = everyone.facts(i).node;
-    one.name = everyone.facts(i).name;
-    one.address = everyone.facts(i).address;
-    one.terms = terms_with_weights(settings.weight, values);
-    one.score = weighted_sum(settings.weight, values);
-    one.in_flight = known.of(i).own;
-    one.share = picks > 0 ? shares.recent(i, seconds) / picks : 0;
-    if (out.state_of(i) == health::ejected) one.ejected_until = out.until(i);
-    one.exclusion_reason = why_not(everyone, i, out);
-    all.push_back(std::move(one));
+  const method_stats& method = stats.prepare_pick(group, now);
+  const replica_estimates estimates(settings, table, stats, method);
+  const double now_seconds = estimates.baseline().now_seconds;
+  const double total_picks = shares.total_recent_picks(now_seconds);
+  std::vector<candidate> entries;
+  for (replica_index i = 0; i < table.size(); ++i) {
+    if (table.has_flag(i, health_flag::absent)) continue;
+    if (!table.has_flag(i, health_flag::unresponsive)) stats.expire_ejection(i, group, now);
+    const term_values values = estimates.terms(i);
+    const outlier_detector& detector = method.outliers();
+    candidate entry;
+    entry.node = table.info(i).node;
+    entry.name = table.info(i).name;
+    entry.address = table.info(i).address;
+    entry.terms = terms_with_weights(settings.weight, values);
+    entry.score = weighted_sum(settings.weight, values);
+    entry.in_flight = stats.for_replica(i).local_in_flight;
+    entry.share = total_picks > 0 ? shares.recent_picks(i, now_seconds) / total_picks : 0;
+    if (detector.state_of(i) == health::ejected) entry.ejected_until = detector.ejected_until(i);
+    entry.exclusion_reason = exclusion_reason_of(table, i, detector);
+    entries.push_back(std::move(entry));
   }
-  std::stable_sort(all.begin(), all.end(),
+  std::stable_sort(entries.begin(), entries.end(),
                    [](const candidate& a, const candidate& b) { return a.score < b.score; });
-  return all;
+  return entries;
 }
 
 }  // namespace troupe::balancing

@@ -1,5 +1,5 @@
-// Tells of each replica of a service what its score is made of, and why it is not picked: explanation.hpp's
-// candidates, from what this module keeps.
+// Builds the data for `troupe explain`: the terms of each replica's score, and the reason if a replica is
+// excluded.
 #pragma once
 
 #include <cstdint>
@@ -15,9 +15,10 @@
 
 namespace troupe::balancing {
 
-/// Best first, for the methods of one group. `known` is a copy: a look may turn ejected into probing, and not
-/// for being explained.
-std::vector<candidate> explain(const options& settings, const replica_table& everyone, service_stats known,
+/// Returns the load-balancing score and state of each replica, best first. `group` selects the RPC methods
+/// (normally just one) whose statistics are used. `stats` is a copy because bringing the statistics up to
+/// date can end ejections, and this function must have no side effects.
+std::vector<candidate> explain(const options& settings, const replica_table& table, service_stats stats,
                                const traffic_share& shares, std::uint32_t group, time_point now);
 
 }  // namespace troupe::balancing

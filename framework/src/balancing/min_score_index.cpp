@@ -6,99 +6,101 @@ namespace troupe::balancing {
 
 void min_score_index::resize(std::uint32_t size) {
   size_ = std::max(size_, size);
-  const std::size_t needed = (size_ + width - 1) / width;
+  const std::size_t block_count = (size_ + block_size - 1) / block_size;
   block empty;
-  empty.scores.fill(out);
-  blocks_.resize(needed, empty);
-  lowest_.resize(needed, out);
+  empty.scores.fill(excluded);
+  blocks_.resize(block_count, empty);
+  block_minima_.resize(block_count, excluded);
 }
 
-float min_score_index::lowest_of(const block& all) {
-  std::array<float, 8> lanes;  // eight minima side by side, so that no comparison waits for the last one
-  for (std::uint32_t k = 0; k < 8; ++k) lanes[k] = all.scores[k];
-  for (std::uint32_t row = 8; row < width; row += 8)
+float min_score_index::lowest_of(const block& entries) {
+  std::array<float, 8> lanes;  // eight separate running minima, so that the loop can be vectorized
+  for (std::uint32_t k = 0; k < 8; ++k) lanes[k] = entries.scores[k];
+  for (std::uint32_t row = 8; row < block_size; row += 8)
     for (std::uint32_t k = 0; k < 8; ++k)
-      lanes[k] = all.scores[row + k] < lanes[k] ? all.scores[row + k] : lanes[k];
+      lanes[k] = entries.scores[row + k] < lanes[k] ? entries.scores[row + k] : lanes[k];
   return *std::min_element(lanes.begin(), lanes.end());
 }
 
 void min_score_index::set(std::uint32_t index, float score) {
-  block& here = blocks_[index / width];
-  float& lowest = lowest_[index / width];
-  const float before = here.scores[index % width];
-  here.scores[index % width] = score;
+  block& target = blocks_[index / block_size];
+  float& lowest = block_minima_[index / block_size];
+  const float old_score = target.scores[index % block_size];
+  target.scores[index % block_size] = score;
   if (score <= lowest) {
     lowest = score;
-  } else if (before <= lowest) {
-    lowest = lowest_of(here);
+  } else if (old_score <= lowest) {
+    lowest = lowest_of(target);
   }
 }
 
 float min_score_index::lowest() const {
-  float least = out;
-  for (const float each : lowest_) least = std::min(least, each);
-  return least;
+  float minimum = excluded;
+  for (const float block_minimum : block_minima_) minimum = std::min(minimum, block_minimum);
+  return minimum;
 }
 
-std::uint32_t min_score_index::equals_in(const block& all, float limit) {
-  std::uint32_t equals = 0;
-  for (const float each : all.scores) equals += each <= limit;
-  return equals;
+std::uint32_t min_score_index::count_within(const block& entries, float limit) {
+  std::uint32_t tie_count = 0;
+  for (const float score : entries.scores) tie_count += score <= limit;
+  return tie_count;
 }
 
-std::uint32_t min_score_index::nth_within(const block& all, float limit, std::uint32_t nth) {
-  for (std::uint32_t k = 0; k < width; ++k)
-    if (all.scores[k] <= limit && nth-- == 0) return k;
+std::uint32_t min_score_index::nth_within(const block& entries, float limit, std::uint32_t nth) {
+  for (std::uint32_t k = 0; k < block_size; ++k)
+    if (entries.scores[k] <= limit && nth-- == 0) return k;
   return 0;
 }
 
-std::uint32_t min_score_index::draw_within(const block& all, float limit, random_source& random) {
-  const std::uint32_t equals = equals_in(all, limit);
-  return nth_within(all, limit, equals > 1 ? random.below(equals) : 0);
+std::uint32_t min_score_index::draw_within(const block& entries, float limit, random_source& random) {
+  const std::uint32_t tie_count = count_within(entries, limit);
+  return nth_within(entries, limit, tie_count > 1 ? random.below(tie_count) : 0);
 }
 
-// Any slot of any of the blocks that have equals, until it is one of the equals: uniform. Where these are few
-// in their blocks that may take too long; then they are counted.
+// Returns a uniformly random index whose score is at most `limit`. It first tries random entries of the
+// blocks that contain such a score (rejection sampling). After 256 misses, it counts all qualifying entries
+// and picks one of those.
 std::uint32_t min_score_index::draw_among_blocks(float limit, random_source& random) const {
-  std::uint32_t blocks = 0;
-  for (const float each : lowest_) blocks += each <= limit;
+  std::uint32_t tied_blocks = 0;
+  for (const float block_minimum : block_minima_) tied_blocks += block_minimum <= limit;
   for (int attempt = 0; attempt < 256; ++attempt) {
-    std::uint32_t nth = random.below(blocks);
+    std::uint32_t nth = random.below(tied_blocks);
     std::uint32_t b = 0;
-    while (lowest_[b] > limit || nth-- > 0) ++b;
-    const std::uint32_t k = random.below(width);
-    if (blocks_[b].scores[k] <= limit) return b * width + k;
+    while (block_minima_[b] > limit || nth-- > 0) ++b;
+    const std::uint32_t k = random.below(block_size);
+    if (blocks_[b].scores[k] <= limit) return b * block_size + k;
   }
-  std::uint32_t equals = 0;
-  for (const block& each : blocks_) equals += equals_in(each, limit);
-  std::uint32_t left = random.below(equals);
+  std::uint32_t tie_count = 0;
+  for (const block& entries : blocks_) tie_count += count_within(entries, limit);
+  std::uint32_t ties_to_skip = random.below(tie_count);
   std::uint32_t b = 0;
-  for (; left >= equals_in(blocks_[b], limit); ++b) left -= equals_in(blocks_[b], limit);
-  return b * width + nth_within(blocks_[b], limit, left);
+  for (; ties_to_skip >= count_within(blocks_[b], limit); ++b)
+    ties_to_skip -= count_within(blocks_[b], limit);
+  return b * block_size + nth_within(blocks_[b], limit, ties_to_skip);
 }
 
-min_score_index::drawn min_score_index::draw(float tie, random_source& random) const {
-  drawn found;
-  std::uint32_t best = 0;
-  float second = out;  // of the blocks
-  for (std::uint32_t b = 0; b < lowest_.size(); ++b) {
-    if (lowest_[b] < found.lowest) {
-      second = found.lowest;
-      found.lowest = lowest_[b];
-      best = b;
+min_score_index::draw_result min_score_index::draw(float tolerance, random_source& random) const {
+  draw_result choice;
+  std::uint32_t best_block = 0;
+  float second_lowest = excluded;  // the second-lowest block minimum
+  for (std::uint32_t b = 0; b < block_minima_.size(); ++b) {
+    if (block_minima_[b] < choice.lowest) {
+      second_lowest = choice.lowest;
+      choice.lowest = block_minima_[b];
+      best_block = b;
     } else {
-      second = std::min(second, lowest_[b]);
+      second_lowest = std::min(second_lowest, block_minima_[b]);
     }
   }
-  if (found.lowest == out) return found;
-  const float limit = found.lowest + tie;
-  if (second <= limit) return {draw_among_blocks(limit, random), found.lowest, found.lowest};
-  const std::uint32_t k = draw_within(blocks_[best], limit, random);
-  found.index = best * width + k;
-  block others = blocks_[best];
-  others.scores[k] = out;
-  found.runner_up = std::min(second, lowest_of(others));
-  return found;
+  if (choice.lowest == excluded) return choice;
+  const float limit = choice.lowest + tolerance;
+  if (second_lowest <= limit) return {draw_among_blocks(limit, random), choice.lowest, choice.lowest};
+  const std::uint32_t k = draw_within(blocks_[best_block], limit, random);
+  choice.index = best_block * block_size + k;
+  block others = blocks_[best_block];
+  others.scores[k] = excluded;
+  choice.runner_up = std::min(second_lowest, lowest_of(others));
+  return choice;
 }
 
 }  // namespace troupe::balancing

@@ -1,9 +1,9 @@
-// The scores of all replicas for one method group, arranged so that the lowest is found without looking at
-// every one: a two-level array, blocks of 64 scores and the lowest of each block.
+// An index that finds the replica with the lowest score without scanning all scores. It is a two-level array:
+// blocks of 64 scores, and the minimum of each block.
 //
-// A score that changes costs at most one look at its block, a pick costs a look at the blocks' lowest and at
-// one or two blocks. That is 64 numbers side by side at a time, which the compiler turns into vector
-// instructions. At 10,000 replicas a pick still reads 157 + 64 floats.
+// Updating a score scans at most one block. A pick scans the block minima and one or two blocks. The scans
+// run over contiguous floats, so the compiler vectorizes them. With 10,000 replicas, a pick reads only 157 +
+// 64 floats.
 #pragma once
 
 #include <array>
@@ -17,41 +17,43 @@ namespace troupe::balancing {
 
 class min_score_index {
  public:
-  /// The score of what may not be picked.
-  static constexpr float out = std::numeric_limits<float>::infinity();
+  /// The score of a replica that must not be picked.
+  static constexpr float excluded = std::numeric_limits<float>::infinity();
 
-  /// New entries are `out`.
+  /// Grows the index to at least `size` entries. New entries are `excluded`.
   void resize(std::uint32_t size);
   std::uint32_t size() const { return size_; }
 
   void set(std::uint32_t index, float score);
-  float operator[](std::uint32_t index) const { return blocks_[index / width].scores[index % width]; }
+  float operator[](std::uint32_t index) const {
+    return blocks_[index / block_size].scores[index % block_size];
+  }
 
-  /// `out` when nothing may be picked.
+  /// Returns the lowest score, or `excluded` if no replica can be picked.
   float lowest() const;
 
-  struct drawn {
+  struct draw_result {
     std::uint32_t index = 0;
-    float lowest = out;     // `out` when there is nothing to draw
-    float runner_up = out;  // the lowest of the others, near enough: it may leave out what equals the winner
+    float lowest = excluded;     // `excluded` if no replica can be picked
+    float runner_up = excluded;  // lowest score of the other entries; approximate if there are ties
   };
-  /// Uniformly one of those at most `tie` above the lowest.
-  drawn draw(float tie, random_source& random) const;
+  /// Picks uniformly among the entries whose score is at most `tolerance` above the lowest.
+  draw_result draw(float tolerance, random_source& random) const;
 
  private:
-  static constexpr std::uint32_t width = 64;
+  static constexpr std::uint32_t block_size = 64;
   struct alignas(64) block {
-    std::array<float, width> scores;
+    std::array<float, block_size> scores;
   };
-  static float lowest_of(const block& all);
-  static std::uint32_t equals_in(const block& all, float limit);
-  static std::uint32_t nth_within(const block& all, float limit, std::uint32_t nth);
-  static std::uint32_t draw_within(const block& all, float limit, random_source& random);
+  static float lowest_of(const block& entries);
+  static std::uint32_t count_within(const block& entries, float limit);
+  static std::uint32_t nth_within(const block& entries, float limit, std::uint32_t nth);
+  static std::uint32_t draw_within(const block& entries, float limit, random_source& random);
   std::uint32_t draw_among_blocks(float limit, random_source& random) const;
 
   std::uint32_t size_ = 0;
   std::vector<block> blocks_;
-  std::vector<float> lowest_;  // of each block
+  std::vector<float> block_minima_;  // the minimum of each block
 };
 
 }  // namespace troupe::balancing

@@ -6,53 +6,67 @@ namespace troupe::balancing {
 
 namespace {
 
-constexpr std::array all_weights = {
-    option_of<&weights::ejected>(
-        "ejected", at_least(0),
-        "Of a replica that is ejected or whose link does not answer; more than all other weights together."),
-    option_of<&weights::cost>("cost", at_least(0), "Of the expected time to a success."),
-    option_of<&weights::load>("load", at_least(0),
-                              "Of the requests there for each that can be served at once."),
-    option_of<&weights::zone>("zone", at_least(0), "Of the distance."),
-    option_of<&weights::affinity>("affinity", at_least(0),
-                                  "The preference for the owner of the call's affinity key. From 0.5 on, "
-                                  "latency and errors alone do not move a key."),
+constexpr std::array weight_option_table = {
+    option_of<&weights::ejected>("ejected", at_least(0),
+                                 "Score penalty for a replica that is ejected or unresponsive. Must exceed "
+                                 "the sum of all other weights, so that such a replica ranks last."),
+    option_of<&weights::cost>("cost", at_least(0),
+                              "Score weight of the expected time until a call succeeds. Raising it favors "
+                              "fast, reliable replicas."),
+    option_of<&weights::load>(
+        "load", at_least(0),
+        "Score weight of a replica's load relative to its capacity. Raising it spreads load more evenly."),
+    option_of<&weights::zone>("zone", at_least(0),
+                              "Score weight of the distance to a replica. Raising it keeps more calls on the "
+                              "same node or in the same zone."),
+    option_of<&weights::affinity>(
+        "affinity", at_least(0),
+        "Score bonus for the replica that the call's affinity key hashes to. At 0.5 or more, latency and "
+        "errors alone never divert such calls to another replica."),
     option_of<&weights::suspected>("suspected", at_least(0),
-                                   "Of a node that membership suspects, or that is degraded."),
+                                   "Score penalty for a replica whose node is suspected of having failed. A "
+                                   "node with packet loss or lagging workers gets half of this penalty."),
 };
-static_assert(covers_all_members<weights>(all_weights));
+static_assert(covers_all_members<weights>(weight_option_table));
 
-constexpr double many = 1'000'000;
+constexpr double max_count = 1'000'000;
 
-constexpr std::array all_of_ejection = {
+constexpr std::array outlier_option_table = {
     option_of<&outlier_detection_options::consecutive_failures>(
-        "consecutive_failures", between(1, many), "Failures in a row after which a replica is ejected."),
+        "consecutive_failures", between(1, max_count),
+        "Number of consecutive failures after which a replica is ejected."),
     option_of<&outlier_detection_options::base_ejection_time>(
         "base_ejection_time", above(0s),
-        "How long a replica is out; doubled at each ejection that follows "
-        "within max_ejection_time."),
+        "Duration of a replica's first ejection. Doubles for each ejection that follows within "
+        "max_ejection_time."),
     option_of<&outlier_detection_options::max_ejection_time>(
-        "max_ejection_time", above(0s), "How long at most; not below base_ejection_time."),
+        "max_ejection_time", above(0s),
+        "Maximum duration of an ejection. Must be at least base_ejection_time."),
 };
 
-constexpr std::array ejection_internal_table = {
+constexpr std::array outlier_internal_table = {
     internal_option<&outlier_detection_options::success_rate_request_volume>("success_rate_request_volume",
-                                                                             between(1, many)),
+                                                                             between(1, max_count)),
     internal_option<&outlier_detection_options::min_success_rate>("min_success_rate", above(0).up_to(1)),
     internal_option<&outlier_detection_options::success_rate_stdev_factor>("success_rate_stdev_factor",
                                                                            above(0)),
     internal_option<&outlier_detection_options::slow_factor>("slow_factor", above(1)),
     internal_option<&outlier_detection_options::jitter>("jitter", at_least(0).below(1)),
 };
-static_assert(covers_all_members<outlier_detection_options>(all_of_ejection, ejection_internal_table.size()));
+static_assert(covers_all_members<outlier_detection_options>(outlier_option_table,
+                                                            outlier_internal_table.size()));
 
 constexpr std::array balancing_option_table = {
     option_of<&options::slow_start_window>("slow_start_window", at_least(0s),
-                                           "From a quarter of its capacity to all of it, after a return."),
+                                           "Time over which the assumed capacity of a new or returning "
+                                           "replica ramps up from 25% to 100%. 0 disables slow start."),
     option_of<&options::hash_balance_factor>(
         "hash_balance_factor", above(1),
-        "A key's owner keeps it up to this multiple of the mean load; where the key "
-        "decides, also up to what chance alone brings it to."),
+        "Load limit for key affinity, as a multiple of the mean replica load. Calls go to the replica that "
+        "their affinity key hashes to unless that replica's load exceeds the limit. The consistent_hash and "
+        "maglev policies "
+        "also tolerate random variation above "
+        "this limit."),
 };
 
 constexpr std::array balancing_internal_table = {
@@ -63,26 +77,27 @@ constexpr std::array balancing_internal_table = {
     internal_option<&options::redirect_cost>("redirect_cost", at_least(0s)),
     internal_option<&options::score_tolerance>("score_tolerance", at_least(0).below(1)),
 };
-// The other members are weight and outlier_detection, which have their own lists.
+// The two remaining members, `weight` and `outlier_detection`, have their own option lists.
 static_assert(covers_all_members<options>(balancing_option_table, balancing_internal_table.size() + 2));
 
 }  // namespace
 
-option_list<weights> weights::list() { return {"balancing.weight", all_weights}; }
+option_list<weights> weights::list() { return {"balancing.weight", weight_option_table}; }
 option_list<outlier_detection_options> outlier_detection_options::list() {
-  return {"balancing.outlier_detection", all_of_ejection, ejection_internal_table};
+  return {"balancing.outlier_detection", outlier_option_table, outlier_internal_table};
 }
 option_list<options> options::list() {
   return {"balancing", balancing_option_table, balancing_internal_table};
 }
 
 result<void> options::validate() const {
-  if (auto sound = weights::list().check(weight); !sound) return sound;
-  if (auto sound = outlier_detection_options::list().check(outlier_detection); !sound) return sound;
-  if (auto sound = list().check(*this); !sound) return sound;
+  if (auto status = weights::list().check(weight); !status) return status;
+  if (auto status = outlier_detection_options::list().check(outlier_detection); !status) return status;
+  if (auto status = list().check(*this); !status) return status;
   const weights& w = weight;
   if (!(w.ejected > w.cost + w.load + w.zone + w.affinity + w.suspected))
-    return {code::invalid_argument, "balancing.weight.ejected must be above the sum of all other weights"};
+    return {code::invalid_argument,
+            "balancing.weight.ejected must be greater than the sum of all other weights"};
   if (outlier_detection.max_ejection_time < outlier_detection.base_ejection_time)
     return option_error("balancing.outlier_detection.max_ejection_time",
                         format_duration(outlier_detection.max_ejection_time),

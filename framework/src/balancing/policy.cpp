@@ -6,11 +6,11 @@
 namespace troupe::balancing {
 
 std::unique_ptr<policy> make_policy(policy_kind kind) {
-  static constexpr std::array makers = {
+  static constexpr std::array factories = {
 #define TROUPE_POLICY(name) &make_##name,
 #include <troupe/balancing/policies.def>
   };
-  return makers[static_cast<std::size_t>(kind)]();
+  return factories[static_cast<std::size_t>(kind)]();
 }
 
 }  // namespace troupe::balancing

@@ -6,45 +6,48 @@ namespace troupe::balancing {
 
 namespace {
 
-constexpr double credit_max = 8;
-constexpr double unprobed_max = 5;  // earned without a probe: then one goes out, however many bounce
-constexpr duration patience = 1s;   // then its answer is not waited for
+constexpr double max_tokens = 8;
+// Forces a probe once this many tokens were earned since the last.
+constexpr double max_tokens_without_probe = 5;
+constexpr duration probe_timeout = 1s;
 
 }  // namespace
 
 void probing::reset(replica_index replica) {
-  if (replica >= sent_.size()) sent_.resize(replica + 1);
-  sent_[replica] = never;
+  if (replica >= sent_at_.size()) sent_at_.resize(replica + 1);
+  sent_at_[replica] = never;
 }
 
-void probing::earn() {
-  credit_ = std::min(credit_ + settings_->probes_per_call, credit_max);
-  unprobed_ += settings_->probes_per_call;
+void probing::on_pick() {
+  tokens_ = std::min(tokens_ + settings_->probes_per_call, max_tokens);
+  tokens_since_probe_ += settings_->probes_per_call;
 }
 
-void probing::pay_bounce() { credit_ -= 1 + settings_->probes_per_call; }
+void probing::on_redirect() { tokens_ -= 1 + settings_->probes_per_call; }
 
-bool probing::may_bounce() const { return settings_->probes_per_call > 0 && credit_ > -credit_max; }
+bool probing::can_redirect() const { return settings_->probes_per_call > 0 && tokens_ > -max_tokens; }
 
-// At random: by need (the longest unheard, or the next in line) was no better, and is blind to a replica that
-// has just changed.
-std::optional<replica_index> probing::draw(std::span<const replica_index> candidates, random_source& random) {
-  if (credit_ < 1 && unprobed_ < unprobed_max) return std::nullopt;
+// Returns a random replica to ask for its current load, or nullopt if no such probe is due. Probing the
+// replica with the oldest load report or the second-best score performed no better, and would overlook other
+// replicas whose load has just changed.
+std::optional<replica_index> probing::pick_target(std::span<const replica_index> candidates,
+                                                  random_source& random) {
+  if (tokens_ < 1 && tokens_since_probe_ < max_tokens_without_probe) return std::nullopt;
   if (candidates.size() < 2) return std::nullopt;
-  credit_ -= 1;
-  unprobed_ = 0;
+  tokens_ -= 1;
+  tokens_since_probe_ = 0;
   return candidates[random.below(static_cast<std::uint32_t>(candidates.size()))];
 }
 
-bool probing::send(replica_index replica, time_point now) {
-  if (sent_[replica] != never && now - sent_[replica] < patience) return false;
-  sent_[replica] = now;
+bool probing::try_start_probe(replica_index replica, time_point now) {
+  if (sent_at_[replica] != never && now - sent_at_[replica] < probe_timeout) return false;
+  sent_at_[replica] = now;
   return true;
 }
 
-bool probing::answered(replica_index replica) {
-  if (sent_[replica] == never) return false;
-  sent_[replica] = never;
+bool probing::finish_probe(replica_index replica) {
+  if (sent_at_[replica] == never) return false;
+  sent_at_[replica] = never;
   return true;
 }
 

@@ -1,8 +1,10 @@
-// Probes: asking a replica for its load without sending it a request. Whom to ask, and what may be asked.
+// Load probing: decides when the router asks a replica for its load without sending it a call, and which
+// replica it asks.
 //
-// Each pick earns a share of a probe; requests that bounce are paid from the same purse, since what they meet
-// is news of the same kind. So questions follow the rate of calls, and end where there are too many. A tenth
-// of the calls pays for probes whatever bounces.
+// Probes are limited by a token bucket that each call refills, so the probe rate follows the call rate. A
+// busy replica may return a request unexecuted, together with a load report. This is called a redirect, and
+// it costs a token like a probe. Redirects are disabled while the token balance is far below zero. With the
+// default options, at least one probe is sent per ten load-balancing picks, regardless of redirects.
 #pragma once
 
 #include <optional>
@@ -18,34 +20,38 @@ namespace troupe::balancing {
 
 class probing {
  public:
-  /// `settings` must outlive it.
+  /// `settings` must outlive this object.
   explicit probing(const options& settings) : settings_(&settings) {}
 
-  /// A replica without history at `replica`. Grows as needed.
+  /// Forgets any load probe in flight to `replica`. Also allocates the state for `replica` if it is new.
   void reset(replica_index replica);
 
-  // --- The purse ---
+  // --- Token bucket ---
 
-  /// A pick.
-  void earn();
-  /// A request has bounced; the pick that follows is the same call's, and earns nothing.
-  void pay_bounce();
-  bool may_bounce() const;
+  /// Adds `options::probes_per_call` tokens to the probe budget. Call it whenever a replica is picked.
+  void on_pick();
+  /// Charges the budget for load probes when a busy replica returns a request unexecuted, with a load report.
+  /// The charge is one token, plus `probes_per_call` to cancel out the tokens that `on_pick` adds when the
+  /// same call picks another replica.
+  void on_redirect();
+  bool can_redirect() const;
 
   // --- Probes ---
 
-  /// Whom to ask now, which is paid then; nothing most of the time. One of `candidates`, uniformly.
-  std::optional<replica_index> draw(std::span<const replica_index> candidates, random_source& random);
-  /// False when its answer to an earlier probe is still waited for.
-  bool send(replica_index replica, time_point now);
-  /// False when it was not asked.
-  bool answered(replica_index replica);
+  /// If a load probe is due, takes a token from the probe budget and returns the replica to probe, chosen
+  /// uniformly at random from `candidates`. Otherwise returns `nullopt`.
+  std::optional<replica_index> pick_target(std::span<const replica_index> candidates, random_source& random);
+  /// Marks a probe to `replica` as in flight. Returns false if an earlier probe is still in flight and has
+  /// not timed out.
+  bool try_start_probe(replica_index replica, time_point now);
+  /// Marks the probe to `replica` as completed. Returns false if no probe was in flight.
+  bool finish_probe(replica_index replica);
 
  private:
   const options* settings_;
-  double credit_ = 0;             // probes
-  double unprobed_ = 0;           // probes earned since one was sent
-  std::vector<time_point> sent_;  // by replica; `never` if no probe is in flight
+  double tokens_ = 0;                // one token pays for one probe; negative if overdrawn
+  double tokens_since_probe_ = 0;    // tokens added since the last probe
+  std::vector<time_point> sent_at_;  // indexed by replica; `never` if no probe is in flight
 };
 
 }  // namespace troupe::balancing

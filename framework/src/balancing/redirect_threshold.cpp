@@ -6,22 +6,27 @@ namespace troupe::balancing {
 
 namespace {
 
-constexpr double threshold_max = 1e9;
-constexpr double service_share = .5;  // of a usual service time: what bouncing has to save
+constexpr double max_threshold = 1e9;
+// Sending a request to another replica must save at least this fraction of a service time, in addition to the
+// cost of resending it.
+constexpr double min_saving_fraction = .5;
 
 }  // namespace
 
-std::uint32_t bounce_threshold(const bounce_inputs& of, const options& settings) {
-  const double expected = std::max(of.expected, of.workers);
-  const double each = std::max(of.service / of.workers, 1e-9);  // s that one more there makes it later
-  // Back from the difference of two scores to seconds: the slope of x / (1 + x).
-  const double scale = of.costs.adjusted(of.costs.median);
-  const double x = 1 + of.costs.relative(of.cost);
-  const double ahead =
-      std::max(0.f, of.runner_up - of.score) * x * x * scale / std::max(settings.weight.cost, 1e-9);
-  const double going =
-      2 * std::max(of.path, 0.) + service_share * of.service + to_seconds(settings.redirect_cost);
-  return static_cast<std::uint32_t>(std::min(expected + (ahead + going) / each, threshold_max));
+std::uint32_t compute_redirect_threshold(const redirect_inputs& inputs, const options& settings) {
+  const double expected = std::max(inputs.expected_load, inputs.workers);
+  const double delay_per_request = std::max(inputs.service_time / inputs.workers, 1e-9);
+  // Estimate how many seconds faster the picked replica is than the second-best one. The score maps a
+  // relative cost c to c / (1 + c), so divide the difference in scores by the slope of that curve.
+  const double scale = inputs.costs.adjusted(inputs.costs.median);
+  const double x = 1 + inputs.costs.relative(inputs.cost);
+  const double lead_seconds = std::max(0.f, inputs.runner_up_score - inputs.score) * x * x * scale /
+                              std::max(settings.weight.cost, 1e-9);
+  const double resend_seconds = 2 * std::max(inputs.network_latency, 0.) +
+                                min_saving_fraction * inputs.service_time +
+                                to_seconds(settings.redirect_cost);
+  return static_cast<std::uint32_t>(
+      std::min(expected + (lead_seconds + resend_seconds) / delay_per_request, max_threshold));
 }
 
 }  // namespace troupe::balancing

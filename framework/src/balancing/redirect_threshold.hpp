@@ -1,8 +1,9 @@
-// How many others a request may meet at a replica before another one is surely the better choice: then it is
-// to bounce, and be sent anew with the news that it brings (framework/docs/decisions/0011-balking.md).
+// Computes the redirect threshold of a request. If the picked replica already has this many requests, another
+// replica is clearly the better choice. The replica then returns the request unexecuted with a fresh load
+// report, and the router picks again (decision 11).
 //
-// As many as were expected there, and then as many as it takes until the next best would have been better by
-// more than it costs to go there.
+// The threshold is the load that the router expected, plus the number of extra requests at which the
+// runner-up would be faster by more than the cost of resending.
 #pragma once
 
 #include <cstdint>
@@ -12,19 +13,20 @@
 
 namespace troupe::balancing {
 
-/// Of the replica that was picked; times in seconds.
-struct bounce_inputs {
-  double expected = 1;  // requests there, with this one
-  double workers = 1;   // >= 1
-  double service = 0;   // what a request of the method takes to serve there
-  double path = 0;      // signed
-  double cost = 0;      // C_i
+/// The estimates for the replica that was picked. Times are in seconds.
+struct redirect_inputs {
+  double expected_load = 1;    // requests at the replica, including this one
+  double workers = 1;          // requests that the replica can run in parallel; at least 1
+  double service_time = 0;     // mean worker time per request
+  double network_latency = 0;  // may be negative
+  double cost = 0;             // expected time until a call succeeds (C_i in score.hpp)
   cost_scale costs;
-  float score = 0;      // S
-  float runner_up = 0;  // the lowest S of the others
+  float score = 0;
+  float runner_up_score = 0;  // the best (lowest) score among the replicas that were not picked
 };
 
-/// >= 1.
-std::uint32_t bounce_threshold(const bounce_inputs& of, const options& settings);
+/// Returns the number of requests at which the picked replica should return this request unexecuted, so that
+/// the router can pick another replica. The result is at least 1.
+std::uint32_t compute_redirect_threshold(const redirect_inputs& inputs, const options& settings);
 
 }  // namespace troupe::balancing

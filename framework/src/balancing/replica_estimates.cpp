@@ -8,62 +8,71 @@
 
 namespace troupe::balancing {
 
-const replica_info& replica_estimates::info(replica_index i) const { return everyone_->facts(i); }
+const replica_info& replica_estimates::info(replica_index i) const { return table_->info(i); }
 
-const pick_baseline& replica_estimates::baseline() const { return method_->at(); }
+const pick_baseline& replica_estimates::baseline() const { return method_->baseline(); }
 
-std::uint32_t replica_estimates::local_in_flight(replica_index i) const { return known_->of(i).own; }
+std::uint32_t replica_estimates::local_in_flight(replica_index i) const {
+  return stats_->for_replica(i).local_in_flight;
+}
 
-double replica_estimates::load(replica_index i) const { return expected_load(known_->of(i), baseline()); }
+double replica_estimates::load(replica_index i) const {
+  return expected_load(stats_->for_replica(i), baseline());
+}
 
 double replica_estimates::capacity(replica_index i) const {
-  return expected_capacity(known_->of(i), baseline().seconds, *settings_);
+  return expected_capacity(stats_->for_replica(i), baseline().now_seconds, *settings_);
 }
 
 double replica_estimates::utilization(replica_index i) const { return (load(i) + 1) / capacity(i); }
 
 double replica_estimates::latency(replica_index i) const {
-  return expected_latency(known_->of(i), method_->awaited(i), baseline());
+  return expected_latency(stats_->for_replica(i), method_->suspend_time(i), baseline());
 }
 
 double replica_estimates::cost(replica_index i) const {
-  if (!known_->of(i).tried) return baseline().cost_upper;
-  const double expected =
-      expected_cost(known_->of(i), method_->awaited(i), method_->counts(i), baseline(), *settings_);
-  return is_unmeasured(i) ? std::max(expected, baseline().cost_upper) : expected;
+  if (!stats_->for_replica(i).was_tried) return baseline().p75_cost;
+  const double expected = expected_cost(stats_->for_replica(i), method_->suspend_time(i), method_->counts(i),
+                                        baseline(), *settings_);
+  return is_unmeasured(i) ? std::max(expected, baseline().p75_cost) : expected;
 }
 
 cost_scale replica_estimates::costs() const {
-  return {baseline().cost_median, baseline().path_least, to_seconds(settings_->cost_floor)};
+  return {baseline().median_cost, baseline().base_network_latency, to_seconds(settings_->cost_floor)};
 }
 
 double replica_estimates::relative_service_time(replica_index i) const {
-  return expected_service(known_->of(i), baseline(), baseline().seconds) / baseline().service;
+  return expected_service_time(stats_->for_replica(i), baseline(), baseline().now_seconds) /
+         baseline().median_service_time;
 }
 
 double replica_estimates::success_rate(replica_index i) const {
-  return method_->counts(i).success(baseline(), *settings_);
+  return method_->counts(i).success_rate(baseline(), *settings_);
 }
 
-double replica_estimates::depth(replica_index i) const { return expected_depth(known_->of(i), baseline()); }
+double replica_estimates::depth(replica_index i) const {
+  return expected_depth(stats_->for_replica(i), baseline());
+}
 
-bool replica_estimates::is_unmeasured(replica_index i) const { return known_->of(i).is_unseen(); }
+bool replica_estimates::is_unmeasured(replica_index i) const {
+  return stats_->for_replica(i).is_unmeasured();
+}
 
 bool replica_estimates::is_awaiting_first_response(replica_index i) const {
-  return is_unmeasured(i) && known_->of(i).own_at_work() >= 1;
+  return is_unmeasured(i) && stats_->for_replica(i).local_active() >= 1;
 }
 
 bool replica_estimates::is_deprioritized(replica_index i) const {
-  return everyone_->is(i, health_flag::suspected) || is_awaiting_first_response(i);
+  return table_->has_flag(i, health_flag::suspected) || is_awaiting_first_response(i);
 }
 
 bool replica_estimates::needs_trial(replica_index i) const {
-  return !everyone_->is(i, health_flag::suspected) &&
-         (method_->ejection().wants_trial(i) || !known_->of(i).tried);
+  return !table_->has_flag(i, health_flag::suspected) &&
+         (method_->outliers().needs_trial(i) || !stats_->for_replica(i).was_tried);
 }
 
 bool replica_estimates::is_ejected(replica_index i) const {
-  return everyone_->is(i, health_flag::unresponsive) || method_->ejection().bars(i);
+  return table_->has_flag(i, health_flag::unresponsive) || method_->outliers().is_excluded(i);
 }
 
 term_values replica_estimates::terms(replica_index i) const { return terms_of(inputs(i)); }
@@ -74,9 +83,9 @@ score_inputs replica_estimates::inputs(replica_index i) const {
           .costs = costs(),
           .load = load(i),
           .capacity = capacity(i),
-          .distance = everyone_->distance_to(i),
-          .suspected = everyone_->is(i, health_flag::suspected),
-          .degraded = everyone_->is(i, health_flag::degraded)};
+          .distance = table_->distance_to(i),
+          .suspected = table_->has_flag(i, health_flag::suspected),
+          .degraded = table_->has_flag(i, health_flag::degraded)};
 }
 
 float replica_estimates::computed_score(replica_index i) const {

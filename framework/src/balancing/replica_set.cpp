@@ -13,23 +13,23 @@
 namespace troupe::balancing {
 
 replica_set::replica_set(const options& settings, std::uint64_t salt, time_point now)
-    : settings_(&settings), stats_(settings, salt, now), probing_(settings), lists_(groups_max) {}
+    : settings_(&settings), stats_(settings, salt, now), probing_(settings), caches_(max_groups) {}
 
-// --- Who is there --------------------------------------------------------------------------------------
+// --- Replicas ---
 
-replica_index replica_set::add(replica_info facts) {
-  const replica_index i = table_.add(std::move(facts));
+replica_index replica_set::add(replica_info attributes) {
+  const replica_index i = table_.add(std::move(attributes));
   stats_.add(i);
   probing_.reset(i);
   shares_.reset(i);
   narrowed_.reserve(table_.size());
-  candidates_changed();
+  invalidate_candidates();
   return i;
 }
 
-void replica_set::describe(replica_index replica, replica_info facts) {
-  table_.describe(replica, std::move(facts));
-  touch(replica);
+void replica_set::update_info(replica_index replica, replica_info attributes) {
+  table_.update_info(replica, std::move(attributes));
+  invalidate_score(replica);
 }
 
 void replica_set::remove(replica_index replica) {
@@ -37,182 +37,193 @@ void replica_set::remove(replica_index replica) {
   stats_.remove(replica);
   probing_.reset(replica);
   shares_.reset(replica);
-  candidates_changed();
+  invalidate_candidates();
 }
 
-void replica_set::set(replica_index replica, health_flag what, bool holds) {
-  if (!table_.set(replica, what, holds)) return;
-  if (what == health_flag::unresponsive && !holds) stats_.forget_outcomes(replica);
-  if (what == health_flag::no_load_probes) probing_.reset(replica);
-  if (what != health_flag::outside_aperture && what != health_flag::no_load_probes) candidates_changed();
+void replica_set::set_flag(replica_index replica, health_flag flag, bool value) {
+  if (!table_.set_flag(replica, flag, value)) return;
+  if (flag == health_flag::unresponsive && !value) stats_.clear_outcomes(replica);
+  if (flag == health_flag::no_load_probes) probing_.reset(replica);
+  if (flag != health_flag::outside_aperture && flag != health_flag::no_load_probes) invalidate_candidates();
 }
 
-void replica_set::touch(replica_index replica) {
-  for (const std::uint32_t group : stats_.groups()) lists_[group].touch(replica);
+void replica_set::invalidate_score(replica_index replica) {
+  for (const std::uint32_t group : stats_.groups()) caches_[group].invalidate(replica);
 }
 
-void replica_set::candidates_changed() {
-  for (const std::uint32_t group : stats_.groups()) lists_[group].forget();
+void replica_set::invalidate_candidates() {
+  for (const std::uint32_t group : stats_.groups()) caches_[group].invalidate_all();
 }
 
-// --- Evidence ------------------------------------------------------------------------------------------
+// --- Attempt events ---
 
-void replica_set::began(const picked_replica& what, time_point now) {
-  stats_.began(what.replica, what.group, now);
-  shares_.picked(what.replica, stats_.seconds_at(now));
-  touch(what.replica);
+void replica_set::on_attempt_start(const picked_replica& picked, time_point now) {
+  stats_.on_attempt_start(picked.replica, picked.group, now);
+  shares_.record_pick(picked.replica, stats_.seconds_at(now));
+  invalidate_score(picked.replica);
 }
 
-void replica_set::ended(replica_index replica, std::uint32_t life, const attempt_result& how,
-                        time_point now) {
-  if (table_.life_of(replica) != life) return;
-  touch(replica);
-  if (how.load != nullptr && how.load->has(rpc::load_flag::draining))
-    set(replica, health_flag::draining, true);
-  if (how.outcome == outcome::bounced) probing_.pay_bounce();
-  stats_.ended(replica, how, now);
+void replica_set::on_attempt_end(replica_index replica, std::uint32_t generation,
+                                 const attempt_result& attempt, time_point now) {
+  if (table_.generation_of(replica) != generation) return;
+  invalidate_score(replica);
+  if (attempt.load != nullptr && attempt.load->has(rpc::load_flag::draining))
+    set_flag(replica, health_flag::draining, true);
+  if (attempt.outcome == outcome::redirected) probing_.on_redirect();
+  stats_.on_attempt_end(replica, attempt, now);
 }
 
-void replica_set::link_broke(replica_index replica, time_point now) {
-  stats_.link_broke(replica, now);
-  touch(replica);
+void replica_set::on_connection_lost(replica_index replica, time_point now) {
+  stats_.on_connection_lost(replica, now);
+  invalidate_score(replica);
 }
 
-// --- Probes --------------------------------------------------------------------------------------------
+// --- Load probes ---
 
-std::optional<replica_index> replica_set::probe_due(random_source& random, time_point now) {
-  const auto drawn = probing_.draw(lists_[looked_].all(), random);
-  if (!drawn || is(*drawn, health_flag::unreachable) || is(*drawn, health_flag::no_load_probes))
+std::optional<replica_index> replica_set::next_probe_target(random_source& random, time_point now) {
+  const auto target = probing_.pick_target(caches_[last_group_].eligible(), random);
+  if (!target || has_flag(*target, health_flag::unreachable) ||
+      has_flag(*target, health_flag::no_load_probes))
     return std::nullopt;
-  return probing_.send(*drawn, now) ? drawn : std::nullopt;
+  return probing_.try_start_probe(*target, now) ? target : std::nullopt;
 }
 
-void replica_set::probed(replica_index replica, std::uint32_t life, const rpc::load_report& load,
-                         time_point now) {
-  if (table_.life_of(replica) != life || !probing_.answered(replica)) return;
-  if (load.has(rpc::load_flag::draining)) set(replica, health_flag::draining, true);
-  stats_.probed(replica, load, now);
-  touch(replica);
+void replica_set::on_probe_response(replica_index replica, std::uint32_t generation,
+                                    const rpc::load_report& load, time_point now) {
+  if (table_.generation_of(replica) != generation || !probing_.finish_probe(replica)) return;
+  if (load.has(rpc::load_flag::draining)) set_flag(replica, health_flag::draining, true);
+  stats_.on_probe_response(replica, load, now);
+  invalidate_score(replica);
 }
 
-// --- Choosing ------------------------------------------------------------------------------------------
+// --- Picking ---
 
-replica_estimates replica_set::look(std::uint32_t group, time_point now) {
-  const replica_estimates seen(*settings_, table_, stats_, stats_.look(group, now));
-  score_cache& list = lists_[group];
-  looked_ = group;
-  if (list.holds(seen.baseline().seconds, stats_.changes(group), now)) {
-    list.refresh(seen);
+replica_estimates replica_set::refresh_group(std::uint32_t group, time_point now) {
+  const replica_estimates view(*settings_, table_, stats_, stats_.prepare_pick(group, now));
+  score_cache& cache = caches_[group];
+  last_group_ = group;
+  if (cache.is_valid(view.baseline().now_seconds, stats_.ejection_version(group), now)) {
+    cache.refresh(view);
   } else {
-    turn_ejected(group, now);
-    list.make(seen, {stats_.changes(group), stats_.next_turn(group, now)});
+    expire_ejections(group, now);
+    cache.rebuild(view, {stats_.ejection_version(group), stats_.next_expiry(group, now)});
   }
-  return seen;
+  return view;
 }
 
-// Who cannot be reached stays as it is: the list is made anew, and it has its turn, when it can.
-void replica_set::turn_ejected(std::uint32_t group, time_point now) {
-  if (stats_.next_turn(group, time_point::min()) > now) return;
+// Ends the ejections whose time is over. Unreachable and unresponsive replicas are skipped and stay ejected.
+// When such a replica recovers, the score cache is rebuilt, and this function runs again.
+void replica_set::expire_ejections(std::uint32_t group, time_point now) {
+  if (stats_.next_expiry(group, time_point::min()) > now) return;
   for (replica_index i = 0; i < table_.size(); ++i)
-    if (!is(i, health_flag::unreachable) && !is(i, health_flag::unresponsive)) stats_.turn(i, group, now);
+    if (!has_flag(i, health_flag::unreachable) && !has_flag(i, health_flag::unresponsive))
+      stats_.expire_ejection(i, group, now);
 }
 
-candidates replica_set::candidates_for(const pick_args& what, time_point now) {
-  const replica_estimates seen = look(what.group, now);
-  const score_cache& list = lists_[what.group];
-  const bool anyone = what.tried.empty() && what.subset.empty() && !what.pinned_node;
-  if (anyone) return {seen, list, scores_};
-  narrow(seen, what, narrowed_);
-  return {seen, list, narrowed_, scores_};
+candidates replica_set::candidates_for(const pick_args& args, time_point now) {
+  const replica_estimates view = refresh_group(args.group, now);
+  const score_cache& cache = caches_[args.group];
+  const bool is_unrestricted = args.tried.empty() && args.subset.empty() && !args.pinned_node;
+  if (is_unrestricted) return {view, cache, scores_};
+  filter_eligible(view, args, narrowed_);
+  return {view, cache, narrowed_, scores_};
 }
 
-std::optional<picked_replica> replica_set::pick(policy& by, const pick_args& what, random_source& random,
-                                                time_point now) {
-  const candidates among = candidates_for(what, now);
-  if (among.empty()) return std::nullopt;
-  return choose(by, among, what, random);
+std::optional<picked_replica> replica_set::pick(policy& pick_policy, const pick_args& args,
+                                                random_source& random, time_point now) {
+  const candidates replicas = candidates_for(args, now);
+  if (replicas.empty()) return std::nullopt;
+  return apply_policy(pick_policy, replicas, args, random);
 }
 
-picked_replica replica_set::choose(policy& by, const candidates& among, const pick_args& what,
-                                   random_source& random) {
-  probing_.earn();
-  const pick_result wanted = among.size() > 1 ? by.pick(among, what, random) : pick_result{among[0]};
-  picked_replica it;
-  it.replica = wanted.replica;
-  it.generation = table_.life_of(wanted.replica);
-  it.group = what.group;
-  it.score = among.score(wanted.replica);
-  it.depth = among.depth(wanted.replica);
-  it.candidates = among.size();
-  it.runner_up_score = wanted.runner_up_score;
-  it.redirect_threshold = bounce_at(among, wanted);
-  const bool before = std::find(what.tried.begin(), what.tried.end(), wanted.replica) != what.tried.end();
-  it.history = before ? picked_replica::attempt_history::tried : picked_replica::attempt_history::untried;
-  return it;
+picked_replica replica_set::apply_policy(policy& pick_policy, const candidates& replicas,
+                                         const pick_args& args, random_source& random) {
+  probing_.on_pick();
+  const pick_result choice =
+      replicas.size() > 1 ? pick_policy.pick(replicas, args, random) : pick_result{replicas[0]};
+  picked_replica picked;
+  picked.replica = choice.replica;
+  picked.generation = table_.generation_of(choice.replica);
+  picked.group = args.group;
+  picked.score = replicas.score(choice.replica);
+  picked.depth = replicas.depth(choice.replica);
+  picked.candidates = replicas.size();
+  picked.runner_up_score = choice.runner_up_score;
+  picked.redirect_threshold = redirect_threshold_for(replicas, choice);
+  const bool was_tried = std::find(args.tried.begin(), args.tried.end(), choice.replica) != args.tried.end();
+  picked.history =
+      was_tried ? picked_replica::attempt_history::tried : picked_replica::attempt_history::untried;
+  return picked;
 }
 
-// Only where another one was compared: a key is worth more than a wait, so where an owner was chosen nobody
-// was.
-std::uint32_t replica_set::bounce_at(const candidates& among, const pick_result& picked) const {
-  const bool compared = picked.runner_up_score > 0 && picked.runner_up_score < min_score_index::out;
-  if (!compared || !probing_.may_bounce() || among.is_unmeasured(picked.replica)) return 0;
-  const replica_stats& it = stats_.of(picked.replica);
-  const pick_baseline& now = among.baseline();
-  const bounce_inputs inputs{
-      .expected = expected_own(it, now) + expected_others(it, now) + 1,
-      .workers = static_cast<double>(it.workers),
-      .service = expected_service(it, now, now.seconds),
-      .path = expected_path(it, now.path, now.seconds, now.memory),
-      .cost = among.cost(picked.replica),
-      .costs = among.costs(),
-      .score = among.cached_score(picked.replica),
-      .runner_up = picked.runner_up_score,
+// Returns the load at which the picked replica should send the request back unexecuted, because the
+// second-best replica would then be the better choice. Returns 0 if it never should. That includes picks by
+// affinity key, for which policies report no second-best score, because affinity is worth more than a shorter
+// queue.
+std::uint32_t replica_set::redirect_threshold_for(const candidates& replicas,
+                                                  const pick_result& picked) const {
+  const bool has_runner_up = picked.runner_up_score > 0 && picked.runner_up_score < min_score_index::excluded;
+  if (!has_runner_up || !probing_.can_redirect() || replicas.is_unmeasured(picked.replica)) return 0;
+  const replica_stats& stats = stats_.for_replica(picked.replica);
+  const pick_baseline& baseline = replicas.baseline();
+  const redirect_inputs inputs{
+      .expected_load = expected_local_load(stats, baseline) + expected_other_load(stats, baseline) + 1,
+      .workers = static_cast<double>(stats.workers),
+      .service_time = expected_service_time(stats, baseline, baseline.now_seconds),
+      .network_latency = expected_network_latency(stats, baseline.network_latency, baseline.now_seconds,
+                                                  baseline.decay_time),
+      .cost = replicas.cost(picked.replica),
+      .costs = replicas.costs(),
+      .score = replicas.cached_score(picked.replica),
+      .runner_up_score = picked.runner_up_score,
   };
-  return bounce_threshold(inputs, *settings_);
+  return compute_redirect_threshold(inputs, *settings_);
 }
 
-// --- Seeing --------------------------------------------------------------------------------------------
+// --- Accessors ---
 
 duration replica_set::median_round_trip(std::uint32_t group) const {
-  const method_stats* of = stats_.find_method(group);
-  return of != nullptr ? of->p50() : duration{0};
+  const method_stats* method = stats_.find_group(group);
+  return method != nullptr ? method->p50() : duration{0};
 }
 
 duration replica_set::p95_round_trip(std::uint32_t group) const {
-  const method_stats* of = stats_.find_method(group);
-  return of != nullptr ? of->p95() : duration{0};
+  const method_stats* method = stats_.find_group(group);
+  return method != nullptr ? method->p95() : duration{0};
 }
 
 duration replica_set::p99_round_trip(std::uint32_t group) const {
-  const method_stats* of = stats_.find_method(group);
-  return of != nullptr ? of->p99() : duration{0};
+  const method_stats* method = stats_.find_group(group);
+  return method != nullptr ? method->p99() : duration{0};
 }
 
-bool replica_set::keeps_up(replica_index replica, std::uint32_t group, duration lately,
-                           time_point now) const {
-  const double within = to_seconds(lately);
-  const double quiet = stats_.seconds_at(now) - stats_.of(replica).reported;
-  return stats_.of(replica).reported >= 0 && quiet <= within && at(group).latency(replica) <= within;
+bool replica_set::is_keeping_up(replica_index replica, std::uint32_t group, duration window,
+                                time_point now) const {
+  const double window_seconds = to_seconds(window);
+  const double report_age = stats_.seconds_at(now) - stats_.for_replica(replica).reported_at;
+  return stats_.for_replica(replica).reported_at >= 0 && report_age <= window_seconds &&
+         estimates(group).latency(replica) <= window_seconds;
 }
 
 duration replica_set::queue_time(replica_index replica, std::uint32_t group) const {
-  const replica_estimates expected = at(group);
-  return from_seconds((expected.depth(replica) - 1) * expected.baseline().service);
+  const replica_estimates view = estimates(group);
+  return from_seconds((view.depth(replica) - 1) * view.baseline().median_service_time);
 }
 
-double replica_set::hot(std::uint32_t group) const {
-  const method_stats* of = stats_.find_method(group);
-  return of != nullptr ? of->at().hot : 0;
+double replica_set::hot_fraction(std::uint32_t group) const {
+  const method_stats* method = stats_.find_group(group);
+  return method != nullptr ? method->baseline().hot_fraction : 0;
 }
 
-std::vector<double> replica_set::chances(policy& by, const pick_args& what, random_source& random,
-                                         time_point now, int tries) {
-  std::vector<double> all(table_.size());
-  const candidates among = candidates_for(what, now);
-  if (among.empty()) return all;
-  for (int i = 0; i < tries; ++i) ++all[among.size() > 1 ? by.pick(among, what, random).replica : among[0]];
-  for (double& each : all) each /= tries;
-  return all;
+std::vector<double> replica_set::pick_probabilities(policy& pick_policy, const pick_args& args,
+                                                    random_source& random, time_point now, int samples) {
+  std::vector<double> probabilities(table_.size());
+  const candidates replicas = candidates_for(args, now);
+  if (replicas.empty()) return probabilities;
+  for (int i = 0; i < samples; ++i)
+    ++probabilities[replicas.size() > 1 ? pick_policy.pick(replicas, args, random).replica : replicas[0]];
+  for (double& probability : probabilities) probability /= samples;
+  return probabilities;
 }
 
 std::vector<candidate> replica_set::explain(std::uint32_t group, time_point now) const {

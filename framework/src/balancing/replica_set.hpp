@@ -1,13 +1,17 @@
-// The replicas of one service, as one router has them: it learns from every call's begin and end, and picks
-// who takes the next one.
+// The client-side load balancer for one service. It learns from the start and end of every attempt, and picks
+// the replica for the next one.
 //
-// It wires four things of one subject each: who is there (replica_table.hpp), what is known of them
-// (service_stats.hpp), who may be picked at what score (score_cache.hpp, one for each method group), and what
-// may be asked beside calls (probing.hpp, redirect_threshold.hpp). On top stands a policy, which is shown the
-// candidates (candidates.hpp) and says which it prefers.
+// It combines four parts:
+// - replica_table.hpp holds the replicas and their health flags.
+// - stats/service_stats.hpp holds their load, latency and success statistics.
+// - score_cache.hpp holds the eligible replicas and their scores, normally for each RPC method.
+// - probing.hpp and redirect_threshold.hpp keep the load information fresh.
 //
-// Cost: an event touches one replica's record, whose score is computed anew by the next pick; what changes
-// with time alone follows in rotation, and what needs all of them (medians) every 10 ms.
+// A `policy` makes the final choice among the eligible replicas (candidates.hpp).
+//
+// An event, such as a response, updates one replica's record, and the next pick recomputes that replica's
+// score. Scores that change only with time are recomputed in rotation. The medians over all replicas are
+// recomputed every 10 ms. Not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -40,113 +44,133 @@ struct pick_result;
 
 class replica_set {
  public:
-  static constexpr std::uint32_t groups_max = service_stats::groups_max;
+  static constexpr std::uint32_t max_groups = service_stats::max_groups;
 
-  /// `settings` must outlive the set. `salt` spreads the ends of time outs over routers.
+  /// `settings` must outlive the set. `salt` seeds the jitter of ejection times, and should differ between
+  /// routers.
   replica_set(const options& settings, std::uint64_t salt, time_point now);
 
-  // --- Who is there ----------------------------------------------------------------------------------
+  // --- Replicas ---
 
-  /// A replica without history, unreachable until told otherwise. May allocate, and so may the first pick
-  /// after it; nothing else here does after the first use of a method group.
-  replica_index add(replica_info facts);
-  void describe(replica_index replica, replica_info facts);
+  /// Adds a replica, which is initially flagged `unreachable`, and returns its index. This call and the next
+  /// pick may allocate memory. Apart from that, the set allocates only for the first call of each method.
+  replica_index add(replica_info attributes);
+  void update_info(replica_index replica, replica_info attributes);
   void remove(replica_index replica);
-  void set(replica_index replica, health_flag what, bool holds);
-  bool is(replica_index replica, health_flag what) const { return table_.is(replica, what); }
-  /// After a change of the settings that were handed over: every score is computed anew.
-  void settings_changed() { candidates_changed(); }
+  void set_flag(replica_index replica, health_flag flag, bool value);
+  bool has_flag(replica_index replica, health_flag flag) const { return table_.has_flag(replica, flag); }
+  /// Invalidates all scores. Call it after modifying the options that were passed to the constructor.
+  void on_options_changed() { invalidate_candidates(); }
 
-  // --- Evidence --------------------------------------------------------------------------------------
+  // --- Attempt events ---
 
-  /// Any method number, folded: methods beyond `groups_max` share the last group.
+  /// Maps a method number to its method group, the unit for which statistics are kept. Each method has its
+  /// own group, except that those beyond `max_groups` share the last one.
   static std::uint32_t group_of(std::uint32_t method) {
-    return method < groups_max ? method : groups_max - 1;
+    return method < max_groups ? method : max_groups - 1;
   }
-  /// An attempt begins at what `pick` chose.
-  void began(const picked_replica& what, time_point now);
-  /// It ended. Ignored when the replica has been removed since.
-  void ended(replica_index replica, std::uint32_t life, const attempt_result& how, time_point now);
-  /// Its link broke: one failure, however many attempts were lost on it.
-  void link_broke(replica_index replica, time_point now);
+  /// Records the start of an attempt at the replica that `pick` returned.
+  void on_attempt_start(const picked_replica& picked, time_point now);
+  /// Records the end of an attempt. Does nothing if the replica has been removed since, which `generation`
+  /// detects.
+  void on_attempt_end(replica_index replica, std::uint32_t generation, const attempt_result& attempt,
+                      time_point now);
+  /// Records a broken connection as one failure, regardless of how many attempts were lost with it.
+  void on_connection_lost(replica_index replica, time_point now);
 
-  // --- Probes: asking for a load report without sending a request --------------------------------------
+  // --- Load probes ---
 
-  /// Whom to ask now, among those whom the last pick might have chosen; nothing most of the time. Each pick
-  /// earns `options::probes_per_call` of a probe.
-  std::optional<replica_index> probe_due(random_source& random, time_point now);
-  /// Its answer. Ignored when it was not asked.
-  void probed(replica_index replica, std::uint32_t life, const rpc::load_report& load, time_point now);
+  /// Returns the replica to ask for its current load, or `nullopt` if no such probe is due. The target is one
+  /// of the replicas that were eligible in the last pick. On average, `options::probes_per_call` probes are
+  /// due per pick.
+  std::optional<replica_index> next_probe_target(random_source& random, time_point now);
+  /// Records the response to a load probe. Does nothing if no probe to that replica is in flight.
+  void on_probe_response(replica_index replica, std::uint32_t generation, const rpc::load_report& load,
+                         time_point now);
 
-  // --- Choosing --------------------------------------------------------------------------------------
+  // --- Picking ---
 
-  /// Who should take a request now: among the reachable, those not ejected, not tried, not draining first.
-  /// Nothing when no replica is reachable (or none but tried ones, with reuse_policy::no). Does not count it:
-  /// see `began`.
-  std::optional<picked_replica> pick(policy& by, const pick_args& what, random_source& random,
+  /// Picks a replica for an attempt, preferring replicas that are not draining, not yet tried and not
+  /// ejected. Returns `nullopt` if no replica is reachable, or if all reachable ones were tried and
+  /// `reuse_policy::no` is set. The attempt is not counted until `on_attempt_start` is called.
+  std::optional<picked_replica> pick(policy& pick_policy, const pick_args& args, random_source& random,
                                      time_point now);
-  /// The terms of a score as they were when `what` was picked, if nothing has happened since. REQUIRES:
-  /// `pick` gave it.
-  term_values terms_of(const picked_replica& what) const { return at(what.group).terms(what.replica); }
-
-  // --- Seeing ----------------------------------------------------------------------------------------
-
-  /// How many indices there are, free ones included.
-  std::size_t size() const { return table_.size(); }
-  const replica_info& facts(replica_index replica) const { return table_.facts(replica); }
-  node_id node_of(replica_index replica) const { return facts(replica).node; }
-  std::uint32_t life_of(replica_index replica) const { return table_.life_of(replica); }
-  std::uint32_t own_in_flight(replica_index replica) const { return stats_.of(replica).own; }
-  /// The replicas in the order of their hashes, which is the same in every router; n < how many there are.
-  replica_index nth_by_hash(std::uint32_t n) const { return table_.nth_by_hash(n); }
-  /// Whose key it is, whether it can be reached or not. Nothing when there are no replicas.
-  std::optional<replica_index> home_of(std::uint64_t key) const { return table_.owners_of(key).next(); }
-
-  /// What is expected of each replica, as of the group's last pick. REQUIRES: there was one.
-  replica_estimates at(std::uint32_t group) const {
-    return {*settings_, table_, stats_, stats_.of_method(group)};
+  /// Returns the individual terms that make up the picked replica's score. They are computed from the current
+  /// statistics, so they match the pick only if nothing has been recorded since. REQUIRES: `picked` was
+  /// returned by `pick`.
+  term_values terms_of(const picked_replica& picked) const {
+    return estimates(picked.group).terms(picked.replica);
   }
-  /// Quantile figures of the group's round trips, over the last ten seconds or so; 0 when unknown.
+
+  // --- Accessors ---
+
+  /// Returns the size of the replica table, including entries that currently hold no replica.
+  std::size_t size() const { return table_.size(); }
+  const replica_info& info(replica_index replica) const { return table_.info(replica); }
+  node_id node_of(replica_index replica) const { return info(replica).node; }
+  std::uint32_t generation_of(replica_index replica) const { return table_.generation_of(replica); }
+  std::uint32_t local_in_flight(replica_index replica) const {
+    return stats_.for_replica(replica).local_in_flight;
+  }
+  /// Returns the `n`th replica in hash order, which is the same on every router. REQUIRES: `n` is less than
+  /// the number of replicas.
+  replica_index nth_by_hash(std::uint32_t n) const { return table_.nth_by_hash(n); }
+  /// Returns the replica that the affinity key `key` hashes to, even if that replica is unreachable. Returns
+  /// `nullopt` if there are no replicas.
+  std::optional<replica_index> owner_of(std::uint64_t key) const { return table_.owners_of(key).next(); }
+
+  /// Returns the load and latency estimates of all replicas as of the last `pick` for `group`, the index
+  /// under which a method's statistics are kept (see `group_of`).
+  /// REQUIRES: `pick` has been called for `group`.
+  replica_estimates estimates(std::uint32_t group) const {
+    return {*settings_, table_, stats_, stats_.for_group(group)};
+  }
+  /// These return percentiles of a method's round-trip time over about the last 10 s, or 0 if unknown.
+  /// `group` is the index under which the method's statistics are kept.
   duration median_round_trip(std::uint32_t group) const;
   duration p95_round_trip(std::uint32_t group) const;
   duration p99_round_trip(std::uint32_t group) const;
-  /// Whether the replica has told of itself within `lately`, and is expected to answer sooner than that, as
-  /// of the group's last pick.
-  bool keeps_up(replica_index replica, std::uint32_t group, duration lately, time_point now) const;
-  /// How long a request would wait at `replica` if that worked at the median speed; 0 if a worker is free.
-  /// REQUIRES: the group has been picked for.
+  /// Returns true if the replica is still responding promptly: it has sent a load report within the last
+  /// `window`, and its expected latency is at most `window`.
+  bool is_keeping_up(replica_index replica, std::uint32_t group, duration window, time_point now) const;
+  /// Returns how long a request would be queued at `replica` if its requests took the median service time, or
+  /// 0 if a worker is free. `group` selects the RPC method whose statistics are used. REQUIRES: `pick` has
+  /// been called for `group`.
   duration queue_time(replica_index replica, std::uint32_t group) const;
-  /// Share of the replicas that have more than one request waiting per worker, in [0, 1].
-  double hot(std::uint32_t group) const;
-  /// Since the start, over all method groups.
-  std::uint64_t ejections() const { return stats_.ejections(); }
-  /// Depends on the affinity key only for keyed requests, so it is explained without one.
+  /// Returns the fraction of replicas that have more than one request waiting per worker, in [0, 1].
+  double hot_fraction(std::uint32_t group) const;
+  /// Returns the total number of replica ejections, summed over all methods.
+  std::uint64_t ejection_count() const { return stats_.ejection_count(); }
+  /// Returns the score and state of every replica, best first, for a call without an affinity key.
   std::vector<candidate> explain(std::uint32_t group, time_point now) const;
-  /// How likely each replica is to get the next request of that kind, in [0, 1] by index: from so many picks,
-  /// of which nothing comes.
-  std::vector<double> chances(policy& by, const pick_args& what, random_source& random, time_point now,
-                              int tries = 200);
+  /// Estimates each replica's probability of getting the next call by running the policy `samples` times. No
+  /// attempt is recorded. The result is indexed by replica.
+  std::vector<double> pick_probabilities(policy& pick_policy, const pick_args& args, random_source& random,
+                                         time_point now, int samples = 200);
 
  private:
-  void touch(replica_index replica);
-  void candidates_changed();
-  /// Brings what is known and listed for the group up to `now`.
-  replica_estimates look(std::uint32_t group, time_point now);
-  void turn_ejected(std::uint32_t group, time_point now);
-  /// Empty where nobody can take it.
-  candidates candidates_for(const pick_args& what, time_point now);
-  picked_replica choose(policy& by, const candidates& among, const pick_args& what, random_source& random);
-  std::uint32_t bounce_at(const candidates& among, const pick_result& picked) const;
+  void invalidate_score(replica_index replica);
+  void invalidate_candidates();
+  /// Brings the statistics and cached replica scores for `group` (normally one RPC method) up to date, and
+  /// returns the load and latency estimates of the replicas.
+  replica_estimates refresh_group(std::uint32_t group, time_point now);
+  void expire_ejections(std::uint32_t group, time_point now);
+  /// Returns the replicas that may take the call described by `args`. The list may be empty.
+  candidates candidates_for(const pick_args& args, time_point now);
+  picked_replica apply_policy(policy& pick_policy, const candidates& replicas, const pick_args& args,
+                              random_source& random);
+  std::uint32_t redirect_threshold_for(const candidates& replicas, const pick_result& picked) const;
 
   const options* settings_;
   replica_table table_;
   service_stats stats_;
   probing probing_;
   traffic_share shares_;
-  std::vector<score_cache> lists_;  // by group
-  std::uint32_t looked_ = 0;        // the group of the last pick
+  std::vector<score_cache> caches_;  // indexed by `group_of(method)`
+  std::uint32_t last_group_ = 0;     // index into `caches_` that the most recent pick of a replica used
   std::vector<replica_index> narrowed_;
-  std::vector<float> scores_;  // of these, during a draw
+  /// Scratch space for the scores of the replicas in `narrowed_`, the filtered candidates of one pick.
+  std::vector<float> scores_;
 };
 
 }  // namespace troupe::balancing

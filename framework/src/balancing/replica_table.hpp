@@ -1,7 +1,8 @@
-// Who is there: the replicas of one service by index, and what is held against each.
+// The replicas of one service and their health flags, by index (comparable to Envoy's `HostSet`).
 //
-// Indices are stable and used anew; a life tells one replica from the next at its index. All routers see the
-// replicas in the same order, that of the hashes of their node ids: keys and apertures stand on that.
+// Indices are stable and are reused after a removal. A generation number distinguishes successive replicas at
+// the same index. All routers order the replicas by the hashes of their node ids, which consistent hashing
+// and subsetting rely on.
 #pragma once
 
 #include <cstdint>
@@ -17,46 +18,47 @@ namespace troupe::balancing {
 
 class replica_table {
  public:
-  /// Unreachable until told otherwise. O(replicas).
-  replica_index add(replica_info facts);
-  void describe(replica_index replica, replica_info facts);
-  /// Its index is free from now on. O(replicas).
+  /// Adds a replica, which is initially flagged `unreachable`. O(replicas).
+  replica_index add(replica_info attributes);
+  void update_info(replica_index replica, replica_info attributes);
+  /// Removes a replica and frees its index for reuse. O(replicas).
   void remove(replica_index replica);
 
-  /// False when it was so before.
-  bool set(replica_index replica, health_flag what, bool holds);
-  bool is(replica_index replica, health_flag what) const {
-    return (places_[replica].standing & static_cast<std::uint8_t>(what)) != 0;
+  /// Sets or clears a flag. Returns false if the flag already had that value.
+  bool set_flag(replica_index replica, health_flag flag, bool value);
+  bool has_flag(replica_index replica, health_flag flag) const {
+    return (slots_[replica].flags & static_cast<std::uint8_t>(flag)) != 0;
   }
 
-  /// How many indices there are, free ones included.
-  std::size_t size() const { return places_.size(); }
-  const replica_info& facts(replica_index replica) const { return facts_[replica]; }
-  balancing::distance distance_to(replica_index replica) const { return places_[replica].distance; }
-  /// XXH3 of the node's id: the same in every router.
-  std::uint64_t hash(replica_index replica) const { return places_[replica].hash; }
-  std::uint32_t life_of(replica_index replica) const { return places_[replica].life; }
-  /// Changes whenever a replica comes or goes.
-  std::uint64_t generation() const { return generation_; }
+  /// Returns the number of indices, including unused ones.
+  std::size_t size() const { return slots_.size(); }
+  const replica_info& info(replica_index replica) const { return infos_[replica]; }
+  balancing::distance distance_to(replica_index replica) const { return slots_[replica].distance; }
+  /// Returns the XXH3 hash of the replica's node id, which is the same on every router.
+  std::uint64_t hash(replica_index replica) const { return slots_[replica].hash; }
+  std::uint32_t generation_of(replica_index replica) const { return slots_[replica].generation; }
+  /// Returns a counter that increases whenever a replica is added or removed.
+  std::uint64_t version() const { return version_; }
 
-  /// In the order of the hashes; n < how many there are.
+  /// Returns the `n`th replica in hash order. REQUIRES: `n` is less than the number of replicas.
   replica_index nth_by_hash(std::uint32_t n) const { return ring_.replica_at(n); }
-  /// Whose key it is, whether it can be reached or not, and who has it when those before may not.
-  hash_ring::owners owners_of(std::uint64_t key) const { return ring_.of(key); }
+  /// Returns the replica that the affinity key `key` hashes to, followed by its fallback replicas in order of
+  /// preference. Unreachable replicas are included.
+  hash_ring::owners owners_of(std::uint64_t key) const { return ring_.owners_of(key); }
 
  private:
-  struct place {
+  struct slot {
     std::uint64_t hash = 0;
-    std::uint32_t life = 0;
-    std::uint8_t standing = 0;
+    std::uint32_t generation = 0;
+    std::uint8_t flags = 0;
     balancing::distance distance = balancing::distance::same_zone;
   };
 
-  std::vector<place> places_;
-  std::vector<replica_info> facts_;
-  std::vector<replica_index> free_;
+  std::vector<slot> slots_;
+  std::vector<replica_info> infos_;
+  std::vector<replica_index> free_indices_;
   hash_ring ring_;
-  std::uint64_t generation_ = 0;
+  std::uint64_t version_ = 0;
 };
 
 }  // namespace troupe::balancing

@@ -4,8 +4,8 @@ namespace troupe::balancing {
 
 namespace {
 
-double zone_value(distance far) {
-  switch (far) {
+double zone_value(distance locality) {
+  switch (locality) {
     case distance::this_node:
       return 0;
     case distance::same_zone:
@@ -18,7 +18,7 @@ double zone_value(distance far) {
   return 1;
 }
 
-constexpr std::size_t at(score_term term) { return static_cast<std::size_t>(term); }
+constexpr std::size_t index_of(score_term term) { return static_cast<std::size_t>(term); }
 
 }  // namespace
 
@@ -40,40 +40,42 @@ std::string_view to_string(score_term term) {
   return "?";
 }
 
-double weight_of(const weights& all, score_term term) {
+double weight_of(const weights& weight, score_term term) {
   switch (term) {
     case score_term::ejected:
-      return all.ejected;
+      return weight.ejected;
     case score_term::cost:
-      return all.cost;
+      return weight.cost;
     case score_term::load:
-      return all.load;
+      return weight.load;
     case score_term::zone:
-      return all.zone;
+      return weight.zone;
     case score_term::affinity:
-      return all.affinity;
+      return weight.affinity;
     case score_term::suspected:
-      return all.suspected;
+      return weight.suspected;
   }
   return 0;
 }
 
-term_values terms_of(const score_inputs& of) {
-  const double x = of.costs.relative(of.cost);
-  const double u = (of.load + 1) / of.capacity;
-  term_values s{};
-  s[at(score_term::ejected)] = of.ejected ? 1 : 0;
-  s[at(score_term::cost)] = x / (1 + x);
-  s[at(score_term::load)] = u / (1 + u);
-  s[at(score_term::zone)] = zone_value(of.distance);
-  s[at(score_term::suspected)] = of.suspected ? 1 : of.degraded ? .5 : 0;
-  return s;
+term_values terms_of(const score_inputs& inputs) {
+  const double x = inputs.costs.relative(inputs.cost);
+  const double u = (inputs.load + 1) / inputs.capacity;
+  term_values terms{};
+  terms[index_of(score_term::ejected)] = inputs.ejected ? 1 : 0;
+  terms[index_of(score_term::cost)] = x / (1 + x);
+  terms[index_of(score_term::load)] = u / (1 + u);
+  terms[index_of(score_term::zone)] = zone_value(inputs.distance);
+  terms[index_of(score_term::suspected)] = inputs.suspected ? 1 : inputs.degraded ? .5 : 0;
+  return terms;
 }
 
-double weighted_sum(const weights& w, const term_values& s) {
-  return w.ejected * s[at(score_term::ejected)] + w.cost * s[at(score_term::cost)] +
-         w.load * s[at(score_term::load)] + w.zone * s[at(score_term::zone)] +
-         w.affinity * s[at(score_term::affinity)] + w.suspected * s[at(score_term::suspected)];
+double weighted_sum(const weights& weight, const term_values& terms) {
+  return weight.ejected * terms[index_of(score_term::ejected)] +
+         weight.cost * terms[index_of(score_term::cost)] + weight.load * terms[index_of(score_term::load)] +
+         weight.zone * terms[index_of(score_term::zone)] +
+         weight.affinity * terms[index_of(score_term::affinity)] +
+         weight.suspected * terms[index_of(score_term::suspected)];
 }
 
 }  // namespace troupe::balancing

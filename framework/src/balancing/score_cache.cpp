@@ -12,101 +12,107 @@ namespace troupe::balancing {
 
 namespace {
 
-constexpr double rescored_max = 64;  // replicas a pick, in rotation, where picks are rare
-constexpr double asleep_after = 1;   // s without a pick: then changes are not followed one by one
+constexpr double max_rescores_per_pick = 64;  // limits the work of a pick that follows a long pause
+constexpr double max_idle_seconds = 1;        // after this long without a pick, the cache is rebuilt
 
-/// Keeps of all that are offered those with the least against them.
-class least_against {
+/// Of the replicas passed to `offer`, keeps those that tie for the lowest penalty. A penalty ranks how
+/// undesirable a replica is, for example because it is draining or ejected.
+class lowest_penalty_collector {
  public:
-  explicit least_against(std::vector<replica_index>& into) : into_(into) { into_.clear(); }
+  explicit lowest_penalty_collector(std::vector<replica_index>& replicas) : replicas_(replicas) {
+    replicas_.clear();
+  }
 
-  bool is_worse(unsigned against) const { return against > least_; }
-  void offer(replica_index i, unsigned against) {
-    if (against > least_) return;
-    if (against < least_) into_.clear();
-    least_ = against;
-    into_.push_back(i);
+  bool is_worse(unsigned penalty) const { return penalty > min_penalty_; }
+  void offer(replica_index i, unsigned penalty) {
+    if (penalty > min_penalty_) return;
+    if (penalty < min_penalty_) replicas_.clear();
+    min_penalty_ = penalty;
+    replicas_.push_back(i);
   }
 
  private:
-  std::vector<replica_index>& into_;
-  unsigned least_ = ~0u;
+  std::vector<replica_index>& replicas_;
+  unsigned min_penalty_ = ~0u;
 };
 
 }  // namespace
 
-void score_cache::touch(replica_index replica) {
-  if (!known_ || is_changed_[replica] != 0) return;
-  is_changed_[replica] = 1;
-  changed_.push_back(replica);
+void score_cache::invalidate(replica_index replica) {
+  if (!is_built_ || is_dirty_[replica] != 0) return;
+  is_dirty_[replica] = 1;
+  dirty_.push_back(replica);
 }
 
-bool score_cache::holds(double seconds, std::uint64_t changes, time_point now) const {
-  return known_ && seconds - looked_ <= asleep_after && now < seen_.next_turn && changes == seen_.changes;
+bool score_cache::is_valid(double now_seconds, std::uint64_t ejection_version, time_point now) const {
+  return is_built_ && now_seconds - refreshed_at_ <= max_idle_seconds && now < ejections_.next_expiry &&
+         ejection_version == ejections_.version;
 }
 
-void score_cache::refresh(const replica_estimates& at) {
-  const double since = at.baseline().seconds - looked_;
-  TROUPE_INVARIANT(since >= 0);  // the router's clock never steps back
-  looked_ = at.baseline().seconds;
-  for (const replica_index i : changed_) {
-    is_changed_[i] = 0;
-    if (scores_[i] != min_score_index::out) scores_.set(i, at.computed_score(i));
+void score_cache::refresh(const replica_estimates& estimates) {
+  const double elapsed = estimates.baseline().now_seconds - refreshed_at_;
+  TROUPE_INVARIANT(elapsed >= 0);  // the router's clock is monotonic
+  refreshed_at_ = estimates.baseline().now_seconds;
+  for (const replica_index i : dirty_) {
+    is_dirty_[i] = 0;
+    if (scores_[i] != min_score_index::excluded) scores_.set(i, estimates.computed_score(i));
   }
-  changed_.clear();
-  const auto size = static_cast<double>(all_.size());
-  const double before = turned_;
-  turned_ += std::min({size, size * since / to_seconds(score_age), rescored_max});
-  for (auto turn = static_cast<std::size_t>(before); turn < static_cast<std::size_t>(turned_); ++turn) {
-    const replica_index i = all_[turn % all_.size()];
-    scores_.set(i, at.computed_score(i));
+  dirty_.clear();
+  const auto size = static_cast<double>(eligible_.size());
+  const double old_rotation = rotation_;
+  rotation_ += std::min({size, size * elapsed / to_seconds(max_score_age), max_rescores_per_pick});
+  for (auto position = static_cast<std::size_t>(old_rotation); position < static_cast<std::size_t>(rotation_);
+       ++position) {
+    const replica_index i = eligible_[position % eligible_.size()];
+    scores_.set(i, estimates.computed_score(i));
   }
-  if (turned_ >= size) turned_ = std::fmod(turned_, std::max(size, 1.));
+  if (rotation_ >= size) rotation_ = std::fmod(rotation_, std::max(size, 1.));
 }
 
-void score_cache::make(const replica_estimates& at, const ejections& now) {
-  looked_ = at.baseline().seconds;
-  const std::size_t size = at.all_replicas().size();
+void score_cache::rebuild(const replica_estimates& estimates, const ejection_state& ejections) {
+  refreshed_at_ = estimates.baseline().now_seconds;
+  const std::size_t size = estimates.all_replicas().size();
   scores_.resize(static_cast<std::uint32_t>(size));
-  is_changed_.resize(size);
-  changed_.reserve(size);
-  list(at);
-  for (const replica_index i : all_) scores_.set(i, at.computed_score(i));
-  for (const replica_index i : changed_) is_changed_[i] = 0;
-  changed_.clear();
-  seen_ = now;
-  known_ = true;
+  is_dirty_.resize(size);
+  dirty_.reserve(size);
+  collect_eligible(estimates);
+  for (const replica_index i : eligible_) scores_.set(i, estimates.computed_score(i));
+  for (const replica_index i : dirty_) is_dirty_[i] = 0;
+  dirty_.clear();
+  ejections_ = ejections;
+  is_built_ = true;
 }
 
-void score_cache::list(const replica_estimates& at) {
-  enum : unsigned { barred = 1, draining = 2 };
-  least_against found(all_);
-  for (replica_index i = 0; i < at.all_replicas().size(); ++i) {
-    scores_.set(i, min_score_index::out);
-    if (at.all_replicas().is(i, health_flag::unreachable)) continue;
-    found.offer(i, (at.all_replicas().is(i, health_flag::draining) ? draining : 0u) |
-                       (at.is_ejected(i) ? barred : 0u));
+void score_cache::collect_eligible(const replica_estimates& estimates) {
+  enum : unsigned { ejected = 1, draining = 2 };
+  lowest_penalty_collector collector(eligible_);
+  for (replica_index i = 0; i < estimates.all_replicas().size(); ++i) {
+    scores_.set(i, min_score_index::excluded);
+    if (estimates.all_replicas().has_flag(i, health_flag::unreachable)) continue;
+    collector.offer(i, (estimates.all_replicas().has_flag(i, health_flag::draining) ? draining : 0u) |
+                           (estimates.is_ejected(i) ? ejected : 0u));
   }
 }
 
-void narrow(const replica_estimates& at, const pick_args& what, std::vector<replica_index>& into) {
-  enum : unsigned { barred = 1, tried = 2, draining = 4 };
-  least_against found(into);
-  const replica_table& everyone = at.all_replicas();
+void filter_eligible(const replica_estimates& estimates, const pick_args& args,
+                     std::vector<replica_index>& eligible) {
+  enum : unsigned { ejected = 1, tried = 2, draining = 4 };
+  lowest_penalty_collector collector(eligible);
+  const replica_table& table = estimates.all_replicas();
   const auto consider = [&](replica_index i) {
-    if (everyone.is(i, health_flag::unreachable)) return;
-    if (what.pinned_node && everyone.facts(i).node != what.pinned_node) return;
-    unsigned against = everyone.is(i, health_flag::draining) ? draining : 0u;
-    if (std::find(what.tried.begin(), what.tried.end(), i) != what.tried.end()) {
-      if (what.reuse_tried == pick_args::reuse_policy::no) return;
-      against |= tried;
+    if (table.has_flag(i, health_flag::unreachable)) return;
+    if (args.pinned_node && table.info(i).node != args.pinned_node) return;
+    unsigned penalty = table.has_flag(i, health_flag::draining) ? draining : 0u;
+    if (std::find(args.tried.begin(), args.tried.end(), i) != args.tried.end()) {
+      if (args.reuse_tried == pick_args::reuse_policy::no) return;
+      penalty |= tried;
     }
-    if (!found.is_worse(against)) found.offer(i, against | (at.is_ejected(i) ? barred : 0u));
+    if (!collector.is_worse(penalty)) collector.offer(i, penalty | (estimates.is_ejected(i) ? ejected : 0u));
   };
-  if (what.subset.empty()) {
-    for (replica_index i = 0; i < everyone.size(); ++i) consider(i);
+  if (args.subset.empty()) {
+    for (replica_index i = 0; i < table.size(); ++i) consider(i);
   } else {
-    for (const replica_index i : what.subset) consider(i);
+    for (const replica_index i : args.subset) consider(i);
   }
 }
 

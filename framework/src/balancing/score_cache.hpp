@@ -1,10 +1,11 @@
-// Who may be picked for the methods of one group, and at what score: kept from pick to pick, so that a pick
-// looks at what has changed and not at everybody.
+// Caches the eligible replicas for one method and their load-balancing scores, so that picking a replica
+// recomputes only what has changed.
 //
-// A replica that something happened to is scored anew by the next pick; what changes with time alone is
-// scored anew in rotation, so that no score is older than `score_age`. Where there are many replicas
-// for few picks it may be: a pick scores 64 in turn at most. After a second without a pick, or when anybody's
-// standing or ejection has changed, the list is made anew.
+// After a replica's statistics change, the next pick recomputes its score. Scores also drift with time, so
+// each pick recomputes a few others in round-robin order, aiming to keep all of them younger than
+// `max_score_age`. A pick refreshes at most 64 scores in this way, so scores can get older if there are many
+// replicas and few picks. The cache is rebuilt after a second without a pick, and whenever a health flag or
+// an ejection changes.
 #pragma once
 
 #include <cstdint>
@@ -22,47 +23,56 @@ namespace troupe::balancing {
 
 class score_cache {
  public:
-  /// The longest time for which a score is reused. A lower value makes picks more expensive.
-  static constexpr duration score_age = 5ms;
+  /// The cache aims to recompute each replica's score at least this often. A lower value makes picking a
+  /// replica more expensive.
+  static constexpr duration max_score_age = 5ms;
 
-  /// Somebody came, went, or stands otherwise than before.
-  void forget() { known_ = false; }
-  /// Something happened to `replica`. Each once until the next look.
-  void touch(replica_index replica);
+  /// Forces a rebuild. Call it when a replica is added or removed, or when its health flags change.
+  void invalidate_all() { is_built_ = false; }
+  /// Marks the score of `replica` to be recomputed by the next `refresh`.
+  void invalidate(replica_index replica);
 
-  /// How the ejections that it depends on stand: their `changes`, and when time alone changes them.
-  struct ejections {
-    std::uint64_t changes = 0;
-    time_point next_turn = never;
+  /// The state of outlier detection that the cache was built from: its version, and the time at which the
+  /// next ejection ends.
+  struct ejection_state {
+    std::uint64_t version = 0;
+    time_point next_expiry = never;
   };
-  /// Whether the list still holds; else it is to be made anew.
-  bool holds(double seconds, std::uint64_t changes, time_point now) const;
-  /// Scores anew what was touched, and as many others, in turn, as time has passed. REQUIRES: `holds`.
-  void refresh(const replica_estimates& at);
-  /// The reachable, those not ejected first, those not draining before that. Allocates after replicas were
-  /// added. `now`: the ejections, after what time had to change has changed.
-  void make(const replica_estimates& at, const ejections& now);
+  /// Returns true if the list of eligible replicas is still valid. If it is not, call `rebuild`.
+  bool is_valid(double now_seconds, std::uint64_t ejection_version, time_point now) const;
+  /// Recomputes the scores that were invalidated. Because scores drift with time, it also recomputes some
+  /// others in round-robin order; their number grows with the elapsed time. REQUIRES: `is_valid` returned
+  /// true.
+  void refresh(const replica_estimates& estimates);
+  /// Recomputes which replicas may be picked, and their scores. These are the reachable replicas that are
+  /// healthy or, if there are none, the ejected ones or, failing that, the draining ones. Allocates if
+  /// replicas were added.
+  /// REQUIRES: the caller ended all expired ejections before it read `ejections`.
+  void rebuild(const replica_estimates& estimates, const ejection_state& ejections);
 
-  /// Ascending.
-  std::span<const replica_index> all() const { return all_; }
-  /// Of those on the list; min_score_index::out for all others.
+  /// Returns the indices of the replicas that the load balancer may currently pick, in ascending order.
+  std::span<const replica_index> eligible() const { return eligible_; }
+  /// Returns the scores by replica index. Replicas that are not eligible have the score
+  /// `min_score_index::excluded`.
   const min_score_index& scores() const { return scores_; }
 
  private:
-  void list(const replica_estimates& at);
+  void collect_eligible(const replica_estimates& estimates);
 
-  std::vector<replica_index> all_;  // the ones with the least against them
+  std::vector<replica_index> eligible_;
   min_score_index scores_;
-  std::vector<replica_index> changed_;  // to be scored anew; each once
-  std::vector<std::uint8_t> is_changed_;
-  bool known_ = false;
-  ejections seen_;
-  double looked_ = -1;  // when it was last looked at, s
-  double turned_ = 0;   // how far the rotation is, in replicas
+  std::vector<replica_index> dirty_;  // replicas whose score must be recomputed, without duplicates
+  std::vector<std::uint8_t> is_dirty_;
+  bool is_built_ = false;
+  ejection_state ejections_;
+  double refreshed_at_ = -1;  // time of the last refresh or rebuild, in seconds
+  double rotation_ = 0;       // position in `eligible_` of the round-robin refresh of old scores
 };
 
-/// The same for a call that may not go everywhere: those that it has tried come after all others. Into
-/// `into`, ascending where `what.subset` is.
-void narrow(const replica_estimates& at, const pick_args& what, std::vector<replica_index>& into);
+/// Overwrites `eligible` with the replicas for a call that is pinned to a node, is limited to a subset, or
+/// has already tried some replicas. Only the best available class is returned: healthy replicas, then ejected
+/// ones, then those already tried, then draining ones. The result is in ascending order if `args.subset` is.
+void filter_eligible(const replica_estimates& estimates, const pick_args& args,
+                     std::vector<replica_index>& eligible);
 
 }  // namespace troupe::balancing

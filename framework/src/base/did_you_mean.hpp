@@ -1,8 +1,8 @@
-// Which name was meant by a mistyped one: of an option, a policy, a term of the score, a command.
+// Spelling suggestions for mistyped names, such as those of options, load-balancing policies and commands.
 //
-// The distance is the number of letters to insert, leave out, replace or exchange with their neighbour
-// (Damerau 1964, as optimal string alignment); '-' and '_' are one letter. A name counts as meant up to a
-// distance of a third of its length, at least 1 and at most 3.
+// Names are compared by edit distance: the number of insertions, deletions, substitutions and transpositions
+// of adjacent characters (Damerau 1964, in the optimal string alignment variant). '-' and '_' count as equal.
+// A name is suggested if the distance is at most a third of its length, clamped to between 1 and 3.
 #pragma once
 
 #include <cstddef>
@@ -12,16 +12,16 @@
 
 namespace troupe {
 
-std::size_t edit_distance(std::string_view one, std::string_view other);
+std::size_t edit_distance(std::string_view left, std::string_view right);
 
-/// The nearest of `names`, the first of equals; empty where none is near enough.
+/// Returns the closest of `names`, or an empty string if no name is close enough. The first name wins a tie.
 std::string_view nearest_name(std::string_view mistyped, const std::vector<std::string_view>& names);
 
-/// The same, and where no name is near, the only one whose last part, behind the last dot, is near to
-/// `mistyped`'s: "membership.probe_interval" for "probe_interval".
+/// Like `nearest_name`, but if no full name is close, compares only the parts after the last dot and returns
+/// the match if it is unique. For example, "probe_interval" yields "membership.probe_interval".
 std::string_view nearest_dotted_name(std::string_view mistyped, const std::vector<std::string_view>& names);
 
-/// What an error says of it: "; did you mean 'probe_interval'?", or nothing.
+/// Returns a suffix for an error message, such as "; did you mean 'probe_interval'?", or an empty string.
 std::string did_you_mean(std::string_view mistyped, const std::vector<std::string_view>& names);
 
 }  // namespace troupe

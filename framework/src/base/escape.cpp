@@ -6,44 +6,49 @@ namespace {
 
 constexpr std::string_view hex_digits = "0123456789abcdef";
 
-/// C0 and DEL; and C1, which in UTF-8 is 0xc2 with one of these.
-constexpr bool is_control(unsigned char one) {
-  return (one < 0x20 && one != '\n' && one != '\t') || one == 0x7f;
+/// Matches the C0 control characters, except newline and tab, and DEL.
+constexpr bool is_control(unsigned char byte) {
+  return (byte < 0x20 && byte != '\n' && byte != '\t') || byte == 0x7f;
 }
-constexpr bool is_second_of_control(unsigned char one) { return one >= 0x80 && one < 0xa0; }
+// UTF-8 encodes a C1 control character (U+0080 to U+009F) as 0xc2 followed by a byte in this range.
+constexpr bool is_c1_second_byte(unsigned char byte) { return byte >= 0x80 && byte < 0xa0; }
 
-enum class escaping : bool { bytes, json };
+enum class escape_style : bool { bytes, json };
 
-std::string shown(std::string_view text, std::string_view newline, escaping how = escaping::bytes) {
-  std::string made;
-  made.reserve(text.size());
-  const auto escape = [&made, how](unsigned char one) {
-    made.append(how == escaping::json ? "\\u00" : "\\x")
-        .append(1, hex_digits[one >> 4])
-        .append(1, hex_digits[one & 15]);
+std::string escape_string(std::string_view text, std::string_view newline,
+                          escape_style style = escape_style::bytes) {
+  std::string escaped;
+  escaped.reserve(text.size());
+  const auto append_escaped = [&escaped, style](unsigned char byte) {
+    escaped.append(style == escape_style::json ? "\\u00" : "\\x")
+        .append(1, hex_digits[byte >> 4])
+        .append(1, hex_digits[byte & 15]);
   };
-  for (std::size_t at = 0; at < text.size(); ++at) {
-    const auto one = static_cast<unsigned char>(text[at]);
-    const auto next = static_cast<unsigned char>(at + 1 < text.size() ? text[at + 1] : '\0');
-    if (one == '\n') {
-      made += newline;
-    } else if (is_control(one)) {
-      escape(one);
-    } else if (one == 0xc2 && is_second_of_control(next)) {
-      if (how == escaping::bytes) escape(one);  // in JSON it is one character
-      escape(next);
-      ++at;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const auto current = static_cast<unsigned char>(text[i]);
+    const auto next = static_cast<unsigned char>(i + 1 < text.size() ? text[i + 1] : '\0');
+    if (current == '\n') {
+      escaped += newline;
+    } else if (is_control(current)) {
+      append_escaped(current);
+    } else if (current == 0xc2 && is_c1_second_byte(next)) {
+      // JSON escapes the code point rather than its two bytes.
+      if (style == escape_style::bytes) append_escaped(current);
+      append_escaped(next);
+      ++i;
     } else {
-      made += text[at];
+      escaped += text[i];
     }
   }
-  return made;
+  return escaped;
 }
 
 }  // namespace
 
-std::string printable(std::string_view text) { return shown(text, "\n"); }
-std::string printable_json(std::string_view text) { return shown(text, "\n", escaping::json); }
-std::string printable_entry(std::string_view text) { return shown(text, "\n    "); }
+std::string escape_control_characters(std::string_view text) { return escape_string(text, "\n"); }
+std::string escape_json_control_characters(std::string_view text) {
+  return escape_string(text, "\n", escape_style::json);
+}
+std::string escape_log_entry(std::string_view text) { return escape_string(text, "\n    "); }
 
 }  // namespace troupe

@@ -1,4 +1,5 @@
-// Texts from elsewhere, in a log or on a terminal: an error from another node may hold anything.
+// Escapes control characters in untrusted strings, such as error messages from other nodes, before they are
+// written to a log or a terminal.
 #pragma once
 
 #include <string>
@@ -6,13 +7,16 @@
 
 namespace troupe {
 
-/// What a terminal would act on is shown instead: "\\x1b[2J". Lines, tabs and UTF-8 stay.
-std::string printable(std::string_view text);
+/// Replaces each control character with an escape sequence such as `\x1b`. Newlines, tabs and all other UTF-8
+/// are left unchanged.
+std::string escape_control_characters(std::string_view text);
 
-/// The same of a JSON text, which stays one: "\\u009b". JSON itself allows what a terminal acts on.
-std::string printable_json(std::string_view text);
+/// Like `escape_control_characters`, but for text that is already JSON, whose strings may contain unescaped
+/// DEL and C1 control characters. Writes escapes such as `\u009b`, so that the result is still valid JSON.
+std::string escape_json_control_characters(std::string_view text);
 
-/// The same, and lines but the first are indented: none can pass for an entry of its own.
-std::string printable_entry(std::string_view text);
+/// Like `escape_control_characters`, but also indents every line after the first, so that the string cannot
+/// forge a separate log entry.
+std::string escape_log_entry(std::string_view text);
 
 }  // namespace troupe

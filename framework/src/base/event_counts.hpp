@@ -1,4 +1,5 @@
-// What a part counts, by name: what `troupe stats` and the metrics print. Each part appends its own.
+// Named event counters, as shown by `troupe stats` and exported as metrics. Each component of a node appends
+// its counters to one list.
 #pragma once
 
 #include <cstdint>
@@ -8,7 +9,7 @@
 
 namespace troupe {
 
-/// A name and how often it happened.
+/// Pairs of a counter's name and its value.
 using event_counts = std::vector<std::pair<std::string, std::uint64_t>>;
 
 }  // namespace troupe

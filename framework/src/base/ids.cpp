@@ -27,17 +27,18 @@ std::string call_name(const identity& caller, call_id call) {
 }
 
 std::optional<named_call> parse_call_name(std::string_view text) {
-  constexpr std::size_t dash = 16;
-  if (text.size() < dash + 2 || text[dash] != '-') return std::nullopt;
-  const auto read = [](std::string_view digits, std::uint64_t& into) {
+  constexpr std::size_t dash_pos = 16;
+  if (text.size() < dash_pos + 2 || text[dash_pos] != '-') return std::nullopt;
+  const auto parse_hex = [](std::string_view digits, std::uint64_t& value) {
     const auto* const end = digits.data() + digits.size();
-    const auto [rest, failure] = std::from_chars(digits.data(), end, into, 16);
-    return failure == std::errc{} && rest == end;
+    const auto [rest, parse_error] = std::from_chars(digits.data(), end, value, 16);
+    return parse_error == std::errc{} && rest == end;
   };
-  named_call found;
-  if (!read(text.substr(0, dash), found.caller) || !read(text.substr(dash + 1), found.call.value))
+  named_call parsed;
+  if (!parse_hex(text.substr(0, dash_pos), parsed.caller) ||
+      !parse_hex(text.substr(dash_pos + 1), parsed.call.value))
     return std::nullopt;
-  return found;
+  return parsed;
 }
 
 }  // namespace troupe

@@ -11,7 +11,8 @@ struct utf8_sequence {
   bool is_valid;
 };
 
-/// The first character of `text`, or the bytes that one U+FFFD replaces. `text` must not be empty.
+/// Measures the first UTF-8 sequence in `text`, which must not be empty. For an invalid sequence, the size is
+/// the number of bytes to replace with a single U+FFFD.
 /// Source: the Unicode Standard, section 3.9, table 3-7 and "U+FFFD Substitution of Maximal Subparts".
 utf8_sequence first_utf8_sequence(std::string_view text) {
   const auto lead = static_cast<unsigned char>(text[0]);
@@ -30,7 +31,7 @@ utf8_sequence first_utf8_sequence(std::string_view text) {
   return {size, true};
 }
 
-/// Appends a character below U+00A0.
+/// Appends a code point below U+00A0, escaping it if necessary.
 void append_json_character(std::string& json, unsigned char character) {
   constexpr std::string_view special = "\"\\\b\f\n\r\t";
   constexpr std::string_view escapes = "\"\\bfnrt";

@@ -1,5 +1,6 @@
-// What clusters, nodes, zones and services may be called. Names become paths, arguments, lines of a log and
-// labels of metrics, and many come over the network: so none of them can mean anything there.
+// Validation of cluster, node, zone and service names. Names often arrive over the network and end up in file
+// paths, command-line arguments, log lines and metric labels, so they are limited to characters that have no
+// special meaning in any of those places.
 #pragma once
 
 #include <algorithm>
@@ -8,29 +9,32 @@
 
 namespace troupe {
 
-inline constexpr std::size_t cluster_name_bytes_max = 64;
-inline constexpr std::size_t node_name_bytes_max = 64;
-inline constexpr std::size_t service_name_bytes_max = 128;
-inline constexpr std::size_t zone_bytes_max = 64;
+inline constexpr std::size_t max_cluster_name_bytes = 64;
+inline constexpr std::size_t max_node_name_bytes = 64;
+inline constexpr std::size_t max_service_name_bytes = 128;
+inline constexpr std::size_t max_zone_bytes = 64;
 
-/// For errors: "a name is 1 to 64 characters of ...".
+/// A description of the characters allowed in a name, for use in error messages.
 inline constexpr std::string_view name_characters = "A-Z a-z 0-9 . _ -, not beginning with . or -";
 
-constexpr bool is_name_character(char one) {
-  return (one >= 'A' && one <= 'Z') || (one >= 'a' && one <= 'z') || (one >= '0' && one <= '9') ||
-         one == '.' || one == '_' || one == '-';
+constexpr bool is_name_character(char character) {
+  return (character >= 'A' && character <= 'Z') || (character >= 'a' && character <= 'z') ||
+         (character >= '0' && character <= '9') || character == '.' || character == '_' || character == '-';
 }
 
-/// 1 to `bytes_max` of such characters. ".." is a folder, and "-x" an option: both are no names.
-constexpr bool is_name(std::string_view text, std::size_t bytes_max) {
-  return !text.empty() && text.size() <= bytes_max && text.front() != '.' && text.front() != '-' &&
-         std::all_of(text.begin(), text.end(), [](char one) { return is_name_character(one); });
+/// A valid name has 1 to `max_bytes` allowed characters. It must not start with '.' or '-', because ".."
+/// would be taken for a directory and "-x" for a command-line option.
+constexpr bool is_valid_name(std::string_view text, std::size_t max_bytes) {
+  return !text.empty() && text.size() <= max_bytes && text.front() != '.' && text.front() != '-' &&
+         std::all_of(text.begin(), text.end(), [](char character) { return is_name_character(character); });
 }
 
-/// "eu/west-1/a", from the larger to the smaller; or none, an empty text.
-constexpr bool is_zone(std::string_view text) {
-  return text.size() <= zone_bytes_max &&
-         std::all_of(text.begin(), text.end(), [](char one) { return is_name_character(one) || one == '/'; });
+/// A zone is a path from the largest unit to the smallest, such as "eu/west-1/a". An empty string means no
+/// zone.
+constexpr bool is_valid_zone(std::string_view text) {
+  return text.size() <= max_zone_bytes && std::all_of(text.begin(), text.end(), [](char character) {
+           return is_name_character(character) || character == '/';
+         });
 }
 
 }  // namespace troupe

@@ -17,50 +17,49 @@ struct size_unit {
 constexpr std::array<size_unit, 3> size_units = {
     {{"GiB", 1024. * 1024 * 1024}, {"MiB", 1024. * 1024}, {"KiB", 1024.}}};
 
-bool is_size(const option_bounds& within) { return within.unit.starts_with("bytes"); }
+bool is_byte_size(const option_bounds& bounds) { return bounds.unit.starts_with("bytes"); }
 
-std::string digits_of(double value) {
+std::string format_number(double value) {
   std::array<char, 32> text{};
-  const bool whole = std::abs(value) < 1e15 && value == std::floor(value);
+  const bool is_integer = std::abs(value) < 1e15 && value == std::floor(value);
   const auto end =
-      whole ? std::to_chars(text.data(), text.data() + text.size(), static_cast<std::int64_t>(value)).ptr
-            : std::to_chars(text.data(), text.data() + text.size(), value).ptr;
+      is_integer ? std::to_chars(text.data(), text.data() + text.size(), static_cast<std::int64_t>(value)).ptr
+                 : std::to_chars(text.data(), text.data() + text.size(), value).ptr;
   return {text.data(), end};
 }
 
-/// "64 KiB".
-std::string size_text(double bytes) {
+/// Formats a size in the largest unit that divides it exactly, such as "64 KiB".
+std::string format_size(double bytes) {
   for (const auto& [name, size] : size_units)
     if (bytes >= size && bytes / size == std::floor(bytes / size))
-      return digits_of(bytes / size) + " " + std::string(name);
-  return digits_of(bytes) + " bytes";
+      return format_number(bytes / size) + " " + std::string(name);
+  return format_number(bytes) + " bytes";
 }
 
-/// For people.
-std::string shown(const option& of, double value) {
-  if (of.kind == option_kind::flag) return value != 0 ? "true" : "false";
-  if (of.kind == option_kind::time) return format_duration(duration(std::llround(value)));
-  if (of.kind == option_kind::choice)
-    for (const auto& each : of.bounds.choices)
-      if (each.value == static_cast<std::uint8_t>(value)) return std::string(each.name);
-  return is_size(of.bounds) ? size_text(value) : digits_of(value);
+std::string format_for_display(const option& spec, double value) {
+  if (spec.kind == option_kind::flag) return value != 0 ? "true" : "false";
+  if (spec.kind == option_kind::time) return format_duration(duration(std::llround(value)));
+  if (spec.kind == option_kind::choice)
+    for (const auto& choice : spec.bounds.choices)
+      if (choice.value == static_cast<std::uint8_t>(value)) return std::string(choice.name);
+  return is_byte_size(spec.bounds) ? format_size(value) : format_number(value);
 }
 
-/// As `set` takes it.
-std::string written(const option& of, double value) {
-  auto text = shown(of, value);
+/// Formats `value` in the syntax that `option::set` accepts.
+std::string format_for_input(const option& spec, double value) {
+  auto text = format_for_display(spec, value);
   std::erase(text, ' ');
   if (text.ends_with("bytes")) text.resize(text.size() - std::string_view("bytes").size());
   return text;
 }
 
-std::string joined(const std::vector<std::string>& texts) {
-  std::string all;
-  for (const auto& each : texts) all.append(all.empty() ? "" : ",").append(each);
-  return all;
+std::string join_with_commas(const std::vector<std::string>& strings) {
+  std::string joined;
+  for (const auto& element : strings) joined.append(joined.empty() ? "" : ",").append(element);
+  return joined;
 }
 
-std::string choices_text(std::span<const option_choice> choices) {
+std::string describe_choices(std::span<const option_choice> choices) {
   std::string text;
   for (std::size_t k = 0; k < choices.size(); ++k) {
     if (k > 0) text += k + 1 == choices.size() ? " or " : ", ";
@@ -69,76 +68,77 @@ std::string choices_text(std::span<const option_choice> choices) {
   return text;
 }
 
-std::string interval_text(const option& of) {
-  const auto& within = of.bounds;
-  const bool low = within.low > -std::numeric_limits<double>::infinity();
-  const bool high = within.high < std::numeric_limits<double>::infinity();
-  if (low && high && !within.low_exclusive && !within.high_exclusive)
-    return shown(of, within.low) + " to " + shown(of, within.high);
+std::string describe_range(const option& spec) {
+  const auto& bounds = spec.bounds;
+  const bool has_low = bounds.low > -std::numeric_limits<double>::infinity();
+  const bool has_high = bounds.high < std::numeric_limits<double>::infinity();
+  if (has_low && has_high && !bounds.low_exclusive && !bounds.high_exclusive)
+    return format_for_display(spec, bounds.low) + " to " + format_for_display(spec, bounds.high);
   std::string text;
-  if (low) text = (within.low_exclusive ? "above " : "at least ") + shown(of, within.low);
-  if (high)
+  if (has_low) text = (bounds.low_exclusive ? "above " : "at least ") + format_for_display(spec, bounds.low);
+  if (has_high)
     text.append(text.empty() ? "" : " and ")
-        .append(within.high_exclusive ? "below " : "at most ")
-        .append(shown(of, within.high));
+        .append(bounds.high_exclusive ? "below " : "at most ")
+        .append(format_for_display(spec, bounds.high));
   return text;
 }
 
-/// What a value is before any bounds: for whoever wrote something else.
-std::string_view kind_text(const option& of) {
-  switch (of.kind) {
+/// Describes the option's type, without its bounds, for use in error messages.
+std::string_view describe_kind(const option& spec) {
+  switch (spec.kind) {
     case option_kind::flag:
       return "true or false";
     case option_kind::integer:
-      return is_size(of.bounds) ? "a whole number of bytes, such as 4096 or 64KiB" : "a whole number";
+      return is_byte_size(spec.bounds) ? "an integer number of bytes, such as 4096 or 64KiB" : "an integer";
     case option_kind::number:
       return "a number";
     case option_kind::time:
-      return "a time, such as 250us, 300ms, 1.5s or 2m";
+      return "a duration, such as 250us, 300ms, 1.5s or 2m";
     case option_kind::string:
-      return "a text";
+      return "a string";
     case option_kind::string_list:
-      return "texts with commas between them";
+      return "a comma-separated list of strings";
     case option_kind::choice:
       return "";
   }
   return "";
 }
 
-error wrong_value(const option& of, std::string_view value, std::string_view name) {
-  return option_error(name, "'" + std::string(value) + "'", of.describe_bounds());
+error out_of_bounds_error(const option& spec, std::string_view value, std::string_view name) {
+  return option_error(name, "'" + std::string(value) + "'", spec.describe_bounds());
 }
 
-/// For a value that is not even of the kind.
-error wrong_kind(const option& of, std::string_view value, std::string_view name) {
-  std::string must(kind_text(of));
-  if (of.kind != option_kind::flag && !interval_text(of).empty()) must += ", " + of.describe_bounds();
-  return option_error(name, "'" + std::string(value) + "'", must);
+/// Returns the error for a value that cannot be parsed as the option's type.
+error wrong_kind_error(const option& spec, std::string_view value, std::string_view name) {
+  std::string requirement(describe_kind(spec));
+  if (spec.kind != option_kind::flag && !describe_range(spec).empty())
+    requirement += ", " + spec.describe_bounds();
+  return option_error(name, "'" + std::string(value) + "'", requirement);
 }
 
-bool within_bounds(const option_bounds& bounds, double value) {
-  const bool low = bounds.low_exclusive ? value > bounds.low : value >= bounds.low;
-  const bool high = bounds.high_exclusive ? value < bounds.high : value <= bounds.high;
-  return low && high;
+bool is_within_bounds(const option_bounds& bounds, double value) {
+  const bool meets_low = bounds.low_exclusive ? value > bounds.low : value >= bounds.low;
+  const bool meets_high = bounds.high_exclusive ? value < bounds.high : value <= bounds.high;
+  return meets_low && meets_high;
 }
 
-const option_choice* find_choice(const option& of, std::string_view text) {
-  for (const auto& each : of.bounds.choices)
-    if (each.name == text) return &each;
+const option_choice* find_choice(const option& spec, std::string_view text) {
+  for (const auto& choice : spec.bounds.choices)
+    if (choice.name == text) return &choice;
   return nullptr;
 }
 
-error wrong_choice(const option& of, std::string_view text, std::string_view name) {
-  auto problem = wrong_value(of, text, name);
+error unknown_choice_error(const option& spec, std::string_view text, std::string_view name) {
+  auto failure = out_of_bounds_error(spec, text, name);
   std::vector<std::string_view> names;
-  for (const auto& each : of.bounds.choices) names.push_back(each.name);
-  problem.message += did_you_mean(text, names);
-  return problem;
+  for (const auto& choice : spec.bounds.choices) names.push_back(choice.name);
+  failure.message += did_you_mean(text, names);
+  return failure;
 }
 
-std::optional<double> read_number(const option& of, std::string_view text) {
+std::optional<double> parse_number(const option& spec, std::string_view text) {
   double factor = 1;
-  if (is_size(of.bounds))
+  if (is_byte_size(spec.bounds))
     for (const auto& [name, size] : size_units)
       if (text.ends_with(name)) {
         factor = size;
@@ -147,13 +147,13 @@ std::optional<double> read_number(const option& of, std::string_view text) {
         break;
       }
   double value = 0;
-  const auto [rest, failure] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (failure != std::errc{} || rest != text.data() + text.size() || !std::isfinite(value))
+  const auto [rest, parse_error] = std::from_chars(text.data(), text.data() + text.size(), value);
+  if (parse_error != std::errc{} || rest != text.data() + text.size() || !std::isfinite(value))
     return std::nullopt;
   return value * factor;
 }
 
-std::vector<std::string> split(std::string_view text) {
+std::vector<std::string> split_at_commas(std::string_view text) {
   std::vector<std::string> parts;
   while (!text.empty()) {
     const auto comma = text.find(',');
@@ -163,16 +163,18 @@ std::vector<std::string> split(std::string_view text) {
   return parts;
 }
 
-/// The value of a text, whether within the bounds or not; nothing: it is not of the kind.
-std::optional<option_value> parse(const option& of, std::string_view text) {
-  switch (of.kind) {
+/// Parses `text` as a value of the option's type, or returns nullopt if it is malformed. Does not check the
+/// option's bounds.
+std::optional<option_value> parse_value(const option& spec, std::string_view text) {
+  switch (spec.kind) {
     case option_kind::flag:
       if (text != "true" && text != "false") return std::nullopt;
       return option_value(text == "true" ? 1. : 0.);
     case option_kind::integer:
     case option_kind::number: {
-      const auto number = read_number(of, text);
-      if (!number || (of.kind == option_kind::integer && *number != std::floor(*number))) return std::nullopt;
+      const auto number = parse_number(spec, text);
+      if (!number || (spec.kind == option_kind::integer && *number != std::floor(*number)))
+        return std::nullopt;
       return option_value(*number);
     }
     case option_kind::time: {
@@ -183,87 +185,90 @@ std::optional<option_value> parse(const option& of, std::string_view text) {
     case option_kind::string:
       return option_value(std::string(text));
     case option_kind::string_list:
-      return option_value(split(text));
+      return option_value(split_at_commas(text));
     case option_kind::choice:
-      if (const auto* found = find_choice(of, text)) return option_value(double(found->value));
+      if (const auto* found = find_choice(spec, text)) return option_value(double(found->value));
       return std::nullopt;
   }
   return std::nullopt;
 }
 
-bool is_sound(const option& of, const option_value& value) {
+bool is_valid_value(const option& spec, const option_value& value) {
   if (const auto* number = std::get_if<double>(&value))
-    return of.kind == option_kind::flag || of.kind == option_kind::choice ||
-           within_bounds(of.bounds, *number);
+    return spec.kind == option_kind::flag || spec.kind == option_kind::choice ||
+           is_within_bounds(spec.bounds, *number);
   if (const auto* text = std::get_if<std::string>(&value))
-    return of.bounds.choices.empty() ? within_bounds(of.bounds, static_cast<double>(text->size()))
-                                     : find_choice(of, *text) != nullptr;
+    return spec.bounds.choices.empty() ? is_within_bounds(spec.bounds, static_cast<double>(text->size()))
+                                       : find_choice(spec, *text) != nullptr;
   return true;
 }
 
 }  // namespace
 
-error option_error(std::string_view name, std::string_view value, std::string_view must) {
-  return {code::invalid_argument,
-          "option " + std::string(name) + " is " + redact(value) + ": it must be " + std::string(must)};
+error option_error(std::string_view name, std::string_view value, std::string_view requirement) {
+  return {code::invalid_argument, "option " + std::string(name) + " is " + redact(value) + ": it must be " +
+                                      std::string(requirement)};
 }
 
-std::string normalize_option_name(std::string_view written) {
-  std::string name(written);
+std::string normalize_option_name(std::string_view raw_name) {
+  std::string name(raw_name);
   std::replace(name.begin(), name.end(), '-', '_');
   return name;
 }
 
-result<void> option::set(void* object, std::string_view text, std::string_view called) const {
-  const auto value = parse(*this, text);
+result<void> option::set(void* object, std::string_view text, std::string_view display_name) const {
+  const auto value = parse_value(*this, text);
   if (!value)
-    return kind == option_kind::choice ? wrong_choice(*this, text, called) : wrong_kind(*this, text, called);
-  if (!is_sound(*this, *value))
-    return bounds.choices.empty() ? wrong_value(*this, text, called) : wrong_choice(*this, text, called);
+    return kind == option_kind::choice ? unknown_choice_error(*this, text, display_name)
+                                       : wrong_kind_error(*this, text, display_name);
+  if (!is_valid_value(*this, *value))
+    return bounds.choices.empty() ? out_of_bounds_error(*this, text, display_name)
+                                  : unknown_choice_error(*this, text, display_name);
   write(object, *value);
   return {};
 }
 
-result<void> option::set_number(void* object, double number, std::string_view called) const {
+result<void> option::set_number(void* object, double number, std::string_view display_name) const {
   switch (kind) {
     case option_kind::flag:
-      return set(object, number == 0 ? "false" : number == 1 ? "true" : digits_of(number), called);
+      return set(object, number == 0 ? "false" : number == 1 ? "true" : format_number(number), display_name);
     case option_kind::time: {
       const option_value nanos = std::round(number * 1e9);
-      if (!is_sound(*this, nanos)) return wrong_value(*this, digits_of(number) + " s", called);
+      if (!is_valid_value(*this, nanos))
+        return out_of_bounds_error(*this, format_number(number) + " s", display_name);
       write(object, nanos);
       return {};
     }
     default:
-      return set(object, digits_of(number), called);
+      return set(object, format_number(number), display_name);
   }
 }
 
-result<void> option::check(const void* object, std::string_view called) const {
+result<void> option::check(const void* object, std::string_view display_name) const {
   const auto value = read(object);
-  if (is_sound(*this, value)) return {};
+  if (is_valid_value(*this, value)) return {};
   if (const auto* number = std::get_if<double>(&value))
-    return option_error(called, shown(*this, *number), describe_bounds());
-  return wrong_value(*this, std::get<std::string>(value), called);
+    return option_error(display_name, format_for_display(*this, *number), describe_bounds());
+  return out_of_bounds_error(*this, std::get<std::string>(value), display_name);
 }
 
 std::string option::format_value(const void* object) const {
   const auto value = read(object);
-  if (const auto* number = std::get_if<double>(&value)) return written(*this, *number);
-  if (const auto* one = std::get_if<std::string>(&value)) return *one;
-  if (const auto* several = std::get_if<std::vector<std::string>>(&value)) return joined(*several);
+  if (const auto* number = std::get_if<double>(&value)) return format_for_input(*this, *number);
+  if (const auto* single = std::get_if<std::string>(&value)) return *single;
+  if (const auto* list = std::get_if<std::vector<std::string>>(&value)) return join_with_commas(*list);
   return {};
 }
 
 std::string option::describe_bounds() const {
-  if (!bounds.choices.empty()) return choices_text(bounds.choices);
-  if (kind == option_kind::flag) return std::string(kind_text(*this));
+  if (!bounds.choices.empty()) return describe_choices(bounds.choices);
+  if (kind == option_kind::flag) return std::string(describe_kind(*this));
   if (kind == option_kind::string && bounds.low <= 0 && bounds.high < std::numeric_limits<double>::infinity())
-    return "at most " + digits_of(bounds.high) + " characters";
-  auto text = interval_text(*this);
-  if (text.empty()) return std::string(kind_text(*this));
+    return "at most " + format_number(bounds.high) + " characters";
+  auto text = describe_range(*this);
+  if (text.empty()) return std::string(describe_kind(*this));
   if (kind == option_kind::string) return text + " characters";
-  const auto unit = is_size(bounds) ? bounds.unit.substr(std::string_view("bytes").size()) : bounds.unit;
+  const auto unit = is_byte_size(bounds) ? bounds.unit.substr(std::string_view("bytes").size()) : bounds.unit;
   if (!unit.empty()) text.append(unit.starts_with(' ') ? "" : " ").append(unit);
   return text;
 }

@@ -8,32 +8,34 @@ namespace {
 
 constexpr std::string_view scheme = "spiffe://";
 
-/// What stands before the next slash, which is taken out of `rest` with it.
-std::string_view next_part(std::string_view& rest) {
+/// Removes the first path segment and its trailing slash from `rest`, and returns the segment.
+std::string_view take_segment(std::string_view& rest) {
   const auto slash = rest.find('/');
-  const auto part = rest.substr(0, slash);
+  const auto segment = rest.substr(0, slash);
   rest.remove_prefix(slash == std::string_view::npos ? rest.size() : slash + 1);
-  return part;
+  return segment;
 }
 
 }  // namespace
 
-std::string to_string(const principal& who) {
-  if (who.kind == principal_kind::anonymous) return who.kind;
-  return std::string(scheme) + who.cluster + "/" + who.kind + "/" + who.name;
+std::string to_string(const principal& identity) {
+  if (identity.kind == principal_kind::anonymous) return identity.kind;
+  return std::string(scheme) + identity.cluster + "/" + identity.kind + "/" + identity.name;
 }
 
 result<principal> parse_principal(std::string_view uri) {
   using namespace principal_kind;
   auto rest = uri.starts_with(scheme) ? uri.substr(scheme.size()) : std::string_view();
-  const auto cluster = next_part(rest);
-  const auto kind = next_part(rest);
-  const bool known = kind == node || kind == client || kind == human_operator;
-  if (known && is_name(cluster, cluster_name_bytes_max) && is_name(rest, node_name_bytes_max))
+  const auto cluster = take_segment(rest);
+  const auto kind = take_segment(rest);
+  const bool is_known_kind = kind == node || kind == client || kind == human_operator;
+  if (is_known_kind && is_valid_name(cluster, max_cluster_name_bytes) &&
+      is_valid_name(rest, max_node_name_bytes))
     return principal{std::string(cluster), std::string(kind), std::string(rest)};
-  return error{code::invalid_argument, "'" + std::string(uri) +
-                                           "' names nobody: that is spiffe://CLUSTER/node/NAME, or client or "
-                                           "operator in place of node"};
+  return error{code::invalid_argument,
+               "'" + std::string(uri) +
+                   "' is not a valid principal; use spiffe://CLUSTER/KIND/NAME, where KIND is node, client "
+                   "or operator"};
 }
 
 std::string short_name(const principal& identity) {
@@ -51,7 +53,7 @@ bool is_external_principal(std::string_view name) {
   const auto kind = name.substr(0, colon);
   return colon != std::string_view::npos &&
          (kind == principal_kind::client || kind == principal_kind::human_operator) &&
-         is_name(name.substr(colon + 1), node_name_bytes_max);
+         is_valid_name(name.substr(colon + 1), max_node_name_bytes);
 }
 
 }  // namespace troupe

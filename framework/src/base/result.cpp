@@ -28,16 +28,17 @@ std::string error::describe() const {
 }
 
 void bad_result_access::throw_no_value(const error& failure) {
-  throw bad_result_access("read the value of a failed result; check the result first. It failed with " +
-                          failure.describe());
+  throw bad_result_access(
+      "cannot read the value of a failed result; check the result first. It failed with " +
+      failure.describe());
 }
 
 void bad_result_access::throw_no_error() {
-  throw bad_result_access("read the error of a successful result; check the result first");
+  throw bad_result_access("cannot read the error of a successful result; check the result first");
 }
 
-void broken_invariant(const char* file, int line, const char* claim) {
-  std::fprintf(stderr, "troupe: broken invariant at %s:%d: %s\n", file, line, claim);
+void broken_invariant(const char* file, int line, const char* condition) {
+  std::fprintf(stderr, "troupe: broken invariant at %s:%d: %s\n", file, line, condition);
   std::abort();
 }
 

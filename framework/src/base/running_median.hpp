@@ -1,9 +1,9 @@
-// A median of a stream of positive numbers that costs two of them: it steps up by a share for a sample above
-// it, and down for one below. So an outlier moves it no more than any other sample, and where most are short
-// and some are long it is a short one.
+// A streaming estimate of the median of positive numbers, in constant space.
 //
-// The first samples count for more, and so do those that follow others on the same side: what has changed is
-// followed within two dozen.
+// The estimate moves up by a fixed fraction for each sample above it, and down for each sample below it. An
+// outlier therefore has no more influence than any other sample. The steps are larger for the first samples
+// and during a long run of samples on the same side, so the estimate follows a shift within about two dozen
+// samples.
 //
 // Source: Ma, Muthukrishnan and Sandler, "Frugal Streaming for Estimating Quantiles" (2013).
 #pragma once
@@ -15,35 +15,38 @@ namespace troupe {
 
 class running_median {
  public:
-  /// 0 before the first sample.
+  /// Returns 0 before the first sample.
   double value() const { return value_; }
-  std::uint32_t samples() const { return samples_; }  // up to `many`
+  std::uint32_t samples() const { return samples_; }  // saturates at `warmup_samples`
 
-  /// `sample` is taken for `least` where it is below that.
+  /// Samples below `min_sample` are treated as `min_sample`.
   void add(double sample) {
-    constexpr double least = 1e-9;
-    sample = std::max(sample, least);
+    constexpr double min_sample = 1e-9;
+    sample = std::max(sample, min_sample);
     if (value_ <= 0) value_ = sample;
-    const side now = sample > value_ ? side::above : side::below;
-    run_ = now == side_ ? std::min<std::uint16_t>(run_ + 1, run_max) : 0;
-    side_ = now;
-    if (samples_ < many) ++samples_;
-    // Runs of a few are chance.
-    const double hurry = run_ > run_usual ? 2. * (run_ - run_usual) : 1;
-    const double factor = 1 + std::max(samples_ < many ? first_step / samples_ : 0, step * hurry);
-    value_ = now == side::above ? std::min(value_ * factor, sample) : std::max(value_ / factor, sample);
+    const side sample_side = sample > value_ ? side::above : side::below;
+    run_length_ = sample_side == last_side_ ? std::min<std::uint16_t>(run_length_ + 1, max_run) : 0;
+    last_side_ = sample_side;
+    if (samples_ < warmup_samples) ++samples_;
+    // A few consecutive samples on one side of the estimate occur by chance. A longer run indicates that the
+    // median has shifted, so take larger steps.
+    const double acceleration = run_length_ > max_random_run ? 2. * (run_length_ - max_random_run) : 1;
+    const double factor =
+        1 + std::max(samples_ < warmup_samples ? warmup_step / samples_ : 0, step * acceleration);
+    value_ =
+        sample_side == side::above ? std::min(value_ * factor, sample) : std::max(value_ / factor, sample);
   }
 
  private:
   enum class side : std::uint8_t { below, above };
-  static constexpr double step = .05, first_step = 4;
-  static constexpr std::uint16_t many = 20;
-  static constexpr std::uint16_t run_usual = 7, run_max = 17;
+  static constexpr double step = .05, warmup_step = 4;
+  static constexpr std::uint16_t warmup_samples = 20;
+  static constexpr std::uint16_t max_random_run = 7, max_run = 17;
 
   double value_ = 0;
   std::uint16_t samples_ = 0;
-  std::uint16_t run_ = 0;  // samples on the same side before the last
-  side side_ = side::below;
+  std::uint16_t run_length_ = 0;  // consecutive samples above (or below) the estimate, minus one
+  side last_side_ = side::below;
 };
 
 }  // namespace troupe

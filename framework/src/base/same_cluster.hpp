@@ -1,4 +1,4 @@
-// The rule that a certificate is valid in one cluster only, even if several clusters share a CA.
+// Checks that a peer's certificate belongs to this cluster, because several clusters may share a CA.
 #pragma once
 
 #include <string>
@@ -8,11 +8,11 @@
 
 namespace troupe {
 
-/// Errors: permission_denied if the trust domain of `peer` is not `cluster`.
+/// Returns `permission_denied` if the trust domain of `peer` is not `cluster`.
 inline result<void> check_same_cluster(const principal& peer, const std::string& cluster) {
   if (peer.cluster == cluster) return {};
-  return {code::permission_denied, "the certificate is of " + to_string(peer) + ", and this is cluster '" +
-                                       cluster + "': check the address, or give out one of this cluster"};
+  return {code::permission_denied, "the certificate of " + to_string(peer) + " is not valid in cluster '" +
+                                       cluster + "'; check the address, or issue one for this cluster"};
 }
 
 }  // namespace troupe

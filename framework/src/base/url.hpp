@@ -1,4 +1,4 @@
-// Splits URLs into their parts. Nothing is decoded or normalized, and the results refer to the argument.
+// Splits URLs into their parts, without decoding or normalizing them. The results are views into the input.
 #pragma once
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// A command line, by CLI11: what it says becomes options by the lists.
+// Command-line parsing. CLI11 collects the raw values, and the option registry converts and validates them.
 #include <algorithm>
 #include <deque>
 #include <filesystem>
@@ -18,200 +18,219 @@ namespace troupe {
 
 namespace {
 
-error wrong(std::string text) { return {code::invalid_argument, std::move(text)}; }
+error command_line_error(std::string message) { return {code::invalid_argument, std::move(message)}; }
 
-/// As CLI11 takes it, in both spellings.
-std::string flags_of(std::string_view name) {
-  const auto dashes = spelled(name, spelling::on_line);
+/// Returns both spellings of an option in CLI11's syntax, such as "--pool-threads,--pool_threads".
+std::string flag_spellings(std::string_view name) {
+  const auto dashes = format_option_name(name, spelling::command_line);
   const auto underscores = "--" + std::string(name);
   return dashes == underscores ? dashes : dashes + "," + underscores;
 }
 
-/// "--pool-threads=2" is named pool_threads; empty: a word, which names nothing.
-std::string name_in(const std::string& argument) {
+/// Returns the option name in `argument`, such as "pool_threads" for "--pool-threads=2". Returns an empty
+/// string for a positional argument, which includes a negative number.
+std::string option_name_of(const std::string& argument) {
   if (argument.size() < 2 || argument[0] != '-' || std::isdigit(static_cast<unsigned char>(argument[1])) != 0)
     return {};
-  const auto begins = argument.find_first_not_of('-');
-  if (begins == std::string::npos) return {};
-  return normalize_option_name(without_option_value(argument.substr(begins)));
+  const auto name_start = argument.find_first_not_of('-');
+  if (name_start == std::string::npos) return {};
+  return normalize_option_name(without_option_value(argument.substr(name_start)));
 }
 
-/// Where CLI11 puts what it found of one option.
-struct place {
+/// Holds the raw values that CLI11 parsed for one option.
+struct option_slot {
   std::string name;
-  CLI::Option* given = nullptr;
-  std::vector<std::string> texts;
+  CLI::Option* cli_option = nullptr;
+  std::vector<std::string> values;
 
-  std::string value() const {
-    std::string all;
-    for (const auto& each : texts) all.append(all.empty() ? "" : ",").append(each);
-    return all;
+  std::string joined_value() const {
+    std::string joined;
+    for (const auto& item : values) joined.append(joined.empty() ? "" : ",").append(item);
+    return joined;
   }
 };
 
-class line_reader {
+class command_line_parser {
  public:
-  explicit line_reader(const program_options* own) : own_(own) {
+  explicit command_line_parser(const program_options* program_opts) : program_opts_(program_opts) {
     parser_.allow_extras();
     parser_.set_help_flag();
     parser_.add_flag("-h,--help", help_);
     parser_.add_flag("--help-all", help_all_);
-    parser_.add_option("--config", file_);
+    parser_.add_option("--config", config_path_);
     parser_.add_option("--service", services_)->allow_extra_args(false);
-    for (const auto& each : option_registry())
-      add(of_node_, each.name, *each.what)->envname(each.environment);
-    if (own_ == nullptr) return;
-    for (const auto& each : own_->entries()) add(of_program_, std::string(each.spec.name), each.spec);
+    for (const auto& registered : option_registry())
+      add_option(node_slots_, registered.name, *registered.spec)->envname(registered.environment_variable);
+    if (program_opts_ == nullptr) return;
+    for (const auto& entry : program_opts_->entries())
+      add_option(program_slots_, std::string(entry.spec.name), entry.spec);
   }
 
-  /// Errors: invalid_argument.
-  result<void> read(int argc, const char* const* argv) {
+  /// Parses the command line. Fails with `invalid_argument` if CLI11 rejects it.
+  result<void> parse(int argc, const char* const* argv) {
     try {
       parser_.parse(argc, argv);
-    } catch (const CLI::ParseError& problem) {
-      std::string said(problem.what());
-      if (said.ends_with(" missing")) said = said.substr(0, said.find(':')) + " needs a value";
-      return wrong(said + " (--help lists the options)");
+    } catch (const CLI::ParseError& parse_error) {
+      std::string message(parse_error.what());
+      if (message.ends_with(" missing")) message = message.substr(0, message.find(':')) + " requires a value";
+      return command_line_error(message + " (--help lists the options)");
     }
     return {};
   }
 
   bool wants_help() const { return help_ || help_all_; }
-  help_on help() const { return help_all_ ? help_on::all : help_on::common; }
-  const std::string& file() const { return file_; }
+  help_scope requested_help() const { return help_all_ ? help_scope::all : help_scope::common; }
+  const std::string& config_path() const { return config_path_; }
   std::vector<std::string> extras() const { return parser_.remaining(); }
 
-  std::vector<said_option> of_program() const { return said(of_program_); }
-  /// Errors: invalid_argument, for a --service that is not SERVICE:KEY=VALUE,...
-  result<std::vector<said_option>> of_node() const {
-    auto all = said(of_node_);
-    for (const auto& text : services_) {
-      const auto line = router::parse_service_line(text);
-      if (!line) return wrong("--service: " + line.error().message);
-      for (const auto& [name, value] : line->settings)
-        all.push_back({name, value, "--service: service " + line->service + ": ", name, line->service});
+  std::vector<option_assignment> program_assignments() const { return collect_assignments(program_slots_); }
+  /// Returns the values given for node options, including those from --service. Fails with `invalid_argument`
+  /// if a --service value does not have the form SERVICE:KEY=VALUE,...
+  result<std::vector<option_assignment>> node_assignments() const {
+    auto assignments = collect_assignments(node_slots_);
+    for (const auto& argument : services_) {
+      const auto parsed = router::parse_service_line(argument);
+      if (!parsed) return command_line_error("--service: " + parsed.error().message);
+      for (const auto& [name, value] : parsed->settings)
+        assignments.push_back(
+            {name, value, "--service: service " + parsed->service + ": ", name, parsed->service});
     }
-    return all;
+    return assignments;
   }
 
  private:
-  CLI::Option* add(std::deque<place>& to, std::string name, const option& what) {
-    auto& one = to.emplace_back();
-    one.name = std::move(name);
-    const bool is_own = &to == &of_program_;
-    if (is_own && what.kind == option_kind::flag) {
-      one.given = parser_.add_flag_function(
-          flags_of(one.name), [&one](std::int64_t times) { one.texts = {times > 0 ? "true" : "false"}; });
-    } else if (what.kind == option_kind::string_list) {
-      one.given = parser_.add_option(flags_of(one.name), one.texts)->delimiter(',');
-      if (is_own) one.given->allow_extra_args(false);
+  CLI::Option* add_option(std::deque<option_slot>& slots, std::string name, const option& spec) {
+    auto& slot = slots.emplace_back();
+    slot.name = std::move(name);
+    const bool is_program_option = &slots == &program_slots_;
+    if (is_program_option && spec.kind == option_kind::flag) {
+      slot.cli_option = parser_.add_flag_function(flag_spellings(slot.name), [&slot](std::int64_t count) {
+        slot.values = {count > 0 ? "true" : "false"};
+      });
+    } else if (spec.kind == option_kind::string_list) {
+      slot.cli_option = parser_.add_option(flag_spellings(slot.name), slot.values)->delimiter(',');
+      if (is_program_option) slot.cli_option->allow_extra_args(false);
     } else {
-      one.given = parser_.add_option_function<std::string>(
-          flags_of(one.name), [&one](const std::string& text) { one.texts = {text}; });
+      slot.cli_option = parser_.add_option_function<std::string>(
+          flag_spellings(slot.name), [&slot](const std::string& text) { slot.values = {text}; });
     }
-    return one.given;
+    return slot.cli_option;
   }
 
-  static std::vector<said_option> said(const std::deque<place>& places) {
-    std::vector<said_option> all;
-    for (const auto& each : places)
-      if (each.given->count() > 0)
-        all.push_back({each.name, each.value(), "", spelled(each.name, spelling::on_line).substr(2), ""});
-    return all;
+  static std::vector<option_assignment> collect_assignments(const std::deque<option_slot>& slots) {
+    std::vector<option_assignment> assignments;
+    for (const auto& slot : slots)
+      if (slot.cli_option->count() > 0)
+        assignments.push_back({slot.name, slot.joined_value(), "",
+                               format_option_name(slot.name, spelling::command_line).substr(2), ""});
+    return assignments;
   }
 
-  const program_options* own_;
+  const program_options* program_opts_;
   CLI::App parser_;
   bool help_ = false;
   bool help_all_ = false;
-  std::string file_;
+  std::string config_path_;
   std::vector<std::string> services_;
-  std::deque<place> of_node_;  // CLI11 keeps where each is
-  std::deque<place> of_program_;
+  std::deque<option_slot> node_slots_;  // a deque, because CLI11 keeps pointers to the slots
+  std::deque<option_slot> program_slots_;
 };
 
-/// Of what the command line held that is no option: whether it may be there.
-result<void> check_extras(const std::vector<std::string>& extras, const program_options& own) {
-  for (const auto& each : extras) {
-    if (const auto name = name_in(each); !name.empty())
-      return wrong(no_such_option(name, spelling::on_line, &own) + " (--help lists the options)");
-    if (own.positional().target == nullptr)
-      return wrong("'" + redact(each) +
-                   "' means nothing: this program takes options only (--help lists them)");
+/// Checks the arguments that CLI11 did not recognize. Unknown options are errors, and so are positional
+/// arguments if the program has not declared any.
+result<void> check_extras(const std::vector<std::string>& extras, const program_options& program_opts) {
+  for (const auto& argument : extras) {
+    if (const auto name = option_name_of(argument); !name.empty())
+      return command_line_error(unknown_option_message(name, spelling::command_line, &program_opts) +
+                                " (--help lists the options)");
+    if (program_opts.positional().target == nullptr)
+      return command_line_error("unexpected argument '" + redact(argument) +
+                                "'; this program takes only options (--help lists them)");
   }
   return {};
 }
 
-/// The same for a program that has declared no options, and may have some nevertheless: what is one of a
-/// node's, mistyped.
+/// Checks the unrecognized arguments of a program that declares no options. Such a program may parse them
+/// itself, so only those that look like a misspelled node option are errors.
 result<void> check_extras(const std::vector<std::string>& extras) {
   std::vector<std::string_view> names = {"config", "service", "help", "help_all"};
-  for (const auto& each : option_registry()) names.push_back(each.name);
-  for (const auto& each : extras)
-    if (const auto meant = nearest_name(name_in(each), names); !meant.empty())
-      return wrong(no_such_option(name_in(each), spelling::on_line) + " (--help lists the options)");
+  for (const auto& registered : option_registry()) names.push_back(registered.name);
+  for (const auto& argument : extras)
+    if (const auto suggestion = nearest_name(option_name_of(argument), names); !suggestion.empty())
+      return command_line_error(unknown_option_message(option_name_of(argument), spelling::command_line) +
+                                " (--help lists the options)");
   return {};
 }
 
-result<void> take(const std::vector<said_option>& said, const program_options& own) {
-  for (const auto& each : said) {
-    const auto* known = own.find(each.name);
-    if (const auto done = known->spec.set(known->target, each.value, each.shown); !done)
-      return error{done.error().code, each.place + done.error().message};
+result<void> apply_program_options(const std::vector<option_assignment>& assignments,
+                                   const program_options& program_opts) {
+  for (const auto& assignment : assignments) {
+    const auto* entry = program_opts.find(assignment.name);
+    if (const auto status = entry->spec.set(entry->target, assignment.value, assignment.display_name);
+        !status)
+      return error{status.error().code, assignment.location + status.error().message};
   }
   return {};
 }
 
-result<void> check_needed(const std::vector<said_option>& said, const program_options& own) {
-  for (const auto& each : own.entries()) {
-    const auto is_it = [&](const said_option& one) { return one.name == each.spec.name; };
-    if (each.requirement == program_options::presence::required &&
-        std::none_of(said.begin(), said.end(), is_it))
-      return wrong("the option " + spelled(each.spec.name, spelling::on_line) +
-                   " is needed: " + std::string(each.spec.description) + " (--help lists the options)");
+result<void> check_required(const std::vector<option_assignment>& assignments,
+                            const program_options& program_opts) {
+  for (const auto& entry : program_opts.entries()) {
+    const auto sets_entry = [&](const option_assignment& assignment) {
+      return assignment.name == entry.spec.name;
+    };
+    if (entry.requirement == program_options::presence::required &&
+        std::none_of(assignments.begin(), assignments.end(), sets_entry))
+      return command_line_error("missing required option " +
+                                format_option_name(entry.spec.name, spelling::command_line) + ": " +
+                                std::string(entry.spec.description) + " (--help lists the options)");
   }
   return {};
 }
 
-void append(std::vector<said_option>& to, std::vector<said_option> more) {
-  to.insert(to.end(), more.begin(), more.end());
+void append(std::vector<option_assignment>& assignments, std::vector<option_assignment> more) {
+  assignments.insert(assignments.end(), more.begin(), more.end());
 }
 
 }  // namespace
 
 result<command_line> read_command_line(int argc, const char* const* argv, const node_options& defaults,
-                                       program_options* own) {
-  if (own != nullptr)
-    if (auto sound = own->check(); !sound) return sound.error();
-  command_line read{defaults, {}, {}};
-  line_reader line(own);
-  if (const auto done = line.read(argc, argv); !done) return done.error();
-  if (line.wants_help()) {
-    read.help = help_text(std::filesystem::path(argc > 0 ? argv[0] : "").filename().string(), own, defaults,
-                          line.help());
-    return read;
+                                       program_options* program) {
+  if (program != nullptr)
+    if (auto status = program->check(); !status) return status.error();
+  command_line parsed{defaults, {}, {}};
+  command_line_parser parser(program);
+  if (const auto status = parser.parse(argc, argv); !status) return status.error();
+  if (parser.wants_help()) {
+    parsed.help = help_text(std::filesystem::path(argc > 0 ? argv[0] : "").filename().string(), program,
+                            defaults, parser.requested_help());
+    return parsed;
   }
-  read.arguments = line.extras();
-  if (const auto known = own != nullptr ? check_extras(read.arguments, *own) : check_extras(read.arguments);
-      !known)
-    return known.error();
-  options_file said;
-  if (!line.file().empty()) {
-    auto file = read_said(line.file(), own);
+  parsed.arguments = parser.extras();
+  if (const auto status =
+          program != nullptr ? check_extras(parsed.arguments, *program) : check_extras(parsed.arguments);
+      !status)
+    return status.error();
+  options_file assignments;
+  if (!parser.config_path().empty()) {
+    auto file = parse_options_file(parser.config_path(), program);
     if (!file) return file.error();
-    said = std::move(*file);
+    assignments = std::move(*file);
   }
-  auto of_node = line.of_node();
-  if (!of_node) return of_node.error();
-  append(said.of_node, std::move(*of_node));
-  if (const auto done = apply(std::move(said.of_node), read.options); !done) return done.error();
-  if (const auto sound = read.options.validate(); !sound) return sound.error();
-  if (own == nullptr) return read;
-  append(said.of_program, line.of_program());
-  if (const auto done = take(said.of_program, *own); !done) return done.error();
-  if (const auto there = check_needed(said.of_program, *own); !there) return there.error();
-  if (own->positional().target != nullptr) *own->positional().target = read.arguments;
-  return read;
+  auto from_arguments = parser.node_assignments();
+  if (!from_arguments) return from_arguments.error();
+  append(assignments.node_assignments, std::move(*from_arguments));
+  if (const auto status = apply_assignments(std::move(assignments.node_assignments), parsed.options); !status)
+    return status.error();
+  if (const auto status = parsed.options.validate(); !status) return status.error();
+  if (program == nullptr) return parsed;
+  append(assignments.program_assignments, parser.program_assignments());
+  if (const auto status = apply_program_options(assignments.program_assignments, *program); !status)
+    return status.error();
+  if (const auto status = check_required(assignments.program_assignments, *program); !status)
+    return status.error();
+  if (program->positional().target != nullptr) *program->positional().target = parsed.arguments;
+  return parsed;
 }
 
 }  // namespace troupe

@@ -11,219 +11,255 @@ namespace troupe {
 
 namespace {
 
-constexpr std::size_t text_column = 34;
-constexpr std::size_t last_column = 110;
+constexpr std::size_t description_column = 34;
+constexpr std::size_t max_line_width = 110;
 
-std::string_view placeholder(const option& of) {
-  switch (of.kind) {
+std::string_view placeholder(const option& spec) {
+  switch (spec.kind) {
     case option_kind::flag:
       return "true|false";
     case option_kind::integer:
     case option_kind::number:
       return "NUMBER";
     case option_kind::time:
-      return "TIME";
+      return "DURATION";
     case option_kind::string:
-      return "TEXT";
+      return "STRING";
     case option_kind::string_list:
-      return "TEXT,...";
+      return "STRING,...";
     case option_kind::choice:
       return "NAME";
   }
   return "";
 }
 
-/// Whether the bounds tell more than what kind of value it is.
-bool bounds_tell(const option& of) {
-  if (!of.bounds.choices.empty()) return true;
-  if (of.kind == option_kind::flag || of.kind == option_kind::string || of.kind == option_kind::string_list)
+/// Returns true if the help text should print the values that the option accepts, which is the case for a
+/// numeric range or a list of choices.
+bool has_informative_bounds(const option& spec) {
+  if (!spec.bounds.choices.empty()) return true;
+  if (spec.kind == option_kind::flag || spec.kind == option_kind::string ||
+      spec.kind == option_kind::string_list)
     return false;
-  return of.describe_bounds().find_first_of("0123456789") != std::string::npos;
+  return spec.describe_bounds().find_first_of("0123456789") != std::string::npos;
 }
 
-/// The left column, then the text, in lines of bounded width.
-void append_entry(std::string& to, const std::string& left, const std::string& text) {
-  std::string line = "  " + left;
-  line.resize(std::max(line.size() + 1, text_column), ' ');
-  std::istringstream words(text);
+/// Appends one help entry: `usage` in the left column, and `description`, word-wrapped, in the right one.
+void append_entry(std::string& out, const std::string& usage, const std::string& description) {
+  std::string line = "  " + usage;
+  line.resize(std::max(line.size() + 1, description_column), ' ');
+  std::istringstream words(description);
   for (std::string word; words >> word;) {
-    if (line.size() > text_column && line.size() + 1 + word.size() > last_column) {
-      to += line + "\n";
-      line = std::string(text_column, ' ');
+    if (line.size() > description_column && line.size() + 1 + word.size() > max_line_width) {
+      out += line + "\n";
+      line = std::string(description_column, ' ');
     }
     line += (line.back() == ' ' ? "" : " ") + word;
   }
-  to += line + "\n";
+  out += line + "\n";
 }
 
-std::string described(const option& of, const std::string& value) {
-  std::string text(of.description);
-  if (bounds_tell(of)) text += " " + of.describe_bounds() + ".";
-  if (!value.empty()) text += " [" + redact(value) + "]";
+std::string describe_option(const option& spec, const std::string& default_value) {
+  std::string text(spec.description);
+  if (has_informative_bounds(spec)) text += " " + spec.describe_bounds() + ".";
+  if (!default_value.empty()) text += " [default: " + redact(default_value) + "]";
   return text;
 }
 
-void append_option(std::string& to, const registered_option& which, node_options& defaults) {
-  append_entry(to, spelled(which.name, spelling::on_line) + " " + std::string(placeholder(*which.what)),
-               described(*which.what, which.what->format_value(which.home(defaults))));
+void append_option(std::string& out, const registered_option& registered, node_options& defaults) {
+  append_entry(
+      out,
+      format_option_name(registered.name, spelling::command_line) + " " +
+          std::string(placeholder(*registered.spec)),
+      describe_option(*registered.spec, registered.spec->format_value(registered.owner_in(defaults))));
 }
 
-void append_own(std::string& to, const program_options& own) {
-  for (const auto& each : own.entries()) {
-    const auto flag = each.spec.kind == option_kind::flag;
-    const auto needed = each.requirement == program_options::presence::required;
+void append_program_options(std::string& out, const program_options& program_opts) {
+  for (const auto& entry : program_opts.entries()) {
+    const auto is_flag = entry.spec.kind == option_kind::flag;
+    const auto is_required = entry.requirement == program_options::presence::required;
     append_entry(
-        to,
-        spelled(each.spec.name, spelling::on_line) + (flag ? "" : " " + std::string(placeholder(each.spec))),
-        described(each.spec, needed || flag ? "" : each.spec.format_value(each.target)) +
-            (needed ? " Needed." : ""));
+        out,
+        format_option_name(entry.spec.name, spelling::command_line) +
+            (is_flag ? "" : " " + std::string(placeholder(entry.spec))),
+        describe_option(entry.spec, is_required || is_flag ? "" : entry.spec.format_value(entry.target)) +
+            (is_required ? " Required." : ""));
   }
-  const auto& rest = own.positional();
-  if (rest.target != nullptr) append_entry(to, std::string(rest.value_name), std::string(rest.description));
+  const auto& positional = program_opts.positional();
+  if (positional.target != nullptr)
+    append_entry(out, std::string(positional.value_name), std::string(positional.description));
 }
 
-void append_common(std::string& to, node_options& defaults) {
-  append_entry(to, "--help, --help-all", "This text; with the options of the sections, too.");
-  append_entry(to, "--config FILE",
-               "A TOML file with options: tables [node], [program], one for each section, and "
-               "[service.\"NAME\"].");
-  append_entry(to, "--service NAME:KEY=VALUE,...",
-               "Options of one service, such as shop.Cart:policy=round_robin,load=.5; once for each.");
-  for (const auto& each : option_registry())
-    if (each.table() == "node") append_option(to, each, defaults);
+void append_common_options(std::string& out, node_options& defaults) {
+  append_entry(out, "--help, --help-all",
+               "Print this help and exit. --help-all includes the advanced options.");
+  append_entry(out, "--config FILE",
+               "Read options from a TOML file. It may contain the tables [node], [program] and "
+               "[service.\"NAME\"], and one table for each section, such as [retry].");
+  append_entry(out, "--service NAME:KEY=VALUE,...",
+               "Set options for a single service, as in shop.Cart:policy=round_robin,load=.5. Repeat the "
+               "flag for each service.");
+  for (const auto& registered : option_registry())
+    if (registered.section() == "node") append_option(out, registered, defaults);
 }
 
-void append_rooms(std::string& to, node_options& defaults) {
-  std::string_view table = "node";
-  for (const auto& each : option_registry()) {
-    if (each.table() == "node") continue;
-    if (each.table() != table) to += "\nOptions of " + std::string(each.table()) + ":\n";
-    table = each.table();
-    append_option(to, each, defaults);
+void append_advanced_options(std::string& out, node_options& defaults) {
+  std::string_view current_section = "node";
+  for (const auto& registered : option_registry()) {
+    if (registered.section() == "node") continue;
+    if (registered.section() != current_section)
+      out += "\nOptions in section " + std::string(registered.section()) + ":\n";
+    current_section = registered.section();
+    append_option(out, registered, defaults);
   }
-  to +=
-      "\nOptions of one service, by --service: policy, aperture, weights of the score's terms, options of "
-      "balancing and\nretry with the section before them, and:\n";
-  const service_config usual;
-  for (const auto& each : service_config::list().options)
-    append_entry(to, service_config::list().full_name(each), described(each, each.format_value(&usual)));
+  out +=
+      "\nPer-service options, set with --service. The keys are 'policy', 'aperture', the score weights\n"
+      "(such as 'load'), any balancing.* or retry.* option, and the following:\n";
+  const service_config default_config;
+  for (const auto& spec : service_config::list().options)
+    append_entry(out, service_config::list().full_name(spec),
+                 describe_option(spec, spec.format_value(&default_config)));
 }
 
-// --- The page --------------------------------------------------------------------------------------------
+// --- Reference page --------------------------------------------------------------------------------------
 
-constexpr const char* page_begins =
-    "# Options\n\n"
-    "Made from the lists of options by `troupe options >framework/docs/options.md`; a test holds it to "
-    "them.\n\n"
-    "## How they are said\n\n"
-    "An option of a node has one name everywhere: the node's own are plain (`listen`), those of a section "
-    "have "
-    "its\n"
-    "name before them (`balancing.outlier_detection.base_ejection_time`). `-` and `_` are one letter.\n\n"
-    "| where | how |\n|---|---|\n"
-    "| in code | `node_options`: `{.listen = \"127.0.0.1:7000\", .routing = {.retry = {.max_attempts = 2}}}` "
-    "|\n"
-    "| in a file, `--config node.toml` | `[node]` with `listen = \"127.0.0.1:7000\"`, "
-    "`[balancing.outlier_detection]` "
-    "with "
-    "`base_ejection_time = \"2s\"` |\n"
-    "| in a cluster file, for all its nodes | the same tables of sections; of a node its `arguments` |\n"
-    "| on the command line | `--listen 127.0.0.1:7000 --balancing.outlier_detection.base_ejection_time 2s` "
-    "|\n\n"
-    "Each goes before those above it, the command line before everything. For one service some of them can "
-    "be "
-    "others: see\n[below](#of-one-service). Texts and times stand in quotes in a file; a time is a number "
-    "with "
-    "ns, us, ms, s, m or h; bytes may\nhave KiB, MiB or GiB. `--help` lists a node's own options, "
-    "`--help-all` "
-    "all of them. A name that is none is an error that\nproposes the nearest.\n";
+constexpr const char* page_introduction = R"md(# Options
 
-constexpr const char* page_of_services =
-    "\n## Of one service\n\n"
-    "In a file `[service.\"shop.Cart\"]` with the keys below; on the command line `--service "
-    "shop.Cart:policy=random,load=.5`, once for\neach service. Besides these there are, with their section "
-    "before "
-    "them, all options of `balancing`, `balancing.weight`,\n`balancing.outlier_detection` and `retry`; the "
-    "weights also as "
-    "`weights = { load = 0.5 }`. What `hosting` says goes before what the program\nwrote where it hosts the "
-    "service.\n\n"
-    "| option | default | values | |\n|---|---|---|---|\n";
+This page lists every option of a Troupe node. A program prints the top-level options with `--help`, and all
+options with `--help-all`.
 
-constexpr const char* page_of_programs =
-    "\n## Of a program\n\n"
-    "What a program declares as `troupe::program_options` is said as `--shard 3`, or in a file under "
-    "`[program]`. `--help` lists it before\nthe node's own.\n";
+<!-- Generated by `troupe options >framework/docs/reference/options.md`. Do not edit. -->
 
-std::string in_cell(std::string text) {
-  for (std::size_t at = 0; (at = text.find('|', at)) != std::string::npos; at += 2) text.insert(at, "\\");
+## Setting options
+
+Top-level options have plain names, such as `listen`. All other options belong to a section, whose name is
+their prefix: `retry.max_attempts` is the option `max_attempts` in the section [retry](#retry).
+
+An option can be set in four places. Later rows override earlier ones.
+
+| Source | Example |
+|---|---|
+| `node_options` in code | `{.listen = "127.0.0.1:7000", .routing = {.retry = {.max_attempts = 2}}}` |
+| TOML file (`--config`) | `listen = "127.0.0.1:7000"` under `[node]`, `max_attempts = 2` under `[retry]` |
+| [Cluster file](cluster-file.md) | `log_level = "debug"` under `[options]`, `max_attempts = 2` under `[retry]` |
+| Command line | `--listen 127.0.0.1:7000 --retry.max-attempts 2` |
+
+The authorization options `allow`, `roles`, `impersonate` and `served_by` are an exception: their rules
+accumulate instead of replacing each other. Some options can also be set
+[for a single service](#per-service-options).
+
+- Hyphens and underscores in names are interchangeable.
+- A duration is a number with the unit `ns`, `us`, `ms`, `s`, `m` or `h`, such as `1.5s`.
+- A size is a number of bytes, optionally with the unit `KiB`, `MiB` or `GiB`.
+- In TOML, strings and durations must be quoted, and a list is an array of strings.
+- An unknown option is an error. The message suggests the most similar name.
+
+The environment variables `TROUPE_KEYRING`, `TROUPE_CLUSTER_KEY`, `TROUPE_CERTIFICATE`,
+`TROUPE_CERTIFICATE_KEY` and `TROUPE_CERTIFICATE_AUTHORITY` set the options of the same names. They override
+the TOML file, but not the command line.
+
+The defaults below are those of the `lan` profile. If the `local` profile has a different default, it follows
+in parentheses. The option `profile` selects the profile.
+)md";
+
+constexpr const char* page_service_section = R"md(
+## Per-service options
+
+To set options for a single service, use a table such as `[service."shop.Cart"]` in a TOML file, or pass
+`--service shop.Cart:policy=random,load=.5` on the command line. Repeat the table or the flag for each service.
+
+In addition to the keys below, a service accepts every option of the sections `balancing`, `balancing.weight`,
+`balancing.outlier_detection` and `retry` under its full name, such as `retry.max_attempts`. In TOML, the score
+weights can also be written as `weights = { load = 0.5 }`.
+
+The `hosting.*` options apply on the nodes that host the service. They override the `service_config` that the
+program passes to `node::host`.
+)md";
+
+constexpr const char* page_program_section = R"md(
+## Program options
+
+A program can declare options of its own with `troupe::program_options`. Set them on the command line, as in
+`--shard 3`, or under `[program]` in the TOML file. `--help` lists them before the node's options.
+)md";
+
+constexpr const char* table_header = "\n| Option | Default | Values | Description |\n|---|---|---|---|\n";
+
+std::string escape_table_cell(std::string text) {
+  for (std::size_t position = 0; (position = text.find('|', position)) != std::string::npos; position += 2)
+    text.insert(position, "\\");
   return text;
 }
 
-/// The default, and where a cluster on one machine has another one, that, too.
-std::string default_cell(const registered_option& of) {
-  node_options usual;
-  usual.profile = membership_profile::lan;
-  auto value = of.what->format_value(of.home(usual));
-  node_options local;
-  local.profile = of.name == "profile" ? usual.profile : membership_profile::local;
-  const auto value_there = of.what->format_value(of.home(local));
-  if (of.name == "profile") value = "automatic";
+/// Returns the text of the "Default" column for an option. If the membership profile `local` gives the option
+/// a different default, that value follows in parentheses.
+std::string default_cell(const registered_option& registered) {
+  node_options lan_options;
+  lan_options.profile = membership_profile::lan;
+  auto value = registered.spec->format_value(registered.owner_in(lan_options));
+  node_options local_options;
+  local_options.profile = registered.name == "profile" ? lan_options.profile : membership_profile::local;
+  const auto local_value = registered.spec->format_value(registered.owner_in(local_options));
+  if (registered.name == "profile") value = "automatic";
   std::string cell = value.empty() ? "" : "`" + value + "`";
-  if (of.name != "profile" && value_there != value) cell += "; local: `" + value_there + "`";
+  if (registered.name != "profile" && local_value != value) cell += " (local: `" + local_value + "`)";
   return cell;
 }
 
-void append_row(std::string& to, std::string_view name, const std::string& value, const option& of) {
-  to.append("| `").append(name).append("` | ").append(value).append(" | ");
-  to.append(in_cell(of.describe_bounds()))
+void append_row(std::string& out, std::string_view name, const std::string& default_value,
+                const option& spec) {
+  out.append("| `").append(name).append("` | ").append(default_value).append(" | ");
+  out.append(escape_table_cell(spec.describe_bounds()))
       .append(" | ")
-      .append(in_cell(std::string(of.description)))
+      .append(escape_table_cell(std::string(spec.description)))
       .append(" |\n");
 }
 
 }  // namespace
 
-std::string help_text(const std::string& program, const program_options* own, node_options defaults,
-                      help_on what) {
-  std::string text =
-      own != nullptr && !own->description().empty() ? own->description() : "A node of a Troupe cluster.";
+std::string help_text(const std::string& program, const program_options* program_opts, node_options defaults,
+                      help_scope scope) {
+  std::string text = program_opts != nullptr && !program_opts->description().empty()
+                         ? program_opts->description()
+                         : "A node of a Troupe cluster.";
   text += "\n\nUsage: " + program + " [OPTIONS]";
-  if (own != nullptr) {
-    if (own->positional().target != nullptr) text.append(" ").append(own->positional().value_name);
-    text += "\n\nOptions of " + program + ":\n";
-    append_own(text, *own);
-    text += "\nOptions of every node:\n";
+  if (program_opts != nullptr) {
+    if (program_opts->positional().target != nullptr)
+      text.append(" ").append(program_opts->positional().value_name);
+    text += "\n\nOptions for " + program + ":\n";
+    append_program_options(text, *program_opts);
+    text += "\nNode options:\n";
   } else {
     text += "\n\nOptions:\n";
   }
-  append_common(text, defaults);
-  if (what == help_on::all)
-    append_rooms(text, defaults);
+  append_common_options(text, defaults);
+  if (scope == help_scope::all)
+    append_advanced_options(text, defaults);
   else
     text +=
-        "\n--help-all lists the options of the sections, too: how membership, balancing, retries and links "
-        "are "
-        "tuned.\n";
-  text += "\nPrecedence: the program's own defaults, then --config, then the options here.\n";
+        "\nUse --help-all to list the advanced options for membership, load balancing, retries and "
+        "connections.\n";
+  text +=
+      "\nPrecedence: command-line options override the --config file, which overrides the program's "
+      "defaults.\n";
   return text;
 }
 
 std::string options_page() {
-  std::string page = page_begins;
-  std::string_view table;
-  for (const auto& each : option_registry()) {
-    if (each.table() != table)
-      page +=
-          "\n## " + std::string(each.table()) + "\n\n| option | default | values | |\n|---|---|---|---|\n";
-    table = each.table();
-    append_row(page, each.what->name, default_cell(each), *each.what);
+  std::string page = page_introduction;
+  std::string_view section;
+  for (const auto& registered : option_registry()) {
+    if (registered.section() != section)
+      page += "\n## " + std::string(registered.section()) + "\n" + table_header;
+    section = registered.section();
+    append_row(page, registered.spec->name, default_cell(registered), *registered.spec);
   }
-  page += page_of_services;
-  for (const auto& each : router::service_options::list().options) append_row(page, each.name, "", each);
-  const service_config usual;
-  for (const auto& each : service_config::list().options)
-    append_row(page, service_config::list().full_name(each), "`" + each.format_value(&usual) + "`", each);
-  return page + page_of_programs;
+  page.append(page_service_section).append(table_header);
+  for (const auto& spec : router::service_options::list().options) append_row(page, spec.name, "", spec);
+  const service_config default_config;
+  for (const auto& spec : service_config::list().options)
+    append_row(page, service_config::list().full_name(spec), "`" + spec.format_value(&default_config) + "`",
+               spec);
+  return page + page_program_section;
 }
 
 }  // namespace troupe

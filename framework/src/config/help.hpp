@@ -1,4 +1,5 @@
-// What people read about options: help texts, and the page framework/docs/options.md.
+// Generates the documentation of options from the option registry: the output of --help, and the reference
+// page framework/docs/reference/options.md.
 #pragma once
 
 #include <string>
@@ -8,13 +9,15 @@
 
 namespace troupe {
 
-enum class help_on : bool { common, all };
+/// Whether the help lists only the top-level options (--help) or those of all sections too (--help-all).
+enum class help_scope : bool { common, all };
 
-/// `program` is its name; `own` its options, or null; `defaults` what holds unless something is said.
-std::string help_text(const std::string& program, const program_options* own, node_options defaults,
-                      help_on what);
+/// Returns the help text of the program named `program`. `program_opts` is null if the program declares no
+/// options. The values in `defaults` are shown as the defaults.
+std::string help_text(const std::string& program, const program_options* program_opts, node_options defaults,
+                      help_scope scope);
 
-/// The page of all options, in Markdown.
+/// Returns the options reference page in Markdown.
 std::string options_page();
 
 }  // namespace troupe

@@ -24,50 +24,55 @@ constexpr std::array profiles = {
 constexpr std::array roles = {option_choice{"member", membership::role::member},
                               option_choice{"observer", membership::role::observer}};
 
-constexpr std::array demands = {option_choice{"strict", net::tls_mode::strict},
-                                option_choice{"keys", net::tls_mode::keys},
-                                option_choice{"permissive", net::tls_mode::permissive}};
+constexpr std::array tls_modes = {option_choice{"strict", net::tls_mode::strict},
+                                  option_choice{"keys", net::tls_mode::keys},
+                                  option_choice{"permissive", net::tls_mode::permissive}};
 
-constexpr double name_max = node_name_bytes_max;
-constexpr double zone_max = zone_bytes_max;
-constexpr double cluster_max = cluster_name_bytes_max;
+constexpr double max_name_length = max_node_name_bytes;
+constexpr double max_zone_length = max_zone_bytes;
+constexpr double max_cluster_length = max_cluster_name_bytes;
 
 constexpr std::array node_option_table = {
-    option_of<&node_options::join>(
-        "join", any_value(),
-        "Addresses of any members of the cluster, HOST:PORT; none: this node begins "
-        "a cluster."),
-    option_of<&node_options::name>("name", between(0, name_max),
-                                   "Who this is, unique in the cluster; empty: made of the host's name, the "
-                                   "process id and a random tail."),
+    option_of<&node_options::join>("join", any_value(),
+                                   "The seed addresses: HOST:PORT of one or more existing members of the "
+                                   "cluster. If empty, this node starts a new cluster."),
+    option_of<&node_options::name>(
+        "name", between(0, max_name_length),
+        "The name of this node, which must be unique in the cluster. If empty, it is taken from the "
+        "certificate, or, without a certificate, generated from the host name, the process ID and a random "
+        "suffix."),
     option_of<&node_options::cluster>(
-        "cluster", between(0, cluster_max),
-        "Nodes of different clusters refuse each other; empty: troupe, and for an observer the "
-        "cluster of whom it asks."),
-    option_of<&node_options::listen>("listen", any_value(),
-                                     "Where to listen, TCP and UDP on one port, ADDRESS:PORT; port 0 picks a "
-                                     "free one."),
-    option_of<&node_options::advertise>("advertise", any_value(),
-                                        "What others dial, where that differs from listen (0.0.0.0, NAT)."),
-    option_of<&node_options::zone>("zone", between(0, zone_max),
-                                   "Where this node is, for preferring near replicas."),
+        "cluster", between(0, max_cluster_length),
+        "The name of the cluster. Nodes reject peers from other clusters. If empty, a member uses the "
+        "cluster name in its certificate, or 'troupe' if it has no certificate. A client-only node (role "
+        "'observer') adopts the name of the "
+        "cluster that it connects to."),
+    option_of<&node_options::listen>(
+        "listen", any_value(),
+        "The ADDRESS:PORT on which this node listens, for both TCP and UDP. Port 0 selects a free port."),
+    option_of<&node_options::advertise>(
+        "advertise", any_value(),
+        "The ADDRESS:PORT that other nodes use to reach this node. Set it if the node listens on 0.0.0.0 or "
+        "is reached through NAT. If empty, the 'listen' address is used."),
+    option_of<&node_options::zone>("zone", between(0, max_zone_length),
+                                   "The locality of this node, such as its availability zone. Load balancing "
+                                   "uses it to prefer replicas in the same zone."),
     option_of<&node_options::keyring>(
         "keyring", any_value(),
-        "The file of the cluster's keys, which make links and gossip private; the node writes it when they "
-        "change: see troupe keyring."),
+        "The file that holds the cluster keys, which encrypt connections and gossip. The node rewrites the "
+        "file when keys are rotated. Manage it with 'troupe keyring'."),
     option_of<&node_options::cluster_key>(
         "cluster_key", any_value(),
-        "The cluster's key, where there is no such file (yet); better by the "
-        "environment than on a command line."),
+        "The cluster key, used if there is no keyring file yet. Prefer the environment variable "
+        "TROUPE_CLUSTER_KEY, because other users can see a command line."),
     option_of<&node_options::trust, &trust_options::insecure>(
         "insecure", any_value(),
-        "Whether a node without a key may listen beyond this machine: open to "
-        "whoever reaches it."),
+        "Allow a node without a cluster key to listen on a non-loopback address. Its traffic is then neither "
+        "encrypted nor authenticated."),
     option_of<&node_options::trust, &trust_options::certificate>(
         "certificate", any_value(),
-        "The file that says on every link who this node is: its private "
-        "key, its certificate and the roots that "
-        "it believes, in PEM; see troupe certs."),
+        "The PEM file with this node's certificate for mutual TLS. It may also contain the private key and "
+        "the trusted CA certificates. It is reloaded when it changes. Create it with 'troupe certs'."),
     option_of<&node_options::trust, &trust_options::certificate_key>(
         "certificate_key", any_value(),
         "The PEM file with the certificate's private key, such as tls.key. If empty, the key is read from "
@@ -79,16 +84,20 @@ constexpr std::array node_option_table = {
         "certificates in "
         "the certificate file are trusted."),
     option_of<&node_options::trust, &trust_options::tls>(
-        "tls", one_of(demands),
-        "What others have to show on links: strict, what this node itself shows; keys, the cluster's key "
-        "alone; permissive, nothing. While a running cluster gets certificates, or its first key."),
+        "tls", one_of(tls_modes),
+        "How peers must authenticate. 'strict' requires a certificate if this node has one, and the cluster "
+        "key otherwise. 'keys' also accepts the cluster key alone. 'permissive' also accepts peers without "
+        "TLS. Use 'keys' or 'permissive' only while rolling out certificates or the first key to a running "
+        "cluster."),
     option_of<&node_options::trust, &trust_options::allow>(
         "allow", any_value(),
-        "Who may call this node's methods, as in 'shop.Payment.*: node:cart-* role:clerk'. A matching rule "
-        "replaces the method's $Troupe.allow. Rules from a file and from the command line add up."),
+        "Authorization rules that list the principals allowed to call this node's methods, as in "
+        "'shop.Payment.*: node:cart-* role:clerk'. A matching rule replaces the method's $Troupe.allow "
+        "annotation. Rules from a file and from the command line are combined."),
     option_of<&node_options::trust, &trust_options::roles>(
         "roles", any_value(),
-        "The members of each role that a rule uses as role:NAME, as in 'clerk: client:ann client:bob'."),
+        "The members of each role that an 'allow' rule refers to as role:NAME, as in 'clerk: client:ann "
+        "client:bob'."),
     option_of<&node_options::trust, &trust_options::impersonate>(
         "impersonate", any_value(),
         "Which gateways may call this node on behalf of which principals, as in 'node:gateway-*: client:*'. "
@@ -99,104 +108,113 @@ constexpr std::array node_option_table = {
         "the service to any other node. Requires a certificate."),
     option_of<&node_options::gateway, &gateway::options::metrics_listen>(
         "metrics_listen", any_value(),
-        "Where HTTP tells Prometheus and other monitors of this node, ADDRESS:PORT: /metrics, /live and "
-        "/ready, to whoever asks; empty is nowhere but at the gateway."),
+        "The ADDRESS:PORT of an unauthenticated HTTP listener that serves /metrics (Prometheus), /live and "
+        "/ready. If empty, these paths are served only by the gateway, if it is enabled."),
     option_of<&node_options::gateway, &gateway::options::otlp_endpoint>(
         "otlp_endpoint", any_value(),
-        "The collector that gets spans of traces, by OTLP/HTTP: http://HOST:4318, or https; empty: none."),
-    option_of<&node_options::role>("role", one_of(roles),
-                                   "An observer takes no part in membership and hosts nothing: for programs "
-                                   "that come and go."),
-    option_of<&node_options::pool_threads>("pool_threads", between(1, 256),
-                                           "Threads for services placed on the pool."),
+        "The URL of an OpenTelemetry collector to which spans are exported over OTLP/HTTP, such as "
+        "http://HOST:4318. HTTPS is supported. If empty, spans are not exported."),
+    option_of<&node_options::role>(
+        "role", one_of(roles),
+        "Whether this node is a cluster member or an observer. An observer can call services, but hosts none "
+        "and takes no part in failure detection. Use it for short-lived clients."),
+    option_of<&node_options::pool_threads>(
+        "pool_threads", between(1, 256),
+        "The number of threads shared by the services whose hosting.runs_on is 'pool'."),
     option_of<&node_options::drain_timeout>(
         "drain_timeout", between(0s, 24h),
-        "The graceful shutdown timeout. troupe::run ends the process within this "
-        "time (2 s at least), and reserves the last second for leaving the cluster."),
-    option_of<&node_options::log, &log_options::level>("log_level", one_of(log_levels), "What is logged."),
+        "The graceful shutdown timeout. Under troupe::run, the process exits within this time or 2 s, "
+        "whichever is longer. The last second is reserved for leaving the cluster."),
+    option_of<&node_options::log, &log_options::level>(
+        "log_level", one_of(log_levels), "The minimum severity of the messages that are logged."),
     option_of<&node_options::log, &log_options::format>(
         "log_format", one_of(log_formats),
-        "Lines for people, or one JSON object each, for what collects them."),
+        "The log format: human-readable text, or one JSON object per line for log collectors."),
     option_of<&node_options::allow_faults>(
         "allow_faults", any_value(),
-        "Whether the command troupe fault may make services slow or failing: for "
-        "experiments only."),
+        "Allow 'troupe fault' to inject latency and errors into this node. Enable it only for testing."),
     option_of<&node_options::trust, &trust_options::allow_recording>(
         "allow_recording", any_value(),
-        "Whether the command troupe record may have the parameters and results of this node's calls, but for "
-        "what is marked secret."),
+        "Allow 'troupe record' to capture the parameters and results of the calls that this node serves. "
+        "Fields marked as secret are omitted."),
     option_of<&node_options::profile>(
         "profile", one_of(profiles),
-        "Which timing membership has; automatic is local on a loopback address, "
-        "else lan."),
+        "The preset for membership timing: 'local' for a cluster on one machine, or 'lan' for a network. "
+        "'automatic' selects 'local' if this node has a loopback address, and 'lan' otherwise."),
     option_of<&node_options::routing, &router::options::policy>(
         "policy", one_of(balancing::policy_names),
-        "How replicas of services are chosen of which nobody says anything else."),
+        "The default load-balancing policy, used for services that have no policy of their own."),
 };
 
-// Those of sections have lists of their own: membership, discovery, server, connections, keepalive, hosting;
-// features are for tests, interceptors the program's. Routing is counted by the policy, the gateway by
-// metrics, traces too, trust ten times, the log twice.
-constexpr std::size_t members_without_option = 8, further_options_of_members = 11;
+// Checks at compile time that no member of `node_options` was left out of the table above by mistake.
+// - Eight members have no entry: `membership`, `discovery`, `server`, `connections`, `keepalive` and
+//   `hosting` have their own tables, and `features` and `interceptors` can be set only in code.
+// - Three members have several entries, which adds eleven: `trust` has ten, `gateway` two and `log` two.
+constexpr std::size_t members_without_option = 8, additional_entries = 11;
 static_assert(covers_all_members<node_options>(node_option_table,
-                                               members_without_option - further_options_of_members));
+                                               members_without_option - additional_entries));
 
-error bad_option(std::string_view name, const std::string& value, std::string_view must) {
-  return option_error(name, "'" + value + "'", must);
+error invalid_option(std::string_view name, const std::string& value, std::string_view requirement) {
+  return option_error(name, "'" + value + "'", requirement);
 }
 
-result<void> validate_names(const node_options& of) {
-  const auto characters = "of " + std::string(name_characters);
-  if (!of.name.empty() && !is_name(of.name, node_name_bytes_max))
-    return bad_option("name", of.name, characters);
-  if (!of.cluster.empty() && !is_name(of.cluster, cluster_name_bytes_max))
-    return bad_option("cluster", of.cluster, characters);
-  if (!is_zone(of.zone)) return bad_option("zone", of.zone, "of A-Z a-z 0-9 . _ - and /");
+result<void> validate_names(const node_options& options) {
+  const auto requirement = "made up of the characters " + std::string(name_characters);
+  if (!options.name.empty() && !is_valid_name(options.name, max_node_name_bytes))
+    return invalid_option("name", options.name, requirement);
+  if (!options.cluster.empty() && !is_valid_name(options.cluster, max_cluster_name_bytes))
+    return invalid_option("cluster", options.cluster, requirement);
+  if (!is_valid_zone(options.zone))
+    return invalid_option("zone", options.zone, "made up of the characters A-Z a-z 0-9 . _ - and /");
   return {};
 }
 
-result<void> validate_addresses(const node_options& of) {
-  const auto listening = parse_endpoint(of.listen);
-  if (!listening)
-    return bad_option("listen", of.listen, "ADDRESS:PORT with a numeric address, such as 127.0.0.1:7000");
-  if (!of.advertise.empty()) {
-    const auto where = parse_endpoint(of.advertise);
-    if (!where || where->is_unspecified())
-      return bad_option("advertise", of.advertise, "ADDRESS:PORT that others can dial");
-  } else if (listening->is_unspecified()) {
-    return error{code::invalid_argument, "a node that listens on " + of.listen +
-                                             " must say what others dial: set the option advertise"};
+result<void> validate_addresses(const node_options& options) {
+  const auto listen_address = parse_endpoint(options.listen);
+  if (!listen_address)
+    return invalid_option("listen", options.listen,
+                          "ADDRESS:PORT with a numeric address, such as 127.0.0.1:7000");
+  if (!options.advertise.empty()) {
+    const auto advertised = parse_endpoint(options.advertise);
+    if (!advertised || advertised->is_unspecified())
+      return invalid_option("advertise", options.advertise,
+                            "an ADDRESS:PORT that other nodes can connect to");
+  } else if (listen_address->is_unspecified()) {
+    return error{code::invalid_argument,
+                 "the node listens on the wildcard address " + options.listen +
+                     "; set the 'advertise' option to the address that other nodes should connect to"};
   }
-  if (!of.gateway.metrics_listen.empty() && !parse_endpoint(of.gateway.metrics_listen))
-    return bad_option("metrics_listen", of.gateway.metrics_listen, "ADDRESS:PORT, such as 127.0.0.1:9100");
-  if (of.gateway.otlp_endpoint.find('@') != std::string::npos)
+  if (!options.gateway.metrics_listen.empty() && !parse_endpoint(options.gateway.metrics_listen))
+    return invalid_option("metrics_listen", options.gateway.metrics_listen,
+                          "ADDRESS:PORT, such as 127.0.0.1:9100");
+  if (options.gateway.otlp_endpoint.find('@') != std::string::npos)
     return error{code::invalid_argument,
                  "option otlp_endpoint has a user name or password in its URL, which is not supported: send "
                  "traces to a "
                  "local collector that adds the credentials"};
-  if (const auto& to = of.gateway.otlp_endpoint; !to.empty() && !parse_http_url(to))
-    return bad_option("otlp_endpoint", to, "the URL of a collector, such as http://127.0.0.1:4318");
-  for (const auto& seed : of.join)
+  if (const auto& url = options.gateway.otlp_endpoint; !url.empty() && !parse_http_url(url))
+    return invalid_option("otlp_endpoint", url, "the URL of a collector, such as http://127.0.0.1:4318");
+  for (const auto& seed : options.join)
     if (const auto parts = split_host_port(seed); !parts) return parts.error();
   return {};
 }
 
-result<void> validate_hosting(const node_options& of) {
-  for (const auto& [service, settings] : of.hosting)
-    for (const auto& each : settings) {
-      const auto* known = service_config::list().find(each.name);
-      service_config trial;
-      if (known == nullptr)
-        return {code::invalid_argument, "service " + service + ": there is no option '" + each.name + "'"};
-      if (const auto done = known->set(&trial, each.value, each.name); !done)
-        return {code::invalid_argument, "service " + service + ": " + done.error().message};
+result<void> validate_hosting(const node_options& options) {
+  for (const auto& [service, settings] : options.hosting)
+    for (const auto& setting : settings) {
+      const auto* spec = service_config::list().find(setting.name);
+      service_config scratch;
+      if (spec == nullptr)
+        return {code::invalid_argument, "service " + service + ": unknown option '" + setting.name + "'"};
+      if (const auto status = spec->set(&scratch, setting.value, setting.name); !status)
+        return {code::invalid_argument, "service " + service + ": " + status.error().message};
     }
   return {};
 }
 
-bool on_loopback(const node_options& of) {
-  const auto where = parse_endpoint(of.advertise.empty() ? of.listen : of.advertise);
-  return where && where->is_loopback();
+bool is_on_loopback(const node_options& options) {
+  const auto address = parse_endpoint(options.advertise.empty() ? options.listen : options.advertise);
+  return address && address->is_loopback();
 }
 
 }  // namespace
@@ -204,42 +222,43 @@ bool on_loopback(const node_options& of) {
 option_list<node_options> node_options::list() { return {"node", node_option_table}; }
 
 result<void> node_options::validate() const {
-  for (const auto& each : node_option_table) {
-    if (each.name != "cluster_key" && security::key::parse(each.format_value(this)))
+  for (const auto& spec : node_option_table) {
+    if (spec.name != "cluster_key" && security::key::parse(spec.format_value(this)))
       return {code::invalid_argument,
-              "option " + std::string(each.name) +
-                  " was given a cluster key: pass a key as cluster_key, or its file as keyring"};
-    if (auto sound = each.check(this, each.name); !sound) return sound;
+              "option " + std::string(spec.name) +
+                  " must not contain a cluster key, which is secret; pass the key in the option cluster_key, "
+                  "or the path of its file in the 'keyring' option"};
+    if (auto status = spec.check(this, spec.name); !status) return status;
   }
-  if (auto sound = validate_names(*this); !sound) return sound;
-  if (auto sound = validate_addresses(*this); !sound) return sound;
-  if (auto sound = validate_hosting(*this); !sound) return sound;
+  if (auto status = validate_names(*this); !status) return status;
+  if (auto status = validate_addresses(*this); !status) return status;
+  if (auto status = validate_hosting(*this); !status) return status;
   if (std::find(interceptors.begin(), interceptors.end(), nullptr) != interceptors.end())
-    return {code::invalid_argument, "one of the interceptors is null"};
+    return {code::invalid_argument, "node_options::interceptors contains a null pointer"};
   if (membership)
-    if (auto sound = membership->validate(); !sound) return sound;
-  if (auto sound = membership::discovery_options::list().check(discovery); !sound) return sound;
-  if (auto sound = server::server_options::list().check(server); !sound) return sound;
-  if (auto sound = connections.validate(); !sound) return sound;
-  if (auto sound = keepalive.validate(); !sound) return sound;
-  if (auto sound = gateway.validate(); !sound) return sound;
+    if (auto status = membership->validate(); !status) return status;
+  if (auto status = membership::discovery_options::list().check(discovery); !status) return status;
+  if (auto status = server::server_options::list().check(server); !status) return status;
+  if (auto status = connections.validate(); !status) return status;
+  if (auto status = keepalive.validate(); !status) return status;
+  if (auto status = gateway.validate(); !status) return status;
   return routing.validate();
 }
 
 membership::options effective_membership_options(const node_options& options) {
   if (options.membership) return *options.membership;
-  const auto local = options.profile == membership_profile::local ||
-                     (options.profile == membership_profile::automatic && on_loopback(options));
-  return local ? membership::options::local() : membership::options{};
+  const auto is_local = options.profile == membership_profile::local ||
+                        (options.profile == membership_profile::automatic && is_on_loopback(options));
+  return is_local ? membership::options::local() : membership::options{};
 }
 
 service_config effective_service_config(const node_options& options, std::string_view service,
-                                        service_config how) {
-  const auto said = options.hosting.find(service);
-  if (said == options.hosting.end()) return how;
-  for (const auto& each : said->second)
-    TROUPE_INVARIANT(service_config::list().find(each.name)->set(&how, each.value, each.name));
-  return how;
+                                        service_config config) {
+  const auto overrides = options.hosting.find(service);
+  if (overrides == options.hosting.end()) return config;
+  for (const auto& setting : overrides->second)
+    TROUPE_INVARIANT(service_config::list().find(setting.name)->set(&config, setting.value, setting.name));
+  return config;
 }
 
 }  // namespace troupe

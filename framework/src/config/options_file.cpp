@@ -14,76 +14,81 @@ namespace troupe {
 
 namespace {
 
-std::string place_in(const std::string& path, const toml::source_region& where) {
+std::string location_prefix(const std::string& path, const toml::source_region& region) {
   std::ostringstream text;
-  text << path << ", line " << where.begin.line << ", column " << where.begin.column << ": ";
+  text << path << ", line " << region.begin.line << ", column " << region.begin.column << ": ";
   return text.str();
 }
 
-/// A table, or a key outside of all tables, that has no meaning here.
-std::optional<toml_problem> find_stranger(const toml::table& file) {
+/// Returns an error for the first top-level key that does not name a known table.
+std::optional<toml_error> find_unknown_table(const toml::table& file) {
   auto tables = option_table_names();
   tables.insert(tables.end(), {"service", "program"});
   for (const auto& [key, value] : file) {
     if (std::find(tables.begin(), tables.end(), key.str()) != tables.end()) continue;
     const std::string name(key.str());
     if (find_option(name) != nullptr && !value.is_table())
-      return toml_problem{key.source(), name + " stands outside of the table: write it under [node]"};
+      return toml_error{key.source(), "option '" + name + "' is outside of any table; move it under [node]"};
     if (name == "hosting")
-      return toml_problem{key.source(),
-                          "each service is hosted in its own way: write [service.\"NAME\"], and in it "
-                          "hosting.max_in_flight and the like"};
+      return toml_error{
+          key.source(),
+          "'hosting' options are set per service; move them under [service.\"NAME\"], with keys "
+          "such as hosting.max_in_flight"};
     std::string names;
-    for (const auto& each : tables) names.append(names.empty() ? "" : ", ").append(each);
-    return toml_problem{key.source(), "there is no table [" + name + "]; there are " + names +
-                                          did_you_mean(name, {tables.begin(), tables.end()})};
+    for (const auto& table_name : tables) names.append(names.empty() ? "" : ", ").append(table_name);
+    return toml_error{key.source(), "unknown table [" + name + "]; valid tables are " + names +
+                                        did_you_mean(name, {tables.begin(), tables.end()})};
   }
   return std::nullopt;
 }
 
-std::optional<toml_problem> read_tables(const toml::table& file, const program_options* own,
-                                        std::vector<toml_setting>& of_node,
-                                        std::vector<toml_setting>& of_program) {
-  if (auto problem = find_stranger(file)) return problem;
-  if (auto problem = read_option_tables(file, option_table_names(), of_node)) return problem;
+std::optional<toml_error> read_tables(const toml::table& file, const program_options* program_opts,
+                                      std::vector<toml_setting>& node_settings,
+                                      std::vector<toml_setting>& program_settings) {
+  if (auto problem = find_unknown_table(file)) return problem;
+  if (auto problem = read_option_tables(file, option_table_names(), node_settings)) return problem;
   if (const auto* services = file.get("service"))
-    if (auto problem = read_service_tables(*services, of_node)) return problem;
-  if (const auto* program = file.get("program"); program != nullptr && own != nullptr)
-    return read_program_table(*program, *own, of_program);
+    if (auto problem = read_service_tables(*services, node_settings)) return problem;
+  if (const auto* program = file.get("program"); program != nullptr && program_opts != nullptr)
+    return read_program_table(*program, *program_opts, program_settings);
   return std::nullopt;
 }
 
-std::vector<said_option> said_in(const std::string& path, const std::vector<toml_setting>& settings) {
-  std::vector<said_option> said;
-  for (const auto& each : settings)
-    said.push_back({each.name, each.value, place_in(path, each.where), each.name, each.service});
-  return said;
+std::vector<option_assignment> to_assignments(const std::string& path,
+                                              const std::vector<toml_setting>& settings) {
+  std::vector<option_assignment> assignments;
+  for (const auto& setting : settings)
+    assignments.push_back({setting.name, setting.value, location_prefix(path, setting.location), setting.name,
+                           setting.service});
+  return assignments;
 }
 
 }  // namespace
 
-result<options_file> read_said(const std::string& path, const program_options* own) {
+result<options_file> parse_options_file(const std::string& path, const program_options* program_opts) {
   if (std::error_code ignored; !std::filesystem::exists(path, ignored))
-    return error{code::not_found, "there is no file " + redact(path)};
+    return error{code::not_found, "configuration file " + redact(path) + " does not exist"};
   toml::table file;
   try {
     file = toml::parse_file(path);
-  } catch (const toml::parse_error& problem) {
-    return error{code::invalid_argument, place_in(path, problem.source()) + describe_syntax_error(problem)};
+  } catch (const toml::parse_error& parse_error) {
+    return error{code::invalid_argument,
+                 location_prefix(path, parse_error.source()) + describe_syntax_error(parse_error)};
   }
   if (file.empty())
-    return error{code::invalid_argument, path + " has neither a table [node] nor [service.\"NAME\"]"};
-  std::vector<toml_setting> of_node;
-  std::vector<toml_setting> of_program;
-  if (const auto problem = read_tables(file, own, of_node, of_program))
-    return error{code::invalid_argument, place_in(path, problem->where) + problem->what};
-  return options_file{said_in(path, of_node), said_in(path, of_program)};
+    return error{code::invalid_argument,
+                 path + " is empty; add a table such as [node] or [service.\"NAME\"]"};
+  std::vector<toml_setting> node_settings;
+  std::vector<toml_setting> program_settings;
+  if (const auto problem = read_tables(file, program_opts, node_settings, program_settings))
+    return error{code::invalid_argument, location_prefix(path, problem->location) + problem->message};
+  return options_file{to_assignments(path, node_settings), to_assignments(path, program_settings)};
 }
 
 result<void> read_options_file(const std::string& path, node_options& options) {
-  auto said = read_said(path, nullptr);
-  if (!said) return said.error();
-  return apply(std::move(said->of_node), options);
+  auto file = parse_options_file(path, nullptr);
+  if (!file) return file.error();
+  return apply_assignments(std::move(file->node_assignments), options);
 }
 
 }  // namespace troupe

@@ -1,4 +1,4 @@
-// The file of --config: TOML tables of options.
+// Parser for the TOML configuration file that --config names.
 #pragma once
 
 #include <string>
@@ -10,14 +10,15 @@
 
 namespace troupe {
 
-/// What one says.
+/// The option values in a configuration file. They have not been validated or applied yet.
 struct options_file {
-  std::vector<said_option> of_node;
-  std::vector<said_option> of_program;
+  std::vector<option_assignment> node_assignments;
+  std::vector<option_assignment> program_assignments;
 };
 
-/// `own`: the program's options; null: it has declared none, and a table [program] is left alone. Errors:
-/// not_found, invalid_argument: as of read_options_file.
-result<options_file> read_said(const std::string& path, const program_options* own);
+/// Parses the file at `path`. If `program_opts` is null, the table [program] is ignored. Fails with
+/// `not_found` if the file does not exist, and with `invalid_argument` if it is not valid TOML or contains an
+/// unknown table or option.
+result<options_file> parse_options_file(const std::string& path, const program_options* program_opts);
 
 }  // namespace troupe

@@ -10,149 +10,161 @@ namespace troupe {
 namespace {
 
 template <class Struct>
-void append(std::vector<registered_option>& to, const option_list<Struct>& list,
-            void* (*home)(node_options&)) {
-  for (const auto& each : list.options) to.push_back({list.full_name(each), &each, home});
+void append(std::vector<registered_option>& registry, const option_list<Struct>& list,
+            void* (*owner_in)(node_options&)) {
+  for (const auto& spec : list.options) registry.push_back({list.full_name(spec), &spec, owner_in});
 }
 
-std::vector<registered_option> make_book() {
-  std::vector<registered_option> book;
-  for (const auto& each : node_options::list().options)
-    book.push_back({std::string(each.name), &each, [](node_options& o) -> void* { return &o; }});
-  append(book, membership::options::list(), [](node_options& o) -> void* {
+std::vector<registered_option> build_registry() {
+  std::vector<registered_option> registry;
+  for (const auto& spec : node_options::list().options)
+    registry.push_back({std::string(spec.name), &spec, [](node_options& o) -> void* { return &o; }});
+  append(registry, membership::options::list(), [](node_options& o) -> void* {
     if (!o.membership) o.membership = effective_membership_options(o);
     return &*o.membership;
   });
-  append(book, membership::discovery_options::list(), [](node_options& o) -> void* { return &o.discovery; });
-  append(book, router::options::list(), [](node_options& o) -> void* { return &o.routing; });
-  append(book, retry::options::list(), [](node_options& o) -> void* { return &o.routing.retry; });
-  append(book, balancing::options::list(), [](node_options& o) -> void* { return &o.routing.balancing; });
-  append(book, balancing::weights::list(),
+  append(registry, membership::discovery_options::list(),
+         [](node_options& o) -> void* { return &o.discovery; });
+  append(registry, router::options::list(), [](node_options& o) -> void* { return &o.routing; });
+  append(registry, retry::options::list(), [](node_options& o) -> void* { return &o.routing.retry; });
+  append(registry, balancing::options::list(), [](node_options& o) -> void* { return &o.routing.balancing; });
+  append(registry, balancing::weights::list(),
          [](node_options& o) -> void* { return &o.routing.balancing.weight; });
-  append(book, balancing::outlier_detection_options::list(),
+  append(registry, balancing::outlier_detection_options::list(),
          [](node_options& o) -> void* { return &o.routing.balancing.outlier_detection; });
-  append(book, server::server_options::list(), [](node_options& o) -> void* { return &o.server; });
-  append(book, net::connection_limits::list(), [](node_options& o) -> void* { return &o.connections; });
-  append(book, wire::frame_limits::list(), [](node_options& o) -> void* { return &o.connections.frames; });
-  append(book, net::keepalive_options::list(), [](node_options& o) -> void* { return &o.keepalive; });
-  append(book, gateway::options::list(), [](node_options& o) -> void* { return &o.gateway; });
-  for (auto& each : book) {
-    if (each.name == "keyring") each.environment = keyring_variable;
-    if (each.name == "cluster_key") each.environment = key_variable;
-    if (each.name == "certificate") each.environment = certificate_variable;
-    if (each.name == "certificate_key") each.environment = certificate_key_variable;
-    if (each.name == "certificate_authority") each.environment = certificate_authority_variable;
+  append(registry, server::server_options::list(), [](node_options& o) -> void* { return &o.server; });
+  append(registry, net::connection_limits::list(), [](node_options& o) -> void* { return &o.connections; });
+  append(registry, wire::frame_limits::list(),
+         [](node_options& o) -> void* { return &o.connections.frames; });
+  append(registry, net::keepalive_options::list(), [](node_options& o) -> void* { return &o.keepalive; });
+  append(registry, gateway::options::list(), [](node_options& o) -> void* { return &o.gateway; });
+  for (auto& registered : registry) {
+    if (registered.name == "keyring") registered.environment_variable = keyring_variable;
+    if (registered.name == "cluster_key") registered.environment_variable = cluster_key_variable;
+    if (registered.name == "certificate") registered.environment_variable = certificate_variable;
+    if (registered.name == "certificate_key") registered.environment_variable = certificate_key_variable;
+    if (registered.name == "certificate_authority")
+      registered.environment_variable = certificate_authority_variable;
   }
-  return book;
+  return registry;
 }
 
-result<void> apply_one(const said_option& what, node_options& options) {
-  if (!what.service.empty()) return set_for_service(options, what.service, what.name, what.value);
-  const auto* known = find_option(what.name);
-  TROUPE_INVARIANT(known != nullptr);
-  auto* const home = known->home(options);
-  // Rules of several places add up: what one of them closes another one would open by being silent about it.
-  const bool is_rule = known->name == "allow" || known->name == "roles" || known->name == "impersonate" ||
-                       known->name == "served_by";
-  const auto before = is_rule ? known->what->format_value(home) : std::string();
-  return known->what->set(home, before.empty() ? what.value : before + "," + what.value, what.shown);
+result<void> apply_assignment(const option_assignment& assignment, node_options& options) {
+  if (!assignment.service.empty())
+    return set_service_option(options, assignment.service, assignment.name, assignment.value);
+  const auto* registered = find_option(assignment.name);
+  TROUPE_INVARIANT(registered != nullptr);
+  auto* const owner = registered->owner_in(options);
+  // Authorization rules from different sources accumulate. If a later source replaced them, it would silently
+  // remove the restrictions that it does not repeat.
+  const bool is_rule = registered->name == "allow" || registered->name == "roles" ||
+                       registered->name == "impersonate" || registered->name == "served_by";
+  const auto existing_rules = is_rule ? registered->spec->format_value(owner) : std::string();
+  return registered->spec->set(
+      owner, existing_rules.empty() ? assignment.value : existing_rules + "," + assignment.value,
+      assignment.display_name);
 }
 
-bool is_of_services(const std::string& name) {
+bool is_service_routing_option(const std::string& name) {
   const auto names = service_option_names();
   return name.starts_with("weights.") || std::find(names.begin(), names.end(), name) != names.end();
 }
 
-error no_such_service_option(std::string_view name) {
+error unknown_service_option_error(std::string_view name) {
   auto names = service_option_names();
   names.emplace_back("weights");
   return {code::invalid_argument,
-          "'" + std::string(name) +
-              "' means nothing of a service; there are policy, weights, aperture, and options of balancing, "
-              "retry and hosting" +
+          "unknown per-service option '" + std::string(name) +
+              "'; valid options are 'policy', 'weights', 'aperture', balancing.*, retry.* and hosting.*" +
               did_you_mean(normalize_option_name(name), {names.begin(), names.end()})};
 }
 
-int order_of(const said_option& what) {
-  if (!what.service.empty()) return 2;
-  return what.name.find('.') == std::string::npos ? 0 : 1;
+int application_order(const option_assignment& assignment) {
+  if (!assignment.service.empty()) return 2;
+  return assignment.name.find('.') == std::string::npos ? 0 : 1;
 }
 
 }  // namespace
 
-std::string_view registered_option::table() const {
+std::string_view registered_option::section() const {
   const auto dot = name.rfind('.');
   return dot == std::string::npos ? std::string_view("node") : std::string_view(name).substr(0, dot);
 }
 
 const std::vector<registered_option>& option_registry() {
-  static const auto book = make_book();
-  return book;
+  static const auto registry = build_registry();
+  return registry;
 }
 
-const registered_option* find_option(std::string_view written) {
-  const auto name = normalize_option_name(written);
-  for (const auto& each : option_registry())
-    if (each.name == name) return &each;
+const registered_option* find_option(std::string_view raw_name) {
+  const auto name = normalize_option_name(raw_name);
+  for (const auto& registered : option_registry())
+    if (registered.name == name) return &registered;
   return nullptr;
 }
 
-result<void> apply(std::vector<said_option> said, node_options& options) {
-  std::stable_sort(said.begin(), said.end(),
-                   [](const auto& one, const auto& other) { return order_of(one) < order_of(other); });
-  for (const auto& each : said)
-    if (const auto done = apply_one(each, options); !done)
-      return error{done.error().code, each.place + done.error().message};
+result<void> apply_assignments(std::vector<option_assignment> assignments, node_options& options) {
+  std::stable_sort(assignments.begin(), assignments.end(), [](const auto& left, const auto& right) {
+    return application_order(left) < application_order(right);
+  });
+  for (const auto& assignment : assignments)
+    if (const auto status = apply_assignment(assignment, options); !status)
+      return error{status.error().code, assignment.location + status.error().message};
   return {};
 }
 
-result<void> set_for_service(node_options& options, const std::string& service, std::string_view name,
-                             std::string_view value) {
-  if (const auto* known = service_config::list().find(normalize_option_name(name))) {
-    service_config trial;
-    if (auto done = known->set(&trial, value, normalize_option_name(name)); !done) return done;
+result<void> set_service_option(node_options& options, const std::string& service, std::string_view name,
+                                std::string_view value) {
+  if (const auto* spec = service_config::list().find(normalize_option_name(name))) {
+    service_config scratch;
+    if (auto status = spec->set(&scratch, value, normalize_option_name(name)); !status) return status;
     options.hosting[service].push_back({normalize_option_name(name), std::string(value)});
     return {};
   }
-  if (!is_of_services(normalize_option_name(name))) return no_such_service_option(name);
+  if (!is_service_routing_option(normalize_option_name(name))) return unknown_service_option_error(name);
   return options.routing.services[service].set(name, value);
 }
 
 std::vector<std::string> service_option_names() {
   auto names = router::settable_option_names();
-  for (const auto& each : service_config::list().options)
-    names.push_back(service_config::list().full_name(each));
+  for (const auto& spec : service_config::list().options)
+    names.push_back(service_config::list().full_name(spec));
   return names;
 }
 
-std::string spelled(std::string_view name, spelling how) {
+std::string format_option_name(std::string_view name, spelling style) {
   std::string text(name);
-  if (how == spelling::in_file) return text;
+  if (style == spelling::file) return text;
   std::replace(text.begin(), text.end(), '_', '-');
   return "--" + text;
 }
 
-std::string no_such_option(std::string_view written, spelling how, const program_options* own) {
-  const auto name = normalize_option_name(written);
-  const auto text = "there is no option '" + spelled(written, how) + "'";
+std::string unknown_option_message(std::string_view raw_name, spelling style,
+                                   const program_options* program_opts) {
+  const auto name = normalize_option_name(raw_name);
+  const auto message = "unknown option '" + format_option_name(raw_name, style) + "'";
   std::vector<std::string_view> names = {"config", "service", "help"};
-  if (how == spelling::in_file) names.clear();
-  if (own != nullptr)
-    for (const auto& each : own->entries()) names.push_back(each.spec.name);
-  for (const auto& each : option_registry()) names.push_back(each.name);
-  if (const auto meant = nearest_dotted_name(name, names); !meant.empty())
-    return text + "; did you mean '" + spelled(meant, how) + "'?";
-  for (const auto& each : service_option_names())
-    if (each == name)
-      return text +
-             " of a node: it is said of one service, as [service.\"NAME\"] in a file, or by --service NAME:" +
-             each + "=...";
+  if (style == spelling::file) names.clear();
+  if (program_opts != nullptr)
+    for (const auto& entry : program_opts->entries()) names.push_back(entry.spec.name);
+  for (const auto& registered : option_registry()) names.push_back(registered.name);
+  if (const auto suggestion = nearest_dotted_name(name, names); !suggestion.empty())
+    return message + "; did you mean '" + format_option_name(suggestion, style) + "'?";
+  for (const auto& service_option : service_option_names())
+    if (service_option == name)
+      return message +
+             " for a node; it is a per-service option, so set it under [service.\"NAME\"] in a file, or with "
+             "--service NAME:" +
+             service_option + "=...";
   const auto dot = name.rfind('.');
-  const auto table = dot == std::string::npos ? std::string("node") : name.substr(0, dot);
-  std::string there;
-  for (const auto& each : option_registry())
-    if (each.table() == table) there.append(there.empty() ? "" : ", ").append(each.what->name);
-  return there.empty() || how == spelling::on_line ? text : text + "; there are " + there;
+  const auto section_name = dot == std::string::npos ? std::string("node") : name.substr(0, dot);
+  std::string valid_names;
+  for (const auto& registered : option_registry())
+    if (registered.section() == section_name)
+      valid_names.append(valid_names.empty() ? "" : ", ").append(registered.spec->name);
+  return valid_names.empty() || style == spelling::command_line
+             ? message
+             : message + "; valid options are " + valid_names;
 }
 
 }  // namespace troupe

@@ -1,8 +1,8 @@
-// Every option of a node by its full name, wherever it lives: what files, command lines, help texts and the
-// page of options are made of.
+// The option registry indexes all options of a node by their full names. Configuration files, the command
+// line, the help text and the reference page are all driven by it.
 //
-// The node's own options have no dot: "listen". Those of a section have its name before them:
-// "retry.throttle".
+// Top-level options have no dot in their name ("listen"). The other options are prefixed with their section
+// ("retry.throttle").
 #pragma once
 
 #include <span>
@@ -18,47 +18,53 @@ namespace troupe {
 
 struct registered_option {
   std::string name;
-  const option* what;
-  void* (*home)(node_options& of);  // the struct that has it
-  const char* environment = "";     // the variable that it may come from
+  const option* spec;
+  void* (*owner_in)(node_options& options);  // returns the struct within `options` that holds this option
+  const char* environment_variable = "";     // sets the option too; empty if no variable does
 
-  /// The section's name, or "node".
-  std::string_view table() const;
+  /// Returns the name of the option's section, or "node" for a top-level option.
+  std::string_view section() const;
 };
 
-/// The node's own first, then section by section.
+/// Returns all options: the top-level ones first, then the others grouped by section.
 const std::vector<registered_option>& option_registry();
-/// With '-' as '_'; null: there is none.
-const registered_option* find_option(std::string_view written);
+/// Returns the option with this name, or null if there is none. Hyphens match underscores.
+const registered_option* find_option(std::string_view raw_name);
 
-/// What a file or a command line says.
-struct said_option {
-  std::string name;  // with '_'
+/// A value that a configuration file or the command line assigns to an option.
+struct option_assignment {
+  std::string name;  // the option's name, with hyphens replaced by underscores
   std::string value;
-  std::string place;    // what an error begins with: "node.toml, line 3, column 10: "
-  std::string shown;    // the name as it is written there
-  std::string service;  // that it is said of; empty: of the node
+  std::string location;      // the prefix for errors, such as "node.toml, line 3, column 10: "
+  std::string display_name;  // the name to use in errors
+  std::string service;       // empty unless this is a per-service option
 };
 
-/// Changes `options` by all that is said, later ones last; but the node's own before any of a section, so
-/// that membership's timing is that of the profile and the address that are said, and services last. Names
-/// must be known. Errors: invalid_argument, as option::set and as `set_for_service` have them, behind the
-/// place.
-result<void> apply(std::vector<said_option> said, node_options& options);
+/// Applies `assignments` to `options`. A later assignment overrides an earlier one, except that authorization
+/// rules accumulate. Top-level options are applied first, because the membership defaults depend on the
+/// profile and the listen address. Section options follow, and per-service options come last.
+///
+/// Fails with `invalid_argument` if a value or the name of a per-service option is invalid. The error message
+/// starts with the assignment's location.
+/// REQUIRES: the name of every assignment without a service is in the registry.
+result<void> apply_assignments(std::vector<option_assignment> assignments, node_options& options);
 
-/// One option of one service: those of router::service_options, and "hosting.weight". Whether they fit
-/// together is for node_options::validate. Errors: invalid_argument.
-result<void> set_for_service(node_options& options, const std::string& service, std::string_view name,
-                             std::string_view value);
-/// All names that it takes.
+/// Sets one per-service option: a `router::service_options` key, or a hosting option such as
+/// "hosting.weight". Fails with `invalid_argument` if the name or the value is invalid. Combinations of
+/// options are checked later, by `node_options::validate`.
+result<void> set_service_option(node_options& options, const std::string& service, std::string_view name,
+                                std::string_view value);
+/// Returns the names that `set_service_option` accepts.
 std::vector<std::string> service_option_names();
 
-/// How names are written: "pool_threads" in a file, "--pool-threads" on a command line.
-enum class spelling : bool { in_file, on_line };
-std::string spelled(std::string_view name, spelling how);
+/// How an option's name is written: "pool_threads" in a file, or "--pool-threads" on the command line.
+enum class spelling : bool { file, command_line };
+std::string format_option_name(std::string_view name, spelling style);
 
-/// "there is no option 'naem'; did you mean 'name'?", of the program's own or a node's; where none is near,
-/// which there are in its table. `own` may be null.
-std::string no_such_option(std::string_view written, spelling how, const program_options* own = nullptr);
+/// Returns the error message for an unknown option, such as "unknown option 'naem'; did you mean 'name'?".
+/// Suggestions come from the node's options and from `program_opts`, which may be null. If no name is similar
+/// and the option came from a file, the message lists the valid options of its section.
+std::string unknown_option_message(std::string_view raw_name, spelling style,
+                                   const program_options* program_opts = nullptr);
 
 }  // namespace troupe

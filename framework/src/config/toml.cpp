@@ -11,10 +11,11 @@ namespace troupe {
 
 namespace {
 
-constexpr const char* service_shape =
-    "write [service.\"shop.Cart\"] with policy = \"NAME\" and weights = { load = 0.5 }";
+constexpr const char* service_table_error =
+    "each service needs its own table, such as [service.\"shop.Cart\"] with policy = \"NAME\" and weights = "
+    "{ load = 0.5 }";
 
-std::optional<std::string> scalar_text(const toml::node& value) {
+std::optional<std::string> scalar_to_string(const toml::node& value) {
   if (const auto* text = value.as_string()) return text->get();
   if (const auto* number = value.as_integer()) return std::to_string(number->get());
   if (const auto* flag = value.as_boolean()) return std::string(flag->get() ? "true" : "false");
@@ -25,53 +26,57 @@ std::optional<std::string> scalar_text(const toml::node& value) {
                      std::to_chars(digits.data(), digits.data() + digits.size(), number->get()).ptr);
 }
 
-std::optional<std::string> list_text(const toml::node& value, const std::string& name) {
+std::optional<std::string> list_to_string(const toml::node& value, const std::string& name) {
   const auto* list = value.as_array();
   if (list == nullptr) return std::nullopt;
-  std::string all;
+  std::string joined;
   for (const auto& entry : *list) {
     const auto* text = entry.as_string();
     if (text == nullptr) return std::nullopt;
-    all.append(all.empty() ? "" : ",").append(name == "allow" ? with_place(*text) : text->get());
+    joined.append(joined.empty() ? "" : ",")
+        .append(name == "allow" ? annotate_with_location(*text) : text->get());
   }
-  return all;
+  return joined;
 }
 
-/// The value as option::set takes it.
-std::optional<toml_problem> read_value(const toml::node& value, const std::string& name, option_kind kind,
-                                       std::string& into) {
-  const auto text = kind == option_kind::string_list ? list_text(value, name) : scalar_text(value);
+/// Converts `value` to the string form that `option::set` parses, and stores it in `out`.
+std::optional<toml_error> read_value(const toml::node& value, const std::string& name, option_kind kind,
+                                     std::string& out) {
+  const auto text = kind == option_kind::string_list ? list_to_string(value, name) : scalar_to_string(value);
   if (kind == option_kind::string_list && !text)
-    return toml_problem{value.source(), name + " is a list of texts: " + name + " = [\"...\", \"...\"]"};
+    return toml_error{value.source(),
+                      name + " must be a list of strings, as in " + name + " = [\"...\", \"...\"]"};
   if (!text || (kind == option_kind::string && value.is_floating_point()))
-    return toml_problem{value.source(), "a text, a whole number, true or false is wanted here"};
-  into = *text;
+    return toml_error{value.source(), "expected a string, an integer, true or false"};
+  out = *text;
   return std::nullopt;
 }
 
-/// Calls `visit` with each value under `table` and its name behind `prefix`, until it finds a problem.
+/// Calls `visit` with the dotted name and the value of every leaf under `table`. `prefix` is prepended to the
+/// names. Stops at the first error.
 template <class Visit>
-std::optional<toml_problem> visit_values(const toml::table& table, const std::string& prefix, Visit& visit) {
+std::optional<toml_error> visit_values(const toml::table& table, const std::string& prefix, Visit& visit) {
   for (const auto& [key, value] : table) {
     const auto name = prefix + std::string(key.str());
-    const auto* deeper = value.as_table();
-    if (auto problem = deeper != nullptr ? visit_values(*deeper, name + ".", visit) : visit(name, value))
+    const auto* subtable = value.as_table();
+    if (auto problem = subtable != nullptr ? visit_values(*subtable, name + ".", visit) : visit(name, value))
       return problem;
   }
   return std::nullopt;
 }
 
-std::optional<toml_problem> read_service(const toml::table& table, const std::string& service,
-                                         std::vector<toml_setting>& into) {
+std::optional<toml_error> read_service(const toml::table& table, const std::string& service,
+                                       std::vector<toml_setting>& settings) {
   const auto* weights = table.get("weights");
   if (weights != nullptr && !weights->is_table())
-    return toml_problem{weights->source(), "weights are a table of numbers: weights = { load = 0.5 }"};
-  const auto visit = [&](const std::string& name, const toml::node& value) -> std::optional<toml_problem> {
-    // A weight is wrong or right beside the others.
-    const auto where = name.starts_with("weights.") ? weights->source() : value.source();
-    toml_setting one{service, name, {}, where};
-    if (auto problem = read_value(value, name, option_kind::integer, one.value)) return problem;
-    into.push_back(std::move(one));
+    return toml_error{weights->source(),
+                      "'weights' must be a table of numbers, as in weights = { load = 0.5 }"};
+  const auto visit = [&](const std::string& name, const toml::node& value) -> std::optional<toml_error> {
+    // The load-balancing weights are validated together, so an error points to the whole table.
+    const auto location = name.starts_with("weights.") ? weights->source() : value.source();
+    toml_setting setting{service, name, {}, location};
+    if (auto problem = read_value(value, name, option_kind::integer, setting.value)) return problem;
+    settings.push_back(std::move(setting));
     return std::nullopt;
   };
   return visit_values(table, "", visit);
@@ -79,75 +84,77 @@ std::optional<toml_problem> read_service(const toml::table& table, const std::st
 
 }  // namespace
 
-std::string describe_syntax_error(const toml::parse_error& problem) {
-  // toml++ writes "Error while parsing SCOPE: DETAIL". Only the detail can quote the input.
-  const auto description = problem.description();
+std::string describe_syntax_error(const toml::parse_error& parse_error) {
+  // toml++ writes "Error while parsing SCOPE: DETAIL". DETAIL is dropped, because it can quote secrets from
+  // the file.
+  const auto description = parse_error.description();
   if (description.find("cannot redefine") != std::string_view::npos)
     return "this key or table is already defined";
   return std::string(description.substr(0, description.find(':'))) +
          ": this is not valid TOML; check that strings are quoted and brackets are closed";
 }
 
-std::string with_place(const toml::value<std::string>& rule) {
-  const auto& where = rule.source();
-  // A comma would end the rule where options are read.
-  if (!where.path || where.path->find(',') != std::string::npos || rule->find(" # ") != std::string::npos)
+std::string annotate_with_location(const toml::value<std::string>& rule) {
+  const auto& source = rule.source();
+  // Omit the location if the path contains a comma, because the list of rules is later split at commas.
+  if (!source.path || source.path->find(',') != std::string::npos || rule->find(" # ") != std::string::npos)
     return rule.get();
-  return rule.get() + " # " + *where.path + ":" + std::to_string(where.begin.line);
+  return rule.get() + " # " + *source.path + ":" + std::to_string(source.begin.line);
 }
 
 std::vector<std::string> option_table_names() {
   std::vector<std::string> names;
-  for (const auto& each : option_registry()) {
-    std::string name(each.table().substr(0, each.table().find('.')));
+  for (const auto& registered : option_registry()) {
+    std::string name(registered.section().substr(0, registered.section().find('.')));
     if (std::find(names.begin(), names.end(), name) == names.end()) names.push_back(std::move(name));
   }
   return names;
 }
 
-std::optional<toml_problem> read_option_tables(const toml::table& root,
-                                               const std::vector<std::string>& tables,
-                                               std::vector<toml_setting>& into) {
-  const auto visit = [&](const std::string& name, const toml::node& value) -> std::optional<toml_problem> {
-    const auto* known = find_option(name);
-    if (known == nullptr) return toml_problem{value.source(), no_such_option(name, spelling::in_file)};
-    toml_setting one{{}, known->name, {}, value.source()};
-    if (auto problem = read_value(value, known->name, known->what->kind, one.value)) return problem;
-    into.push_back(std::move(one));
+std::optional<toml_error> read_option_tables(const toml::table& root, const std::vector<std::string>& tables,
+                                             std::vector<toml_setting>& settings) {
+  const auto visit = [&](const std::string& name, const toml::node& value) -> std::optional<toml_error> {
+    const auto* registered = find_option(name);
+    if (registered == nullptr)
+      return toml_error{value.source(), unknown_option_message(name, spelling::file)};
+    toml_setting setting{{}, registered->name, {}, value.source()};
+    if (auto problem = read_value(value, registered->name, registered->spec->kind, setting.value))
+      return problem;
+    settings.push_back(std::move(setting));
     return std::nullopt;
   };
   for (const auto& table : tables) {
     const auto* found = root.get(table);
     if (found == nullptr) continue;
     if (!found->is_table())
-      return toml_problem{found->source(), table + " is a table: write [" + table + "]"};
+      return toml_error{found->source(), "'" + table + "' must be a table; write [" + table + "]"};
     const auto prefix = table == "node" || table == "options" ? std::string() : table + ".";
     if (auto problem = visit_values(*found->as_table(), prefix, visit)) return problem;
   }
   return std::nullopt;
 }
 
-std::optional<toml_problem> read_service_tables(const toml::node& tables, std::vector<toml_setting>& into) {
-  const auto* all = tables.as_table();
-  if (all == nullptr) return toml_problem{tables.source(), service_shape};
-  for (const auto& [name, value] : *all) {
+std::optional<toml_error> read_service_tables(const toml::node& tables, std::vector<toml_setting>& settings) {
+  const auto* services = tables.as_table();
+  if (services == nullptr) return toml_error{tables.source(), service_table_error};
+  for (const auto& [name, value] : *services) {
     const auto* table = value.as_table();
-    if (table == nullptr || name.str().empty()) return toml_problem{value.source(), service_shape};
-    if (auto problem = read_service(*table, std::string(name.str()), into)) return problem;
+    if (table == nullptr || name.str().empty()) return toml_error{value.source(), service_table_error};
+    if (auto problem = read_service(*table, std::string(name.str()), settings)) return problem;
   }
   return std::nullopt;
 }
 
-std::optional<toml_problem> read_program_table(const toml::node& table, const program_options& own,
-                                               std::vector<toml_setting>& into) {
-  if (!table.is_table()) return toml_problem{table.source(), "program is a table: write [program]"};
+std::optional<toml_error> read_program_table(const toml::node& table, const program_options& program_opts,
+                                             std::vector<toml_setting>& settings) {
+  if (!table.is_table()) return toml_error{table.source(), "'program' must be a table; write [program]"};
   for (const auto& [key, value] : *table.as_table()) {
-    const auto* known = own.find(key.str());
-    if (known == nullptr)
-      return toml_problem{value.source(), no_such_option(key.str(), spelling::in_file, &own)};
-    toml_setting one{{}, std::string(known->spec.name), {}, value.source()};
-    if (auto problem = read_value(value, one.name, known->spec.kind, one.value)) return problem;
-    into.push_back(std::move(one));
+    const auto* entry = program_opts.find(key.str());
+    if (entry == nullptr)
+      return toml_error{value.source(), unknown_option_message(key.str(), spelling::file, &program_opts)};
+    toml_setting setting{{}, std::string(entry->spec.name), {}, value.source()};
+    if (auto problem = read_value(value, setting.name, entry->spec.kind, setting.value)) return problem;
+    settings.push_back(std::move(setting));
   }
   return std::nullopt;
 }

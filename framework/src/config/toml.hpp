@@ -1,12 +1,12 @@
-// What TOML files say of options, a node's and a cluster's alike:
+// Reads option tables from TOML. A node's configuration file and the cluster file share this format:
 //
-//   [node]                               # the node's own
+//   [node]                               # top-level options
 //   listen = "127.0.0.1:7000"
-//   [balancing]                          # a section's; [balancing.outlier_detection], or
-//   outlier_detection.base_ejection_time here outlier_detection.base_ejection_time = "2s"
-//   [service."shop.Cart"]                # of one service
+//   [balancing]                          # a section; a subsection is a dotted key or its own table
+//   outlier_detection.base_ejection_time = "2s"
+//   [service."shop.Cart"]                # per-service options
 //   policy = "consistent_hash"
-//   weights = { cost = 1, load = .5 }    # of the score's terms
+//   weights = { cost = 1, load = .5 }    # weights of the load-balancing score
 //   hosting.max_in_flight = 64
 #pragma once
 
@@ -20,35 +20,36 @@
 
 namespace troupe {
 
-/// Where a file makes no sense, and why.
-struct toml_problem {
-  toml::source_region where;
-  std::string what;
+/// An error in a TOML file, with its location.
+struct toml_error {
+  toml::source_region location;
+  std::string message;
 };
 
-/// One value: an option's name in full, with the value as a text.
+/// An option's full name and its value, converted to a string.
 struct toml_setting {
-  std::string service;  // empty: not of one
+  std::string service;  // empty unless this is a per-service option
   std::string name;
   std::string value;
-  toml::source_region where;
+  toml::source_region location;
 };
 
 /// Describes a TOML syntax error without quoting the file, which may contain secrets.
-std::string describe_syntax_error(const toml::parse_error& problem);
+std::string describe_syntax_error(const toml::parse_error& parse_error);
 
-/// A rule of the option allow with a remark that says where it stands: "... # cluster.toml:4".
-std::string with_place(const toml::value<std::string>& rule);
-/// The tables of options that a file may have besides [service] and [program]: "node", "balancing", ...
+/// Returns an `allow` rule with its source location appended as a comment, as in "... # cluster.toml:4".
+std::string annotate_with_location(const toml::value<std::string>& rule);
+/// Returns the names of the tables that hold node options ("node", "balancing", ...). The result does not
+/// include "service" and "program".
 std::vector<std::string> option_table_names();
-/// Appends what the tables of these names in `root` say. Names are checked, values are not.
-std::optional<toml_problem> read_option_tables(const toml::table& root,
-                                               const std::vector<std::string>& tables,
-                                               std::vector<toml_setting>& into);
-/// Appends what `tables`, the value of the key `service`, says; neither names nor values are checked.
-std::optional<toml_problem> read_service_tables(const toml::node& tables, std::vector<toml_setting>& into);
-/// Appends what a table [program] says. Names are checked.
-std::optional<toml_problem> read_program_table(const toml::node& table, const program_options& own,
-                                               std::vector<toml_setting>& into);
+/// Appends the options in the named `tables` of `root` to `settings`. Checks the names but not the values.
+std::optional<toml_error> read_option_tables(const toml::table& root, const std::vector<std::string>& tables,
+                                             std::vector<toml_setting>& settings);
+/// Appends the per-service options to `settings`. `tables` is the value of the top-level key "service".
+/// Checks neither names nor values.
+std::optional<toml_error> read_service_tables(const toml::node& tables, std::vector<toml_setting>& settings);
+/// Appends the options in the table [program] to `settings`. Checks the names but not the values.
+std::optional<toml_error> read_program_table(const toml::node& table, const program_options& program_opts,
+                                             std::vector<toml_setting>& settings);
 
 }  // namespace troupe

@@ -1,7 +1,9 @@
-// Accepts connections at all of the gateway's ports, and applies the connection limit to them.
+// The gateway's listener. It accepts connections on all of the gateway's ports and enforces the connection
+// limit across them (see connection_table.hpp).
 //
-// An error on a connection ends only that connection. If the process runs out of file descriptors, the
-// acceptor logs that, closes silent connections, and tries again after a pause.
+// An error on a connection closes only that connection. If accepting fails, for example because the process
+// is out of file descriptors, the acceptor logs the error, closes the connections that never sent a request,
+// and retries after a delay.
 #pragma once
 
 #include <map>
@@ -22,33 +24,36 @@
 
 namespace troupe::gateway {
 
-/// For the gateway's thread only.
+/// Accepts connections on all of the gateway's ports, and enforces the connection limit across them. Must be
+/// used only on the gateway's thread.
 class acceptor final : private kj::TaskSet::ErrorHandler {
  public:
   /// The arguments must outlive the acceptor.
   acceptor(kj::AsyncIoContext& io, const options& config, const node_interface& node);
 
-  /// `socket` is listening and non-blocking. Call this before `run`.
-  void add_port(route_set kind, net::owned_fd socket, kj::Own<protocol> handler);
-  /// Accepts connections until the promise is dropped.
+  /// Adds a port whose connections are served by `handler`. Call this before `run`. REQUIRES: `socket` is
+  /// listening and non-blocking.
+  void add_port(route_set routes, net::owned_fd socket, kj::Own<protocol> handler);
+  /// Accepts connections on all ports until the returned promise is destroyed.
   kj::Promise<void> run();
-  /// Closes the ports, and resolves when the requests in flight have been answered. Drop the promise of `run`
-  /// first.
+  /// Stops listening on all ports, and resolves when the requests in flight have completed. Destroy the
+  /// promise returned by `run` before calling this.
   kj::Promise<void> close();
 
  private:
   struct port {
-    route_set kind;
+    route_set routes;
     net::owned_fd socket;
     kj::Own<kj::UnixEventPort::FdObserver> observer;
     kj::Own<protocol> handler;
   };
 
   kj::Promise<void> accept_forever(port& listener);
-  /// Accepts pending connections, and resolves when it is time to look for more.
+  /// Accepts a batch of pending connections. The returned promise resolves when it is time to accept the next
+  /// batch.
   kj::Promise<void> accept_batch(port& listener);
   void admit(port& listener, net::owned_fd socket, const endpoint& peer);
-  kj::Own<kj::AsyncIoStream> wrap(net::owned_fd socket);
+  kj::Own<kj::AsyncIoStream> wrap_socket(net::owned_fd socket);
   void evict(connection_id id);
   void taskFailed(kj::Exception&& failure) override;
 

@@ -13,16 +13,19 @@ namespace troupe::gateway {
 
 namespace {
 
-constexpr const char* tokens_file = "the tokens file";
+constexpr const char* tokens_file_label = "the tokens file";
 constexpr auto recheck_interval = 1 * kj::SECONDS;
 constexpr auto unknown_token_log_interval = 10 * kj::SECONDS;
 
-/// Empty if `authorization` has another scheme. Schemes are case-insensitive (RFC 9110, 11.1).
+/// Returns the token in an Authorization header, or an empty string if the scheme is not Bearer. Schemes are
+/// case-insensitive (RFC 9110, section 11.1).
 std::string_view bearer_token(std::string_view authorization) {
   constexpr std::string_view scheme = "bearer ";
-  const auto same_letter = [](char lower, unsigned char any) { return lower == std::tolower(any); };
+  const auto is_same_letter = [](char expected, unsigned char actual) {
+    return expected == std::tolower(actual);
+  };
   if (authorization.size() < scheme.size() ||
-      !std::equal(scheme.begin(), scheme.end(), authorization.begin(), same_letter))
+      !std::equal(scheme.begin(), scheme.end(), authorization.begin(), is_same_letter))
     return {};
   return authorization.substr(scheme.size());
 }
@@ -33,22 +36,22 @@ authenticator::authenticator(const options& config, const node_interface& node, 
     : config_(config), node_(node), timer_(timer), next_reload_at_(timer.now()), next_log_at_(timer.now()) {
   if (config.tokens.empty()) return;
   loaded_version_ = security::file_version(config.tokens);
-  const auto text = security::read_trusted_file(tokens_file, config.tokens);
+  const auto text = security::read_trusted_file(tokens_file_label, config.tokens);
   if (!text) throw std::runtime_error(text.error().message);
   tokens_ = tokens::parse(*text, config.tokens);
-  if (!tokens_.problems().empty()) throw std::runtime_error(tokens_.problems().front());
-  if (const auto is_private = security::read_private_file(tokens_file, config.tokens); !is_private)
+  if (!tokens_.errors().empty()) throw std::runtime_error(tokens_.errors().front());
+  if (const auto is_private = security::read_private_file(tokens_file_label, config.tokens); !is_private)
     node_.warn(is_private.error().message);
 }
 
-// The tokens are always those that the file lists now. Keeping the previous ones after an error would keep a
-// revoked token alive.
+// Reloads the tokens file if it has changed. If the file cannot be read, all tokens are rejected (fail
+// closed), because keeping the previous tokens could keep a revoked one valid.
 void authenticator::reload_tokens() {
   if (timer_.now() < next_reload_at_) return;
   next_reload_at_ = timer_.now() + recheck_interval;
   const auto version = security::file_version(config_.tokens);
   if (version == loaded_version_) return;
-  const auto text = security::read_trusted_file(tokens_file, config_.tokens);
+  const auto text = security::read_trusted_file(tokens_file_label, config_.tokens);
   if (!text) {
     if (loaded_version_) node_.warn(text.error().message + "; all tokens are rejected until this is fixed");
     tokens_ = {};
@@ -57,22 +60,24 @@ void authenticator::reload_tokens() {
   }
   loaded_version_ = version;
   tokens_ = tokens::parse(*text, config_.tokens);
-  for (const auto& problem : tokens_.problems()) node_.warn(problem + "; the token on this line is rejected");
+  for (const auto& problem : tokens_.errors()) node_.warn(problem + "; the token on this line is rejected");
 }
 
 result<std::string> authenticator::authenticate(const credentials& presented) {
   if (!config_.tokens.empty() && !presented.authorization.empty())
     return authenticate_token(presented.authorization);
-  if (!presented.certified.empty()) {
-    if (is_external_principal(presented.certified)) return presented.certified;
+  if (!presented.certificate_principal.empty()) {
+    if (is_external_principal(presented.certificate_principal)) return presented.certificate_principal;
     return error{code::unauthenticated,
-                 "the gateway accepts only client and operator certificates, not that of " +
-                     presented.certified + "; see troupe certs issue --kind"};
+                 "the gateway accepts only client and operator certificates, but this one identifies " +
+                     presented.certificate_principal +
+                     "; issue one with 'troupe certs issue NAME --kind client'"};
   }
   if (config_.allow_anonymous || (config_.tokens.empty() && config_.client_ca.empty()))
     return std::string(principal_kind::anonymous);
   if (config_.tokens.empty())
-    return error{code::unauthenticated, "this gateway requires a client certificate, over HTTPS"};
+    return error{code::unauthenticated,
+                 "this gateway requires a client certificate; connect over HTTPS and present one"};
   return error{code::unauthenticated,
                "this gateway requires a token; send the header Authorization: Bearer TOKEN, or call "
                "Gateway.authenticate over Cap'n Proto RPC"};
@@ -86,7 +91,7 @@ result<std::string> authenticator::authenticate_token(std::string_view authoriza
   if (auto principal = tokens_.principal_of(token)) return *std::move(principal);
   if (timer_.now() >= next_log_at_) {
     next_log_at_ = timer_.now() + unknown_token_log_interval;
-    node_.warn("the gateway rejected an unknown bearer token (logged at most once in 10 s)");
+    node_.warn("the gateway rejected an unknown bearer token (logged at most once every 10 s)");
   }
   return error{code::unauthenticated,
                "unknown bearer token; tokens are listed in the file given by gateway.tokens"};

@@ -1,7 +1,8 @@
-// Authentication at the gateway: maps a bearer token or a client certificate to a principal.
+// Authentication at the gateway. Maps a bearer token or a client certificate to a principal, which is the
+// caller's identity, such as "client:web".
 //
-// The gateway does not authorize. It forwards the principal with each call, and the node that executes the
-// call applies its rules (security/authorization/authorizer.hpp). Use only on the gateway's thread.
+// The gateway does not authorize calls. It forwards the principal with each call, and the node that executes
+// the call applies its own authorization rules. See framework/docs/guides/security.md.
 #pragma once
 
 #include <optional>
@@ -20,22 +21,26 @@ namespace troupe::gateway {
 
 struct credentials {
   std::string authorization;  // the Authorization header; empty if there is none
-  std::string certified;      // the principal in a verified client certificate; empty if there is none
+  /// The principal in a verified client certificate; empty if there is none.
+  std::string certificate_principal;
 };
 
+/// Maps a client's bearer token or certificate to its identity. Must be used only on the gateway's thread.
 class authenticator {
  public:
-  /// All arguments outlive it. Throws std::runtime_error if the tokens file is unreadable or has an invalid
-  /// line.
+  /// The arguments must outlive the authenticator. Throws `std::runtime_error` if the tokens file is
+  /// unreadable or has an invalid line.
   authenticator(const options& config, const node_interface& node, kj::Timer& timer);
 
-  /// "client:NAME", "operator:NAME" or "anonymous". A token takes precedence over a certificate. If no tokens
-  /// are configured, the Authorization header is ignored, because a proxy may have passed it on. Errors:
-  /// unauthenticated.
+  /// Returns the principal: "client:NAME", "operator:NAME" or "anonymous". A token takes precedence over a
+  /// certificate. If no tokens are configured, the Authorization header is ignored, because a proxy may have
+  /// forwarded one that was not meant for the gateway.
+  /// Errors: `unauthenticated`.
   result<std::string> authenticate(const credentials& presented);
 
-  /// Never resolves. Fails with DISCONNECTED within two seconds after `presented` stops authenticating
-  /// `principal`, so that revoking or reassigning a token also ends the streams that it opened.
+  /// Watches for the revocation of a request's token. The returned promise never succeeds. It fails with
+  /// DISCONNECTED within two seconds after the token in `presented` is removed from the tokens file or
+  /// assigned to someone other than `principal`. This ends the streams that were opened with the token.
   kj::Promise<void> fail_when_revoked(credentials presented, std::string principal);
 
  private:
@@ -46,9 +51,10 @@ class authenticator {
   const node_interface& node_;
   kj::Timer& timer_;
   tokens tokens_;
-  std::optional<std::string> loaded_version_;  // of the tokens file; nothing while it is unreadable
+  /// The version of the tokens file that was last loaded. Empty if the file is unreadable.
+  std::optional<std::string> loaded_version_;
   kj::TimePoint next_reload_at_;
-  kj::TimePoint next_log_at_;  // of an unknown token
+  kj::TimePoint next_log_at_;  // rate-limits the warning about unknown tokens
 };
 
 }  // namespace troupe::gateway

@@ -1,7 +1,8 @@
 // A unary call whose parameters and response are charged to the client's memory budget.
 //
-// The size of a response is unknown until it starts to arrive. If it does not fit, it is dropped. A read-only
-// call with small parameters then waits for enough memory and runs again. Any other call fails.
+// The size of a response is unknown until it starts to arrive. If the response does not fit in the budget, it
+// is dropped. A read-only call with small parameters then waits for enough memory and is retried. Any other
+// call fails.
 #pragma once
 
 #include <cstddef>
@@ -20,34 +21,40 @@
 
 namespace troupe::gateway {
 
-/// For the gateway's thread only. It must outlive its promises. Dropping a promise cancels the call.
+/// A unary call whose parameters and response count against the client's memory budget. Must be used only on
+/// the gateway's thread, and must outlive the promises that it returns. Destroying such a promise cancels the
+/// call.
 class buffered_call {
  public:
   using raw_response = response<capnp::AnyPointer>;
   using outcome = result<raw_response>;
   struct request {
-    /// Builds the call. It is destroyed as soon as it is no longer needed, so it should own the parameters.
+    /// Builds the outgoing call, and is invoked again for a retry. The closure should own the call's
+    /// parameters, so that they are freed as soon as no retry is possible.
     std::function<call<capnp::AnyPointer>()> build;
     std::size_t params_bytes;
     rpc::idempotency idempotency;
     duration timeout;  // for the whole call, including waits for memory
   };
 
-  /// `memory` covers the response for as long as the caller keeps it.
+  /// Prepares the call described by `spec`. Its parameters and response are charged to the client's memory
+  /// budget through `memory`. The response stays charged until the caller releases `memory`.
   buffered_call(request spec, std::shared_ptr<reservation> memory, kj::Timer& timer)
       : spec_(std::move(spec)),
         memory_(std::move(memory)),
         timer_(timer),
         deadline_(time_of(timer) + spec_.timeout) {}
 
-  /// Twice the size of the response is reserved, because the caller encodes or copies it.
-  /// Errors: resource_exhausted, stating whether the call was executed.
+  /// Sends the call and resolves to its response. Reserves twice the size of the response in the client's
+  /// memory budget, because the gateway then encodes or copies the response. If the memory is not available,
+  /// fails with `resource_exhausted` and a message that states whether the call was executed.
   kj::Promise<outcome> run();
-  /// Call this after dropping a response because its encoded form of `bytes` did not fit.
-  kj::Promise<outcome> repeat(std::size_t bytes);
+  /// Waits until `bytes` are available and retries the call, or fails if the call cannot be retried. Call
+  /// this after dropping a response whose encoded size, `bytes`, did not fit in the budget.
+  kj::Promise<outcome> retry_with_memory(std::size_t bytes);
 
  private:
-  kj::Promise<outcome> send(duration timeout, std::size_t reserved);
+  kj::Promise<outcome> send(duration timeout, std::size_t reserved_bytes);
 
   request spec_;
   const std::shared_ptr<reservation> memory_;

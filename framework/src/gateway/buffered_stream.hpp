@@ -1,5 +1,6 @@
-// A connection on which short writes leave together, at the end of the event loop's turn: KJ writes an
-// answer's head and its body one after the other, and a system call costs more than all the rest of it.
+// Write coalescing (corking) for a connection. Small writes are buffered and sent together once the event
+// loop has no other work. KJ writes the headers and the body of an HTTP response separately, and the extra
+// system call would dominate the cost of a small response.
 #pragma once
 
 #include <cstddef>
@@ -15,36 +16,37 @@ namespace troupe::gateway {
 
 class buffered_stream : public forwarding_stream {
  public:
-  explicit buffered_stream(kj::Own<kj::AsyncIoStream> under) : forwarding_stream(kj::mv(under)) {}
+  explicit buffered_stream(kj::Own<kj::AsyncIoStream> inner) : forwarding_stream(kj::mv(inner)) {}
 
-  kj::Promise<std::size_t> tryRead(void* into, std::size_t least, std::size_t most) override {
-    return socket().tryRead(into, least, most);
+  kj::Promise<std::size_t> tryRead(void* buffer, std::size_t min_bytes, std::size_t max_bytes) override {
+    return socket().tryRead(buffer, min_bytes, max_bytes);
   }
-  /// Done at once where they are short.
+  /// Small writes are copied into the buffer and complete immediately.
   kj::Promise<void> write(const void* bytes, std::size_t size) override;
   kj::Promise<void> write(kj::ArrayPtr<const kj::ArrayPtr<const kj::byte>> pieces) override;
 
-  /// What is held leaves now.
+  /// Starts writing the buffered bytes to the socket now.
   void flush();
   /// Ignores all later writes. Bytes that were written before are still sent.
   void discard_later_writes() { is_discarding_ = true; }
-  /// When all has left that was written.
-  kj::Promise<void> flushed() {
+  /// Flushes the buffer, and resolves when its contents have been written to the socket.
+  kj::Promise<void> flush_and_wait() {
     flush();
-    return left_.addBranch();
+    return flushed_.addBranch();
   }
 
  private:
-  enum class state { empty, held, leaving };
+  enum class state { empty, buffering, flushing };
 
-  /// Whether they leave at the end of this turn.
-  bool hold(kj::ArrayPtr<const kj::ArrayPtr<const kj::byte>> pieces);
+  /// Appends `pieces` to the buffer and schedules a flush. Returns false, without buffering anything, if they
+  /// do not fit or a flush is in progress.
+  bool try_buffer(kj::ArrayPtr<const kj::ArrayPtr<const kj::byte>> pieces);
 
-  kj::Vector<kj::byte> held_;
+  kj::Vector<kj::byte> buffer_;
   state state_ = state::empty;
   bool is_discarding_ = false;
-  kj::ForkedPromise<void> left_ = kj::Promise<void>(kj::READY_NOW).fork();
-  kj::Promise<void> end_of_turn_ = nullptr;
+  kj::ForkedPromise<void> flushed_ = kj::Promise<void>(kj::READY_NOW).fork();
+  kj::Promise<void> scheduled_flush_ = nullptr;
 };
 
 }  // namespace troupe::gateway

@@ -1,4 +1,4 @@
-// The key by which the gateway shares connections and memory among clients.
+// The key that identifies a client in the gateway's per-client limits on connections, calls and memory.
 #pragma once
 
 #include <algorithm>

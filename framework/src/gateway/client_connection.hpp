@@ -1,4 +1,5 @@
-// What a protocol needs in order to apply the gateway's limits to one connection.
+// The handle through which a gateway protocol (HTTP or Cap'n Proto RPC) applies the gateway's connection and
+// memory limits to one client connection, and related helpers.
 #pragma once
 
 #include <cstddef>
@@ -18,13 +19,14 @@
 
 namespace troupe::gateway {
 
-inline kj::Duration to_kj(duration span) { return to_micros(span) * kj::MICROSECONDS; }
+inline kj::Duration to_kj(duration interval) { return to_micros(interval) * kj::MICROSECONDS; }
 
 inline time_point time_of(const kj::Timer& timer) {
   return time_point(duration((timer.now() - kj::origin<kj::TimePoint>()) / kj::NANOSECONDS));
 }
 
-/// A handle that may outlive the connection. For the gateway's thread only.
+/// A copyable handle to one client connection's entry in the connection table and to the memory budget. It
+/// may outlive the connection, and must be used only on the gateway's thread.
 struct client_connection {
   std::shared_ptr<connection_table> table;
   std::shared_ptr<memory_budget> budget;
@@ -32,7 +34,8 @@ struct client_connection {
   connection_id id;
   client_address address;
 
-  /// The connection counts as busy until the result is destroyed.
+  /// Marks the connection as having a request in flight until the returned guard is destroyed. Idle
+  /// connections are evicted before busy ones.
   auto begin_request() const {
     table->begin_request(id);
     return kj::defer([table = table, &timer = timer, id = id] { table->end_request(id, time_of(timer)); });
@@ -42,10 +45,11 @@ struct client_connection {
   }
 };
 
-/// Waits until `bytes` are reserved in `memory`, which must outlive the promise. False after `timeout`.
+/// Waits until `bytes` are reserved in `memory`, which must outlive the promise. Resolves to true on success,
+/// or to false if `timeout` elapses first.
 inline kj::Promise<bool> wait_for_memory(reservation& memory, std::size_t bytes, kj::Timer& timer,
                                          duration timeout) {
-  return promised<bool>(
+  return from_callback<bool>(
              [&](auto fulfill) { memory.resize_when_available(bytes, [fulfill] { fulfill(true); }); })
       .then([](const std::shared_ptr<bool>&) { return true; })
       .exclusiveJoin(timer.afterDelay(to_kj(timeout)).then([&memory] {
@@ -54,8 +58,9 @@ inline kj::Promise<bool> wait_for_memory(reservation& memory, std::size_t bytes,
       }));
 }
 
-/// The error for data that does not fit into the budget. `consequence` says what became of the call.
-inline error buffers_full(std::size_t bytes, const std::string& consequence) {
+/// Returns the error for data that does not fit in the memory budget. `consequence` describes what happened
+/// to the call.
+inline error buffers_full_error(std::size_t bytes, const std::string& consequence) {
   return {code::resource_exhausted, "the gateway cannot buffer " + std::to_string(bytes) + " more bytes; " +
                                         consequence +
                                         ". Make fewer large calls at once, or raise "

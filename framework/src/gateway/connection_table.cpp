@@ -5,12 +5,12 @@
 
 namespace troupe::gateway {
 
-bool connection_table::connection::is_silent(time_point now) const {
+bool connection_table::connection::is_unused(time_point now) const {
   return !was_used && now - last_used >= std::chrono::seconds(1);
 }
 
-connection_table::admission connection_table::add(const client& from, time_point now) {
-  const auto owner = counts_.try_emplace(from).first;
+connection_table::admission connection_table::add(const client& source, time_point now) {
+  const auto owner = counts_.try_emplace(source).first;
   ++owner->second;
   admission outcome;
   if (connections_.size() >= capacity_) {
@@ -26,16 +26,16 @@ connection_table::admission connection_table::add(const client& from, time_point
   return outcome;
 }
 
-std::optional<connection_id> connection_table::choose_victim(std::size_t own_count, time_point now) const {
+std::optional<connection_id> connection_table::choose_victim(std::size_t source_count, time_point now) const {
   const auto rank = [now](const connection& candidate) {
-    const bool is_silent = candidate.is_silent(now);
-    return std::tuple(is_silent, is_silent ? 0 : candidate.owner->second, candidate.requests == 0,
+    const bool is_unused = candidate.is_unused(now);
+    return std::tuple(is_unused, is_unused ? 0 : candidate.owner->second, candidate.requests_in_flight == 0,
                       now - candidate.last_used);
   };
   const auto& [id, victim] =
       *std::max_element(connections_.begin(), connections_.end(),
                         [&](const auto& a, const auto& b) { return rank(a.second) < rank(b.second); });
-  if (victim.requests > 0 && victim.owner->second <= own_count) return std::nullopt;
+  if (victim.requests_in_flight > 0 && victim.owner->second <= source_count) return std::nullopt;
   return id;
 }
 
@@ -50,21 +50,21 @@ void connection_table::release(client_counts::iterator owner) {
 void connection_table::begin_request(connection_id id) {
   const auto found = connections_.find(id);
   if (found == connections_.end()) return;
-  ++found->second.requests;
+  ++found->second.requests_in_flight;
   found->second.was_used = true;
 }
 
 void connection_table::end_request(connection_id id, time_point now) {
   const auto found = connections_.find(id);
   if (found == connections_.end()) return;
-  --found->second.requests;
+  --found->second.requests_in_flight;
   found->second.last_used = now;
 }
 
-std::vector<connection_id> connection_table::silent(time_point now) const {
+std::vector<connection_id> connection_table::unused_connections(time_point now) const {
   std::vector<connection_id> ids;
   for (const auto& [id, candidate] : connections_)
-    if (candidate.is_silent(now)) ids.push_back(id);
+    if (candidate.is_unused(now)) ids.push_back(id);
   return ids;
 }
 

@@ -1,14 +1,14 @@
-// The gateway's connection limit, shared fairly among clients. Sans-IO.
+// The gateway's connection limit, shared fairly among clients. This class does no I/O.
 //
-// One address may use every slot while no other client needs one, so a reverse proxy is not restricted. If
-// the table is full, a new connection evicts the first of these that exists:
+// One IP address may use all connections while no other client needs one, so a reverse proxy is not
+// restricted. If the table is full, a new connection evicts the first of these that exists:
 //
-//   1. The oldest silent connection: one that has been open for a second without sending a request.
-//   2. The longest idle connection of the client that has the most connections.
-//   3. That client's least recently used busy connection, if it has more connections than the new one's.
+// 1. The oldest unused connection, meaning one that has been open for a second without sending a request.
+// 2. The longest-idle connection of the client that has the most connections.
+// 3. That client's least recently used busy connection, if it has more connections than the new client.
 //
-// Otherwise the new connection is rejected. A client is an address at one port, so traffic at the HTTP port
-// cannot lock the same host's probes out of the metrics port.
+// Otherwise the new connection is rejected. Each gateway port counts an IP address as a separate client, so a
+// host's HTTP traffic cannot lock its own health probes out of the metrics port.
 #pragma once
 
 #include <compare>
@@ -27,7 +27,8 @@ namespace troupe::gateway {
 
 using connection_id = std::uint64_t;
 
-/// Not thread-safe. IDs are never reused, and IDs that are no longer in the table are ignored.
+/// Tracks the gateway's open connections to enforce the connection limit. Not thread-safe. Connection IDs are
+/// never reused, and the methods ignore IDs that have been removed.
 class connection_table {
  public:
   struct client {
@@ -36,36 +37,37 @@ class connection_table {
     friend auto operator<=>(const client&, const client&) = default;
   };
   struct admission {
-    std::optional<connection_id> accepted;  // empty: close the new connection
-    std::optional<connection_id> evicted;   // already removed from the table: close it
+    std::optional<connection_id> accepted;  // if empty, the caller must close the new connection
+    std::optional<connection_id> evicted;   // already removed from the table; the caller must close it
   };
 
-  /// `capacity` is at least 1.
+  /// REQUIRES: `capacity` is at least 1.
   explicit connection_table(std::size_t capacity) : capacity_(capacity) {}
 
   std::size_t capacity() const { return capacity_; }
 
-  /// Takes constant time apart from lookups, or one pass over the table if it is full.
-  admission add(const client& from, time_point now);
+  /// Admits or rejects a new connection. Takes logarithmic time, or linear time if the table is full.
+  admission add(const client& source, time_point now);
   void remove(connection_id id);
-  /// A connection is busy while it has begun more requests than it has ended.
+  /// These two functions record the start and the end of a request. A connection with a request in flight
+  /// counts as busy, and is evicted only after the same client's idle connections.
   void begin_request(connection_id id);
   void end_request(connection_id id, time_point now);
-  /// The connections that rule 1 covers.
-  std::vector<connection_id> silent(time_point now) const;
+  /// Returns the connections that have been open for at least a second without sending a request.
+  std::vector<connection_id> unused_connections(time_point now) const;
 
  private:
   using client_counts = std::map<client, std::size_t>;
   struct connection {
     client_counts::iterator owner;
     time_point last_used;
-    std::size_t requests = 0;  // in flight
+    std::size_t requests_in_flight = 0;
     bool was_used = false;
 
-    bool is_silent(time_point now) const;
+    bool is_unused(time_point now) const;
   };
 
-  std::optional<connection_id> choose_victim(std::size_t own_count, time_point now) const;
+  std::optional<connection_id> choose_victim(std::size_t source_count, time_point now) const;
   void release(client_counts::iterator owner);
 
   const std::size_t capacity_;

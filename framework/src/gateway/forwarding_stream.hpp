@@ -1,4 +1,4 @@
-// The base of streams that wrap a socket and change only how it is read or written.
+// The base class for stream decorators that wrap a socket and change only how it is read or written.
 #pragma once
 
 #include <kj/async-io.h>

@@ -1,4 +1,5 @@
-// Limits the calls in flight at one port, so that one client address cannot lock out the others.
+// Limits the calls in flight at one gateway port, both in total and per client IP address, so that one client
+// cannot lock out the others. Graceful shutdown also uses it to wait for those calls.
 #pragma once
 
 #include <cstddef>
@@ -14,79 +15,87 @@
 
 namespace troupe::gateway {
 
-/// For the gateway's thread only. It must outlive the results of `count` and `charge_stream`.
+/// Limits the calls in flight at one gateway port, in total and per client IP address. Must be used only on
+/// the gateway's thread, and must outlive the guards returned by `track_call` and `charge_stream`.
 class inflight_tracker {
  public:
-  /// One address may have nine tenths of `max_calls`, and open streams with requests of `stream_bytes_max`.
-  inflight_tracker(std::size_t max_calls, std::size_t stream_bytes_max)
-      : most_(max_calls), stream_bytes_max_(stream_bytes_max) {}
+  /// One client IP address may use 90% of `max_calls`. `max_stream_bytes` limits the total size of the
+  /// parameters and metadata of one IP address's open streams.
+  inflight_tracker(std::size_t max_calls, std::size_t max_stream_bytes)
+      : max_calls_(max_calls), max_stream_bytes_(max_stream_bytes) {}
 
-  /// Why a new call must be rejected: unavailable during a drain, resource_exhausted at the limit.
-  std::optional<error> refusal(const client_address& address) const {
+  /// Returns an error if a new call from `address` must be rejected: `unavailable` during graceful shutdown,
+  /// or `resource_exhausted` if too many calls are in flight.
+  std::optional<error> check_call(const client_address& address) const {
     if (is_draining_)
       return error{code::unavailable,
                    "this gateway is shutting down; the call was not executed, so send it to another gateway"};
-    if (const auto own = usage_of(calls_, address); own >= most_ - most_ / 10)
-      return error{code::resource_exhausted,
-                   "this address has " + std::to_string(own) +
-                       " calls in flight, its share of gateway.max_calls; this one was not executed"};
-    if (now_ < most_) return std::nullopt;
+    if (const auto address_calls = usage_of(calls_by_address_, address);
+        address_calls >= max_calls_ - max_calls_ / 10)
+      return error{code::resource_exhausted, "this client address has " + std::to_string(address_calls) +
+                                                 " calls in flight, the limit for one address (90% of "
+                                                 "gateway.max_calls); the call was not executed"};
+    if (total_calls_ < max_calls_) return std::nullopt;
     return error{code::resource_exhausted,
-                 std::to_string(now_) +
-                     " calls are under way at this gateway (gateway.max_calls); this one was not executed"};
+                 "this gateway has " + std::to_string(total_calls_) +
+                     " calls in flight, the limit set by gateway.max_calls; the call was not executed"};
   }
-  /// One more, for as long as the result lives.
-  auto count(const client_address& address) {
-    ++now_;
-    ++calls_[address];
+  /// Counts a call as in flight until the returned guard is destroyed.
+  auto track_call(const client_address& address) {
+    ++total_calls_;
+    ++calls_by_address_[address];
     return kj::defer([this, address] {
-      release(calls_, address, 1);
-      if (--now_ > 0) return;
-      KJ_IF_MAYBE (waiting, waiting_) (*waiting)->fulfill();
+      release(calls_by_address_, address, 1);
+      if (--total_calls_ > 0) return;
+      KJ_IF_MAYBE (fulfiller, drained_) (*fulfiller)->fulfill();
     });
   }
-  /// Why a stream with a request of `bytes` must be rejected. An address's first stream may have any size.
-  std::optional<error> stream_refusal(const client_address& address, std::size_t bytes) const {
-    const auto own = usage_of(stream_bytes_, address);
-    if (own == 0 || own + bytes <= stream_bytes_max_) return std::nullopt;
+  /// Returns an error if a new stream would put the open streams of the client at `address` over their memory
+  /// limit, `max_stream_bytes_`. `bytes` is the size of the new stream's parameters and metadata. A client
+  /// that has no open streams may open one of any size.
+  std::optional<error> check_stream(const client_address& address, std::size_t bytes) const {
+    const auto address_bytes = usage_of(stream_bytes_by_address_, address);
+    if (address_bytes == 0 || address_bytes + bytes <= max_stream_bytes_) return std::nullopt;
     return error{
         code::resource_exhausted,
-        "the parameters and metadata of this address's open streams would take " +
-            std::to_string(own + bytes) +
+        "too many open streams from this address: their parameters and metadata would take " +
+            std::to_string(address_bytes + bytes) +
             " bytes, more than a quarter of gateway.max_buffer_bytes_per_address; the call was not executed"};
   }
-  /// Charges `bytes`, which must be positive, for as long as the result lives.
+  /// Counts `bytes` toward the client's limit for open streams until the returned guard is destroyed.
+  /// REQUIRES: `bytes` is positive.
   auto charge_stream(const client_address& address, std::size_t bytes) {
-    stream_bytes_[address] += bytes;
-    return kj::defer([this, address, bytes] { release(stream_bytes_, address, bytes); });
+    stream_bytes_by_address_[address] += bytes;
+    return kj::defer([this, address, bytes] { release(stream_bytes_by_address_, address, bytes); });
   }
-  /// Rejects new calls from now on. Resolves when the last call in flight has completed. Call it once.
+  /// Rejects new calls from now on. Resolves when the last call in flight has completed. Call this at most
+  /// once.
   kj::Promise<void> drain() {
     is_draining_ = true;
-    if (now_ == 0) return kj::READY_NOW;
+    if (total_calls_ == 0) return kj::READY_NOW;
     auto pair = kj::newPromiseAndFulfiller<void>();
-    waiting_ = kj::mv(pair.fulfiller);
+    drained_ = kj::mv(pair.fulfiller);
     return pair.promise.then([] { return kj::evalLast([] {}); });
   }
 
  private:
-  using usage = std::map<client_address, std::size_t>;
+  using usage_map = std::map<client_address, std::size_t>;
 
-  static std::size_t usage_of(const usage& table, const client_address& address) {
+  static std::size_t usage_of(const usage_map& table, const client_address& address) {
     const auto found = table.find(address);
     return found == table.end() ? 0 : found->second;
   }
-  static void release(usage& table, const client_address& address, std::size_t amount) {
+  static void release(usage_map& table, const client_address& address, std::size_t amount) {
     const auto found = table.find(address);
     found->second -= amount;
     if (found->second == 0) table.erase(found);
   }
 
-  const std::size_t most_, stream_bytes_max_;
-  usage calls_, stream_bytes_;
-  std::size_t now_ = 0;
+  const std::size_t max_calls_, max_stream_bytes_;
+  usage_map calls_by_address_, stream_bytes_by_address_;
+  std::size_t total_calls_ = 0;
   bool is_draining_ = false;
-  kj::Maybe<kj::Own<kj::PromiseFulfiller<void>>> waiting_;
+  kj::Maybe<kj::Own<kj::PromiseFulfiller<void>>> drained_;
 };
 
 }  // namespace troupe::gateway

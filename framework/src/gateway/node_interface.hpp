@@ -1,4 +1,7 @@
-// What a gateway asks of its node.
+// The functions through which a gateway queries the node that hosts it.
+//
+// The asynchronous functions report their result by calling `on_done` once, on any thread. If the node stops
+// first, `on_done` is destroyed without being called.
 #pragma once
 
 #include <functional>
@@ -18,43 +21,46 @@
 namespace troupe::gateway {
 
 using interface_ptr = std::shared_ptr<const reflection::interface_view>;
-using found_interface = result<interface_ptr>;
-/// Tells what a service offers, once and on whatever thread. Errors: not_found, naming the nearest that there
-/// is; unavailable; permission_denied for what is not to be called from outside.
+using interface_result = result<interface_ptr>;
+/// Looks up the schema of a service. Errors: `not_found`, with a spelling suggestion; `unavailable`;
+/// `permission_denied` if the service is not exposed through the gateway.
 using interface_finder =
-    std::function<void(const std::string& service, std::function<void(found_interface)> told)>;
-/// Tells, on whatever thread, the names of what is served now, in order.
-using service_list = std::function<void(std::function<void(std::vector<std::string>)> told)>;
-/// Tells, on whatever thread, that the node is ready, or why not.
-using readiness = std::function<void(std::function<void(result<void>)> told)>;
+    std::function<void(const std::string& service, std::function<void(interface_result)> on_done)>;
+/// Reports the sorted names of the services that have a live replica.
+using service_lister = std::function<void(std::function<void(std::vector<std::string>)> on_done)>;
+/// Reports success if the node is ready, or else the reason why it is not.
+using readiness_check = std::function<void(std::function<void(result<void>)> on_done)>;
 struct named_node {
   std::string name;
   node_id id;
 };
-/// Tells, on whatever thread, who is there.
-using member_list = std::function<void(std::function<void(std::vector<named_node>)> told)>;
-/// Writes an answer: on the gateway's thread, as it may take its time.
+/// Reports the live members of the cluster.
+using member_lister = std::function<void(std::function<void(std::vector<named_node>)> on_done)>;
+/// Formats a response body. It runs on the gateway's thread, because formatting can be slow.
 using text_writer = std::function<std::string()>;
-/// Tells, on whatever thread, how to write what the node has counted.
-using metrics_source = std::function<void(std::function<void(text_writer)> told)>;
+/// Takes a snapshot of the node's metrics, and passes `on_done` a function that formats the snapshot.
+using metrics_source = std::function<void(std::function<void(text_writer)> on_done)>;
 
 struct node_interface {
   std::string name;
-  reflection::dynamic_client calls;
+  reflection::dynamic_client cluster_client;
   interface_finder find_interface;
-  service_list services;
-  member_list members;
-  std::function<std::uint64_t()> changes;  // how often those have changed
-  readiness ready;
-  /// Like `ready`, for one service anywhere in the cluster.
-  std::function<void(const std::string& service, std::function<void(result<void>)> done)> service_ready;
-  /// The time left until the node's event loop counts as stuck; negative if it is. Thread-safe.
+  service_lister list_services;
+  member_lister list_members;
+  std::function<std::uint64_t()> membership_version;  // increases whenever the membership changes
+  readiness_check check_ready;
+  /// Reports success if any node in the cluster has a ready replica of `service`, or else the reason why not.
+  std::function<void(const std::string& service, std::function<void(result<void>)> on_done)>
+      check_service_ready;
+  /// Returns how much longer the node's event loop may stay unresponsive before it is considered stuck. The
+  /// result is negative if it is already stuck. Thread-safe.
   std::function<duration()> time_until_stuck;
-  metrics_source metrics;
-  telemetry::span_source spans;
+  metrics_source collect_metrics;
+  telemetry::span_source collect_spans;
   telemetry::span_origin origin;
-  std::function<void(const std::string&)> warn;  // in its log
-  /// Logs an error that clients can cause at will, at most once a second. For the gateway's thread only.
+  std::function<void(const std::string&)> warn;  // writes a warning to the node's log
+  /// Logs at most one message per second. Use this for errors that clients can trigger at will. Must be
+  /// called only on the gateway's thread.
   std::function<void(const std::string&)> log_throttled;
 };
 

@@ -1,4 +1,5 @@
-// From a node's threads to KJ's: what a callback is told, as a promise.
+// Adapts a callback API to a KJ promise, which carries a result from the node's threads to the gateway's
+// thread.
 #pragma once
 
 #include <memory>
@@ -8,15 +9,18 @@
 
 namespace troupe::gateway {
 
-/// `begin` gets a function that takes a T, once and on any thread. If it is never called, as the node has
-/// stopped, the promise breaks.
-template <class T, class Begin>
-kj::Promise<std::shared_ptr<T>> promised(Begin&& begin) {
-  using told = std::shared_ptr<T>;
-  auto pair = kj::newPromiseAndCrossThreadFulfiller<told>();
-  // Functions that are kept for later have to be copied.
-  const auto tell = std::make_shared<kj::Own<kj::CrossThreadPromiseFulfiller<told>>>(kj::mv(pair.fulfiller));
-  std::forward<Begin>(begin)([tell](T what) { (*tell)->fulfill(std::make_shared<T>(std::move(what))); });
+/// Calls `start` with a callback that takes a `T`, and returns a promise for that value. The callback may be
+/// called once, on any thread. If it is destroyed without being called, for example because the node has
+/// stopped, the promise is rejected.
+template <class T, class Start>
+kj::Promise<std::shared_ptr<T>> from_callback(Start&& start) {
+  using value_ptr = std::shared_ptr<T>;
+  auto pair = kj::newPromiseAndCrossThreadFulfiller<value_ptr>();
+  // The fulfiller is shared because the callback must be copyable to be stored in a `std::function`.
+  const auto fulfiller =
+      std::make_shared<kj::Own<kj::CrossThreadPromiseFulfiller<value_ptr>>>(kj::mv(pair.fulfiller));
+  std::forward<Start>(start)(
+      [fulfiller](T value) { (*fulfiller)->fulfill(std::make_shared<T>(std::move(value))); });
   return kj::mv(pair.promise);
 }
 

@@ -1,4 +1,4 @@
-// What is spoken at one port.
+// The interface of a protocol that the gateway serves on a port, such as HTTP, TLS or Cap'n Proto RPC.
 #pragma once
 
 #include <string>
@@ -15,12 +15,13 @@ class protocol {
   protocol() = default;
   protocol(const protocol&) = delete;
   protocol& operator=(const protocol&) = delete;
-  virtual ~protocol() noexcept(false) = default;  // as KJ's types may throw there
+  virtual ~protocol() noexcept(false) = default;  // KJ's destructors may throw
 
-  /// Until the connection is over. `certified`: the name in the certificate that was shown on it, if any.
+  /// Serves `connection`, and resolves when it has closed. `certificate_principal` is the principal in the
+  /// client's verified certificate, or empty if there is none.
   virtual kj::Promise<void> serve(kj::Own<kj::AsyncIoStream> connection, const client_connection& client,
-                                  const std::string& certified) = 0;
-  /// Once what is under way has its answer.
+                                  const std::string& certificate_principal) = 0;
+  /// Starts a graceful shutdown, and resolves when the requests in flight have completed.
   virtual kj::Promise<void> drain() = 0;
 };
 

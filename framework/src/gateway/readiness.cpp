@@ -6,22 +6,25 @@
 
 namespace troupe {
 
-result<void> readiness_of(const membership::gossip_actor::report& seen, const std::string& name) {
-  if (!seen.joined)
-    return seen.problem ? *seen.problem : error{code::unavailable, "this node has not found its cluster yet"};
-  for (const auto& member : seen.members) {
+result<void> node_readiness(const membership::gossip_actor::report& view, const std::string& name) {
+  if (!view.joined)
+    return view.join_error ? *view.join_error
+                           : error{code::unavailable, "this node has not joined its cluster yet"};
+  for (const auto& member : view.members) {
     if (member.name != name) continue;
     if (member.mode != membership::mode::ready)
       return error{code::unavailable, "node " + name + " is " + std::string(to_string(member.mode))};
     for (const auto& service : member.registration.services)
       if (service.stuck)
-        return error{code::unavailable, "service " + service.name + " is stuck on node " + name};
+        return error{code::unavailable, "service " + service.name +
+                                            " is stuck (it has work but makes no progress) on node " + name};
   }
   return {};
 }
 
 result<void> service_readiness(const std::vector<membership::member>& members, const std::string& service) {
-  if (const auto served = services_of(members); !std::binary_search(served.begin(), served.end(), service))
+  if (const auto service_names = live_service_names(members);
+      !std::binary_search(service_names.begin(), service_names.end(), service))
     return error{code::unavailable, "no live node serves '" + service + "'"};
   std::string reasons;
   for (const auto& member : members) {

@@ -1,4 +1,4 @@
-// The answers to readiness probes, derived from this node's view of the membership.
+// Readiness checks for a node and for a service, based on this node's view of the membership.
 #pragma once
 
 #include <string>
@@ -11,10 +11,11 @@
 
 namespace troupe {
 
-/// Succeeds if the node `name` has joined its cluster, is in the mode `ready` and has no stuck service.
-result<void> readiness_of(const membership::gossip_actor::report& seen, const std::string& name);
+/// Succeeds if the node `name` has joined its cluster, is in `ready` mode and has no stuck service.
+result<void> node_readiness(const membership::gossip_actor::report& view, const std::string& name);
 
-/// Succeeds if at least one live member in the mode `ready` serves `service` and is not stuck in it.
+/// Succeeds if `service` has at least one replica on a live member in `ready` mode, not counting replicas
+/// that are stuck (that have work but make no progress).
 result<void> service_readiness(const std::vector<membership::member>& members, const std::string& service);
 
 }  // namespace troupe

@@ -1,4 +1,5 @@
-// Charges one call's response to its client's memory budget, from the moment that its size is known.
+// Reserves memory for the response to one call in the client's budget, as soon as the size of the response is
+// known.
 #pragma once
 
 #include <algorithm>
@@ -13,28 +14,32 @@
 
 namespace troupe::gateway {
 
-inline error response_dropped(std::size_t bytes) {
-  return buffers_full(bytes, "the call was executed, but its response was dropped");
+inline error response_dropped_error(std::size_t bytes) {
+  return buffers_full_error(bytes, "the call was executed, but its response was dropped");
 }
 
-/// All sizes are in bytes. For the node's event loop only.
+/// Reserves memory for the response to one call in the client's memory budget. All sizes are in bytes. Must
+/// be used only on the node's event loop.
 class response_charge {
  public:
-  /// At least `bytes_min` stay reserved.
-  response_charge(std::weak_ptr<reservation> memory, std::size_t bytes_min)
-      : memory_(std::move(memory)), bytes_(bytes_min) {}
+  /// `memory` is the reservation to resize for the call's response. This object never shrinks it below
+  /// `min_bytes`.
+  response_charge(std::weak_ptr<reservation> memory, std::size_t min_bytes)
+      : memory_(std::move(memory)), bytes_(min_bytes) {}
 
-  /// Reserves twice the size of the largest response so far, because the gateway encodes or copies it. Until
-  /// then, the second half covers the response to a hedged attempt.
-  /// Errors: resource_exhausted if this or an earlier response did not fit, or the reservation is gone.
+  /// Reserves memory for an arriving response. A retried or hedged call can receive several responses, so the
+  /// reservation is twice the size of the largest one. The second half is for the copy that the gateway
+  /// encodes for its client. Until that copy exists, it covers the response of a hedged attempt.
+  /// Errors: `resource_exhausted` if this or an earlier response did not fit, or if the reservation has been
+  /// destroyed.
   result<void> admit(std::size_t message_bytes) {
     bytes_ = std::max(bytes_, 2 * message_bytes);
     const auto memory = memory_.lock();
     is_dropped_ = is_dropped_ || !memory || !memory->try_resize(bytes_);
-    if (is_dropped_) return response_dropped(bytes_);
+    if (is_dropped_) return response_dropped_error(bytes_);
     return {};
   }
-  /// The size that `admit` last tried to reserve.
+  /// Returns the number of bytes that `admit` last tried to reserve for the response.
   std::size_t bytes() const { return bytes_; }
 
  private:

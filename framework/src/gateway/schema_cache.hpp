@@ -1,6 +1,10 @@
-// What services offer, kept while it is used: the first call of a service asks a node that serves it, and
-// those that follow find it here. It is asked for anew when members have changed, as a newer release may
-// offer more; and it outlives its last replica, so that the router judges and counts the calls of an outage.
+// A cache of service schemas. The first call to a service fetches its schema from a replica, and later calls
+// use the cached copy.
+//
+// An entry is refreshed when the cluster's membership changes, because a new node may run a release with more
+// methods. An entry older than five seconds is used as it is and refreshed in the background
+// (stale-while-revalidate). Entries are kept after the last replica is gone, so that calls during an outage
+// still reach the router, which handles them and counts them in its metrics.
 #pragma once
 
 #include <map>
@@ -16,33 +20,36 @@ namespace troupe::gateway {
 
 class schema_cache final : private kj::TaskSet::ErrorHandler {
  public:
-  /// Both outlive it.
+  /// The arguments must outlive the cache.
   schema_cache(const node_interface& node, kj::Timer& timer)
-      : node_(node), timer_(timer), begun_(timer.now()), asking_(*this) {}
+      : node_(node), timer_(timer), started_at_(timer.now()), refreshes_(*this) {}
 
-  /// Null where `find` would have to ask.
-  interface_ptr current(const std::string& service) const;
-  kj::Promise<found_interface> find(const std::string& service);
-  /// Of what is served now.
-  kj::Promise<std::vector<std::string>> names();
-  /// Those that can be had.
-  kj::Promise<std::vector<interface_ptr>> all();
+  /// Returns the cached schema, or null if it is missing or stale.
+  interface_ptr find_fresh(const std::string& service) const;
+  /// Returns the service's schema, and fetches or refreshes it if necessary. If a refresh fails, returns the
+  /// cached schema, so an error means that the schema has never been fetched.
+  kj::Promise<interface_result> find(const std::string& service);
+  /// Returns the sorted names of the services that have a live replica.
+  kj::Promise<std::vector<std::string>> service_names();
+  /// Returns the schemas of all live services, omitting those that cannot be fetched.
+  kj::Promise<std::vector<interface_ptr>> find_all();
 
  private:
   struct entry {
-    interface_ptr known;
-    kj::TimePoint asked;
-    std::uint64_t changes = 0;  // of members, by then
+    interface_ptr schema;
+    kj::TimePoint fetched_at;
+    // The node's count of membership changes when `schema` was last fetched.
+    std::uint64_t membership_version = 0;
   };
 
-  kj::Promise<found_interface> ask(const std::string& service);
-  void taskFailed(kj::Exception&&) override {}  // what was known is used on
+  kj::Promise<interface_result> fetch(const std::string& service);
+  void taskFailed(kj::Exception&&) override {}  // if a refresh fails, the cached schema stays in use
 
   const node_interface& node_;
   kj::Timer& timer_;
-  const kj::TimePoint begun_;
-  std::map<std::string, entry> known_;  // only of services that have been there
-  kj::TaskSet asking_;
+  const kj::TimePoint started_at_;
+  std::map<std::string, entry> entries_;  // failed lookups are not cached
+  kj::TaskSet refreshes_;
 };
 
 }  // namespace troupe::gateway

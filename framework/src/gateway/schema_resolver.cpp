@@ -13,77 +13,82 @@ namespace troupe {
 
 namespace {
 
-constexpr duration answers_within = std::chrono::seconds(1);
-constexpr std::size_t asked_max = 3;
+constexpr duration describe_timeout = std::chrono::seconds(1);
+constexpr std::size_t max_replicas_queried = 3;
 
-std::string_view admin_name() { return admin::AdminService::descriptor().service; }
+std::string_view admin_service_name() { return admin::AdminService::descriptor().service; }
 
-error nobody_serves(const std::string& service, const std::vector<membership::member>& all) {
-  for (const auto& one : all)
-    for (const auto& offered : one.registration.services)
-      if (offered.name == service)
-        return {code::unavailable, "nobody serves '" + service + "' now: " + one.name + " is " +
-                                       std::string(to_string(one.state))};
-  const auto known = services_of(all);
-  auto advice = did_you_mean(service, {known.begin(), known.end()});
-  if (advice.empty())
-    for (const auto& each : known) advice.append(advice.empty() ? "; there are " : ", ").append(each);
-  return {code::not_found, "nobody serves '" + service + "'" + advice};
+error no_replica_error(const std::string& service, const std::vector<membership::member>& members) {
+  for (const auto& member : members)
+    for (const auto& entry : member.registration.services)
+      if (entry.name == service)
+        return {code::unavailable, "no live node serves '" + service + "': node " + member.name + " is " +
+                                       std::string(to_string(member.state))};
+  const auto service_names = live_service_names(members);
+  auto hint = did_you_mean(service, {service_names.begin(), service_names.end()});
+  if (hint.empty())
+    for (const auto& name : service_names)
+      hint.append(hint.empty() ? "; the known services are " : ", ").append(name);
+  return {code::not_found, "unknown service '" + service + "'" + hint};
 }
 
-std::vector<node_id> serving_nodes(const std::vector<membership::member>& all, std::string_view service) {
-  std::multimap<membership::interface_revision, node_id, std::greater<>> by_growth;
-  for (const auto& one : all)
-    if (one.state == membership::state::alive)
-      for (const auto& offered : one.registration.services)
-        if (offered.name == service) by_growth.emplace(interface_revision_of(one, service), one.id.node);
-  std::vector<node_id> found;
-  for (const auto& [growth, node] : by_growth) found.push_back(node);
-  return found;
+std::vector<node_id> serving_nodes(const std::vector<membership::member>& members, std::string_view service) {
+  std::multimap<membership::interface_revision, node_id, std::greater<>> by_revision;
+  for (const auto& member : members)
+    if (member.state == membership::state::alive)
+      for (const auto& entry : member.registration.services)
+        if (entry.name == service)
+          by_revision.emplace(interface_revision_of(member, service), member.id.node);
+  std::vector<node_id> nodes;
+  for (const auto& [revision, node] : by_revision) nodes.push_back(node);
+  return nodes;
 }
 
 }  // namespace
 
-std::vector<std::string> services_of(const std::vector<membership::member>& members) {
+std::vector<std::string> live_service_names(const std::vector<membership::member>& members) {
   std::set<std::string> names;
-  for (const auto& one : members)
-    if (one.state == membership::state::alive)
-      for (const auto& offered : one.registration.services)
-        if (offered.name != admin_name()) names.insert(offered.name);
+  for (const auto& member : members)
+    if (member.state == membership::state::alive)
+      for (const auto& entry : member.registration.services)
+        if (entry.name != admin_service_name()) names.insert(entry.name);
   return {names.begin(), names.end()};
 }
 
-void schema_resolver::begin(membership::gossip_actor& members) {
-  // What nodes are told by the command `troupe` takes a key, or a certificate; here nobody shows one.
-  if (service_ == admin_name())
-    return told_(error{code::permission_denied, "what nodes are asked and told goes by the command troupe"});
-  members.inspect([self = shared_from_this()](const membership::gossip_actor::report& seen) {
-    self->choose(seen.members);
-    self->ask();
+void schema_resolver::start(membership::gossip_actor& gossip) {
+  // The admin service is not exposed as an ordinary service, because it is meant for callers that hold the
+  // cluster key or a certificate.
+  if (service_ == admin_service_name())
+    return on_done_(error{code::permission_denied,
+                          "troupe.Admin cannot be called directly through the gateway; use the troupe "
+                          "command or the /api endpoints"});
+  gossip.inspect([self = shared_from_this()](const membership::gossip_actor::report& report) {
+    self->choose_replicas(report.members);
+    self->query_next_replica();
   });
 }
 
-void schema_resolver::choose(const std::vector<membership::member>& all) {
-  serving_ = serving_nodes(all, service_);
-  problem_ = nobody_serves(service_, all);
-  if (serving_.size() > asked_max) serving_.resize(asked_max);
+void schema_resolver::choose_replicas(const std::vector<membership::member>& members) {
+  replicas_ = serving_nodes(members, service_);
+  last_error_ = no_replica_error(service_, members);
+  if (replicas_.size() > max_replicas_queried) replicas_.resize(max_replicas_queried);
 }
 
-void schema_resolver::ask() {
-  if (asked_ == serving_.size()) return told_(problem_);
+void schema_resolver::query_next_replica() {
+  if (next_replica_ == replicas_.size()) return on_done_(last_error_);
   admin_.describe(service_)
-      .to_node(serving_[asked_++])
-      .timeout(answers_within)
-      .then([self = shared_from_this()](const auto& told) {
-        if (!told) {
-          self->problem_ = {code::unavailable, "nobody who serves " + self->service_ +
-                                                   " says what it offers: " + told.error().message};
-          return self->ask();
+      .to_node(replicas_[next_replica_++])
+      .timeout(describe_timeout)
+      .then([self = shared_from_this()](const auto& response) {
+        if (!response) {
+          self->last_error_ = {code::unavailable, "cannot fetch the schema of " + self->service_ +
+                                                      " from its replicas: " + response.error().message};
+          return self->query_next_replica();
         }
-        auto view =
-            reflection::interface_view::load(self->service_, told->getInterfaceId(), told->getNodes());
-        if (!view) return self->told_(view.error());
-        self->told_(std::make_shared<const reflection::interface_view>(*std::move(view)));
+        auto view = reflection::interface_view::load(self->service_, response->getInterfaceId(),
+                                                     response->getNodes());
+        if (!view) return self->on_done_(view.error());
+        self->on_done_(std::make_shared<const reflection::interface_view>(*std::move(view)));
       });
 }
 

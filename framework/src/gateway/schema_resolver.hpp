@@ -1,5 +1,5 @@
-// What a service offers, as the nodes that serve it tell: they are asked one after the other, without
-// waiting.
+// Fetches the schema of a service from its replicas, asynchronously. It queries up to three replicas in
+// sequence until one responds, starting with those that run the newest version of the service's interface.
 #pragma once
 
 #include <cstddef>
@@ -19,31 +19,35 @@
 
 namespace troupe {
 
-/// What members that are there serve, each name once, in order; without what every node does.
-std::vector<std::string> services_of(const std::vector<membership::member>& members);
+/// Returns the sorted, distinct names of the services on live members. The admin service, which every node
+/// has, is excluded.
+std::vector<std::string> live_service_names(const std::vector<membership::member>& members);
 
 class schema_resolver : public std::enable_shared_from_this<schema_resolver> {
  public:
-  using found = result<std::shared_ptr<const reflection::interface_view>>;
+  using lookup_result = result<std::shared_ptr<const reflection::interface_view>>;
 
-  schema_resolver(const std::shared_ptr<router::channel>& port, std::string service,
-                  std::function<void(found)> told)
-      : admin_(port), service_(std::move(service)), told_(std::move(told)) {}
+  schema_resolver(const std::shared_ptr<router::channel>& channel, std::string service,
+                  std::function<void(lookup_result)> on_done)
+      : admin_(channel), service_(std::move(service)), on_done_(std::move(on_done)) {}
 
-  /// Tells at once or on the event loop's thread. Errors: not_found where nobody serves it, naming what is
-  /// served; unavailable where none of those who do answers; permission_denied for the admin service.
-  void begin(membership::gossip_actor& members);
+  /// Starts the lookup. `on_done` is called either immediately or on the node's event loop.
+  /// Errors:
+  /// - `not_found` if no member has the service. The message suggests other names.
+  /// - `unavailable` if no replica is alive, or none of the queried replicas responds.
+  /// - `permission_denied` for the admin service.
+  void start(membership::gossip_actor& gossip);
 
  private:
-  void choose(const std::vector<membership::member>& all);
-  void ask();
+  void choose_replicas(const std::vector<membership::member>& members);
+  void query_next_replica();
 
   client<admin::Admin> admin_;
   std::string service_;
-  std::function<void(found)> told_;
-  std::vector<node_id> serving_;
-  std::size_t asked_ = 0;
-  error problem_;
+  std::function<void(lookup_result)> on_done_;
+  std::vector<node_id> replicas_;
+  std::size_t next_replica_ = 0;
+  error last_error_;
 };
 
 }  // namespace troupe

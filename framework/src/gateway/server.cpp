@@ -25,47 +25,49 @@ namespace troupe::gateway {
 
 namespace {
 
-/// How long the last responses to health checks and scrapes may delay a stop.
+/// How long `stop` waits for the last responses to health checks and metrics scrapes.
 constexpr auto close_timeout = 1 * kj::SECONDS;
 
-/// KJ ignores SIGPIPE for the whole process. What the program has said of it stays: programs that a service
-/// starts would inherit that. This thread gets none.
-kj::AsyncIoContext set_up_loop() {
+/// Creates the KJ event loop. KJ makes the whole process ignore SIGPIPE, and child processes started by a
+/// service would inherit that. This function therefore restores the program's own handling of SIGPIPE, and
+/// blocks the signal on the current thread instead.
+kj::AsyncIoContext create_event_loop() {
   sigset_t broken_pipe;
   ::sigemptyset(&broken_pipe);
   ::sigaddset(&broken_pipe, SIGPIPE);
   ::pthread_sigmask(SIG_BLOCK, &broken_pipe, nullptr);
-  struct sigaction before {};
-  ::sigaction(SIGPIPE, nullptr, &before);
-  auto made = kj::setupAsyncIo();
+  struct sigaction previous_action {};
+  ::sigaction(SIGPIPE, nullptr, &previous_action);
+  auto io = kj::setupAsyncIo();
 #if CAPNP_VERSION >= 1'000'000
-  // This KJ ignores the signal only once, so the program's own KJ event loops would later be killed by it.
-  // Unlike an ignored signal, an empty handler is not inherited.
-  if (before.sa_handler == SIG_DFL) before.sa_handler = [](int) {};
+  // KJ 1.0 and later set SIGPIPE to SIG_IGN, but do so only once per process. If the default action were
+  // restored here, SIGPIPE would kill a program that later creates its own KJ event loop. Install an empty
+  // handler instead, which child processes do not inherit.
+  if (previous_action.sa_handler == SIG_DFL) previous_action.sa_handler = [](int) {};
 #endif
-  ::sigaction(SIGPIPE, &before, nullptr);
-  return made;
+  ::sigaction(SIGPIPE, &previous_action, nullptr);
+  return io;
 }
 
 }  // namespace
 
-server::server(std::vector<listening_port> at, options how, node_interface by)
-    : how_(std::move(how)), node_(std::move(by)) {
-  for (const auto& each : at) addresses_.emplace(each.what, each.on.bound);
+server::server(std::vector<listening_port> ports, options config, node_interface node)
+    : config_(std::move(config)), node_(std::move(node)) {
+  for (const auto& port : ports) addresses_.emplace(port.routes, port.socket.bound);
   std::promise<void> ready;
-  thread_ = os::start_thread("gateway thread", [this, &ready, at = std::move(at)]() mutable {
-    bool runs = false;
+  thread_ = os::start_thread("gateway thread", [this, &ready, ports = std::move(ports)]() mutable {
+    bool is_running = false;
     try {
-      run(std::move(at), [&] {
-        runs = true;
+      run(std::move(ports), [&] {
+        is_running = true;
         ready.set_value();
       });
-    } catch (const kj::Exception& problem) {
-      if (runs) throw;
-      ready.set_exception(
-          std::make_exception_ptr(std::runtime_error("the gateway cannot run: " + wire::reason_of(problem))));
-    } catch (const std::runtime_error&) {  // of a file that it was given
-      if (runs) throw;
+    } catch (const kj::Exception& failure) {
+      if (is_running) throw;
+      ready.set_exception(std::make_exception_ptr(
+          std::runtime_error("cannot start the gateway: " + wire::describe_exception(failure))));
+    } catch (const std::runtime_error&) {  // a configured file is invalid
+      if (is_running) throw;
       ready.set_exception(std::current_exception());
     }
   });
@@ -79,66 +81,68 @@ server::server(std::vector<listening_port> at, options how, node_interface by)
 
 server::~server() { stop(duration{0}); }
 
-void server::drain(duration limit) {
-  drain_->fulfill();
-  (void)drained_.get_future().wait_for(limit);
+void server::drain(duration timeout) {
+  drain_signal_->fulfill();
+  (void)drained_.get_future().wait_for(timeout);
 }
 
-void server::stop(duration limit) {
+void server::stop(duration timeout) {
   if (!thread_.joinable()) return;
-  patience_ = limit;
-  stop_->fulfill();
+  stop_timeout_ = timeout;
+  stop_signal_->fulfill();
   thread_.join();
 }
 
-void server::run(std::vector<listening_port> at, const std::function<void()>& ready) {
-  auto io = set_up_loop();
+void server::run(std::vector<listening_port> ports, const std::function<void()>& on_ready) {
+  auto io = create_event_loop();
   auto& timer = io.provider->getTimer();
-  kj::HttpHeaderTable::Builder headers;
-  const header_names names(headers);
-  const auto table = headers.build();
-  schema_cache known(node_, timer);
-  authenticator callers(how_, node_, timer);
+  kj::HttpHeaderTable::Builder table_builder;
+  const header_names names(table_builder);
+  const auto table = table_builder.build();
+  schema_cache schemas(node_, timer);
+  authenticator auth(config_, node_, timer);
   auto stop = kj::newPromiseAndCrossThreadFulfiller<void>();
   auto drain = kj::newPromiseAndCrossThreadFulfiller<void>();
-  shutdown_signal closing(kj::mv(drain.promise));
-  health_endpoints monitors(node_, known, timer, closing);
-  inflight_tracker http_calls(how_.max_calls, how_.max_buffer_bytes_per_address / 4);
-  inflight_tracker rpc_calls(how_.max_calls, 0);  // RPC has no streams
-  // Cap'n Proto detaches RPC calls from their connection, and they refer to the objects above.
+  shutdown_signal shutdown(kj::mv(drain.promise));
+  health_endpoints health(node_, schemas, timer, shutdown);
+  inflight_tracker http_calls(config_.max_calls, config_.max_buffer_bytes_per_address / 4);
+  inflight_tracker rpc_calls(config_.max_calls, 0);  // Cap'n Proto RPC calls have no streams
+  // Cap'n Proto runs RPC calls as detached promises, which can outlive their connection. Cancel them on exit,
+  // before the objects above, which they use, are destroyed.
   KJ_DEFER(io.waitScope.cancelAllDetached());
-  admin_api nodes(node_, timer, closing);
-  const http_call::surroundings in{how_,    node_.calls, known,      timer,
-                                   closing, callers,     http_calls, node_.log_throttled};
-  const auto protocol_of = [&](route_set what) -> kj::Own<protocol> {
-    if (what == route_set::rpc) return kj::heap<rpc_protocol>(node_, known, callers, how_, rpc_calls);
+  admin_api admin(node_, timer, shutdown);
+  const http_call::dependencies deps{config_,    node_.cluster_client, schemas, timer, shutdown, auth,
+                                     http_calls, node_.log_throttled};
+  const auto make_protocol = [&](route_set routes) -> kj::Own<protocol> {
+    if (routes == route_set::rpc) return kj::heap<rpc_protocol>(node_, schemas, auth, config_, rpc_calls);
     kj::Own<protocol> http = kj::heap<http_protocol>(
-        timer, *table, how_, kj::heap<http_service>(what, in, monitors, nodes, *table, names));
-    if (what != route_set::calls || how_.certificate.empty()) return http;
-    return kj::heap<tls_protocol>(how_, node_, timer, kj::mv(http));
+        timer, *table, config_, kj::heap<http_service>(routes, deps, health, admin, *table, names));
+    if (routes != route_set::calls || config_.certificate.empty()) return http;
+    return kj::heap<tls_protocol>(config_, node_, timer, kj::mv(http));
   };
-  acceptor ports(io, how_, node_);
-  for (auto& each : at) ports.add_port(each.what, std::move(each.on.fd), protocol_of(each.what));
+  acceptor listener(io, config_, node_);
+  for (auto& port : ports)
+    listener.add_port(port.routes, std::move(port.socket.fd), make_protocol(port.routes));
   kj::Maybe<trace_export> traces;
-  if (!how_.otlp_endpoint.empty())
-    traces.emplace(timer, io.provider->getNetwork(), *table, node_, how_.otlp_endpoint);
-  drain_ = kj::mv(drain.fulfiller);
-  stop_ = kj::mv(stop.fulfiller);
-  ready();
+  if (!config_.otlp_endpoint.empty())
+    traces.emplace(timer, io.provider->getNetwork(), *table, node_, config_.otlp_endpoint);
+  drain_signal_ = kj::mv(drain.fulfiller);
+  stop_signal_ = kj::mv(stop.fulfiller);
+  on_ready();
 
-  auto draining = closing.wait()
+  auto draining = shutdown.wait()
                       .then([&] { return kj::joinPromises(kj::arr(http_calls.drain(), rpc_calls.drain())); })
                       .then([this]() -> kj::Promise<void> {
                         drained_.set_value();
                         return kj::NEVER_DONE;
                       });
-  auto serving = stop.promise.exclusiveJoin(kj::mv(draining)).exclusiveJoin(ports.run());
-  KJ_IF_MAYBE (each, traces) serving = serving.exclusiveJoin(each->run());
+  auto serving = stop.promise.exclusiveJoin(kj::mv(draining)).exclusiveJoin(listener.run());
+  KJ_IF_MAYBE (exporter, traces) serving = serving.exclusiveJoin(exporter->run());
   serving.wait(io.waitScope);
 
-  auto done = ports.close().exclusiveJoin(timer.afterDelay(close_timeout));
-  KJ_IF_MAYBE (each, traces) done = kj::joinPromises(kj::arr(kj::mv(done), each->send_rest()));
-  done.exclusiveJoin(timer.afterDelay(to_kj(patience_.load()))).wait(io.waitScope);
+  auto finished = listener.close().exclusiveJoin(timer.afterDelay(close_timeout));
+  KJ_IF_MAYBE (exporter, traces) finished = kj::joinPromises(kj::arr(kj::mv(finished), exporter->flush()));
+  finished.exclusiveJoin(timer.afterDelay(to_kj(stop_timeout_.load()))).wait(io.waitScope);
 }
 
 }  // namespace troupe::gateway

@@ -1,6 +1,9 @@
-// A node's door for whoever speaks no Troupe: HTTP and Cap'n Proto RPC, on a thread of its own with KJ's
-// event loop. It calls as any client of the node does, so routing, retries and deadlines are the same; it
-// knows services by what nodes say of them, and no generated code.
+// The gateway server, which lets clients without a Troupe library call services over HTTP or Cap'n Proto RPC.
+// It runs a KJ event loop on a dedicated thread.
+//
+// The gateway sends calls through its node like any other client, so load balancing, retries and deadlines
+// work the same way. It fetches service schemas from the replicas at run time, and needs no generated code.
+// See framework/docs/guides/http-gateway.md.
 #pragma once
 
 #include <atomic>
@@ -25,31 +28,32 @@ namespace troupe::gateway {
 
 class server final : public gateway_handle {
  public:
-  /// Answers from now on. Throws std::runtime_error where the system has no thread or descriptor for it.
-  server(std::vector<listening_port> at, options how, node_interface by);
+  /// Starts the gateway's thread, and returns once the ports are being served. Throws `std::runtime_error` if
+  /// a configured file is invalid, or if no thread or file descriptor is available.
+  server(std::vector<listening_port> ports, options config, node_interface node);
   server(const server&) = delete;
   server& operator=(const server&) = delete;
   ~server() override;
 
-  const endpoint* address_of(route_set what) const override {
-    const auto found = addresses_.find(what);
+  const endpoint* address_of(route_set routes) const override {
+    const auto found = addresses_.find(routes);
     return found == addresses_.end() ? nullptr : &found->second;
   }
-  void drain(duration limit) override;
-  void stop(duration limit) override;
+  void drain(duration timeout) override;
+  void stop(duration timeout) override;
 
  private:
-  using stop_signal = kj::Own<kj::CrossThreadPromiseFulfiller<void>>;
+  using signal_fulfiller = kj::Own<kj::CrossThreadPromiseFulfiller<void>>;
 
-  /// Calls `ready` once the ports are served.
-  void run(std::vector<listening_port> at, const std::function<void()>& ready);
+  /// The body of the gateway's thread. Calls `on_ready` once the ports are being served.
+  void run(std::vector<listening_port> ports, const std::function<void()>& on_ready);
 
-  const options how_;
+  const options config_;
   const node_interface node_;
   std::map<route_set, endpoint> addresses_;
-  stop_signal drain_, stop_;
+  signal_fulfiller drain_signal_, stop_signal_;
   std::promise<void> drained_;
-  std::atomic<duration> patience_{duration{0}};
+  std::atomic<duration> stop_timeout_{duration{0}};
   std::thread thread_;
 };
 

@@ -1,4 +1,5 @@
-// When the gateway ends. Calls under way are waited for; streams end then, as they might never.
+// Signals that the gateway has started a graceful shutdown. Unary calls in flight may finish, but response
+// streams end at this signal, because they could otherwise run forever.
 #pragma once
 
 #include <kj/async.h>
@@ -7,17 +8,17 @@ namespace troupe::gateway {
 
 class shutdown_signal {
  public:
-  explicit shutdown_signal(kj::Promise<void> signal)
-      : comes_(signal.then([this] { has_come_ = true; }).fork()) {}
+  explicit shutdown_signal(kj::Promise<void> trigger)
+      : triggered_(trigger.then([this] { is_triggered_ = true; }).fork()) {}
   shutdown_signal(const shutdown_signal&) = delete;
   shutdown_signal& operator=(const shutdown_signal&) = delete;
 
-  bool has_come() const { return has_come_; }
-  kj::Promise<void> wait() { return comes_.addBranch(); }
+  bool is_triggered() const { return is_triggered_; }
+  kj::Promise<void> wait() { return triggered_.addBranch(); }
 
  private:
-  bool has_come_ = false;
-  kj::ForkedPromise<void> comes_;
+  bool is_triggered_ = false;
+  kj::ForkedPromise<void> triggered_;
 };
 
 }  // namespace troupe::gateway

@@ -1,4 +1,5 @@
-// The entry point of the component troupe::gateway: connects a gateway to its node.
+// The entry point of the `troupe::gateway` component. It implements `node_interface` for a node and starts
+// the gateway server.
 #include <memory>
 #include <utility>
 
@@ -17,58 +18,63 @@ namespace troupe::gateway {
 
 namespace {
 
-node_interface adapt(managed_node& node) {
-  return {.name = node.shared->name,
-          .calls = reflection::dynamic_client(node.port),
-          .find_interface =
-              [&node](const std::string& service, std::function<void(found_interface)> told) {
-                std::make_shared<schema_resolver>(node.port, service, std::move(told))->begin(node.gossip());
-              },
-          .services =
-              [&node](std::function<void(std::vector<std::string>)> told) {
-                node.gossip().inspect([told = std::move(told)](const membership::gossip_actor::report& seen) {
-                  told(services_of(seen.members));
+node_interface make_node_interface(managed_node& node) {
+  return {
+      .name = node.shared->name,
+      .cluster_client = reflection::dynamic_client(node.port),
+      .find_interface =
+          [&node](const std::string& service, std::function<void(interface_result)> on_done) {
+            std::make_shared<schema_resolver>(node.port, service, std::move(on_done))->start(node.gossip());
+          },
+      .list_services =
+          [&node](std::function<void(std::vector<std::string>)> on_done) {
+            node.gossip().inspect(
+                [on_done = std::move(on_done)](const membership::gossip_actor::report& report) {
+                  on_done(live_service_names(report.members));
                 });
-              },
-          .members =
-              [&node](std::function<void(std::vector<named_node>)> told) {
-                node.gossip().inspect([told = std::move(told)](const membership::gossip_actor::report& seen) {
-                  std::vector<named_node> there;
-                  for (const auto& one : seen.members)
-                    if (one.state == membership::state::alive) there.push_back({one.name, one.id.node});
-                  told(std::move(there));
+          },
+      .list_members =
+          [&node](std::function<void(std::vector<named_node>)> on_done) {
+            node.gossip().inspect(
+                [on_done = std::move(on_done)](const membership::gossip_actor::report& report) {
+                  std::vector<named_node> live_nodes;
+                  for (const auto& member : report.members)
+                    if (member.state == membership::state::alive)
+                      live_nodes.push_back({member.name, member.id.node});
+                  on_done(std::move(live_nodes));
                 });
-              },
-          .changes = [&node] { return node.router().times_changed(); },
-          .ready =
-              [&node](std::function<void(result<void>)> told) {
-                node.gossip().inspect([name = node.shared->name,
-                                       told = std::move(told)](const membership::gossip_actor::report& seen) {
-                  told(readiness_of(seen, name));
+          },
+      .membership_version = [&node] { return node.router().membership_version(); },
+      .check_ready =
+          [&node](std::function<void(result<void>)> on_done) {
+            node.gossip().inspect([name = node.shared->name, on_done = std::move(on_done)](
+                                      const membership::gossip_actor::report& report) {
+              on_done(node_readiness(report, name));
+            });
+          },
+      .check_service_ready =
+          [&node](const std::string& service, std::function<void(result<void>)> on_done) {
+            node.gossip().inspect(
+                [service, on_done = std::move(on_done)](const membership::gossip_actor::report& report) {
+                  on_done(service_readiness(report.members, service));
                 });
-              },
-          .service_ready =
-              [&node](const std::string& service, std::function<void(result<void>)> done) {
-                node.gossip().inspect(
-                    [service, done = std::move(done)](const membership::gossip_actor::report& seen) {
-                      done(service_readiness(seen.members, service));
-                    });
-              },
-          .time_until_stuck = [&node] { return node.server().stuck_at() - runtime::now(); },
-          .metrics = [&node](std::function<void(text_writer)> told) { ask_metrics(node, std::move(told)); },
-          .spans =
-              [&node](telemetry::span_position since, std::function<void(telemetry::span_writer)> told) {
-                ask_spans(node, since, std::move(told));
-              },
-          .origin = {node.shared->cluster, group_of(node.shared->name), node.shared->name},
-          .warn = [&node](const std::string& what) { node.shared->log->warn(what); },
-          .log_throttled = runtime::rate_limited_logger(node.shared->log, "gateway")};
+          },
+      .time_until_stuck = [&node] { return node.server().stuck_at() - runtime::now(); },
+      .collect_metrics =
+          [&node](std::function<void(text_writer)> on_done) { collect_metrics(node, std::move(on_done)); },
+      .collect_spans =
+          [&node](telemetry::span_position position, std::function<void(telemetry::span_writer)> on_done) {
+            collect_spans(node, position, std::move(on_done));
+          },
+      .origin = {node.shared->cluster, trace_service_name(node.shared->name), node.shared->name},
+      .warn = [&node](const std::string& message) { node.shared->log->warn(message); },
+      .log_throttled = runtime::rate_limited_logger(node.shared->log, "gateway")};
 }
 
 }  // namespace
 
 std::unique_ptr<gateway_handle> start_gateway(managed_node& node, std::vector<listening_port> ports) {
-  return std::make_unique<server>(std::move(ports), node.options.gateway, adapt(node));
+  return std::make_unique<server>(std::move(ports), node.options.gateway, make_node_interface(node));
 }
 
 }  // namespace troupe::gateway

@@ -7,16 +7,16 @@
 namespace troupe::gateway {
 
 router::item_admission stream_memory::admission() {
-  return [weak = weak_from_this()](std::size_t bytes) -> result<void> {
-    if (const auto self = weak.lock(); self && self->add_item(bytes)) return {};
-    return buffers_full(bytes, "the stream was cancelled");
+  return [weak_self = weak_from_this()](std::size_t bytes) -> result<void> {
+    if (const auto self = weak_self.lock(); self && self->add_item(bytes)) return {};
+    return buffers_full_error(bytes, "the stream was cancelled");
   };
 }
 
 router::partial_admission stream_memory::partial_admission() {
-  return [weak = weak_from_this()](std::size_t bytes) -> result<void> {
-    if (const auto self = weak.lock(); self && self->set_partial(bytes)) return {};
-    return buffers_full(bytes, "the stream was cancelled");
+  return [weak_self = weak_from_this()](std::size_t bytes) -> result<void> {
+    if (const auto self = weak_self.lock(); self && self->set_partial(bytes)) return {};
+    return buffers_full_error(bytes, "the stream was cancelled");
   };
 }
 
@@ -48,8 +48,8 @@ bool stream_memory::try_resize_output(std::size_t bytes) {
                 bytes <= usage_.output + memory_budget::small_bytes);
 }
 
-bool stream_memory::update(const usage& next, bool is_small) {
-  if (is_small)
+bool stream_memory::update(const usage& next, bool ignore_limits) {
+  if (ignore_limits)
     memory_->resize(next.total());
   else if (!memory_->try_resize(next.total()))
     return false;

@@ -1,7 +1,7 @@
-// Charges one response stream to its client's memory budget: the message that is arriving, the items that the
-// router has queued, and the text that is being written.
+// Counts the memory of one response stream against its client's budget. This covers a message that is still
+// arriving, the items that the router has queued, and the text that is being written to the client.
 //
-// A small item is counted but never rejected, because the flow-control windows bound the sum of those.
+// Small items are counted but never rejected, because flow control already bounds their total size.
 #pragma once
 
 #include <cstddef>
@@ -16,39 +16,48 @@
 
 namespace troupe::gateway {
 
-/// All sizes are in bytes. Thread-safe. Create it with std::make_shared; destroying it releases the memory.
+/// Counts the memory of one response stream against its client's budget, until this object is destroyed. All
+/// sizes are in bytes. Thread-safe. Must be created with `std::make_shared`.
 class stream_memory : public std::enable_shared_from_this<stream_memory> {
  public:
-  /// If the stream `is_resumable`, the router keeps its latest item until the next one arrives.
+  /// Tracks the memory of one stream in the reservation `memory`. If `is_resumable` is true, the latest item
+  /// stays counted until the next one arrives, because the router keeps that item in order to resume the
+  /// stream after a failure.
   stream_memory(std::shared_ptr<reservation> memory, bool is_resumable)
       : memory_(std::move(memory)), is_resumable_(is_resumable) {}
   stream_memory(const stream_memory&) = delete;
   stream_memory& operator=(const stream_memory&) = delete;
   ~stream_memory() { memory_->resize(0); }
 
-  /// A function for the router that charges each item when it arrives. It may outlive this object.
+  /// Returns a callback that the router invokes to reserve memory for each arriving item. The callback
+  /// returns an error if the item does not fit, and may outlive this object.
   router::item_admission admission();
-  /// The same for a large item or head of which only a part has arrived.
+  /// Returns a callback that the router invokes to reserve memory for a large message that is still arriving.
   router::partial_admission partial_admission();
-  /// Call this when the head is complete. It counts as output from then on.
+  /// Records that the initial response that precedes the stream's items (the head) has fully arrived, and
+  /// takes `bytes`. From then on, its memory is accounted for through `try_resize_output`.
   void add_head(std::size_t bytes);
-  /// Call this when an admitted item has been encoded.
+  /// Releases the memory reserved for a queued item. Call this when the item has been encoded.
   void release_item(std::size_t bytes);
-  /// Sets the charge for everything but the items. If it does not fit, returns false and changes nothing.
+  /// Reserves `bytes` for the method's non-stream results plus the text being written to the client,
+  /// replacing the previous amount. Returns false and changes nothing if that would exceed the budget.
   bool try_resize_output(std::size_t bytes);
 
  private:
   struct usage {
     std::size_t queued = 0, retained = 0, output = 0, partial = 0;
 
-    /// The retained item is the last one in the queue, if there is one.
+    /// Returns the total bytes to reserve. `retained` is the size of the newest item, which is kept for
+    /// resuming the stream. It counts only if the queue is empty, because `queued` otherwise includes that
+    /// item.
     std::size_t total() const { return (queued > 0 ? queued : retained) + output + partial; }
   };
 
   bool add_item(std::size_t bytes);
   bool set_partial(std::size_t bytes);
-  /// Requires the lock.
-  bool update(const usage& next, bool is_small);
+  /// Resizes the reservation to `next.total()` and stores `next`. Returns false if that would exceed the
+  /// budget, unless `ignore_limits` is set. Requires `mutex_` to be held.
+  bool update(const usage& next, bool ignore_limits);
 
   const std::shared_ptr<reservation> memory_;
   const bool is_resumable_;

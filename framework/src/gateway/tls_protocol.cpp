@@ -23,8 +23,7 @@ tls_protocol::tls_protocol(const options& config, const node_interface& node, kj
       loaded_version_(security::version_of(files_)) {
   if (!files_.authority.empty() && node_.origin.cluster.empty())
     throw std::runtime_error(
-        "gateway.client_ca needs the cluster's name to verify client certificates: set the option "
-        "cluster");
+        "gateway.client_ca needs the cluster's name to verify client certificates; set the option 'cluster'");
   auto loaded = net::tls_server_config::read(files_, node_.origin.cluster);
   if (!loaded) throw std::runtime_error(loaded.error().message);
   tls_ = std::move(*loaded);
@@ -39,9 +38,9 @@ void tls_protocol::reload_if_changed() {
   if (loaded) {
     tls_ = std::move(*loaded);
     loaded_version_ = std::move(version);
-    reload_problem_.clear();
-  } else if (std::exchange(reload_problem_, loaded.error().message) != loaded.error().message) {
-    node_.warn("the gateway keeps its previous certificate: " + reload_problem_);
+    reload_error_.clear();
+  } else if (std::exchange(reload_error_, loaded.error().message) != loaded.error().message) {
+    node_.warn("cannot reload the gateway's certificate, so the previous one stays in use: " + reload_error_);
   }
 }
 
@@ -53,7 +52,7 @@ void tls_protocol::log_rejection(const error& reason) {
 
 kj::Promise<void> tls_protocol::wait_until_untrusted(std::int64_t expiry, std::string trust_anchor) {
   reload_if_changed();
-  const auto now = net::os_interface::here().wall(net::os_interface::reading::exact) / 1s;
+  const auto now = net::os_interface::current().wall_time(net::os_interface::clock_precision::exact) / 1s;
   if (now >= expiry || !tls_.trusts(trust_anchor)) return kj::READY_NOW;
   return timer_.afterDelay(1 * kj::SECONDS).then([this, expiry, trust_anchor = std::move(trust_anchor)] {
     return wait_until_untrusted(expiry, trust_anchor);

@@ -27,12 +27,13 @@ kj::Promise<void> tls_stream::send() {
 }
 
 kj::Promise<result<void>> tls_stream::handshake() {
-  // The output is sent after a failure too: it is the alert that tells the client why.
+  // Send the output even if the handshake failed, because it holds the TLS alert that explains the failure to
+  // the client.
   auto complete = session_.handshake();
   if (!complete) return send().then([failure = complete.error()] { return result<void>(failure); });
   if (*complete) return send().then([] { return result<void>(); });
-  return send().then([this] { return receive(); }).then([this](bool open) -> kj::Promise<result<void>> {
-    if (open) return handshake();
+  return send().then([this] { return receive(); }).then([this](bool is_open) -> kj::Promise<result<void>> {
+    if (is_open) return handshake();
     return result<void>(code::unavailable, "the client closed the connection during the TLS handshake");
   });
 }
@@ -51,12 +52,14 @@ kj::Promise<std::size_t> tls_stream::read_into(std::span<std::byte> buffer, std:
     if (read.outcome == status::closed) break;
     if (read.outcome == status::failed)
       return KJ_EXCEPTION(DISCONNECTED, "the client violated the TLS protocol");
-    // Reading can produce output, such as alerts. Waiting for it bounds the memory for a client that never
-    // reads.
-    return send().then([this] { return receive(); }).then([=, this](bool open) -> kj::Promise<std::size_t> {
-      if (open) return read_into(buffer, min_bytes, filled);
-      return std::size_t{filled};
-    });
+    // A TLS read can produce output, such as alerts. Send it before reading more, so that output cannot pile
+    // up for a client that never reads.
+    return send()
+        .then([this] { return receive(); })
+        .then([=, this](bool is_open) -> kj::Promise<std::size_t> {
+          if (is_open) return read_into(buffer, min_bytes, filled);
+          return std::size_t{filled};
+        });
   }
   return filled;
 }
@@ -71,7 +74,8 @@ kj::Promise<void> tls_stream::write(kj::ArrayPtr<const kj::ArrayPtr<const kj::by
 
 kj::Promise<void> tls_stream::write_from(kj::ArrayPtr<const kj::byte> first,
                                          kj::ArrayPtr<const kj::ArrayPtr<const kj::byte>> rest) {
-  // A large response is encrypted in batches, so that it is never held twice.
+  // A large response is encrypted in batches, so that its plaintext and its entire ciphertext are never in
+  // memory together.
   for (std::size_t budget = 64 << 10; budget > 0;) {
     if (first.size() == 0) {
       if (rest.size() == 0) return send();

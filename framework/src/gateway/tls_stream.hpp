@@ -1,4 +1,4 @@
-// Adapts a net::tls_server_session to a KJ stream.
+// Adapts a server-side TLS session to a KJ stream.
 #pragma once
 
 #include <array>
@@ -15,13 +15,15 @@
 
 namespace troupe::gateway {
 
-/// One read and one write may be pending at a time, after `handshake` has succeeded.
+/// `handshake` must succeed before any read or write. After that, one read and one write may be pending at a
+/// time.
 class tls_stream final : public forwarding_stream {
  public:
   tls_stream(kj::Own<kj::AsyncIoStream> socket, const net::tls_server_config& config)
       : forwarding_stream(kj::mv(socket)), session_(config) {}
 
-  /// Errors: those of `tls_server_session::handshake`. The promise is rejected if the socket fails.
+  /// Performs the TLS handshake. Resolves to an error if the handshake fails or the client closes the
+  /// connection. The promise is rejected if the socket fails.
   kj::Promise<result<void>> handshake();
   const std::optional<net::certified_peer>& peer() const { return session_.peer(); }
   std::string trust_anchor() const { return session_.trust_anchor(); }
@@ -32,9 +34,10 @@ class tls_stream final : public forwarding_stream {
   void shutdownWrite() override;
 
  private:
-  /// Passes the socket's next bytes to the session. Resolves to false at the end of the stream.
+  /// Reads encrypted bytes from the socket into the TLS session. Resolves to false at the end of the stream.
   kj::Promise<bool> receive();
-  /// Writes the session's output after all earlier output. Resolves at once if there is none.
+  /// Writes the session's pending output to the socket, after all earlier output. Resolves immediately if
+  /// there is none.
   kj::Promise<void> send();
   kj::Promise<std::size_t> read_into(std::span<std::byte> buffer, std::size_t min_bytes, std::size_t filled);
   kj::Promise<void> write_from(kj::ArrayPtr<const kj::byte> first,

@@ -10,35 +10,36 @@ namespace troupe::gateway {
 
 namespace {
 
-constexpr std::size_t token_bytes_min = 16;
+constexpr std::size_t min_token_bytes = 16;
 
-bool equals_in_constant_time(std::string_view one, std::string_view other) {
-  if (one.size() != other.size()) return false;
-  unsigned differs = 0;
-  for (std::size_t i = 0; i < one.size(); ++i)
-    differs |= static_cast<unsigned char>(one[i]) ^ static_cast<unsigned char>(other[i]);
-  return differs == 0;
+bool equals_in_constant_time(std::string_view left, std::string_view right) {
+  if (left.size() != right.size()) return false;
+  unsigned difference = 0;
+  for (std::size_t i = 0; i < left.size(); ++i)
+    difference |= static_cast<unsigned char>(left[i]) ^ static_cast<unsigned char>(right[i]);
+  return difference == 0;
 }
 
 }  // namespace
 
 tokens tokens::parse(const std::string& text, const std::string& path) {
   tokens parsed;
-  std::map<std::string, std::string> principal_by_token;  // empty if two principals share the token
+  std::map<std::string, std::string> principal_by_token;  // the value is empty if principals share the token
   std::istringstream lines(text);
-  std::size_t number = 0;
+  std::size_t line_number = 0;
   for (std::string line; std::getline(lines, line);) {
-    const auto place = path + ", line " + std::to_string(++number) + ": ";
+    const auto location = path + ", line " + std::to_string(++line_number) + ": ";
     std::istringstream words(line);
-    std::string principal, token, surplus;
+    std::string principal, token, extra_word;
     if (!(words >> principal) || principal.starts_with('#')) continue;
-    if (!is_external_principal(principal) || !(words >> token) || words >> surplus ||
-        token.size() < token_bytes_min) {
-      parsed.problems_.push_back(place +
-                                 "write client:NAME or operator:NAME, and a token of 16 characters or more");
+    if (!is_external_principal(principal) || !(words >> token) || words >> extra_word ||
+        token.size() < min_token_bytes) {
+      parsed.errors_.push_back(
+          location + "expected client:NAME or operator:NAME, followed by a token of at least 16 characters");
     } else if (auto& owner = principal_by_token.emplace(token, principal).first->second; owner != principal) {
       owner.clear();
-      parsed.problems_.push_back(place + "another principal has the same token; give each its own");
+      parsed.errors_.push_back(location +
+                               "another principal has the same token; give each principal its own token");
     }
   }
   for (const auto& [token, principal] : principal_by_token)
@@ -47,10 +48,10 @@ tokens tokens::parse(const std::string& text, const std::string& path) {
 }
 
 std::optional<std::string> tokens::principal_of(std::string_view token) const {
-  std::optional<std::string> found;
-  for (const entry& each : entries_)
-    if (equals_in_constant_time(each.token, token)) found = each.principal;
-  return found;
+  std::optional<std::string> principal;
+  for (const entry& candidate : entries_)
+    if (equals_in_constant_time(candidate.token, token)) principal = candidate.principal;
+  return principal;
 }
 
 }  // namespace troupe::gateway

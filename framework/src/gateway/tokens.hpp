@@ -1,8 +1,9 @@
-// The gateway's bearer tokens. The file has one principal and one token per line:
+// The gateway's bearer tokens. The tokens file has one principal and one token per line, and each token must
+// have at least 16 characters:
 //
-//   client:web        f1d2c08e5a...      a token has at least 16 characters
-//   operator:ann      93b1...
 //   # a comment
+//   client:web        f1d2c08e5a...
+//   operator:ann      93b1...
 #pragma once
 
 #include <optional>
@@ -14,13 +15,15 @@ namespace troupe::gateway {
 
 class tokens {
  public:
-  /// Skips invalid lines and reports them in `problems`. `path` is used only in those messages.
+  /// Parses the contents of a tokens file. Skips invalid lines and reports them in `errors`. `path` is used
+  /// only in those messages.
   static tokens parse(const std::string& text, const std::string& path);
 
-  /// One message for each skipped line, with the path and the line number. It never includes a token.
-  const std::vector<std::string>& problems() const { return problems_; }
-  /// "client:web", or nothing for an unknown token. The time taken does not depend on how much of a token
-  /// matches.
+  /// Returns one message for each skipped line, with the path and the line number. The messages never include
+  /// a token.
+  const std::vector<std::string>& errors() const { return errors_; }
+  /// Returns the token's principal, such as "client:web", or `std::nullopt` if the token is unknown. To
+  /// prevent timing attacks, the time taken does not depend on how much of a token matches.
   std::optional<std::string> principal_of(std::string_view token) const;
 
  private:
@@ -29,7 +32,7 @@ class tokens {
     std::string token;
   };
   std::vector<entry> entries_;
-  std::vector<std::string> problems_;
+  std::vector<std::string> errors_;
 };
 
 }  // namespace troupe::gateway

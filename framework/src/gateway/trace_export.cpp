@@ -14,18 +14,20 @@ namespace troupe::gateway {
 
 namespace {
 
-constexpr auto period = 1 * kj::SECONDS;
-constexpr auto longest_pause = 30 * kj::SECONDS;
+constexpr auto export_interval = 1 * kj::SECONDS;
+constexpr auto max_backoff = 30 * kj::SECONDS;
 constexpr auto export_timeout = 10 * kj::SECONDS;
-constexpr std::uint64_t answer_bytes_max = 64 << 10;
+constexpr std::uint64_t max_response_bytes = 64 << 10;
 
-/// By OTLP: these may be over soon.
-bool may_pass(kj::uint status) { return status == 429 || status == 502 || status == 503 || status == 504; }
+/// Returns true for the statuses that the OTLP specification defines as retryable.
+bool is_retryable(kj::uint status) {
+  return status == 429 || status == 502 || status == 503 || status == 504;
+}
 
-kj::TlsContext::Options options_of_tls() {
-  kj::TlsContext::Options made;
-  made.useSystemTrustStore = true;
-  return made;
+kj::TlsContext::Options default_tls_options() {
+  kj::TlsContext::Options tls_options;
+  tls_options.useSystemTrustStore = true;
+  return tls_options;
 }
 
 }  // namespace
@@ -36,72 +38,77 @@ trace_export::trace_export(kj::Timer& timer, kj::Network& network, const kj::Htt
       table_(table),
       node_(node),
       url_(telemetry::traces_url(url)),
-      tls_(options_of_tls()),
-      private_network_(tls_.wrapNetwork(network)),
-      client_(kj::newHttpClient(timer, table, network, *private_network_)),
-      pause_(period) {}
+      tls_(default_tls_options()),
+      tls_network_(tls_.wrapNetwork(network)),
+      client_(kj::newHttpClient(timer, table, network, *tls_network_)),
+      delay_(export_interval) {}
 
 kj::Promise<void> trace_export::run() {
-  return timer_.afterDelay(pause_).then([this] { return send_new(); }).then([this] { return run(); });
+  return timer_.afterDelay(delay_).then([this] { return export_batch(); }).then([this] { return run(); });
 }
 
-kj::Promise<void> trace_export::send_rest() {
-  const auto before = sent_;
-  return send_new().then([this, before]() -> kj::Promise<void> {
-    if (in_trouble_ || sent_ == before) return kj::READY_NOW;
-    return send_rest();
+kj::Promise<void> trace_export::flush() {
+  const auto previous_cursor = cursor_;
+  return export_batch().then([this, previous_cursor]() -> kj::Promise<void> {
+    if (is_failing_ || cursor_ == previous_cursor) return kj::READY_NOW;
+    return flush();
   });
 }
 
-kj::Promise<void> trace_export::send_new() {
-  return promised<telemetry::span_writer>([this](auto told) { node_.spans(sent_, std::move(told)); })
-      .then([this](const std::shared_ptr<telemetry::span_writer>& write) -> kj::Promise<void> {
-        auto batch = std::make_shared<const telemetry::span_batch>((*write)());
+kj::Promise<void> trace_export::export_batch() {
+  return from_callback<telemetry::span_writer>(
+             [this](auto on_done) { node_.collect_spans(cursor_, std::move(on_done)); })
+      .then([this](const std::shared_ptr<telemetry::span_writer>& writer) -> kj::Promise<void> {
+        auto batch = std::make_shared<const telemetry::span_batch>((*writer)());
         if (batch->spans.empty()) {
-          sent_ = batch->end;
+          cursor_ = batch->next_position;
           return kj::READY_NOW;
         }
-        return post(telemetry::otlp_of(batch->spans, node_.origin)).then([this, batch](const outcome& how) {
-          note(how, *batch);
-        });
+        return post(telemetry::encode_otlp(batch->spans, node_.origin))
+            .then([this, batch](const outcome& attempt) { record_outcome(attempt, *batch); });
       })
-      .catch_([this](const kj::Exception& problem) { note({.problem = wire::reason_of(problem)}, {}); });
+      .catch_([this](const kj::Exception& failure) {
+        record_outcome({.error_message = wire::describe_exception(failure)}, {});
+      });
 }
 
-void trace_export::note(const outcome& how, const telemetry::span_batch& what) {
-  if (how.taken) sent_ = what.end;
-  if (how.taken)
-    pause_ = what.more ? 0 * kj::SECONDS : period;
+void trace_export::record_outcome(const outcome& attempt, const telemetry::span_batch& batch) {
+  if (attempt.is_final) cursor_ = batch.next_position;
+  if (attempt.is_final)
+    delay_ = batch.has_more ? 0 * kj::SECONDS : export_interval;
   else
-    pause_ = std::clamp(2 * pause_, period, longest_pause);
-  const bool is_bad = !how.problem.empty();
+    delay_ = std::clamp(2 * delay_, export_interval, max_backoff);
+  const bool has_failed = !attempt.error_message.empty();
   const std::string collector(without_query(url_));  // the query may hold an API key
-  if (is_bad != in_trouble_)
-    node_.warn(is_bad ? "the collector of traces at " + collector + " does not take them: " + how.problem
-                      : "the collector of traces at " + collector + " takes them again");
-  in_trouble_ = is_bad;
+  if (has_failed != is_failing_)
+    node_.warn(has_failed
+                   ? "cannot export traces to the collector at " + collector + ": " + attempt.error_message
+                   : "resumed exporting traces to the collector at " + collector);
+  is_failing_ = has_failed;
 }
 
 kj::Promise<trace_export::outcome> trace_export::post(std::string body) {
-  auto text = kj::heap<std::string>(std::move(body));
+  auto payload = kj::heap<std::string>(std::move(body));
   kj::HttpHeaders headers(table_);
   headers.set(kj::HttpHeaderId::CONTENT_TYPE, "application/json");
-  auto request = client_->request(kj::HttpMethod::POST, url_, headers, text->size());
-  auto sent = request.body->write(text->data(), text->size()).attach(kj::mv(request.body));
-  auto answered =
+  auto request = client_->request(kj::HttpMethod::POST, url_, headers, payload->size());
+  auto sent = request.body->write(payload->data(), payload->size()).attach(kj::mv(request.body));
+  auto responded =
       sent.then([response = kj::mv(request.response)]() mutable { return kj::mv(response); })
-          .then([](kj::HttpClient::Response&& said) {
-            const auto status = said.statusCode;
-            return said.body->readAllText(answer_bytes_max)
-                .attach(kj::mv(said.body))
-                .then([status](const kj::String& why) {
-                  if (status / 100 == 2) return outcome{.taken = true};
-                  return outcome{.taken = !may_pass(status),
-                                 .problem = "it answers " + std::to_string(status) + " " +
-                                            std::string(why.begin(), std::min<std::size_t>(why.size(), 200))};
+          .then([](kj::HttpClient::Response&& response) {
+            const auto status = response.statusCode;
+            return response.body->readAllText(max_response_bytes)
+                .attach(kj::mv(response.body))
+                .then([status](const kj::String& response_text) {
+                  if (status / 100 == 2) return outcome{.is_final = true};
+                  return outcome{
+                      .is_final = !is_retryable(status),
+                      .error_message = "HTTP status " + std::to_string(status) + " " +
+                                       std::string(response_text.begin(),
+                                                   std::min<std::size_t>(response_text.size(), 200))};
                 });
           });
-  return timer_.timeoutAfter(export_timeout, kj::mv(answered)).attach(kj::mv(text));
+  return timer_.timeoutAfter(export_timeout, kj::mv(responded)).attach(kj::mv(payload));
 }
 
 }  // namespace troupe::gateway

@@ -1,8 +1,8 @@
-// Sends spans to an OpenTelemetry collector.
+// Exports spans to an OpenTelemetry collector, using OTLP over HTTP with JSON encoding.
 //
-// Nothing queues up for it: about once a second the node is asked for what it has come to remember since the
-// last time. While the collector does not answer, that goes on from the same place; what the node has
-// forgotten by then is lost.
+// The exporter has no queue of its own. About once per second, it reads the spans that the node has recorded
+// since the last export. While the collector is unavailable, it retries from the same position with
+// exponential backoff. Spans that the node discards in the meantime are lost.
 #pragma once
 
 #include <string>
@@ -20,37 +20,41 @@ namespace troupe::gateway {
 
 class trace_export {
  public:
-  /// Whatever is referred to outlives it. `url`: the collector's, as the option has it.
+  /// `url` is the collector's base URL, as given in the option `otlp_endpoint`. The other arguments must
+  /// outlive the exporter.
   trace_export(kj::Timer& timer, kj::Network& network, const kj::HttpHeaderTable& table,
                const node_interface& node, const std::string& url);
 
-  /// For ever.
+  /// Exports spans periodically until the promise is dropped.
   kj::Promise<void> run();
-  /// What there is now: at the end.
-  kj::Promise<void> send_rest();
+  /// Exports the remaining spans, stopping at the first failure. Call this at shutdown.
+  kj::Promise<void> flush();
 
  private:
-  /// Of one attempt to send.
+  /// The outcome of one export request.
   struct outcome {
-    bool taken = false;  // or refused for good: it makes no sense to send it again
-    std::string problem{};
+    bool is_final = false;  // true if the collector accepted or permanently rejected the batch
+    std::string error_message{};
   };
 
-  /// Never fails: errors are logged, and the batch is retried.
-  kj::Promise<void> send_new();
+  /// Exports the next batch of spans. The promise is never rejected: a failure is logged, and the next call
+  /// retries the batch if the failure was transient.
+  kj::Promise<void> export_batch();
   kj::Promise<outcome> post(std::string body);
-  void note(const outcome& how, const telemetry::span_batch& what);
+  /// Moves on to the next batch if `attempt` is final, and otherwise increases the retry delay. Logs a
+  /// warning when exports start or stop failing.
+  void record_outcome(const outcome& attempt, const telemetry::span_batch& batch);
 
   kj::Timer& timer_;
   const kj::HttpHeaderTable& table_;
   const node_interface& node_;
   const std::string url_;
   kj::TlsContext tls_;
-  kj::Own<kj::Network> private_network_;
+  kj::Own<kj::Network> tls_network_;
   kj::Own<kj::HttpClient> client_;
-  telemetry::span_position sent_;
-  kj::Duration pause_;
-  bool in_trouble_ = false;  // and said so
+  telemetry::span_position cursor_;
+  kj::Duration delay_;
+  bool is_failing_ = false;  // true if the last export failed; an outage is logged only once
 };
 
 }  // namespace troupe::gateway

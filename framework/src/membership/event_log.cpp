@@ -2,25 +2,25 @@
 
 namespace troupe::membership {
 
-void log_event(spdlog::logger& log, const membership::event& what) {
-  const auto& who = what.subject;
-  const auto where = to_string(who.address);
-  switch (what.kind) {
+void log_event(spdlog::logger& log, const membership::event& change) {
+  const auto& subject = change.subject;
+  const auto address = to_string(subject.address);
+  switch (change.kind) {
     case membership::event_kind::joined:
-      return log.info("node {} at {} has joined", who.name, where);
+      return log.info("node {} at {} has joined", subject.name, address);
     case membership::event_kind::changed:
-      return log.debug("node {} at {} is {}, with {} services", who.name, where, to_string(who.mode),
-                       who.registration.services.size());
+      return log.debug("node {} at {} is {}, with {} services", subject.name, address,
+                       to_string(subject.mode), subject.registration.services.size());
     case membership::event_kind::suspected:
-      return log.warn("node {} at {} is suspected", who.name, where);
+      return log.warn("node {} at {} is suspected of having failed", subject.name, address);
     case membership::event_kind::refuted:
-      return log.info("node {} at {} is alive after all", who.name, where);
+      return log.info("node {} at {} is alive after all", subject.name, address);
     case membership::event_kind::died:
-      return log.warn("node {} at {} is dead", who.name, where);
+      return log.warn("node {} at {} is dead", subject.name, address);
     case membership::event_kind::left:
-      return log.info("node {} at {} has left", who.name, where);
+      return log.info("node {} at {} has left", subject.name, address);
     case membership::event_kind::forgotten:
-      return log.debug("node {} at {} is forgotten", who.name, where);
+      return log.debug("node {} at {} was removed from the member list", subject.name, address);
   }
 }
 

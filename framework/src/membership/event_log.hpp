@@ -1,4 +1,4 @@
-// What happens to members, as a node's log tells it.
+// Logs membership events, such as a member joining, being suspected or leaving.
 #pragma once
 
 #include <troupe/detail/runtime/logger.hpp>
@@ -7,6 +7,6 @@
 
 namespace troupe::membership {
 
-void log_event(spdlog::logger& log, const membership::event& what);
+void log_event(spdlog::logger& log, const membership::event& change);
 
 }  // namespace troupe::membership

@@ -13,485 +13,488 @@ namespace troupe::membership {
 
 namespace {
 
-constexpr duration look_period = std::chrono::milliseconds(500);
-/// How often an observer fetches the member list.
-constexpr duration observe_period = std::chrono::milliseconds(500);
-constexpr duration first_observe_pause = std::chrono::milliseconds(10);
-/// An observer has lost contact when every member that it knows, or this many in a row, did not respond.
-constexpr std::size_t unanswered_observations_max = 8;
-/// For a look at the cluster before entering it. Whoever finds no seed enters, and asks again from there.
-constexpr duration enter_within = std::chrono::milliseconds(500);
+constexpr duration lag_check_interval = std::chrono::milliseconds(500);
+/// How often an observer (a client that does not gossip) fetches the member list.
+constexpr duration poll_interval = std::chrono::milliseconds(500);
+constexpr duration initial_poll_interval = std::chrono::milliseconds(10);
+/// A client has lost contact with the cluster after min(this, members) unanswered polls in a row.
+constexpr std::size_t max_failed_polls = 8;
+/// How long to wait for a seed node's member list, which shows whether this node's name is taken. After the
+/// timeout, the node tries to join anyway.
+constexpr duration join_check_timeout = std::chrono::milliseconds(500);
 
-/// What leaves room for the seal.
-membership::options core_options(const gossip_options& options) {
-  auto settings = options.core;
+/// Returns the SWIM options, with the packet size limit lowered by the encryption overhead, if any.
+membership::options swim_options(const gossip_options& options) {
+  auto settings = options.protocol;
   if (!options.keys.empty()) settings.max_packet_bytes -= security::sealed_overhead_bytes;
   return settings;
 }
 
-/// Once, where it stays the same. Whoever only connects is told, and may have an answer to it.
-void complain(const std::string& problem, std::string& last, role as, spdlog::logger& log) {
-  if (problem != std::exchange(last, problem))
-    log.log(as == role::observer ? spdlog::level::info : spdlog::level::warn, problem);
+/// Logs `message` as a warning unless it equals `previous`. A client that only observes the cluster logs at
+/// info level, because the error is also returned to the application.
+void log_once(const std::string& message, std::string& previous, role node_role, spdlog::logger& log) {
+  if (message != std::exchange(previous, message))
+    log.log(node_role == role::observer ? spdlog::level::info : spdlog::level::warn, message);
 }
 
 time_point next_resolve(const seed_list& seeds, const gossip_options& options) {
-  return seeds.schedule.next(options.core.join_retry_interval, options.periods.resolve_interval);
+  return seeds.schedule.next(options.protocol.join_retry_interval, options.discovery.resolve_interval);
 }
 
-time_point silent_from(const runtime::node_context& shared, time_point heard) {
-  return heard + shared.keep_alive.interval + shared.keep_alive.timeout;
+time_point alive_until(const runtime::node_context& shared, time_point last_seen) {
+  return last_seen + shared.keepalive.interval + shared.keepalive.timeout;
 }
 
-std::vector<membership::member> filtered(const gossip_actor::collaborators& collaborators,
-                                         std::vector<membership::member> members) {
-  if (collaborators.filter_services)
-    for (auto& member : members) collaborators.filter_services(member);
+std::vector<membership::member> apply_filter(const gossip_actor::collaborators& callbacks,
+                                             std::vector<membership::member> members) {
+  if (callbacks.filter_services)
+    for (auto& member : members) callbacks.filter_services(member);
   return members;
 }
 
 }  // namespace
 
-gossip_actor::gossip_actor(caf::actor_config& config, caf::execution_unit* where,
+gossip_actor::gossip_actor(caf::actor_config& config, caf::execution_unit* executor,
                            const runtime::node_context& shared, const gossip_options& options,
-                           net::owned_fd udp, collaborators others)
-    : runtime::pinned_actor(config, where, "gossip"),
+                           net::owned_fd udp_fd, collaborators callbacks)
+    : runtime::pinned_actor(config, executor, "gossip"),
       shared_(shared),
       options_(options),
-      others_(std::move(others)),
+      callbacks_(std::move(callbacks)),
       loop_(shared.engine.loop()),
       cluster_name_(shared.cluster),
-      cluster_(membership::cluster_hash(shared.cluster)),
-      keys_(shared, options, posting()),
-      seal_(keys_.seal()),
-      core_(core_options(options), shared.self, shared.name, shared.address, mix(shared.self.epoch().value),
+      cluster_hash_(membership::cluster_hash(shared.cluster)),
+      keyring_(shared, options, make_poster()),
+      encryption_(keyring_.encryption()),
+      swim_(swim_options(options), shared.self, shared.name, shared.address, mix(shared.self.epoch().value),
             runtime::now()),
-      join_handshake_(shared, options.core.max_members),
-      streams_(shared, seal_, cluster_, *this),
-      seeds_(options.seeds, options.resolve, posting(),
-             [this](const seed_list::resolution& outcome) { seeds_resolved(outcome); }) {
+      join_handshake_(shared, options.protocol.max_members),
+      streams_(shared, encryption_, cluster_hash_, *this),
+      seeds_(options.seeds, options.resolve, make_poster(),
+             [this](const seed_list::resolution& outcome) { on_seeds_resolved(outcome); }) {
   if (options_.role == role::member)
     socket_ = std::make_unique<net::datagram_socket>(
-        loop_, std::move(udp),
-        [this](std::span<const std::byte> packet, const endpoint& from) { receive(packet, from); });
-  timer_ = std::make_unique<net::timer>(loop_, [this] { ring(); });
+        loop_, std::move(udp_fd),
+        [this](std::span<const std::byte> packet, const endpoint& source) { on_packet(packet, source); });
+  timer_ = std::make_unique<net::timer>(loop_, [this] { on_timer(); });
 }
 
 gossip_actor::~gossip_actor() = default;
 
 void gossip_actor::begin() {
   if (socket_) {
-    keys_.announce();
+    keyring_.log_security_status();
     socket_->start();
   }
   timer_->start();
-  if (options_.role == role::member) due_.set(deadline::look, runtime::now() + look_period);
+  if (options_.role == role::member) deadlines_.set(deadline::check_lag, runtime::now() + lag_check_interval);
   if (seeds_.empty())
-    join_handshake_.open();
+    join_handshake_.complete();
   else
     seeds_.resolve();
-  settle(runtime::now());
+  flush_actions(runtime::now());
 }
 
 void gossip_actor::turn() {
-  settle(runtime::now());
+  flush_actions(runtime::now());
   loop_.flush();
 }
 
-// --- Packets ---------------------------------------------------------------------------------------
-
-void gossip_actor::receive(std::span<const std::byte> packet, const endpoint& from) {
+void gossip_actor::on_packet(std::span<const std::byte> datagram, const endpoint& source) {
   const auto now = runtime::now();
-  const auto opened = seal_.open(packet, from, now);
-  if (!opened) {
-    tell_rings();
-    return meet_stranger(now);
+  const auto decrypted = encryption_.decrypt(datagram, source, now);
+  if (!decrypted) {
+    send_keyring_updates();
+    return negotiate_key(now);
   }
-  auto what = membership::decode_packet(opened->packet, cluster_);
-  if (!what) {
-    const auto foreign = what.error().code == code::permission_denied;
-    // Once: somebody who sends rubbish should not fill the log as well.
-    if (++(foreign ? ignored_packets_.foreign : ignored_packets_.bad) == 1)
-      shared_.log->warn("ignored a packet from {}: {}", to_string(from), what.error().message);
+  auto message = membership::decode_packet(decrypted->packet, cluster_hash_);
+  if (!message) {
+    const auto is_foreign = message.error().code == code::permission_denied;
+    // Log only the first invalid packet of each kind, so that a flood of them cannot fill the log.
+    if (++(is_foreign ? ignored_packets_.foreign : ignored_packets_.malformed) == 1)
+      shared_.log->warn("ignored a packet from {}: {}", to_string(source), message.error().message);
     return;
   }
-  const bool only_away = seal_.settle_rings(*opened, what->from, from, now);
-  tell_rings();
-  if (only_away) return;
-  if (opened->whom == security::meant_for::earlier_life) {
-    // Maybe a replay. Who pings an earlier life of this node hears of this one, and that is all.
-    if (what->kind != membership::packet_kind::ping) return;
-    what->updates.clear();
+  const bool must_drop = encryption_.reconcile_keyring(*decrypted, message->from, source, now);
+  send_keyring_updates();
+  if (must_drop) return;
+  if (decrypted->target == security::target_epoch::earlier) {
+    // The packet is for an earlier run of this node and may be a replay. Only acknowledge pings, so that the
+    // sender learns the id (epoch) of the current run.
+    if (message->kind != membership::packet_kind::ping) return;
+    message->updates.clear();
   }
-  core_.receive(*what, from, now, actions_);
-  settle(now);
+  swim_.receive(*message, source, now, actions_);
+  flush_actions(now);
 }
 
-void gossip_actor::send_packet(const membership::actions::send& what) {
+void gossip_actor::send_packet(const membership::actions::outgoing_packet& action) {
   if (!socket_) return;
-  auto packet = membership::encode(what.what, cluster_);
-  if (options_.plainly_too && seal_.on()) socket_->send(packet, what.to);
-  auto sealed = seal_.seal(std::move(packet), what.what.receiver);
-  if (!sealed.empty()) socket_->send(std::move(sealed), what.to);
+  auto packet = membership::encode(action.payload, cluster_hash_);
+  if (options_.allow_plaintext && encryption_.is_enabled()) socket_->send(packet, action.destination);
+  auto encrypted = encryption_.encrypt(std::move(packet), action.payload.receiver);
+  if (!encrypted.empty()) socket_->send(std::move(encrypted), action.destination);
 }
 
-/// After a split in which both parts changed keys, neither reads the other's packets. A stream tries every
-/// key.
-void gossip_actor::meet_stranger(time_point now) {
-  const auto who = seal_.take_stranger();
-  if (!who) return;
-  const auto& known = core_.members();
-  if (std::none_of(known.begin(), known.end(), [&](const auto& one) { return one.who->address == *who; }))
+/// Starts a full state exchange (sync) with a member whose packet used an unknown key. A sync tries every
+/// key, so it can find a shared one even if both sides of a partition have rotated their keys.
+void gossip_actor::negotiate_key(time_point now) {
+  const auto sender_address = encryption_.take_unknown_key_sender();
+  if (!sender_address) return;
+  const auto& members = swim_.members();
+  if (std::none_of(members.begin(), members.end(),
+                   [&](const auto& entry) { return entry.attributes->address == *sender_address; }))
     return;
-  actions_.syncs.push_back(*who);
-  settle(now);
+  actions_.syncs.push_back(*sender_address);
+  flush_actions(now);
 }
 
-void gossip_actor::tell_rings() {
+void gossip_actor::send_keyring_updates() {
   if (!socket_) return;
-  for (auto& ring : seal_.take_outgoing()) socket_->send(std::move(ring.packet), ring.to);
+  for (auto& outgoing : encryption_.take_outgoing())
+    socket_->send(std::move(outgoing.packet), outgoing.destination);
   socket_->flush();
 }
 
-void gossip_actor::settle(time_point now) {
+void gossip_actor::flush_actions(time_point now) {
   std::vector<membership::member> changes;
-  // Syncs that cannot even begin are reported back, which may want more.
+  // Loop, because `swim_` may queue more actions if a member list exchange fails immediately.
   while (!actions_.packets.empty() || !actions_.syncs.empty() || !actions_.events.empty() ||
-         !actions_.notes.empty() || !actions_.stream_pings.empty() || actions_.renewed ||
-         !actions_.end.empty()) {
-    auto wanted = std::exchange(actions_, {});
-    if (wanted.renewed) {
+         !actions_.warnings.empty() || !actions_.tcp_pings.empty() || actions_.new_identity ||
+         !actions_.stop_reason.empty()) {
+    auto batch = std::exchange(actions_, {});
+    if (batch.new_identity) {
       shared_.log->warn(
-          "others know a later life of this node, or that it has left: it goes on as the one after that");
-      seal_.renew(*wanted.renewed);
-      others_.renewed(wanted.renewed->epoch);
+          "using a new epoch (start time), because peers know a later one or believe that this node left");
+      encryption_.set_identity(*batch.new_identity);
+      callbacks_.on_new_epoch(batch.new_identity->epoch);
     }
-    if (!wanted.end.empty()) bar({code::aborted, std::move(wanted.end)});
-    for (const auto& packet : wanted.packets) send_packet(packet);
-    for (const auto& note : wanted.notes) shared_.log->warn("{}", note);
-    for (const auto& event : wanted.events) {
+    if (!batch.stop_reason.empty()) fail({code::aborted, std::move(batch.stop_reason)});
+    for (const auto& packet : batch.packets) send_packet(packet);
+    for (const auto& note : batch.warnings) shared_.log->warn("{}", note);
+    for (const auto& event : batch.events) {
       log_event(*shared_.log, event);
-      const auto accuser = core_.find(event.subject.reporter);
-      history_.note(event, accuser ? accuser->name : std::string(), now);
+      const auto reporter = swim_.find(event.subject.reporter);
+      history_.record(event, reporter ? reporter->name : std::string(), now);
       if (event.kind != membership::event_kind::forgotten) changes.push_back(event.subject);
     }
-    for (const auto& ping : wanted.stream_pings) streams_.ping(ping.who, ping.at);
-    for (const auto& with : wanted.syncs) streams_.dial(with);
+    for (const auto& ping : batch.tcp_pings) streams_.start_ping(ping.target, ping.address);
+    for (const auto& peer : batch.syncs) streams_.start_sync(peer);
   }
   if (socket_) socket_->flush();
-  if (!changes.empty()) others_.members_changed(filtered(others_, std::move(changes)));
-  if (is_ready_ && has_joined()) {
-    is_ready_ = false;
+  if (!changes.empty()) callbacks_.on_members_changed(apply_filter(callbacks_, std::move(changes)));
+  if (ready_log_pending_ && has_joined()) {
+    ready_log_pending_ = false;
     shared_.log->info("node {} is ready", shared_.name);
   }
   if (options_.role == role::member)
-    seeds_.schedule.set_contact(core_.members().live() > 1 && !core_.isolated(), now);
-  if (left_ && core_.leave_done()) std::exchange(left_, nullptr)();
-  arm();
+    seeds_.schedule.set_contact(swim_.members().live_count() > 1 && !swim_.is_isolated(), now);
+  if (on_left_ && swim_.is_leave_done()) std::exchange(on_left_, nullptr)();
+  arm_timer();
 }
 
-// --- Streams ---------------------------------------------------------------------------------------
-
-void gossip_actor::exchange(std::uint64_t stream, const std::optional<principal>& shown,
-                            std::vector<std::byte> message, sync_streams::reply answer) {
-  post([this, stream, shown, message = std::move(message), answer = std::move(answer)] {
-    streams_.serve(stream, shown, message, answer);
+void gossip_actor::on_sync_message(std::uint64_t stream_id, const std::optional<principal>& peer,
+                                   std::vector<std::byte> message, sync_streams::responder respond) {
+  post([this, stream_id, peer, message = std::move(message), respond = std::move(respond)] {
+    streams_.on_inbound_message(stream_id, peer, message, respond);
   });
 }
 
-void gossip_actor::exchange_cut(std::uint64_t stream) {
-  post([this, stream] { streams_.cut(stream); });
+void gossip_actor::on_sync_closed(std::uint64_t stream_id) {
+  post([this, stream_id] { streams_.on_inbound_closed(stream_id); });
 }
 
-membership::sync_session gossip_actor::begin_sync(endpoint with, membership::sync_message& opening) {
-  if (!observes()) return core_.begin_sync(with, opening);
-  auto session = join_handshake_.seen.begin(with, opening);
-  session.observes = true;
+membership::sync_session gossip_actor::begin_sync(endpoint peer, membership::sync_message& opening) {
+  if (!is_observing()) return swim_.begin_sync(peer, opening);
+  auto session = join_handshake_.view.begin(peer, opening);
+  session.is_observer = true;
   return session;
 }
 
 result<membership::sync_session> gossip_actor::serve_sync() {
   if (options_.role == role::observer)
-    return error{code::failed_precondition, "node " + shared_.name + " is an observer: ask a member"};
-  return core_.serve_sync();
+    return error{
+        code::failed_precondition,
+        "node " + shared_.name + " is an observer (it only makes calls); use a cluster member as the seed"};
+  return swim_.serve_sync();
 }
 
 result<std::optional<membership::sync_message>> gossip_actor::receive_sync(
-    membership::sync_session& session, const membership::sync_message& what) {
+    membership::sync_session& session, const membership::sync_message& message) {
   const auto now = runtime::now();
-  if (!session.observes) return core_.receive_sync(session, what, now, actions_);
+  if (!session.is_observer) return swim_.receive_sync(session, message, now, actions_);
   if (options_.role == role::observer) {
-    observations_.unanswered = 0;
+    polls_.failures = 0;
     seeds_.schedule.set_contact(true, now);
   }
   std::vector<membership::member> changed;
-  auto answer = join_handshake_.seen.receive(session, what, now, changed);
-  for (const auto& [id, who] : join_handshake_.seen.members())
-    if (who.address == session.with() && who.state == membership::state::alive)
-      join_handshake_.seen.heard_from(who.id, silent_from(shared_, now));
+  auto response = join_handshake_.view.receive(session, message, now, changed);
+  for (const auto& [id, entry] : join_handshake_.view.members())
+    if (entry.address == session.peer_address() && entry.state == membership::state::alive)
+      join_handshake_.view.keep_alive_until(entry.id, alive_until(shared_, now));
   if (!changed.empty() && options_.role == role::observer)
-    others_.members_changed(filtered(others_, std::move(changed)));
-  return answer;
+    callbacks_.on_members_changed(apply_filter(callbacks_, std::move(changed)));
+  return response;
 }
 
 void gossip_actor::end_sync(membership::sync_session& session) {
-  if (!session.observes) return core_.end_sync(session);
-  if (options_.role == role::observer || !join_handshake_.is_looking() || !join_handshake_.seen.made())
+  if (!session.is_observer) return swim_.end_sync(session);
+  if (options_.role == role::observer || !join_handshake_.is_fetching() ||
+      !join_handshake_.view.is_initialized())
     return;
-  if (const auto namesake = join_handshake_.find_namesake())
-    streams_.ping(namesake->id, namesake->address);
+  if (const auto duplicate = join_handshake_.find_duplicate())
+    streams_.start_ping(duplicate->id, duplicate->address);
   else
-    enter();
+    join_cluster();
 }
 
-void gossip_actor::exchange_failed() {
-  if (!observes()) core_.sync_failed();
+void gossip_actor::on_sync_not_started() {
+  if (!is_observing()) swim_.sync_failed();
 }
 
-void gossip_actor::sync_refused(const endpoint& with, const error& why) {
-  seeds_.failed(with, why);
+void gossip_actor::on_sync_failed(const endpoint& peer, const error& reason) {
+  seeds_.record_failure(peer, reason);
   if (has_joined()) return;
-  const auto problem = seeds_.problem();
+  const auto problem = seeds_.join_error();
   if (!problem) {
-    if (options_.role == role::observer) observe_again(runtime::now());  // the next one
+    if (options_.role == role::observer) poll_members(runtime::now());  // Ask the next known node.
     return;
   }
-  complain("this node is alone as yet: " + problem->message, last_problem_, options_.role, *shared_.log);
-  // Silence may end; a refusal by all of them does not.
-  if (problem->code != code::unavailable) return bar(*problem);
-  if (join_handshake_.is_looking() && options_.role == role::member) enter();
+  log_once("cannot join yet: " + problem->message, last_warning_, options_.role, *shared_.log);
+  // Keep retrying while a seed node is merely unreachable. Give up if all of them rejected this node.
+  if (problem->code != code::unavailable) return fail(*problem);
+  if (join_handshake_.is_fetching() && options_.role == role::member) join_cluster();
 }
 
-void gossip_actor::welcomed(const std::string& cluster) {
+void gossip_actor::on_handshake(const std::string& cluster) {
   if (!cluster_name_.empty() || cluster.empty()) return;
   cluster_name_ = cluster;
-  cluster_ = membership::cluster_hash(cluster);
-  seal_.name_cluster(cluster);
+  cluster_hash_ = membership::cluster_hash(cluster);
+  encryption_.set_cluster_name(cluster);
 }
 
-membership::sync_message gossip_actor::ask_presence(identity who) { return core_.ask_presence(who); }
+membership::sync_message gossip_actor::make_ping(identity peer) { return swim_.make_tcp_ping(peer); }
 
-void gossip_actor::stream_pinged(identity who, answered how) {
-  if (join_handshake_.is_open()) {
-    if (how == answered::yes) core_.stream_answered(who, runtime::now(), actions_);
-  } else if (how == answered::yes) {
-    bar(join_handshake_.taken());
+void gossip_actor::on_ping_result(identity peer, ping_result outcome) {
+  if (join_handshake_.is_complete()) {
+    if (outcome == ping_result::acked) swim_.on_tcp_ping_ack(peer, runtime::now(), actions_);
+  } else if (outcome == ping_result::acked) {
+    fail(join_handshake_.name_taken_error());
   } else {
-    core_.outlive(who.epoch, actions_);  // an earlier life of this node, whose clock may have been ahead
-    enter();
+    // The silent member with this node's name is an earlier run of this node. Supersede its start time.
+    swim_.advance_epoch_past(peer.epoch, actions_);
+    join_cluster();
   }
 }
 
-void gossip_actor::settle() { settle(runtime::now()); }
+void gossip_actor::flush_actions() { flush_actions(runtime::now()); }
 
-// --- Entering --------------------------------------------------------------------------------------
-
-void gossip_actor::look_around(time_point now) {
-  due_.set(deadline::enter, now + enter_within);
-  bool asks = false;
+void gossip_actor::start_join_check(time_point now) {
+  deadlines_.set(deadline::join_cluster, now + join_check_timeout);
+  bool has_other_seed = false;
   for (const auto& seed : seeds_.addresses()) {
     if (seed == shared_.address) continue;
-    streams_.dial(seed);
-    asks = true;
+    streams_.start_sync(seed);
+    has_other_seed = true;
   }
-  if (!asks) enter();
+  if (!has_other_seed) join_cluster();
 }
 
-void gossip_actor::enter() {
-  join_handshake_.open();
-  due_.clear(deadline::enter);
-  core_.join(seeds_.addresses(), runtime::now(), actions_);
+void gossip_actor::join_cluster() {
+  join_handshake_.complete();
+  deadlines_.clear(deadline::join_cluster);
+  swim_.join(seeds_.addresses(), runtime::now(), actions_);
 }
 
-void gossip_actor::bar(error why) {
-  if (join_handshake_.bar(std::move(why))) others_.barred(join_handshake_.barred()->message);
+void gossip_actor::fail(error reason) {
+  if (join_handshake_.fail(std::move(reason))) callbacks_.on_fatal_error(join_handshake_.failure()->message);
 }
 
-// --- Observing -------------------------------------------------------------------------------------
-
-/// Often at first: who comes to a cluster that is just starting wants what starts a moment later.
-void gossip_actor::observe_again(time_point now) {
-  const auto doublings = std::min<std::size_t>(observations_.count, 10);
-  due_.set(deadline::observe, now + std::min(observe_period, first_observe_pause * (1 << doublings)));
-  // Seeds first, then everyone they named: an observer outlives its seed.
+/// Requests the member list from the next peer, and schedules the next poll. The interval starts short and
+/// doubles up to `poll_interval`, so that this node keeps up with a cluster that is still starting.
+void gossip_actor::poll_members(time_point now) {
+  const auto doublings = std::min<std::size_t>(polls_.count, 10);
+  deadlines_.set(deadline::poll_members,
+                 now + std::min(poll_interval, initial_poll_interval * (1 << doublings)));
+  // Poll the seed nodes first, then all live members, in case the seed nodes have gone away.
   auto candidates = seeds_.addresses();
-  for (const auto& [id, who] : join_handshake_.seen.members())
-    if (who.state == membership::state::alive &&
-        std::find(candidates.begin(), candidates.end(), who.address) == candidates.end())
-      candidates.push_back(who.address);
-  if (observations_.unanswered++ > std::min(candidates.size(), unanswered_observations_max))
+  for (const auto& [id, entry] : join_handshake_.view.members())
+    if (entry.state == membership::state::alive &&
+        std::find(candidates.begin(), candidates.end(), entry.address) == candidates.end())
+      candidates.push_back(entry.address);
+  if (polls_.failures++ > std::min(candidates.size(), max_failed_polls))
     seeds_.schedule.set_contact(false, now);
-  if (!candidates.empty()) streams_.dial(candidates[observations_.count++ % candidates.size()]);
+  if (!candidates.empty()) streams_.start_sync(candidates[polls_.count++ % candidates.size()]);
 }
-
-// --- Seeds -----------------------------------------------------------------------------------------
 
 void gossip_actor::join(std::vector<std::string> seeds) {
   post([this, seeds = std::move(seeds)] {
     seeds_.add(seeds);
-    greeting_ = true;
+    force_seed_sync_ = true;
     seeds_.resolve();
   });
 }
 
-/// Names are looked up again for as long as there are any: their addresses change while nodes come and go,
-/// and who is alone one day needs those of that day. Sooner while there is nobody to ask.
-void gossip_actor::seeds_resolved(const seed_list::resolution& outcome) {
+/// Handles the result of a periodic lookup of the seed nodes, whose addresses change as nodes come and go.
+void gossip_actor::on_seeds_resolved(const seed_list::resolution& outcome) {
   const auto now = runtime::now();
-  for (const auto& problem : outcome.problems) complain(problem, last_problem_, options_.role, *shared_.log);
+  for (const auto& problem : outcome.errors) log_once(problem, last_warning_, options_.role, *shared_.log);
   if (seeds_.has_names()) seeds_.schedule.lookup_finished(has_joined(), now);
-  // An observer starts again with the new seeds, instead of trying all lost members first.
-  if (outcome.changed && seeds_.schedule.has_lost_contact()) observations_.count = 0;
-  // Who was told to join others while among some asks them as well: both parts learn of each other by that.
-  if (std::exchange(greeting_, false) && options_.role == role::member)
-    for (const auto& seed : outcome.found)
+  // A client-only node that has lost contact polls the new seed nodes before the unreachable members.
+  if (outcome.changed && seeds_.schedule.has_lost_contact()) polls_.count = 0;
+  // After an explicit `join`, exchange state with the seed nodes even if joined, to merge the clusters.
+  if (std::exchange(force_seed_sync_, false) && options_.role == role::member)
+    for (const auto& seed : outcome.addresses)
       if (seed != shared_.address) actions_.syncs.push_back(seed);
   if (options_.role == role::observer)
-    observe_again(now);
-  else if (join_handshake_.is_open() && !outcome.found.empty())
-    core_.join(outcome.found, now, actions_);
-  else if (!outcome.found.empty() && !due_.is_set(deadline::enter))
-    look_around(now);
-  settle(now);
+    poll_members(now);
+  else if (join_handshake_.is_complete() && !outcome.addresses.empty())
+    swim_.join(outcome.addresses, now, actions_);
+  else if (!outcome.addresses.empty() && !deadlines_.is_set(deadline::join_cluster))
+    start_join_check(now);
+  flush_actions(now);
 }
-
-// --- This node -------------------------------------------------------------------------------------
 
 void gossip_actor::set_mode(membership::mode mode) {
   post([this, mode] {
     if (options_.role == role::observer) return;
-    core_.set_mode(mode, runtime::now(), actions_);
-    is_ready_ = mode == membership::mode::ready;
+    swim_.set_mode(mode, runtime::now(), actions_);
+    ready_log_pending_ = mode == membership::mode::ready;
   });
 }
 
-void gossip_actor::heard_from(std::vector<identity> peers) {
+void gossip_actor::report_alive(std::vector<identity> peers) {
   post([this, peers = std::move(peers)] {
     const auto now = runtime::now();
     for (const auto& peer : peers)
-      observes() ? join_handshake_.seen.heard_from(peer, silent_from(shared_, now))
-                 : core_.heard_from(peer, now);
+      is_observing() ? join_handshake_.view.keep_alive_until(peer, alive_until(shared_, now))
+                     : swim_.record_contact(peer, now);
   });
 }
 
-void gossip_actor::leave(std::function<void()> left) {
-  post([this, left = std::move(left)]() mutable {
-    if (options_.role == role::observer) return left();
-    left_ = std::move(left);
+void gossip_actor::leave(std::function<void()> on_left) {
+  post([this, on_left = std::move(on_left)]() mutable {
+    if (options_.role == role::observer) return on_left();
+    on_left_ = std::move(on_left);
     const auto now = runtime::now();
-    core_.leave(now, actions_);
-    settle(now);
+    swim_.leave(now, actions_);
+    flush_actions(now);
   });
 }
 
-/// The core knows of seeds only when their names have been resolved.
+/// `swim_.has_joined()` is not enough here, as it is true even before any seed node's name has resolved.
 bool gossip_actor::has_joined() const {
-  if (options_.role == role::observer) return join_handshake_.seen.made();
-  return join_handshake_.is_open() && core_.joined() && (seeds_.empty() || !seeds_.addresses().empty());
+  if (options_.role == role::observer) return join_handshake_.view.is_initialized();
+  return join_handshake_.is_complete() && swim_.has_joined() &&
+         (seeds_.empty() || !seeds_.addresses().empty());
 }
 
-void gossip_actor::history(std::uint64_t after, std::function<void(past)> take) {
-  post([this, after, take = std::move(take)] { take({history_.after(after), history_.last()}); });
-}
-
-void gossip_actor::inspect(std::function<void(report)> take) {
-  post([this, take = std::move(take)] {
-    report now;
-    if (options_.role == role::observer)
-      for (const auto& [id, who] : join_handshake_.seen.members()) now.members.push_back(who);
-    else
-      core_.for_each([&](const membership::member& who) { now.members.push_back(who); });
-    std::sort(now.members.begin(), now.members.end(),
-              [](const auto& one, const auto& other) { return one.id.node < other.id.node; });
-    now.members = filtered(others_, std::move(now.members));
-    now.joined = has_joined();
-    now.isolated = core_.isolated();
-    now.cluster = cluster_name_;
-    now.seeds_failed = seeds_.failures();
-    if (!now.joined) now.problem = join_handshake_.barred() ? join_handshake_.barred() : seeds_.problem();
-    const auto counted = core_.counted();
-    now.counted = {{"gossip_pings", counted.pings},
-                   {"gossip_acks", counted.acks},
-                   {"gossip_indirect_pings", counted.indirect},
-                   {"gossip_suspicions", counted.suspicions},
-                   {"gossip_refutations", counted.refutations},
-                   {"gossip_deaths", counted.deaths},
-                   {"gossip_ignored_packets", counted.ignored_packets},
-                   {"gossip_foreign_packets", ignored_packets_.foreign},
-                   {"gossip_bad_packets", ignored_packets_.bad},
-                   {"gossip_syncs", counted.syncs},
-                   {"gossip_sync_bytes", counted.sync_bytes},
-                   {"gossip_rejected_syncs", counted.rejected_syncs},
-                   {"gossip_dropped_members", counted.dropped_members},
-                   {"gossip_dropped_broadcasts", counted.dropped_broadcasts},
-                   {"gossip_dropped_indirect_pings", counted.dropped_indirect_pings},
-                   {"gossip_suspicions_rate_limited", counted.suspicions_rate_limited},
-                   {"gossip_suspicions_untrusted", counted.suspicions_untrusted},
-                   {"gossip_stalls", counted.stalls},
-                   {"gossip_isolations", counted.isolations},
-                   {"gossip_deferred_deaths", counted.deferred_deaths},
-                   {"gossip_tcp_fallback_pings", counted.tcp_fallback_pings},
-                   {"gossip_tcp_fallback_acks", counted.tcp_fallback_acks}};
-    streams_.count(now.counted);
-    seal_.count(now.counted);
-    take(std::move(now));
+void gossip_actor::history(std::uint64_t after, std::function<void(event_page)> on_result) {
+  post([this, after, on_result = std::move(on_result)] {
+    on_result({history_.events_after(after), history_.last_number()});
   });
 }
 
-void gossip_actor::order_keys(std::vector<std::byte> order, std::function<void(result<std::string>)> take) {
-  post([this, order = std::move(order), take = std::move(take)] { take(keys_.obey(order)); });
+void gossip_actor::inspect(std::function<void(report)> on_result) {
+  post([this, on_result = std::move(on_result)] {
+    report status;
+    if (options_.role == role::observer)
+      for (const auto& [id, entry] : join_handshake_.view.members()) status.members.push_back(entry);
+    else
+      swim_.for_each([&](const membership::member& entry) { status.members.push_back(entry); });
+    std::sort(status.members.begin(), status.members.end(),
+              [](const auto& a, const auto& b) { return a.id.node < b.id.node; });
+    status.members = apply_filter(callbacks_, std::move(status.members));
+    status.joined = has_joined();
+    status.isolated = swim_.is_isolated();
+    status.cluster = cluster_name_;
+    status.seed_failures = seeds_.failures();
+    if (!status.joined)
+      status.join_error = join_handshake_.failure() ? join_handshake_.failure() : seeds_.join_error();
+    const auto stats = swim_.stats();
+    status.counters = {{"gossip_pings", stats.pings},
+                       {"gossip_acks", stats.acks},
+                       {"gossip_indirect_pings", stats.indirect},
+                       {"gossip_suspicions", stats.suspicions},
+                       {"gossip_refutations", stats.refutations},
+                       {"gossip_deaths", stats.deaths},
+                       {"gossip_ignored_packets", stats.ignored_packets},
+                       {"gossip_foreign_packets", ignored_packets_.foreign},
+                       {"gossip_bad_packets", ignored_packets_.malformed},
+                       {"gossip_syncs", stats.syncs},
+                       {"gossip_sync_bytes", stats.sync_bytes},
+                       {"gossip_rejected_syncs", stats.rejected_syncs},
+                       {"gossip_dropped_members", stats.dropped_members},
+                       {"gossip_dropped_broadcasts", stats.dropped_broadcasts},
+                       {"gossip_dropped_indirect_pings", stats.dropped_indirect_pings},
+                       {"gossip_suspicions_rate_limited", stats.suspicions_rate_limited},
+                       {"gossip_suspicions_untrusted", stats.suspicions_untrusted},
+                       {"gossip_stalls", stats.stalls},
+                       {"gossip_isolations", stats.isolations},
+                       {"gossip_deferred_deaths", stats.deferred_deaths},
+                       {"gossip_tcp_fallback_pings", stats.tcp_fallback_pings},
+                       {"gossip_tcp_fallback_acks", stats.tcp_fallback_acks}};
+    streams_.append_counters(status.counters);
+    encryption_.append_counters(status.counters);
+    on_result(std::move(status));
+  });
 }
 
-void gossip_actor::inspect_keys(std::function<void(keyring_manager::report)> take) {
-  post([this, take = std::move(take)] { take(keys_.inspect()); });
+void gossip_actor::run_keyring_command(std::vector<std::byte> command,
+                                       std::function<void(result<std::string>)> on_result) {
+  post([this, command = std::move(command), on_result = std::move(on_result)] {
+    on_result(keyring_.run_command(command));
+  });
 }
 
-void gossip_actor::stop(std::function<void()> ended) {
-  post([this, ended = std::move(ended)] {
+void gossip_actor::inspect_keyring(std::function<void(keyring_manager::report)> on_result) {
+  post([this, on_result = std::move(on_result)] { on_result(keyring_.inspect()); });
+}
+
+void gossip_actor::stop(std::function<void()> on_stopped) {
+  post([this, on_stopped = std::move(on_stopped)] {
     commands()->close();
     streams_.close_all("the node is stopping");
     if (socket_) socket_->stop();
     timer_->stop();
     loop_.dispose(std::move(socket_));
     loop_.dispose(std::move(timer_));
-    ended();
+    on_stopped();
     quit(caf::exit_reason::user_shutdown);
   });
 }
 
-// --- Time ------------------------------------------------------------------------------------------
-
-void gossip_actor::ring() {
+void gossip_actor::on_timer() {
   const auto now = runtime::now();
-  if (options_.role == role::member) core_.tick(now, actions_);
+  if (options_.role == role::member) swim_.tick(now, actions_);
   streams_.tick(now);
-  if (due_.due(deadline::look, now)) look_at_workers(now);
-  keys_.look_at_age();
+  if (deadlines_.is_due(deadline::check_lag, now)) check_worker_lag(now);
+  keyring_.expire_keys();
   if (next_resolve(seeds_, options_) <= now) seeds_.resolve();
-  if (due_.due(deadline::enter, now) && join_handshake_.is_looking()) enter();
-  if (due_.due(deadline::observe, now)) observe_again(now);
-  settle(now);
+  if (deadlines_.is_due(deadline::join_cluster, now) && join_handshake_.is_fetching()) join_cluster();
+  if (deadlines_.is_due(deadline::poll_members, now)) poll_members(now);
+  flush_actions(now);
 }
 
-/// How late this very look is tells how late the event loop is. Twice in a row: once, and a process that was
-/// frozen would tell everybody what is over.
-void gossip_actor::look_at_workers(time_point now) {
-  const auto late = now - due_.at(deadline::look);
-  const auto loop = std::min(late, std::exchange(loop_late_, late));
-  due_.set(deadline::look, now + look_period);
-  const auto before = lag_.now();
-  const auto level = lag_.note(std::max(loop, shared_.engine.workers().look(now)), now);
-  if (level == before) return;
-  shared_.log->warn("the workers of this node are {}",
-                    level == 0 ? "free again" : "busy: work waits for them");
-  core_.set_worker_lag(level, now, actions_);
+/// Measures how long tasks wait for the event loop and the workers, and gossips any change in that lag. The
+/// loop's lag is the smaller of this check's last two delays, so that a single process pause is ignored.
+void gossip_actor::check_worker_lag(time_point now) {
+  const auto delay = now - deadlines_.at(deadline::check_lag);
+  const auto loop_lag = std::min(delay, std::exchange(last_loop_delay_, delay));
+  deadlines_.set(deadline::check_lag, now + lag_check_interval);
+  const auto previous_level = lag_.current_level();
+  const auto level = lag_.record(std::max(loop_lag, shared_.engine.lag_monitor().sample(now)), now);
+  if (level == previous_level) return;
+  shared_.log->warn("worker threads are {}",
+                    level == 0 ? "no longer lagging" : "lagging: tasks are waiting to run");
+  swim_.set_worker_lag(level, now, actions_);
 }
 
-void gossip_actor::arm() {
+void gossip_actor::arm_timer() {
   if (!timer_) return;
-  auto next = std::min({due_.next(), streams_.next_deadline(), next_resolve(seeds_, options_)});
-  if (options_.role == role::member) next = std::min(next, core_.next_deadline());
-  timer_->ring_by(next);
+  auto next = std::min({deadlines_.next(), streams_.next_deadline(), next_resolve(seeds_, options_)});
+  if (options_.role == role::member) next = std::min(next, swim_.next_deadline());
+  timer_->fire_by(next);
 }
 
 }  // namespace troupe::membership

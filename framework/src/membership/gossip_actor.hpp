@@ -1,7 +1,10 @@
-// Membership's actor: UDP packets and streams on one side, the core in the middle, the router and whoever
-// watches on the other.
+// The actor that runs the gossip membership protocol. It connects the SWIM state machine, which does no I/O,
+// to the UDP socket, the TCP streams for push-pull sync, the list of seed nodes and gossip encryption.
 //
-// Only changes leave: one batch to the router for each turn that brought any. The router never asks.
+// The actor pushes membership changes to the router in batches. The router never polls.
+//
+// The actor runs on the event loop. Its public methods are thread-safe: each queues its work for the actor
+// and returns immediately.
 #pragma once
 
 #include <functional>
@@ -27,104 +30,114 @@
 
 namespace troupe::membership {
 
-class gossip_actor final : public runtime::pinned_actor, private sync_streams::party {
+class gossip_actor final : public runtime::pinned_actor, private sync_streams::delegate {
  public:
+  /// Callbacks into the rest of the node. All of them run on the event loop thread.
   struct collaborators {
-    /// Who is not as before, as they are now.
-    std::function<void(std::vector<membership::member>)> members_changed;
-    // On the event loop's thread, as all of these.
-    std::function<void(epoch)> renewed;                  // this node's own, from now on
-    std::function<void(const std::string& why)> barred;  // it must end: it may not be a member
-    /// Removes the services that a member may not serve, before the rest of the node sees it. May be empty.
+    /// Receives the current state of each member that has changed.
+    std::function<void(std::vector<membership::member>)> on_members_changed;
+    /// Reports that this node has switched to a new epoch (the number that tells its restarts apart).
+    std::function<void(epoch)> on_new_epoch;
+    /// Reports that this node cannot be a member of the cluster and must stop.
+    std::function<void(const std::string& reason)> on_fatal_error;
+    /// Removes the services that a member is not authorized to host, before the rest of this node sees the
+    /// member. May be unset.
     std::function<void(membership::member&)> filter_services;
   };
 
-  gossip_actor(caf::actor_config& config, caf::execution_unit* where, const runtime::node_context& shared,
-               const gossip_options& options, net::owned_fd udp, collaborators others);
+  gossip_actor(caf::actor_config& config, caf::execution_unit* executor, const runtime::node_context& shared,
+               const gossip_options& options, net::owned_fd udp_fd, collaborators callbacks);
   ~gossip_actor() override;
 
-  // From any thread: each happens in a later turn.
-
+  /// Replaces the list of services that this node advertises. Does nothing if this node only observes the
+  /// cluster without being a member.
   void publish(std::vector<membership::service_entry> services);
-  /// Sets the `stuck` flag of a published service. Later calls of `publish` keep it.
+  /// Advertises whether `service` is stuck, that is, has work but makes no progress. Later calls of `publish`
+  /// keep the flag.
   void set_stuck(std::string service, bool stuck);
   void set_mode(membership::mode mode);
-  /// Their processes live: something came from them on a link.
-  void heard_from(std::vector<identity> peers);
-  /// The seeds are added, and asked at once, also by a node that is among others: that joins two clusters of
-  /// one name.
+  /// Reports that traffic from `peers` arrived on a connection, which proves that they are alive.
+  void report_alive(std::vector<identity> peers);
+  /// Adds seed nodes ("host:port") and contacts them immediately, even if this node has already joined. This
+  /// can merge two clusters that have the same name.
   void join(std::vector<std::string> seeds);
-  /// `left` runs once enough peers have acknowledged it, or graceful_leave::leave_limit has passed.
-  void leave(std::function<void()> left);
-  void stop(std::function<void()> ended);
-  /// A peer's message of a sync, on the link of that number; `answer` is called on the event loop's thread.
-  void exchange(std::uint64_t stream, const std::optional<principal>& shown, std::vector<std::byte> message,
-                sync_streams::reply answer);
-  void exchange_cut(std::uint64_t stream);
+  /// Leaves the cluster gracefully. `on_left` runs when enough peers have acknowledged the leave, or after a
+  /// timeout.
+  void leave(std::function<void()> on_left);
+  void stop(std::function<void()> on_stopped);
+  /// Handles a message of a membership state exchange (sync) that arrived on the inbound connection
+  /// `stream_id`. `peer` is the identity in the sender's certificate, if it has one. `respond` is called on
+  /// the event loop thread.
+  void on_sync_message(std::uint64_t stream_id, const std::optional<principal>& peer,
+                       std::vector<std::byte> message, sync_streams::responder respond);
+  void on_sync_closed(std::uint64_t stream_id);
   struct report {
     std::vector<membership::member> members;
     bool joined = false;
-    bool isolated = false;                   // as membership::swim::isolated
-    std::optional<error> problem;            // why it has not, where there is no hope for now
-    std::map<endpoint, error> seeds_failed;  // what came of asking them last
-    std::string cluster;  // an observer's: learnt from a member where it came without a name
-    runtime::counters counted;
+    bool isolated = false;  // True if this node reaches so few members that it suspects its own network.
+    std::optional<error> join_error;          // Why this node has not joined, if a cause is known.
+    std::map<endpoint, error> seed_failures;  // The latest error from each seed node.
+    // The cluster's name. A client-only node that started without one learns it from a member.
+    std::string cluster;
+    runtime::counters counters;
   };
-  void inspect(std::function<void(report)> take);
-  /// What happened after the event of that number; `last` is the number of the last one.
-  struct past {
+  void inspect(std::function<void(report)> on_result);
+  /// The result of `history`: the membership events whose sequence number is above its argument `after`, and
+  /// the sequence number of the newest event.
+  struct event_page {
     std::vector<membership::past_event> events;
-    std::uint64_t last = 0;
+    std::uint64_t last_sequence = 0;
   };
-  void history(std::uint64_t after, std::function<void(past)> take);
-  /// See security/keyring_command.hpp.
-  void order_keys(std::vector<std::byte> order, std::function<void(result<std::string>)> take);
-  void inspect_keys(std::function<void(keyring_manager::report)> take);
+  void history(std::uint64_t after, std::function<void(event_page)> on_result);
+  /// Decrypts and runs an operator's command to change the cluster keys. See security/keyring_command.hpp.
+  void run_keyring_command(std::vector<std::byte> command,
+                           std::function<void(result<std::string>)> on_result);
+  void inspect_keyring(std::function<void(keyring_manager::report)> on_result);
 
  protected:
   void begin() override;
   void turn() override;
 
  private:
-  enum class deadline { look, observe, enter, count };
+  enum class deadline { check_lag, poll_members, join_cluster, count };
 
-  membership::sync_session begin_sync(endpoint with, membership::sync_message& opening) override;
+  membership::sync_session begin_sync(endpoint peer, membership::sync_message& opening) override;
   result<membership::sync_session> serve_sync() override;
-  result<std::optional<membership::sync_message>> receive_sync(membership::sync_session& session,
-                                                               const membership::sync_message& what) override;
+  result<std::optional<membership::sync_message>> receive_sync(
+      membership::sync_session& session, const membership::sync_message& message) override;
   void end_sync(membership::sync_session& session) override;
-  void exchange_failed() override;
-  void sync_refused(const endpoint& with, const error& why) override;
-  void welcomed(const std::string& cluster) override;
-  membership::sync_message ask_presence(identity who) override;
-  void stream_pinged(identity who, answered how) override;
-  void settle() override;
+  void on_sync_not_started() override;
+  void on_sync_failed(const endpoint& peer, const error& reason) override;
+  void on_handshake(const std::string& cluster) override;
+  membership::sync_message make_ping(identity peer) override;
+  void on_ping_result(identity peer, ping_result outcome) override;
+  void flush_actions() override;
 
-  void receive(std::span<const std::byte> packet, const endpoint& from);
-  void send_packet(const membership::actions::send& what);
-  void tell_rings();
-  void meet_stranger(time_point now);
-  void observe_again(time_point now);
-  bool observes() const { return options_.role == role::observer || !join_handshake_.is_open(); }
-  void look_around(time_point now);
-  void enter();
-  void bar(error why);
-  void seeds_resolved(const seed_list::resolution& outcome);
-  void settle(time_point now);
+  void on_packet(std::span<const std::byte> datagram, const endpoint& source);
+  void send_packet(const membership::actions::outgoing_packet& action);
+  void send_keyring_updates();
+  void negotiate_key(time_point now);
+  void poll_members(time_point now);
+  bool is_observing() const { return options_.role == role::observer || !join_handshake_.is_complete(); }
+  void start_join_check(time_point now);
+  void join_cluster();
+  void fail(error reason);
+  void on_seeds_resolved(const seed_list::resolution& outcome);
+  void flush_actions(time_point now);
   bool has_joined() const;
-  void look_at_workers(time_point now);
-  void ring();
-  void arm();
+  void check_worker_lag(time_point now);
+  void on_timer();
+  void arm_timer();
 
   const runtime::node_context& shared_;
   gossip_options options_;
-  collaborators others_;
+  collaborators callbacks_;
   net::event_loop& loop_;
-  std::string cluster_name_;  // empty: an observer's that has not met anybody
-  std::uint64_t cluster_;     // its hash
-  keyring_manager keys_;
-  security::gossip_encryption& seal_;
-  membership::swim core_;
+  std::string cluster_name_;  // Empty on a non-member node until it learns the name from a member.
+  std::uint64_t cluster_hash_;
+  keyring_manager keyring_;
+  security::gossip_encryption& encryption_;
+  membership::swim swim_;
   std::unique_ptr<net::datagram_socket> socket_;
   std::unique_ptr<net::timer> timer_;
   membership::actions actions_;
@@ -133,18 +146,20 @@ class gossip_actor final : public runtime::pinned_actor, private sync_streams::p
   seed_list seeds_;
   struct {
     std::size_t count = 0;
-    std::size_t unanswered = 0;  // since the last response from any member
-  } observations_;
+    std::size_t failures = 0;  // Member list requests sent since the last response from any member.
+  } polls_;
   membership::event_history history_;
   membership::worker_lag lag_;
-  std::function<void()> left_;  // whom to tell that this node has left
-  duration loop_late_{0};
-  bool is_ready_ = false;  // and it has not been said yet
-  bool greeting_ = false;  // the seeds are to be asked whether this node has joined or not
-  std::string last_problem_;
-  deadline_set<deadline> due_;
+  std::function<void()> on_left_;
+  duration last_loop_delay_{0};
+  bool ready_log_pending_ = false;  // The node is ready, but has not logged that yet.
+  /// If true, this node exchanges state with the seed nodes once their addresses are resolved, even if it has
+  /// already joined.
+  bool force_seed_sync_ = false;
+  std::string last_warning_;
+  deadline_set<deadline> deadlines_;
   struct {
-    std::uint64_t foreign = 0, bad = 0;
+    std::uint64_t foreign = 0, malformed = 0;
   } ignored_packets_;
 };
 

@@ -1,4 +1,4 @@
-// How a node takes part in membership.
+// Configuration of `gossip_actor`: the node's role, its seed nodes and its cluster keys.
 #pragma once
 
 #include <cstdint>
@@ -18,20 +18,21 @@ namespace troupe::membership {
 
 struct gossip_options {
   membership::role role = role::member;
-  membership::options core;
-  std::vector<std::string> seeds;  // "host:port", names too
-  /// What gossip is sealed with. Empty: it is not.
+  membership::options protocol;
+  std::vector<std::string> seeds;  // Each is "host:port", where the host is an IP address or a DNS name.
+  /// The keys that encrypt gossip. If the keyring is empty, gossip is sent in plaintext.
   security::keyring keys;
-  /// Where there are keys: what leaves goes a second time without a seal, and what has none is taken.
-  bool plainly_too = false;
-  /// Where the ring is written when it changes. Empty: nowhere.
-  std::string keyring;
-  /// Who else wants to know of it then, on the event loop.
-  std::function<void(const security::keyring& now)> ring_changed = [](const security::keyring&) {};
-  /// Gives the addresses behind "host:port". It may block; it is called in a thread of its own, which the
-  /// node does not wait for when it ends.
+  /// If true, a node with keys also accepts plaintext, and sends every packet both encrypted and in
+  /// plaintext. This is used in permissive TLS mode.
+  bool allow_plaintext = false;
+  /// The file to which the keyring is saved when it changes. If empty, the keyring is not saved.
+  std::string keyring_path;
+  /// Called on the event loop thread when the keyring changes.
+  std::function<void(const security::keyring& updated)> on_keyring_changed = [](const security::keyring&) {};
+  /// Resolves "host:port" to addresses. It may block, because it runs on a separate thread that the node does
+  /// not wait for at shutdown.
   std::function<result<std::vector<endpoint>>(const std::string& name)> resolve = net::resolve;
-  discovery_options periods;
+  discovery_options discovery;
 };
 
 }  // namespace troupe::membership

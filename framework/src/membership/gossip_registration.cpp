@@ -1,4 +1,4 @@
-// The part of gossip_actor that publishes this node's services.
+// The part of `gossip_actor` that publishes this node's services.
 #include <string>
 #include <utility>
 #include <vector>
@@ -20,19 +20,19 @@ void mark_stuck(std::vector<membership::service_entry>& services, const std::str
 void gossip_actor::publish(std::vector<membership::service_entry> services) {
   post([this, services = std::move(services)]() mutable {
     if (options_.role != role::member) return;
-    if (const auto& published = core_.self().document)
-      for (const auto& before : published->services)
-        if (before.stuck) mark_stuck(services, before.name, true);
-    core_.publish(std::move(services), shared_.zone, runtime::now(), actions_);
+    if (const auto& published = swim_.self().registration)
+      for (const auto& previous : published->services)
+        if (previous.stuck) mark_stuck(services, previous.name, true);
+    swim_.publish(std::move(services), shared_.zone, runtime::now(), actions_);
   });
 }
 
 void gossip_actor::set_stuck(std::string service, bool stuck) {
   post([this, service = std::move(service), stuck] {
-    if (!core_.self().document) return;
-    auto services = core_.self().document->services;
+    if (!swim_.self().registration) return;
+    auto services = swim_.self().registration->services;
     mark_stuck(services, service, stuck);
-    core_.publish(std::move(services), shared_.zone, runtime::now(), actions_);
+    swim_.publish(std::move(services), shared_.zone, runtime::now(), actions_);
   });
 }
 

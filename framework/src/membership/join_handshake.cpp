@@ -4,25 +4,25 @@
 
 namespace troupe::membership {
 
-std::optional<membership::member> join_handshake::find_namesake() {
-  const auto found = seen.members().find(shared_.self.node());
-  if (found == seen.members().end() || !membership::is_live(found->second.state) ||
+std::optional<membership::member> join_handshake::find_duplicate() {
+  const auto found = view.members().find(shared_.self.node());
+  if (found == view.members().end() || !membership::is_live(found->second.state) ||
       found->second.address == shared_.address)
     return std::nullopt;
-  phase_ = phase::asking;
+  phase_ = phase::pinging;
   return found->second;
 }
 
-error join_handshake::taken() const {
-  return {code::already_exists, "a process named '" + shared_.name + "' lives in cluster " + shared_.cluster +
-                                    " already, at " +
-                                    to_string(seen.members().at(shared_.self.node()).address) +
-                                    ": give this one another name, or stop that one first"};
+error join_handshake::name_taken_error() const {
+  return {code::already_exists, "a node named '" + shared_.name + "' is already running in cluster " +
+                                    shared_.cluster + " at " +
+                                    to_string(view.members().at(shared_.self.node()).address) +
+                                    "; choose another name, or stop that node first"};
 }
 
-bool join_handshake::bar(error why) {
-  if (barred_) return false;
-  barred_ = std::move(why);
+bool join_handshake::fail(error reason) {
+  if (failure_) return false;
+  failure_ = std::move(reason);
   return true;
 }
 

@@ -1,6 +1,8 @@
-// How a node comes into its cluster. A member first looks on, as an observer does all its life: nobody hears
-// of it before its name is known to be free. Two that took each other's name would end each other in turns,
-// so whoever comes second stays out.
+// Checks, before a node joins a cluster, that no running member already uses the node's name.
+//
+// The node first fetches the member list without announcing itself. If a live member at another address has
+// the same name, the node pings that member, and does not join if the member responds. Without this check,
+// two processes with the same name would repeatedly displace each other.
 #pragma once
 
 #include <cstddef>
@@ -17,30 +19,33 @@ namespace troupe::membership {
 class join_handshake {
  public:
   join_handshake(const runtime::node_context& shared, std::size_t max_members)
-      : seen(max_members), shared_(shared) {}
+      : view(max_members), shared_(shared) {}
 
-  /// The cluster from outside.
-  membership::observer_view seen;
+  /// The member list, as fetched from a member without joining. A client-only node (observer) never joins,
+  /// and uses this list for its whole lifetime.
+  membership::observer_view view;
 
-  bool is_looking() const { return phase_ == phase::looking; }
-  bool is_open() const { return phase_ == phase::open; }
-  void open() { phase_ = phase::open; }
+  bool is_fetching() const { return phase_ == phase::fetching; }
+  bool is_complete() const { return phase_ == phase::complete; }
+  void complete() { phase_ = phase::complete; }
 
-  /// Who is said to live under this node's name, elsewhere: he is to be asked himself.
-  std::optional<membership::member> find_namesake();
-  /// He has answered. REQUIRES: there is one.
-  error taken() const;
+  /// Returns the live member that has this node's name at another address, if there is one. The caller must
+  /// then ping that member to find out whether it is still running.
+  std::optional<membership::member> find_duplicate();
+  /// Returns the error to report if another member with this node's name responds to a ping, and so is still
+  /// running. REQUIRES: `find_duplicate` found such a member.
+  error name_taken_error() const;
 
-  /// For good. False where it was said already.
-  bool bar(error why);
-  const std::optional<error>& barred() const { return barred_; }
+  /// Records that this node can never join. Returns false if a failure was already recorded.
+  bool fail(error reason);
+  const std::optional<error>& failure() const { return failure_; }
 
  private:
-  enum class phase : std::uint8_t { looking, asking, open };
+  enum class phase : std::uint8_t { fetching, pinging, complete };
 
   const runtime::node_context& shared_;
-  phase phase_ = phase::looking;
-  std::optional<error> barred_;
+  phase phase_ = phase::fetching;
+  std::optional<error> failure_;
 };
 
 }  // namespace troupe::membership

@@ -10,93 +10,104 @@ namespace troupe::membership {
 
 namespace {
 
-std::string summary(const security::keyring& keys) {
+std::string describe_keys(const security::keyring& keys) {
   std::string text;
-  for (const auto& one : keys.entries())
-    text += (text.empty() ? "" : ", ") + to_string(one.id) + " " +
-            (&one == keys.primary() ? "primary" : std::string(to_string(one.standing)));
+  for (const auto& entry : keys.entries())
+    text += (text.empty() ? "" : ", ") + to_string(entry.id) + " " +
+            (&entry == keys.primary() ? "primary" : std::string(to_string(entry.state)));
   return text;
 }
 
 }  // namespace
 
 keyring_manager::keyring_manager(const runtime::node_context& shared, const gossip_options& options,
-                                 runtime::poster later)
+                                 runtime::poster post)
     : shared_(shared),
-      later_(std::move(later)),
-      // An observer comes and goes: the file is a member's, which keeps it itself.
-      file_(options.role == role::member ? options.keyring : std::string()),
-      changed_(options.ring_changed),
-      seal_(shared.self, shared.name, shared.cluster, options.keys, options.core.max_members, *this) {
-  if (options.plainly_too) seal_.take_plain();
-  look_at_age();
+      post_(std::move(post)),
+      // Only cluster members save the keyring. A node that is just a client of the cluster (an observer) may
+      // share the file with a member that updates it.
+      path_(options.role == role::member ? options.keyring_path : std::string()),
+      on_changed_(options.on_keyring_changed),
+      encryption_(shared.self, shared.name, shared.cluster, options.keys, options.protocol.max_members,
+                  *this) {
+  if (options.allow_plaintext) encryption_.allow_plaintext();
+  expire_keys();
 }
 
 keyring_manager::~keyring_manager() {
   if (writer_.joinable()) writer_.join();
 }
 
-void keyring_manager::announce() const {
-  if (!seal_.on()) {
+void keyring_manager::log_security_status() const {
+  if (!encryption_.is_enabled()) {
     if (!shared_.address.is_loopback())
-      shared_.log->warn("this node is insecure: whoever reaches {} can read, call and stop what is here",
-                        to_string(shared_.address));
+      shared_.log->warn(
+          "this node is insecure: any host that can reach {} can read its data, call its services and stop "
+          "it; configure a cluster key",
+          to_string(shared_.address));
     return;
   }
-  shared_.log->info("links and gossip are private; keys: {}", summary(seal_.keys()));
+  shared_.log->info("connections and gossip are encrypted; keys: {}", describe_keys(encryption_.keys()));
 }
 
-result<std::string> keyring_manager::obey(security::bytes_view order) {
-  return seal_.obey(order, runtime::wall_seconds());
+result<std::string> keyring_manager::run_command(security::bytes_view command) {
+  return encryption_.run_command(command, runtime::wall_seconds());
 }
 
-void keyring_manager::look_at_age() { seal_.look_at_age(runtime::wall_seconds()); }
+void keyring_manager::expire_keys() { encryption_.expire_keys(runtime::wall_seconds()); }
 
-void keyring_manager::on_notice(severity how, const std::string& text) {
-  const auto level = how == severity::error     ? spdlog::level::err
-                     : how == severity::warning ? spdlog::level::warn
-                                                : spdlog::level::info;
+void keyring_manager::on_notice(severity notice_severity, const std::string& text) {
+  const auto level = notice_severity == severity::error     ? spdlog::level::err
+                     : notice_severity == severity::warning ? spdlog::level::warn
+                                                            : spdlog::level::info;
   shared_.log->log(level, "{}", text);
 }
 
-void keyring_manager::on_ring_changed(const security::keyring& now) {
-  shared_.log->info("keys: {}", summary(now));
-  changed_(now);
-  if (now.primary() == nullptr)
-    shared_.log->error("every key was called stolen: this node is cut off until it gets a key by hand");
-  keep();
+void keyring_manager::on_keyring_changed(const security::keyring& keys) {
+  shared_.log->info("keyring changed: {}", describe_keys(keys));
+  on_changed_(keys);
+  if (keys.primary() == nullptr)
+    shared_.log->error(
+        "all cluster keys were retired as compromised, so this node is disconnected until you give it a new "
+        "key "
+        "manually");
+  save();
 }
 
-/// In a thread of its own, as disks take as long as they please; one at a time.
-void keyring_manager::keep() {
-  if (file_.empty()) return;
-  if (writing_ != writing::idle) {
-    writing_ = writing::busy_and_outdated;
+/// Writes the keyring file on a background thread, because disk I/O can block for a long time. Only one write
+/// runs at a time; a change during a write triggers another write afterwards.
+void keyring_manager::save() {
+  if (path_.empty()) return;
+  if (write_state_ != write_state::idle) {
+    write_state_ = write_state::busy_and_outdated;
     return;
   }
   if (writer_.joinable()) writer_.join();
-  writing_ = writing::busy;
-  const auto write = [this, file = file_, ring = seal_.keys(), later = later_] {
-    const auto written = security::write_ring_file(file, ring);
-    later([this, problem = written ? std::string() : written.error().message] {
-      write_problem_ = problem;
-      if (!problem.empty()) shared_.log->error("{}: this node would come back with its old keys", problem);
-      if (std::exchange(writing_, writing::idle) == writing::busy_and_outdated) keep();
+  write_state_ = write_state::busy;
+  const auto write = [this, path = path_, keys = encryption_.keys(), post = post_] {
+    const auto status = security::write_keyring_file(path, keys);
+    post([this, write_error = status ? std::string() : status.error().message] {
+      write_error_ = write_error;
+      if (!write_error.empty())
+        shared_.log->error(
+            "{}; the keyring change was not saved, so this node will load its old keys if it restarts",
+            write_error);
+      if (std::exchange(write_state_, write_state::idle) == write_state::busy_and_outdated) save();
     });
   };
   try {
     writer_ = os::start_thread("keyring writer", write);
   } catch (const os::thread_error& failure) {
-    shared_.log->error("{}; writing {} on the event loop instead", failure.what(), file_);
+    shared_.log->error("{}; writing {} on the event loop instead", failure.what(), path_);
     write();
   }
 }
 
 keyring_manager::report keyring_manager::inspect() const {
-  report now{seal_.keys().entries(), {}, file_, write_problem_};
-  if (const auto* primary = seal_.keys().primary()) now.primary = primary->id;
-  for (auto& one : now.keys) one.secret.reset();
-  return now;
+  report snapshot{encryption_.keys().entries(), {}, path_, write_error_};
+  if (const auto* primary = encryption_.keys().primary()) snapshot.primary = primary->id;
+  for (auto& entry : snapshot.keys) entry.secret.reset();
+  return snapshot;
 }
 
 }  // namespace troupe::membership

@@ -1,9 +1,10 @@
-// Decides when seed names are resolved again. Sans-IO and not thread-safe.
+// Schedules the DNS lookups of seed nodes. Does no I/O and is not thread-safe.
 //
-// A node that is in contact with its cluster resolves every `period`. A node that has not joined yet resolves
-// every `retry`. A node that has lost contact with all members resolves at once, because they may have been
-// replaced at new addresses. It then waits a quarter of the time since the loss, but at least `retry` and at
-// most `period`, so that a node that stays alone returns to the normal rate.
+// The interval depends on the node's situation (`period` and `retry` are the arguments of `next`):
+// - In contact with its cluster: `period`.
+// - Not joined yet: `retry`.
+// - Contact with all members lost: a quarter of the time since the loss, clamped to between `retry` and
+//   `period`. The first lookups come quickly, because the members may have been replaced at new addresses.
 #pragma once
 
 #include <algorithm>
@@ -14,13 +15,14 @@ namespace troupe::membership {
 
 class resolve_schedule {
  public:
-  /// Nothing is due while a lookup is in flight.
+  /// Records that a DNS lookup has started. No further lookup is due until `lookup_finished` is called.
   void lookup_started() { resolved_at_ = never; }
   void lookup_finished(bool has_joined, time_point now) {
     resolved_at_ = now;
     has_joined_ = has_joined;
   }
-  /// Reports whether the node reaches any other member. A node that never did has not lost contact.
+  /// Records whether the node can reach any other member. A node that never had contact does not count as
+  /// having lost it.
   void set_contact(bool has_contact, time_point now) {
     if (has_contact)
       lost_at_ = never;
@@ -30,7 +32,7 @@ class resolve_schedule {
   }
   bool has_lost_contact() const { return lost_at_ != never; }
 
-  /// The time of the next lookup, or `never`.
+  /// Returns the time of the next lookup, or `never` if none is scheduled.
   time_point next(duration retry, duration period) const {
     if (resolved_at_ == never) return never;
     if (!has_joined_) return resolved_at_ + retry;

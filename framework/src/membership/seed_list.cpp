@@ -9,106 +9,111 @@ namespace troupe::membership {
 
 namespace {
 
-/// In the order of their first places: a name and an address may mean one node.
-std::vector<endpoint> each_once(const std::vector<endpoint>& named) {
-  std::vector<endpoint> once;
-  for (const auto& one : named)
-    if (std::find(once.begin(), once.end(), one) == once.end()) once.push_back(one);
-  return once;
+/// Removes duplicates, preserving order. A DNS name and an IP address may refer to the same node.
+std::vector<endpoint> deduplicate(const std::vector<endpoint>& addresses) {
+  std::vector<endpoint> distinct;
+  for (const auto& address : addresses)
+    if (std::find(distinct.begin(), distinct.end(), address) == distinct.end()) distinct.push_back(address);
+  return distinct;
 }
 
 }  // namespace
 
-seed_list::seed_list(std::vector<std::string> said, resolver look_up, runtime::poster later,
-                     std::function<void(resolution)> resolved)
-    : said_(std::move(said)),
-      look_up_(std::move(look_up)),
-      later_(std::move(later)),
-      resolved_(std::move(resolved)) {}
+seed_list::seed_list(std::vector<std::string> seeds, resolver lookup, runtime::poster post,
+                     std::function<void(resolution)> on_resolved)
+    : seeds_(std::move(seeds)),
+      lookup_(std::move(lookup)),
+      post_(std::move(post)),
+      on_resolved_(std::move(on_resolved)) {}
 
 bool seed_list::has_names() const {
-  return std::any_of(said_.begin(), said_.end(), [](const auto& seed) { return !parse_endpoint(seed); });
+  return std::any_of(seeds_.begin(), seeds_.end(), [](const auto& seed) { return !parse_endpoint(seed); });
 }
 
 void seed_list::add(const std::vector<std::string>& seeds) {
   for (const auto& seed : seeds) {
-    std::erase(said_, seed);
-    said_.push_back(seed);
+    std::erase(seeds_, seed);
+    seeds_.push_back(seed);
   }
   failures_.clear();
-  const auto excess = said_.size() - std::min(said_.size(), seeds_max);
-  said_.erase(said_.begin(), said_.begin() + static_cast<std::ptrdiff_t>(excess));
+  const auto excess = seeds_.size() - std::min(seeds_.size(), max_seeds);
+  seeds_.erase(seeds_.begin(), seeds_.begin() + static_cast<std::ptrdiff_t>(excess));
 }
 
 void seed_list::resolve() {
   schedule.lookup_started();
   resolution outcome;
   std::vector<std::string> names;
-  for (const auto& seed : said_) {
-    if (const auto where = parse_endpoint(seed))
-      outcome.found.push_back(*where);
+  for (const auto& seed : seeds_) {
+    if (const auto address = parse_endpoint(seed))
+      outcome.addresses.push_back(*address);
     else
       names.push_back(seed);
   }
-  if (names.empty()) return take(std::move(outcome));
-  if (std::exchange(resolving_, true)) return;
-  // `this` is touched by what is posted only, and that runs while the owner is there.
-  auto resolve_names = [this, later = later_, look_up = look_up_, names = std::move(names),
-                        outcome]() mutable {
+  if (names.empty()) return apply_resolution(std::move(outcome));
+  if (std::exchange(is_resolving_, true)) return;
+  // The detached thread may outlive this object, so it uses `this` only inside the function that it posts.
+  // That function is discarded if the owning actor has stopped.
+  auto resolve_names = [this, post = post_, lookup = lookup_, names = std::move(names), outcome]() mutable {
     for (const auto& name : names) {
-      const auto addresses = look_up(name);
+      const auto addresses = lookup(name);
       if (addresses)
-        outcome.found.insert(outcome.found.end(), addresses->begin(), addresses->end());
+        outcome.addresses.insert(outcome.addresses.end(), addresses->begin(), addresses->end());
       else
-        outcome.problems.push_back(addresses.error().message);
+        outcome.errors.push_back(addresses.error().message);
     }
-    later([this, outcome = std::move(outcome)] {
-      resolving_ = false;
-      take(outcome);
+    post([this, outcome = std::move(outcome)] {
+      is_resolving_ = false;
+      apply_resolution(outcome);
     });
   };
   try {
     os::start_thread("DNS resolver thread", std::move(resolve_names)).detach();
   } catch (const os::thread_error& failure) {
-    // Treated like a failed lookup, which is logged and retried. Known addresses are kept.
-    resolving_ = false;
-    if (!addresses_.empty()) outcome.found = addresses_;
-    outcome.problems.emplace_back(failure.what());
-    take(std::move(outcome));
+    // Treat a failure to start the thread like a failed lookup: log, retry later and keep the known
+    // addresses.
+    is_resolving_ = false;
+    if (!addresses_.empty()) outcome.addresses = addresses_;
+    outcome.errors.emplace_back(failure.what());
+    apply_resolution(std::move(outcome));
   }
 }
 
-void seed_list::failed(const endpoint& which, const error& why) {
-  if (std::find(addresses_.begin(), addresses_.end(), which) == addresses_.end()) return;
+void seed_list::record_failure(const endpoint& address, const error& reason) {
+  if (std::find(addresses_.begin(), addresses_.end(), address) == addresses_.end()) return;
   failures_.insert_or_assign(
-      which, why.code == code::unavailable
-                 ? error{why.code, "nobody answers at " + to_string(which) + " (" + why.message +
-                                       "): check the address, and that the node runs"}
-                 : error{why.code, to_string(which) + " refuses this node: " + why.message});
+      address,
+      reason.code == code::unavailable
+          ? error{reason.code, "no response from seed " + to_string(address) + " (" + reason.message +
+                                   "); check the address and that the node is running"}
+          : error{reason.code, to_string(address) + " rejected this node: " + reason.message});
 }
 
-std::optional<error> seed_list::problem() const {
-  if (addresses_.empty() && !unresolved_.empty()) return error{code::unavailable, unresolved_};
+std::optional<error> seed_list::join_error() const {
+  if (addresses_.empty() && !dns_error_.empty()) return error{code::unavailable, dns_error_};
   if (addresses_.empty() || failures_.size() < addresses_.size()) return std::nullopt;
-  const auto is_silent = [](const auto& one) { return one.second.code == code::unavailable; };
-  const auto refused = std::find_if_not(failures_.begin(), failures_.end(), is_silent);
-  if (refused == failures_.end()) return failures_.begin()->second;
-  // Whoever is silent now may take this node in.
-  const bool by_all = std::none_of(failures_.begin(), failures_.end(), is_silent);
-  return error{by_all ? refused->second.code : code::unavailable, refused->second.message};
+  const auto is_unreachable = [](const auto& failure) { return failure.second.code == code::unavailable; };
+  const auto rejection = std::find_if_not(failures_.begin(), failures_.end(), is_unreachable);
+  if (rejection == failures_.end()) return failures_.begin()->second;
+  // An unreachable seed node may still accept this node later, so a rejection is final only if it comes from
+  // all seed nodes.
+  const bool all_rejected = std::none_of(failures_.begin(), failures_.end(), is_unreachable);
+  return error{all_rejected ? rejection->second.code : code::unavailable, rejection->second.message};
 }
 
-void seed_list::take(resolution outcome) {
-  outcome.found = each_once(outcome.found);
-  // The servers of a name give its addresses in another order each time.
-  if (!outcome.found.empty() && !std::is_permutation(addresses_.begin(), addresses_.end(),
-                                                     outcome.found.begin(), outcome.found.end())) {
-    addresses_ = outcome.found;
+void seed_list::apply_resolution(resolution outcome) {
+  outcome.addresses = deduplicate(outcome.addresses);
+  // Ignore the order when comparing, because DNS servers may return the same addresses in a different order
+  // each time.
+  if (!outcome.addresses.empty() &&
+      !std::is_permutation(addresses_.begin(), addresses_.end(), outcome.addresses.begin(),
+                           outcome.addresses.end())) {
+    addresses_ = outcome.addresses;
     outcome.changed = true;
     failures_.clear();
   }
-  unresolved_ = addresses_.empty() && !outcome.problems.empty() ? outcome.problems.front() : std::string();
-  resolved_(std::move(outcome));
+  dns_error_ = addresses_.empty() && !outcome.errors.empty() ? outcome.errors.front() : std::string();
+  on_resolved_(std::move(outcome));
 }
 
 }  // namespace troupe::membership

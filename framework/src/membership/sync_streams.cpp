@@ -15,283 +15,310 @@ namespace troupe::membership {
 
 namespace {
 
-constexpr duration welcome_within = std::chrono::seconds(3);
-constexpr duration sync_within = std::chrono::seconds(10);
-constexpr duration ping_within = std::chrono::seconds(1);
-constexpr std::size_t syncs_max = 8;
-constexpr std::size_t pings_max = 16;
-constexpr std::size_t served_max = 1024;
+constexpr duration handshake_timeout = std::chrono::seconds(3);
+constexpr duration sync_timeout = std::chrono::seconds(10);
+constexpr duration ping_timeout = std::chrono::seconds(1);
+constexpr std::size_t max_outbound_syncs = 8;
+constexpr std::size_t max_outbound_pings = 16;
+constexpr std::size_t max_inbound_syncs = 1024;
 
-/// Whoever has a certificate speaks for itself; a client is no member, and only looks on. Errors:
-/// permission_denied.
-result<void> may_say(const principal& who, const membership::sync_message& what) {
-  const bool is_node = who.kind == principal_kind::node;
-  const auto own = is_node ? node_id_of(who.cluster, who.name) : node_id();
-  if (what.from.node && what.from.node != own)
-    return {code::permission_denied, to_string(who) + " may not speak for another node in membership"};
-  if (!is_node && (!what.facts.empty() || !what.tombstones.empty()))
-    return {code::permission_denied, to_string(who) + " is no node, and may not change who is a member"};
+/// Checks a message against the sender's certificate. A node may send only under its own id, and a sender
+/// that is not a node may read the member list but not change it. Errors: permission_denied.
+result<void> authorize_message(const principal& sender, const membership::sync_message& message) {
+  const bool is_node = sender.kind == principal_kind::node;
+  const auto sender_id = is_node ? node_id_of(sender.cluster, sender.name) : node_id();
+  if (message.from.node && message.from.node != sender_id)
+    return {code::permission_denied,
+            to_string(sender) + " may not send membership messages on behalf of another node"};
+  if (!is_node && (!message.updates.empty() || !message.tombstones.empty()))
+    return {code::permission_denied,
+            to_string(sender) + " may not change cluster membership because it is not a node"};
   return {};
 }
 
-/// Who has a key and gets what is not sealed hangs up.
-error silence(bool after_welcome, const std::string& why) {
-  return {code::unavailable, !after_welcome ? why
-                                            : "it said welcome, and then no more (" + why +
-                                                  "): if its gossip is sealed, this node needs the key, as "
-                                                  "the option keyring"};
+/// Builds the error for a peer that closed the connection without responding. After the handshake, a likely
+/// cause is that the peer requires encryption and this node sent plaintext.
+error no_response_error(bool is_established, const std::string& reason) {
+  return {code::unavailable, !is_established
+                                 ? reason
+                                 : "the peer stopped responding after the handshake (" + reason +
+                                       "); it may require encrypted gossip; if so, give this node the "
+                                       "cluster key with the 'keyring' option"};
 }
 
 }  // namespace
 
-sync_streams::sync_streams(const runtime::node_context& shared, security::gossip_encryption& seal,
-                           const std::uint64_t& cluster, party& whose)
-    : shared_(shared), seal_(seal), cluster_(cluster), party_(whose), loop_(shared.engine.loop()) {}
+sync_streams::sync_streams(const runtime::node_context& shared, security::gossip_encryption& encryption,
+                           const std::uint64_t& cluster, delegate& handler)
+    : shared_(shared),
+      encryption_(encryption),
+      cluster_hash_(cluster),
+      delegate_(handler),
+      loop_(shared.engine.loop()) {}
 
-// --- Dialled ---------------------------------------------------------------------------------------
+// --- Outbound streams ------------------------------------------------------------------------------
 
-void sync_streams::dial(endpoint with) {
-  // A seed that does not answer is asked again every second: it must not take all the places.
-  const auto asked = [&](const auto& entry) {
-    return !entry.second.pinged.node && !entry.second.welcomed && entry.second.with == with;
+void sync_streams::start_sync(endpoint address) {
+  // An unresponsive seed node is retried every second. Allow only one pending handshake per address, so that
+  // the retries cannot use up `max_outbound_syncs`.
+  const auto is_pending = [&](const auto& entry) {
+    return !entry.second.ping_target.node && !entry.second.is_established && entry.second.address == address;
   };
-  if (std::none_of(dialled_.begin(), dialled_.end(), asked)) begin(with, {}, welcome_within);
+  if (std::none_of(outbound_.begin(), outbound_.end(), is_pending)) dial(address, {}, handshake_timeout);
 }
 
-void sync_streams::ping(identity who, endpoint at) { begin(at, who, ping_within); }
+void sync_streams::start_ping(identity target, endpoint address) { dial(address, target, ping_timeout); }
 
-void sync_streams::begin(endpoint with, identity pinged, duration within) {
-  if (is_over_) return;
-  const bool is_ping = static_cast<bool>(pinged.node);
-  const bool full = is_ping ? pings_ >= pings_max : dialled_.size() - pings_ >= syncs_max;
-  auto connecting = full ? result<std::unique_ptr<net::connection>>(code::resource_exhausted,
-                                                                    "too many of its kind are under way")
-                         : shared_.connector.dial(with, *this);
-  if (!connecting) {
-    ++(is_ping ? counted_.failed_pings : counted_.failed);
-    shared_.log->debug("no stream to {}: {}", to_string(with), connecting.error().message);
-    if (is_ping) return party_.stream_pinged(pinged, party::answered::no);
-    party_.exchange_failed();
-    if (!full) party_.sync_refused(with, connecting.error());
+void sync_streams::dial(endpoint address, identity ping_target, duration timeout) {
+  if (is_closed_) return;
+  const bool is_ping = static_cast<bool>(ping_target.node);
+  const bool is_at_limit = is_ping ? pings_in_flight_ >= max_outbound_pings
+                                   : outbound_.size() - pings_in_flight_ >= max_outbound_syncs;
+  auto connection =
+      is_at_limit ? result<std::unique_ptr<net::connection>>(
+                        code::resource_exhausted, "too many membership exchanges or pings are in flight")
+                  : shared_.connector.dial(address, *this);
+  if (!connection) {
+    ++(is_ping ? counters_.failed_pings : counters_.failed_syncs);
+    shared_.log->debug("cannot open a gossip connection to {}: {}", to_string(address),
+                       connection.error().message);
+    if (is_ping) return delegate_.on_ping_result(ping_target, delegate::ping_result::failed);
+    delegate_.on_sync_not_started();
+    if (!is_at_limit) delegate_.on_sync_failed(address, connection.error());
     return;
   }
-  const auto number = ++last_number_;
-  auto& on = dialled_[number];
-  pings_ += is_ping ? 1 : 0;
-  on.with = with;
-  on.pinged = pinged;
-  on.limit = runtime::now() + within;
-  on.connection = std::move(*connecting);
-  on.connection->tag = number;
-  on.connection->start();
+  const auto stream_id = ++last_stream_id_;
+  auto& stream = outbound_[stream_id];
+  pings_in_flight_ += is_ping ? 1 : 0;
+  stream.address = address;
+  stream.ping_target = ping_target;
+  stream.deadline = runtime::now() + timeout;
+  stream.connection = std::move(*connection);
+  stream.connection->tag = stream_id;
+  stream.connection->start();
 }
 
-void sync_streams::on_open(net::connection& which) {
-  (void)which.send(wire::control_frame_builder(shared_.introduction()), net::connection::when_full::append);
+void sync_streams::on_open(net::connection& connection) {
+  (void)connection.send(wire::control_frame_builder(shared_.make_hello()),
+                        net::connection::when_full::append);
 }
 
-void sync_streams::on_frames(net::connection& which, std::vector<wire::frame>& frames) {
-  auto& on = dialled_.at(which.tag);
+void sync_streams::on_frames(net::connection& connection, std::vector<wire::frame>& frames) {
+  auto& stream = outbound_.at(connection.tag);
   for (auto& frame : frames) {
-    if (const auto read = read_frame(on, std::move(frame)); !read) which.close(read.error().message);
-    if (which.state() != net::connection::phase::open) break;
+    if (const auto status = read_frame(stream, std::move(frame)); !status)
+      connection.close(status.error().message);
+    if (connection.state() != net::connection::phase::open) break;
   }
-  party_.settle();
+  delegate_.flush_actions();
 }
 
-result<void> sync_streams::read_frame(dialled& on, wire::frame what) {
-  const auto opened = wire::open(std::move(what), shared_.links.frames);
-  if (!opened) return opened.error();
-  const auto& message = **opened;
-  if (!on.welcomed) return read_welcome(on, message), result<void>{};
+result<void> sync_streams::read_frame(outbound_stream& stream, wire::frame frame) {
+  const auto parsed = wire::open(std::move(frame), shared_.connection_limits.frames);
+  if (!parsed) return parsed.error();
+  const auto& message = **parsed;
+  if (!stream.is_established) return read_welcome(stream, message), result<void>{};
   if (message.kind() != wire::frame_kind::item) return {};
-  const auto said = wire::read_sync(message);
-  if (!said) return said.error();
-  take(on, *said);
+  const auto payload = wire::read_sync(message);
+  if (!payload) return payload.error();
+  handle_message(stream, *payload);
   return {};
 }
 
-void sync_streams::read_welcome(dialled& on, const wire::message& answer) {
-  const auto said = wire::read_welcome(answer);
-  const auto agreed =
-      said ? wire::agree(*said, shared_.introduction(), on.connection->named()) : said.error();
-  if (!agreed) {
-    on.why = agreed.error();
-    return on.connection->close("it refused this node: " + agreed.error().message);
+void sync_streams::read_welcome(outbound_stream& stream, const wire::message& response) {
+  const auto welcome = wire::read_welcome(response);
+  const auto negotiated =
+      welcome ? wire::negotiate(*welcome, shared_.make_hello(), stream.connection->peer_identity())
+              : welcome.error();
+  if (!negotiated) {
+    stream.rejection = negotiated.error();
+    return stream.connection->close("the peer rejected this node: " + negotiated.error().message);
   }
-  on.welcomed = true;
-  party_.welcomed(said->cluster);
-  on.sealed = seal_.dial(said->from);
-  on.sealed.is_plain = on.connection->proven() == net::proof::none;
-  if (on.pinged.node) {
-    if (said->from != on.pinged) return on.connection->close("another process answers there");
-    if (!agreed->has(wire::feature::sync_pings)) return on.connection->close("it proves no presence");
-    (void)send(on, party_.ask_presence(on.pinged));
+  stream.is_established = true;
+  delegate_.on_handshake(welcome->cluster);
+  stream.encryption = encryption_.make_outbound_stream(welcome->from);
+  stream.encryption.is_plaintext = stream.connection->authentication() == net::peer_auth::none;
+  if (stream.ping_target.node) {
+    if (welcome->from != stream.ping_target)
+      return stream.connection->close("a different process is listening at this address");
+    if (!negotiated->has(wire::feature::sync_pings))
+      return stream.connection->close("the peer does not support TCP fallback pings");
+    (void)send(stream, delegate_.make_ping(stream.ping_target));
     return;
   }
-  on.limit = runtime::now() + sync_within;
+  stream.deadline = runtime::now() + sync_timeout;
   membership::sync_message opening;
-  on.session.emplace(party_.begin_sync(on.with, opening));
-  (void)send(on, opening);
+  stream.session.emplace(delegate_.begin_sync(stream.address, opening));
+  (void)send(stream, opening);
 }
 
-bool sync_streams::send(dialled& on, const membership::sync_message& what) {
-  const auto bytes = seal_.seal(on.sealed, membership::encode(what, cluster_));
-  auto& connection = *on.connection;  // outlives its record
+bool sync_streams::send(outbound_stream& stream, const membership::sync_message& message) {
+  const auto bytes = encryption_.encrypt(stream.encryption, membership::encode(message, cluster_hash_));
+  auto& connection = *stream.connection;  // Remains valid even if closing it destroys `stream`.
   if (bytes.empty()) {
-    connection.close("there is no key to seal it with");
+    connection.close("no cluster key is available to encrypt the message");
     return false;
   }
   (void)connection.send(wire::sync_frame(bytes), net::connection::when_full::append);
   return connection.state() == net::connection::phase::open;
 }
 
-result<membership::sync_message> sync_streams::open(security::gossip_encryption::stream& sealed,
-                                                    std::span<const std::byte> bytes,
-                                                    std::vector<std::byte>& last_words) {
-  const auto opened = seal_.open(sealed, bytes, last_words);
-  if (!opened) return opened.error();
-  auto what = membership::decode_sync(*opened, cluster_);
-  const bool proves =
-      what && (what->kind == membership::sync_kind::ping || what->kind == membership::sync_kind::pong);
-  if (proves && !shared_.features.has(wire::feature::sync_pings))
-    return error{code::unimplemented, "this node neither asks for presence nor proves it"};
-  return what;
+result<membership::sync_message> sync_streams::decode_message(
+    security::gossip_encryption::stream_state& encryption, std::span<const std::byte> bytes,
+    std::vector<std::byte>& final_message) {
+  const auto plaintext = encryption_.decrypt(encryption, bytes, final_message);
+  if (!plaintext) return plaintext.error();
+  auto message = membership::decode_sync(*plaintext, cluster_hash_);
+  const bool is_ping_message = message && (message->kind == membership::sync_kind::ping ||
+                                           message->kind == membership::sync_kind::pong);
+  if (is_ping_message && !shared_.features.has(wire::feature::sync_pings))
+    return error{code::unimplemented, "this node does not support TCP fallback pings"};
+  return message;
 }
 
-void sync_streams::take(dialled& on, std::span<const std::byte> bytes) {
-  std::vector<std::byte> last_words;
-  const auto what = open(on.sealed, bytes, last_words);
-  if (!what) {
-    ++counted_.bad_messages;
-    on.why = what.error();
-    return on.connection->close(what.error().message);
+void sync_streams::handle_message(outbound_stream& stream, std::span<const std::byte> bytes) {
+  std::vector<std::byte> final_message;
+  const auto message = decode_message(stream.encryption, bytes, final_message);
+  if (!message) {
+    ++counters_.malformed_messages;
+    stream.rejection = message.error();
+    return stream.connection->close(message.error().message);
   }
-  if (on.pinged.node) {
-    on.done = what->kind == membership::sync_kind::pong && what->from == on.pinged;
-    if (on.done) party_.stream_pinged(on.pinged, party::answered::yes);
-    return on.connection->close(on.done ? "it is there" : "another process answers there");
+  if (stream.ping_target.node) {
+    stream.succeeded = message->kind == membership::sync_kind::pong && message->from == stream.ping_target;
+    if (stream.succeeded) delegate_.on_ping_result(stream.ping_target, delegate::ping_result::acked);
+    return stream.connection->close(stream.succeeded ? "ping acknowledged"
+                                                     : "a different process is listening at this address");
   }
-  const auto answer = party_.receive_sync(*on.session, *what);
-  if (!answer) {
-    ++counted_.bad_messages;
-    return on.connection->close(answer.error().message);
+  const auto response = delegate_.receive_sync(*stream.session, *message);
+  if (!response) {
+    ++counters_.malformed_messages;
+    return stream.connection->close(response.error().message);
   }
-  if (*answer && !send(on, **answer)) return;
-  if (!on.session->done()) return;
-  on.done = !on.session->refused();
-  on.is_busy = !on.done;
-  on.connection->close(on.done ? "the sync is done" : "it is busy with other syncs");
+  if (*response && !send(stream, **response)) return;
+  if (!stream.session->is_done()) return;
+  stream.succeeded = !stream.session->was_rejected();
+  stream.is_peer_busy = !stream.succeeded;
+  stream.connection->close(stream.succeeded ? "sync complete"
+                                            : "the peer is busy with other membership exchanges");
 }
 
-void sync_streams::on_closed(net::connection& which, const std::string& why) {
-  auto node = dialled_.extract(which.tag);
-  auto& ended = node.mapped();
-  const bool is_ping = static_cast<bool>(ended.pinged.node);
-  pings_ -= is_ping ? 1 : 0;
-  loop_.dispose(std::move(ended.connection));
-  const auto refused = which.refused();
-  const bool other_key = seal_.ended(ended.sealed) || refused == net::refusal::of_this_key;
-  if (!ended.done) {
-    ++(is_ping ? counted_.failed_pings : counted_.failed);
-    shared_.log->debug("the {} with {} failed: {}", is_ping ? "stream ping" : "sync", to_string(ended.with),
-                       why);
+void sync_streams::on_closed(net::connection& connection, const std::string& reason) {
+  auto entry = outbound_.extract(connection.tag);
+  auto& stream = entry.mapped();
+  const bool is_ping = static_cast<bool>(stream.ping_target.node);
+  pings_in_flight_ -= is_ping ? 1 : 0;
+  loop_.dispose(std::move(stream.connection));
+  const auto rejection = connection.rejection();
+  const bool should_try_next_key =
+      encryption_.finish_stream(stream.encryption) || rejection == net::auth_rejection::this_credential;
+  if (!stream.succeeded) {
+    ++(is_ping ? counters_.failed_pings : counters_.failed_syncs);
+    shared_.log->debug("{} with {} failed: {}", is_ping ? "TCP fallback ping" : "sync",
+                       to_string(stream.address), reason);
   }
-  if (ended.session)
-    party_.end_sync(*ended.session);
-  else if (!is_ping && !ended.done)
-    party_.exchange_failed();
-  if (is_ping && !ended.done) party_.stream_pinged(ended.pinged, party::answered::no);
-  if (other_key && !is_ping)
-    dial(ended.with);
-  else if (!is_ping && !ended.done && !ended.is_busy)
-    party_.sync_refused(ended.with, refused == net::refusal::of_all
-                                        ? error{code::unauthenticated, why}
-                                        : ended.why.value_or(silence(ended.welcomed, why)));
-  party_.settle();
+  if (stream.session)
+    delegate_.end_sync(*stream.session);
+  else if (!is_ping && !stream.succeeded)
+    delegate_.on_sync_not_started();
+  if (is_ping && !stream.succeeded)
+    delegate_.on_ping_result(stream.ping_target, delegate::ping_result::failed);
+  if (should_try_next_key && !is_ping)
+    start_sync(stream.address);
+  else if (!is_ping && !stream.succeeded && !stream.is_peer_busy)
+    delegate_.on_sync_failed(
+        stream.address, rejection == net::auth_rejection::all_credentials
+                            ? error{code::unauthenticated, reason}
+                            : stream.rejection.value_or(no_response_error(stream.is_established, reason)));
+  delegate_.flush_actions();
 }
 
-// --- Served ----------------------------------------------------------------------------------------
+// --- Inbound streams -------------------------------------------------------------------------------
 
-void sync_streams::serve(std::uint64_t stream, const std::optional<principal>& shown,
-                         std::span<const std::byte> message, const reply& say) {
-  if (!served_.contains(stream) && served_.size() >= served_max) {
-    ++counted_.rejected;
-    return say({}, std::to_string(served_max) + " syncs are under way here, and there may be no more");
+void sync_streams::on_inbound_message(std::uint64_t stream_id, const std::optional<principal>& peer,
+                                      std::span<const std::byte> message, const responder& respond) {
+  if (!inbound_.contains(stream_id) && inbound_.size() >= max_inbound_syncs) {
+    ++counters_.rejected;
+    return respond({}, "the limit of " + std::to_string(max_inbound_syncs) +
+                           " concurrent inbound membership exchanges is reached");
   }
-  auto& on = served_[stream];
-  if (!on.session) {
-    auto session = party_.serve_sync();
+  auto& inbound = inbound_[stream_id];
+  if (!inbound.session) {
+    auto session = delegate_.serve_sync();
     if (!session) {
-      served_.erase(stream);
-      return say({}, session.error().message);
+      inbound_.erase(stream_id);
+      return respond({}, session.error().message);
     }
-    on.session.emplace(std::move(*session));
-    on.sealed = seal_.serve();
-    if (shown && shown->kind != principal_kind::node) on.session->outsider = hash_of(to_string(*shown));
-    on.sealed.may_be_plain = on.session->outsider.has_value();  // nodes have the key
-    on.limit = runtime::now() + sync_within;
+    inbound.session.emplace(std::move(*session));
+    inbound.encryption = encryption_.make_inbound_stream();
+    if (peer && peer->kind != principal_kind::node) inbound.session->client_id = hash_of(to_string(*peer));
+    // A client (a peer that is not a node) has presented a certificate, so it need not encrypt its messages
+    // with the cluster key.
+    inbound.encryption.allows_plaintext = inbound.session->client_id.has_value();
+    inbound.deadline = runtime::now() + sync_timeout;
   }
-  std::vector<std::byte> last_words;
-  auto what = open(on.sealed, message, last_words);
-  if (const auto may = what && shown ? may_say(*shown, *what) : result<void>(); !may) what = may.error();
-  auto next = what ? party_.receive_sync(*on.session, *what)
-                   : result<std::optional<membership::sync_message>>(what.error());
-  if (!next) {
-    ++counted_.bad_messages;
-    say(std::move(last_words), next.error().message);
-  } else if (*next) {
-    auto bytes = seal_.seal(on.sealed, membership::encode(**next, cluster_));
-    say(std::move(bytes), {});
+  std::vector<std::byte> final_message;
+  auto request = decode_message(inbound.encryption, message, final_message);
+  if (const auto authorized = request && peer ? authorize_message(*peer, *request) : result<void>();
+      !authorized)
+    request = authorized.error();
+  auto response = request ? delegate_.receive_sync(*inbound.session, *request)
+                          : result<std::optional<membership::sync_message>>(request.error());
+  if (!response) {
+    ++counters_.malformed_messages;
+    respond(std::move(final_message), response.error().message);
+  } else if (*response) {
+    auto bytes = encryption_.encrypt(inbound.encryption, membership::encode(**response, cluster_hash_));
+    respond(std::move(bytes), {});
   }
-  party_.settle();
+  delegate_.flush_actions();
 }
 
-void sync_streams::end(served& on) {
-  if (on.session) party_.end_sync(*on.session);
+void sync_streams::end_inbound(inbound_stream& stream) {
+  if (stream.session) delegate_.end_sync(*stream.session);
 }
 
-void sync_streams::cut(std::uint64_t stream) {
-  auto node = served_.extract(stream);
-  if (!node) return;
-  end(node.mapped());
-  party_.settle();
+void sync_streams::on_inbound_closed(std::uint64_t stream_id) {
+  auto entry = inbound_.extract(stream_id);
+  if (!entry) return;
+  end_inbound(entry.mapped());
+  delegate_.flush_actions();
 }
 
-// --- Ends ------------------------------------------------------------------------------------------
+// --- Timeouts and shutdown -------------------------------------------------------------------------
 
 void sync_streams::tick(time_point now) {
   std::vector<net::connection*> overdue;
-  for (auto& [number, on] : dialled_)
-    if (now >= on.limit) overdue.push_back(on.connection.get());
-  for (auto* connection : overdue) connection->close("it took too long");
-  for (auto next = served_.begin(); next != served_.end();) {
+  for (auto& [stream_id, stream] : outbound_)
+    if (now >= stream.deadline) overdue.push_back(stream.connection.get());
+  for (auto* connection : overdue) connection->close("timed out");
+  for (auto next = inbound_.begin(); next != inbound_.end();) {
     const auto entry = next++;
-    if (now < entry->second.limit) continue;
-    end(entry->second);
-    served_.erase(entry);
+    if (now < entry->second.deadline) continue;
+    end_inbound(entry->second);
+    inbound_.erase(entry);
   }
 }
 
 time_point sync_streams::next_deadline() const {
   auto next = never;
-  for (const auto& [number, on] : dialled_) next = std::min(next, on.limit);
-  for (const auto& [number, on] : served_) next = std::min(next, on.limit);
+  for (const auto& [stream_id, stream] : outbound_) next = std::min(next, stream.deadline);
+  for (const auto& [stream_id, stream] : inbound_) next = std::min(next, stream.deadline);
   return next;
 }
 
-void sync_streams::close_all(const std::string& why) {
-  is_over_ = true;  // whoever hears of an end may want the next one
-  std::vector<net::connection*> open;
-  for (auto& [number, on] : dialled_) open.push_back(on.connection.get());
-  for (auto* connection : open) connection->close(why);
+void sync_streams::close_all(const std::string& reason) {
+  is_closed_ = true;  // Set first, because closing a connection may trigger a retry.
+  std::vector<net::connection*> connections;
+  for (auto& [stream_id, stream] : outbound_) connections.push_back(stream.connection.get());
+  for (auto* connection : connections) connection->close(reason);
 }
 
-void sync_streams::count(event_counts& into) const {
-  into.insert(into.end(), {{"gossip_malformed_syncs", counted_.bad_messages},
-                           {"gossip_rejected_sync_connections", counted_.rejected},
-                           {"gossip_failed_syncs", counted_.failed},
-                           {"gossip_failed_tcp_fallback_pings", counted_.failed_pings}});
+void sync_streams::append_counters(event_counts& counts) const {
+  counts.insert(counts.end(), {{"gossip_malformed_syncs", counters_.malformed_messages},
+                               {"gossip_rejected_sync_connections", counters_.rejected},
+                               {"gossip_failed_syncs", counters_.failed_syncs},
+                               {"gossip_failed_tcp_fallback_pings", counters_.failed_pings}});
 }
 
 }  // namespace troupe::membership

@@ -1,4 +1,4 @@
-// The monotonic clock, as this machine tells it.
+// The monotonic clock. In a simulation, it returns simulated time.
 #pragma once
 
 #include <troupe/base/time.hpp>
@@ -7,6 +7,6 @@
 
 namespace troupe::net {
 
-inline time_point now() { return os_interface::here().now(); }
+inline time_point now() { return os_interface::current().now(); }
 
 }  // namespace troupe::net

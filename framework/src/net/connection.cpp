@@ -13,47 +13,52 @@ namespace {
 
 using caf::io::network::operation;
 
-// One busy link must not keep the others waiting: about so much is read before they get their turn.
-constexpr std::size_t bytes_per_event = 64u << 10;
-// And as much of long messages and streams in one turn. Where they have the link for themselves, as nothing
-// short was sent for so many chunks, several leave in one write: the peer is woken less often.
-constexpr std::size_t quiet_after = 64;
-// Whoever reads has as much in any case.
-constexpr std::size_t unfinished_few = 64u << 10;
-// So much does not wait for the end of the turn: the peer begins with it while the rest is being made.
-// Measured with 64-byte echoes, client and server on a core each: 584 k calls/s instead of 425 k with 64 in
-// flight, 1.10 M instead of 0.86 M with 1024 (at 8 KiB 465 k and 1.22 M). Where both share one core, there is
-// nobody to begin early, and it costs: 700 k instead of 845 k.
-constexpr std::size_t early_bytes = 4u << 10;
-// An output buffer up to this capacity is kept for reuse, and is not reported to the owner.
-constexpr std::size_t output_kept_bytes = 128u << 10;
-// A queue of stream items up to this size is not reported to the owner.
-constexpr std::size_t items_unreported_bytes = 16u << 10;
+// The approximate limit on bytes read per event, so that one busy connection cannot starve the others.
+constexpr std::size_t max_read_bytes_per_event = 64u << 10;
+// After this many chunks without a small message, the connection is assumed to be carrying only bulk data. It
+// then writes several chunks at a time, which wakes the peer less often.
+constexpr std::size_t bulk_mode_chunks = 64;
+// Up to this many bytes of incomplete frames are not reported through `owner::on_partial_input`, because
+// every connection needs a buffer of this size.
+constexpr std::size_t max_unreported_input_bytes = 64u << 10;
+// Once this much output is buffered, it is written immediately instead of at the next `event_loop::flush`, so
+// that the peer can start working on it.
+//
+// With 64-byte echo calls and one core each for client and server, writing early raises throughput from 425k
+// to 584k calls/s with 64 calls in flight, and from 0.86M to 1.10M with 1024. (A threshold of 8 KiB gives
+// 465k and 1.22M.) If both sides share one core, writing early lowers throughput from 845k to 700k.
+constexpr std::size_t early_write_bytes = 4u << 10;
+// An output buffer up to this capacity is kept for reuse, and is left out of the memory usage that
+// `owner::on_output_held` reports.
+constexpr std::size_t max_retained_output_bytes = 128u << 10;
+// The memory of queued stream items is reported through `owner::on_output_held` only once it exceeds this
+// many bytes.
+constexpr std::size_t max_unreported_item_bytes = 16u << 10;
 
 }  // namespace
 
-connection::connection(event_loop& loop, owned_fd fd, std::unique_ptr<transport_socket> bytes,
-                       const endpoint& peer, owner& told, const connection_limits& limits,
-                       wire::frame_splitter::sender who)
+connection::connection(event_loop& loop, owned_fd fd, std::unique_ptr<transport_socket> transport,
+                       const endpoint& peer, owner& event_owner, const connection_limits& limits,
+                       wire::frame_splitter::sender sender_state)
     : watched_fd(loop, std::move(fd)),
       loop_(loop),
-      connection_(std::move(bytes)),
+      transport_(std::move(transport)),
       peer_(peer),
-      owner_(told),
+      owner_(event_owner),
       limits_(limits),
-      splitter_(limits.frames, who) {}
+      splitter_(limits.frames, sender_state) {}
 
 connection::~connection() { loop_.forget(*this); }
 
-void connection::start() { go_on_establishing(); }
+void connection::start() { continue_establishing(); }
 
-void connection::handle_event(operation what) {
+void connection::handle_event(operation event) {
   if (phase_ == phase::closed) return;
-  if (what == operation::propagate_error) {
-    close("connection lost: " + describe_errno(connect_outcome(fd())));
+  if (event == operation::propagate_error) {
+    close("connection lost: " + describe_errno(take_socket_error(fd())));
   } else if (phase_ == phase::opening) {
-    go_on_establishing();
-  } else if (what == operation::read) {
+    continue_establishing();
+  } else if (event == operation::read) {
     if (std::exchange(write_wants_read_, false)) flush();
     read_some();
   } else {
@@ -63,7 +68,7 @@ void connection::handle_event(operation what) {
   loop_.flush();
 }
 
-void connection::go_on_establishing() {
+void connection::continue_establishing() {
   if (loop_.establish(*this)) return;
   watch(readiness::readable, false);
   watch(readiness::writable, false);
@@ -71,18 +76,18 @@ void connection::go_on_establishing() {
 
 void connection::establish() {
   if (phase_ != phase::opening) return;
-  const auto now = connection_->establish();
-  switch (now.outcome) {
+  const auto progress = transport_->establish();
+  switch (progress.outcome) {
     case io_result::status::want_read:
     case io_result::status::want_write:
-      watch(readiness::readable, now.outcome == io_result::status::want_read);
-      watch(readiness::writable, now.outcome == io_result::status::want_write);
+      watch(readiness::readable, progress.outcome == io_result::status::want_read);
+      watch(readiness::writable, progress.outcome == io_result::status::want_write);
       return;
     case io_result::status::closed:
       return close("the peer closed the connection");
     case io_result::status::failed:
       failed_to_open_ = true;
-      return close(connection_->problem());
+      return close(transport_->failure_reason());
     case io_result::status::ok:
       break;
   }
@@ -93,201 +98,207 @@ void connection::establish() {
 }
 
 void connection::read_some() {
-  const auto until = received_bytes_ + bytes_per_event;
-  while (reading_ && (received_bytes_ < until || connection_->holds_bytes())) {
+  const auto read_limit = received_bytes_ + max_read_bytes_per_event;
+  while (reading_ && (received_bytes_ < read_limit || transport_->has_buffered_input())) {
     const auto space = splitter_.read_buffer();
-    const auto got = connection_->read(space);
-    switch (got.outcome) {
+    const auto read_result = transport_->read(space);
+    switch (read_result.outcome) {
       case io_result::status::want_read:
         return;
       case io_result::status::want_write:
         read_wants_write_ = true;
-        return watch_as_wanted();
+        return update_watched_events();
       case io_result::status::closed:
-        if (loop_.has_faults() && loop_.faults().hold_end(*this)) return;
+        if (loop_.has_faults() && loop_.faults().hold_eof(*this)) return;
         return close("the peer closed the connection");
       case io_result::status::failed:
-        return close(connection_->problem());
+        return close(transport_->failure_reason());
       case io_result::status::ok:
         break;
     }
-    received_bytes_ += got.bytes;
-    loop_.note_received(got.bytes);
-    const auto split = splitter_.commit(got.bytes, frames_);
+    received_bytes_ += read_result.bytes;
+    loop_.record_received(read_result.bytes);
+    const auto committed = splitter_.commit(read_result.bytes, frames_);
     if (!frames_.empty() && !(loop_.has_faults() && loop_.faults().hold(*this, frames_))) deliver(frames_);
     frames_.clear();
-    if (!split) return refuse_bytes(split.error());
-    note_unfinished();
-    if (got.bytes < space.size() && !connection_->holds_bytes()) return;
+    if (!committed) return close_on_framing_error(committed.error());
+    report_partial_input();
+    if (read_result.bytes < space.size() && !transport_->has_buffered_input()) return;
   }
 }
 
-void connection::refuse_bytes(const error& why) {
+void connection::close_on_framing_error(const error& failure) {
   failed_to_open_ = splitter_.is_handshake_pending();
-  for (const char each : splitter_.error_reply()) out_.push_back(static_cast<std::byte>(each));
-  close(why.message);
+  for (const char character : splitter_.error_reply()) output_.push_back(static_cast<std::byte>(character));
+  close(failure.message);
 }
 
-connection::sent connection::send(capnp::MessageBuilder& message, when_full policy) {
-  if (phase_ != phase::open) return sent::closed;
-  if (congested_ && policy == when_full::refuse) return sent::full;
-  wire::append_frame(out_, message);
-  turns_.since_short = 0;
-  catch_up_later();
-  // What one turn sends may be more than the high-water mark: only what the kernel leaves here counts.
-  const auto waiting = short_bytes();
-  if (policy == when_full::refuse && waiting > limits_.high_watermark && !waits_to_write()) flush();
-  if (!waits_to_write() && waiting >= early_bytes && !has_parts()) (void)write_some();
-  note_queue();
-  return sent::yes;
+connection::send_result connection::send(capnp::MessageBuilder& message, when_full policy) {
+  if (phase_ != phase::open) return send_result::closed;
+  if (congested_ && policy == when_full::reject) return send_result::full;
+  wire::append_frame(output_, message);
+  schedule_.chunks_since_small = 0;
+  schedule_deferred_io();
+  // A burst of `send` calls can exceed the high watermark even if the peer is fast. Flush first, so that only
+  // bytes that the kernel does not accept count as congestion.
+  const auto buffered = buffered_bytes();
+  if (policy == when_full::reject && buffered > limits_.high_watermark && !is_write_blocked()) flush();
+  if (!is_write_blocked() && buffered >= early_write_bytes && !has_chunks()) (void)write_some();
+  update_congestion();
+  return send_result::queued;
 }
 
 bool connection::needs_chunking(std::size_t words) const {
-  return takes_chunks_ && wire::header_bytes + words * sizeof(capnp::word) > wire::whole_bytes_max;
+  return peer_accepts_chunks_ && wire::header_bytes + words * sizeof(capnp::word) > wire::max_unchunked_bytes;
 }
 
-connection::sent connection::send_long(capnp::MessageBuilder& message, std::shared_ptr<const void> hold,
-                                       std::uint64_t which) {
-  if (phase_ != phase::open) return sent::closed;
-  long_.add(message, std::move(hold), which);
-  catch_up_later();
-  return sent::yes;
+connection::send_result connection::send_chunked(capnp::MessageBuilder& message,
+                                                 std::shared_ptr<const void> keepalive,
+                                                 std::uint64_t message_id) {
+  if (phase_ != phase::open) return send_result::closed;
+  large_messages_.add(message, std::move(keepalive), message_id);
+  schedule_deferred_io();
+  return send_result::queued;
 }
 
-bool connection::withdraw(std::uint64_t which) {
-  if (!long_.withdraw(which, out_)) return false;
-  catch_up_later();
+bool connection::cancel_chunked(std::uint64_t message_id) {
+  if (!large_messages_.cancel(message_id, output_)) return false;
+  schedule_deferred_io();
   return true;
 }
 
-connection::sent connection::send_in_turn(std::uint64_t stream, std::vector<std::byte> frames) {
-  if (phase_ != phase::open) return sent::closed;
+connection::send_result connection::send_stream_frames(std::uint64_t stream, std::vector<std::byte> frames) {
+  if (phase_ != phase::open) return send_result::closed;
   streams_.add(stream, std::move(frames));
   report_output_held();
-  catch_up_later();
-  return sent::yes;
+  schedule_deferred_io();
+  return send_result::queued;
 }
 
 void connection::drop_stream(std::uint64_t stream) {
-  streams_.drop(stream, out_);
-  catch_up_later();
+  streams_.drop(stream, output_);
+  schedule_deferred_io();
 }
 
-void connection::introduced(wire::feature_set agreed) {
-  splitter_.complete_handshake(agreed);
-  takes_chunks_ = agreed.has(wire::feature::chunks);
+void connection::complete_handshake(wire::feature_set features) {
+  splitter_.complete_handshake(features);
+  peer_accepts_chunks_ = features.has(wire::feature::chunks);
 }
 
 void connection::flush() {
-  dirty_ = false;
+  is_io_scheduled_ = false;
   if (phase_ != phase::open) return;
-  if (const auto put = write_some(); put.outcome == io_result::status::failed)
-    return close(connection_->problem());
-  note_queue();
+  if (const auto write_result = write_some(); write_result.outcome == io_result::status::failed)
+    return close(transport_->failure_reason());
+  update_congestion();
 }
 
-void connection::catch_up_later() {
-  if (std::exchange(dirty_, true)) return;
+void connection::schedule_deferred_io() {
+  if (std::exchange(is_io_scheduled_, true)) return;
   loop_.flush_later(*this);
 }
 
-void connection::catch_up() {
-  if (connection_->holds_bytes() && phase_ == phase::open) read_some();
+void connection::run_deferred_io() {
+  if (transport_->has_buffered_input() && phase_ == phase::open) read_some();
   flush();
 }
 
 io_result connection::write_some() {
-  auto put = write_out();
-  // Where each chunk takes a write of its own, only streams gain by several in a turn.
-  const bool gains = connection_->forgets_untaken() || long_.empty();
-  auto left = gains && turns_.since_short >= quiet_after ? wire::write_batch::chunks_max : 1;
-  while (left > 0 && has_parts() && put.outcome == io_result::status::ok) {
-    wire::write_batch offer(connection_->forgets_untaken() ? left : 1);
-    put = write_chunks(offer);
-    left -= offer.chunks();
-    turns_.since_short += offer.chunks();
-    if (put.outcome == io_result::status::ok) put = write_out();
+  auto write_result = write_buffer();
+  // Decide how many chunks to write in a row. With TLS, each chunk needs its own write, so writing several in
+  // a row benefits only streams. With TLS, therefore, write just one chunk while a large message is queued.
+  const bool should_batch = transport_->can_discard_unwritten() || large_messages_.empty();
+  auto chunk_budget =
+      should_batch && schedule_.chunks_since_small >= bulk_mode_chunks ? wire::write_batch::max_chunks : 1;
+  while (chunk_budget > 0 && has_chunks() && write_result.outcome == io_result::status::ok) {
+    wire::write_batch batch(transport_->can_discard_unwritten() ? chunk_budget : 1);
+    write_result = write_chunks(batch);
+    chunk_budget -= batch.chunk_count();
+    schedule_.chunks_since_small += batch.chunk_count();
+    if (write_result.outcome == io_result::status::ok) write_result = write_buffer();
   }
-  if (out_.empty()) {
-    if (out_.capacity() > output_kept_bytes) out_.shrink_to_fit();
+  if (output_.empty()) {
+    if (output_.capacity() > max_retained_output_bytes) output_.shrink_to_fit();
   } else if (written_ > limits_.low_watermark) {
-    out_.erase(out_.begin(), out_.begin() + static_cast<std::ptrdiff_t>(written_));
+    output_.erase(output_.begin(), output_.begin() + static_cast<std::ptrdiff_t>(written_));
     written_ = 0;
   }
-  write_wants_read_ = put.outcome == io_result::status::want_read;
-  watch_as_wanted();
-  return put;
+  write_wants_read_ = write_result.outcome == io_result::status::want_read;
+  update_watched_events();
+  return write_result;
 }
 
-io_result connection::write_out() {
-  io_result put;
-  while (written_ < out_.size() && put.outcome == io_result::status::ok) {
-    const iovec piece{out_.data() + written_, out_.size() - written_};
-    put = connection_->write({&piece, 1});
-    written_ += put.bytes;
-    sent_bytes_ += put.bytes;
-    loop_.note_sent(put.bytes);
+io_result connection::write_buffer() {
+  io_result write_result;
+  while (written_ < output_.size() && write_result.outcome == io_result::status::ok) {
+    const iovec piece{output_.data() + written_, output_.size() - written_};
+    write_result = transport_->write({&piece, 1});
+    written_ += write_result.bytes;
+    sent_bytes_ += write_result.bytes;
+    loop_.record_sent(write_result.bytes);
   }
-  if (written_ == out_.size()) {
-    out_.clear();
+  if (written_ == output_.size()) {
+    output_.clear();
     written_ = 0;
   }
-  return put;
+  return write_result;
 }
 
-io_result connection::write_chunks(wire::write_batch& offer) {
+io_result connection::write_chunks(wire::write_batch& batch) {
   const auto write_from = [&](auto& source) {
-    source.fill(offer);
-    const auto put = write(offer.pieces());
-    offer.keep_begun(put.bytes, out_);
-    source.pass(offer);
-    return put;
+    source.fill(batch);
+    const auto write_result = write(batch.pieces());
+    batch.trim_to_written(write_result.bytes, output_);
+    source.consume(batch);
+    return write_result;
   };
-  // In turns, so that neither kind waits for the other to end.
-  turns_.streams_are_next = long_.empty() || (!streams_.empty() && !turns_.streams_are_next);
-  return turns_.streams_are_next ? write_from(streams_) : write_from(long_);
+  // Alternate between streams and large messages, so that neither starves the other.
+  schedule_.streams_are_next = large_messages_.empty() || (!streams_.empty() && !schedule_.streams_are_next);
+  return schedule_.streams_are_next ? write_from(streams_) : write_from(large_messages_);
 }
 
 io_result connection::write(std::span<const wire::write_batch::piece> parts) {
-  std::array<iovec, wire::write_batch::pieces_max> pieces{};
+  std::array<iovec, wire::write_batch::max_pieces> pieces{};
   std::transform(parts.begin(), parts.end(), pieces.begin(), [](wire::write_batch::piece part) {
     return iovec{const_cast<std::byte*>(part.data()), part.size()};
   });
-  const auto put = connection_->write({pieces.data(), parts.size()});
-  sent_bytes_ += put.bytes;
-  loop_.note_sent(put.bytes);
-  return put;
+  const auto write_result = transport_->write({pieces.data(), parts.size()});
+  sent_bytes_ += write_result.bytes;
+  loop_.record_sent(write_result.bytes);
+  return write_result;
 }
 
-void connection::note_queue() {
+void connection::update_congestion() {
   if (phase_ != phase::open) return;
   report_output_held();
-  const auto waiting = short_bytes();
-  const auto parts = long_.bytes() + streams_.bytes();
-  if (!congested_ && (waiting > limits_.high_watermark || parts > limits_.chunked_high_watermark)) {
+  const auto buffered = buffered_bytes();
+  const auto chunked_bytes = large_messages_.bytes() + streams_.bytes();
+  if (!congested_ && (buffered > limits_.high_watermark || chunked_bytes > limits_.chunked_high_watermark)) {
     congested_ = true;
-    owner_.on_congestion(*this, owner::congestion::begins);
-  } else if (congested_ && waiting <= limits_.low_watermark && parts <= limits_.chunked_high_watermark / 2) {
+    owner_.on_congestion(*this, owner::congestion::started);
+  } else if (congested_ && buffered <= limits_.low_watermark &&
+             chunked_bytes <= limits_.chunked_high_watermark / 2) {
     congested_ = false;
-    owner_.on_congestion(*this, owner::congestion::over);
+    owner_.on_congestion(*this, owner::congestion::cleared);
   }
 }
 
-void connection::note_unfinished() {
-  const auto now = splitter_.partial_bytes();
-  const auto told = now > unfinished_few ? now : 0;
-  if (phase_ == phase::open && told != std::exchange(reported_.unfinished, told))
-    owner_.on_unfinished(*this, told);
+void connection::report_partial_input() {
+  const auto partial_bytes = splitter_.partial_bytes();
+  const auto report = partial_bytes > max_unreported_input_bytes ? partial_bytes : 0;
+  if (phase_ == phase::open && report != std::exchange(reported_.partial_input, report))
+    owner_.on_partial_input(*this, report);
 }
 
 void connection::report_output_held() {
-  const auto items = streams_.held_bytes();
-  const auto held = (out_.capacity() > output_kept_bytes ? out_.capacity() : 0) +
-                    (items > items_unreported_bytes ? items : 0);
-  if (held != std::exchange(reported_.output_held, held)) owner_.on_output_held(*this, held);
+  const auto item_bytes = streams_.held_bytes();
+  const auto held_bytes = (output_.capacity() > max_retained_output_bytes ? output_.capacity() : 0) +
+                          (item_bytes > max_unreported_item_bytes ? item_bytes : 0);
+  if (held_bytes != std::exchange(reported_.output_held, held_bytes))
+    owner_.on_output_held(*this, held_bytes);
 }
 
-void connection::watch_as_wanted() {
+void connection::update_watched_events() {
   if (phase_ != phase::open) return;
   watch(readiness::readable, (reading_ && !read_wants_write_) || write_wants_read_);
   watch(readiness::writable, (queued_bytes() > 0 && !write_wants_read_) || read_wants_write_);
@@ -295,25 +306,25 @@ void connection::watch_as_wanted() {
 
 void connection::pause_reading() {
   reading_ = false;
-  watch_as_wanted();
+  update_watched_events();
 }
 
 void connection::resume_reading() {
   if (reading_ || phase_ != phase::open) return;
   reading_ = true;
-  watch_as_wanted();
-  if (connection_->holds_bytes()) catch_up_later();
+  update_watched_events();
+  if (transport_->has_buffered_input()) schedule_deferred_io();
 }
 
-void connection::close(const std::string& why) {
+void connection::close(const std::string& reason) {
   if (phase_ == phase::closed) return;
-  // Last words (a refusal, say) get one try.
+  // Make one best-effort attempt to send the remaining output, such as a handshake rejection.
   if (phase_ == phase::open) {
-    if (written_ < out_.size()) {
-      const iovec piece{out_.data() + written_, out_.size() - written_};
-      (void)connection_->write({&piece, 1});
+    if (written_ < output_.size()) {
+      const iovec piece{output_.data() + written_, output_.size() - written_};
+      (void)transport_->write({&piece, 1});
     }
-    connection_->say_goodbye();
+    transport_->notify_close();
   }
   phase_ = phase::closed;
   reading_ = false;
@@ -321,7 +332,7 @@ void connection::close(const std::string& why) {
   watch(readiness::readable, false);
   state_.reading = false;
   if (loop_.has_faults()) loop_.faults().forget(*this);
-  owner_.on_closed(*this, why);
+  owner_.on_closed(*this, reason);
 }
 
 }  // namespace troupe::net

@@ -1,9 +1,10 @@
-// Frames over a connection, on the event loop.
+// A framed, non-blocking connection to another node, with write batching and backpressure.
 //
-// Frames go out at once when the connection takes them; the socket is watched only for what the connection
-// wants. What is not taken waits here, up to a high-water mark: beyond it `send` refuses, so that a slow peer
-// costs a bounded amount of memory. Long messages leave in chunks when no short one waits, so that none waits
-// for longer than a chunk takes. All members run on the loop's thread.
+// Outgoing frames are buffered and written as soon as the socket accepts them. If the buffer exceeds a high
+// watermark, the connection becomes congested and `send` rejects further frames, which bounds the memory that
+// a slow peer can consume. Large messages are sent in chunks at a lower priority than small ones, so
+// head-of-line blocking is limited to one chunk. All member functions must be called on the event loop
+// thread.
 #pragma once
 
 #include <cstdint>
@@ -32,133 +33,148 @@ namespace troupe::net {
 
 class connection final : public watched_fd {
  public:
-  /// Who is told. A callback may close the link; it must not delete it (event_loop::dispose does).
+  /// Receives the events of a connection. A callback may close the connection, but must use
+  /// `event_loop::dispose` to delete it.
   class owner {
    public:
     virtual ~owner() = default;
-    /// The connection is established.
-    virtual void on_open(connection& which) = 0;
-    virtual void on_frames(connection& which, std::vector<wire::frame>& frames) = 0;
-    /// The last callback. `why` is a sentence.
-    virtual void on_closed(connection& which, const std::string& why) = 0;
-    enum class congestion : bool { over, begins };
-    virtual void on_congestion(connection& which, congestion what) = 0;
-    /// So many bytes have come of frames that are not whole yet: told where they are many, and when they are
-    /// no more.
-    virtual void on_unfinished(connection&, std::size_t) {}
-    /// The bytes of memory held by queued output have changed. Small amounts are reported as 0. Messages
-    /// given to `send_long` are not included, because the link does not own them. Must not close the link.
+    /// Called once the transport is established, which includes the TLS handshake if there is one.
+    virtual void on_open(connection& conn) = 0;
+    virtual void on_frames(connection& conn, std::vector<wire::frame>& frames) = 0;
+    /// Called when the connection closes. `reason` is a human-readable message. No callback follows this one.
+    virtual void on_closed(connection& conn, const std::string& reason) = 0;
+    enum class congestion : bool { cleared, started };
+    virtual void on_congestion(connection& conn, congestion change) = 0;
+    /// Reports the number of bytes buffered for incomplete incoming frames, whenever that number changes.
+    /// Amounts of up to 64 KiB are reported as 0.
+    virtual void on_partial_input(connection&, std::size_t) {}
+    /// Reports the bytes of memory that queued output occupies, whenever that number changes. Small buffers
+    /// count as 0. Messages passed to `send_chunked` are excluded, because the connection does not own them.
+    /// This callback must not close the connection.
     virtual void on_output_held(connection&, std::size_t) {}
   };
 
   enum class phase { opening, open, closed };
 
-  /// Made by a connector. `bytes` reads and writes `fd`.
-  connection(event_loop& loop, owned_fd fd, std::unique_ptr<transport_socket> bytes, const endpoint& peer,
-             owner& told, const connection_limits& limits, wire::frame_splitter::sender who);
+  /// Use `connector` to create a connection. `transport` performs the I/O on `fd`.
+  connection(event_loop& loop, owned_fd fd, std::unique_ptr<transport_socket> transport, const endpoint& peer,
+             owner& event_owner, const connection_limits& limits, wire::frame_splitter::sender sender_state);
   ~connection() override;
 
-  /// Establishes the connection, then reads. Once.
+  /// Establishes the transport and then starts reading. Must be called only once.
   void start();
 
-  enum class sent { yes, full, closed };
-  enum class when_full { refuse, append };
-  /// Appends the message; it leaves with the next `event_loop::flush`. `append` is for what must be said
-  /// and is bounded elsewhere: an answer to a request that was read.
-  sent send(capnp::MessageBuilder& message, when_full policy);
-  /// Whether a message of so many words (wire::message_words) is long, and the peer takes it in chunks: then
-  /// `send_long` is the better way.
+  enum class send_result { queued, full, closed };
+  enum class when_full { reject, append };
+  /// Queues a message, which is written by the next `event_loop::flush` at the latest. If the connection is
+  /// congested, `when_full::reject` returns `full` and `when_full::append` queues the message anyway. Use
+  /// `append` for messages that must be delivered and whose number is already limited, such as responses.
+  send_result send(capnp::MessageBuilder& message, when_full policy);
+  /// Returns true if a message of this size (see `wire::message_words`) should be sent with `send_chunked`,
+  /// because it is large and the peer supports chunks.
   bool needs_chunking(std::size_t words) const;
-  /// It leaves from where it lies: `hold` keeps it until then, as wire::chunk_writer::add says. Never `full`.
-  sent send_long(capnp::MessageBuilder& message, std::shared_ptr<const void> hold, std::uint64_t which);
-  /// The rest of that message does not leave. False: it has left.
-  bool withdraw(std::uint64_t which);
-  /// Frames of a stream, as wire::stream_scheduler::add wants them. Never `full`: credit bounds what waits.
-  sent send_in_turn(std::uint64_t stream, std::vector<std::byte> frames);
-  /// What waits of that stream does not leave.
+  /// Queues a large message to be sent in chunks, without copying it. `keepalive` must keep the message alive
+  /// until it has been sent; see `wire::chunk_writer::add`. Never returns `full`.
+  send_result send_chunked(capnp::MessageBuilder& message, std::shared_ptr<const void> keepalive,
+                           std::uint64_t message_id);
+  /// Discards the unsent part of a message queued by `send_chunked`. Returns false if the message has already
+  /// been sent.
+  bool cancel_chunked(std::uint64_t message_id);
+  /// Queues frames of a stream; see `wire::stream_scheduler::add` for the requirements. Never returns `full`,
+  /// because flow-control credit bounds the queue.
+  send_result send_stream_frames(std::uint64_t stream, std::vector<std::byte> frames);
+  /// Discards the queued frames of a stream.
   void drop_stream(std::uint64_t stream);
-  /// One step, by event_loop::establish alone.
+  /// Performs one step of the TCP connect or the TLS handshake. Only `event_loop::establish` may call this.
   void establish();
-  /// Writes what waits, as far as the connection takes it.
+  /// Writes as much queued output as the transport accepts.
   void flush();
-  /// At the end of a turn: reads what the connection held back while reading was paused, and flushes.
-  void catch_up();
-  /// Frames that have come: just now, or before a fault held them back.
+  /// Reads any input that the transport buffered while reading was paused, and then writes queued output.
+  /// Called by `event_loop::flush`, after the current event has been handled.
+  void run_deferred_io();
+  /// Passes received frames to the owner. The fault injector also calls this for frames that it has delayed.
   void deliver(std::vector<wire::frame>& frames) { owner_.on_frames(*this, frames); }
-  void close(const std::string& why);
+  void close(const std::string& reason);
 
-  /// What the peer has shown of itself. None before on_open.
-  proof proven() const { return connection_->proven(); }
-  /// Who that is, where it has a certificate; else null.
-  const principal* named() const { return connection_->named(); }
-  std::int64_t proof_ends() const { return connection_->proof_ends(); }
-  /// Its owner knows who the peer is, and what it speaks: an accepted link takes no long frames before.
-  void introduced(wire::feature_set agreed);
-  bool is_of_stranger() const { return splitter_.is_handshake_pending(); }
+  /// How the peer authenticated. Returns `none` before `on_open`.
+  peer_auth authentication() const { return transport_->authentication(); }
+  /// Returns the identity in the peer's certificate, or null if the peer has no certificate.
+  const principal* peer_identity() const { return transport_->peer_identity(); }
+  std::int64_t auth_expiry() const { return transport_->auth_expiry(); }
+  /// Applies the negotiated protocol features. Call it once the two nodes have exchanged their hello
+  /// messages. Until then, an accepted connection rejects frames that are too large to be a hello.
+  void complete_handshake(wire::feature_set features);
+  bool is_handshake_pending() const { return splitter_.is_handshake_pending(); }
 
-  /// A paused link leaves its bytes to the kernel, and so the peer's to the peer.
+  /// Stops reading from the socket. The kernel's buffer then fills up, which applies backpressure to the
+  /// peer.
   void pause_reading();
   void resume_reading();
-  /// Discards the partly received messages for which `keep` returns false. Not in `on_frames`.
+  /// Discards the partially received messages for which `keep` returns false. Must not be called from
+  /// `on_frames`.
   void filter_partial_messages(const wire::partial_message_filter& keep) {
     splitter_.filter_partial_messages(keep);
   }
 
   phase state() const { return phase_; }
-  /// It never opened, as the connection could not be established; or what came then was no hello.
+  /// Returns true if `transport_socket::establish` returned `failed` (as after a failed TLS handshake), or if
+  /// an accepted peer sent invalid bytes instead of a hello. Stays false if the peer closed the connection or
+  /// the event loop reported a socket error, even during establishment.
   bool failed_to_open() const { return failed_to_open_; }
-  /// Whether that is the peer's wish.
-  refusal refused() const { return connection_->refused(); }
-  /// What was dialled, or where it was accepted from.
+  /// Reports whether the connection failed because the peer rejected this node's credentials.
+  auth_rejection rejection() const { return transport_->rejection(); }
+  /// The address that was dialed, or the source address of an accepted connection.
   const endpoint& peer() const { return peer_; }
-  bool congested() const { return congested_; }
-  std::size_t queued_bytes() const { return short_bytes() + long_.bytes() + streams_.bytes(); }
+  bool is_congested() const { return congested_; }
+  std::size_t queued_bytes() const { return buffered_bytes() + large_messages_.bytes() + streams_.bytes(); }
   std::uint64_t sent_bytes() const { return sent_bytes_; }
   std::uint64_t received_bytes() const { return received_bytes_; }
-  /// In `on_frames`: when they, or their last bytes, reached this machine; as transport_socket::arrived.
-  duration arrived() const { return connection_->arrived(); }
-  bool shares_clock() const { return connection_->shares_clock(); }
+  /// When the most recently read bytes reached this machine; see `transport_socket::arrival_time`. Valid
+  /// during `on_frames`.
+  duration arrival_time() const { return transport_->arrival_time(); }
+  bool shares_clock() const { return transport_->shares_clock(); }
 
-  /// Free for the owner: which of its records this is.
+  /// An opaque value that the owner can use to find its own state for this connection.
   std::uint64_t tag = 0;
-  /// Of an accepted one, as its hello says.
+  /// For an accepted connection, the node name that the peer sent in its hello (handshake) message.
   std::string peer_name;
 
-  void handle_event(caf::io::network::operation what) override;
+  void handle_event(caf::io::network::operation event) override;
   void graceful_shutdown() override { close("the node is stopping"); }
 
  private:
-  void go_on_establishing();
+  void continue_establishing();
   void read_some();
-  void refuse_bytes(const error& why);
-  /// Writes what waits, and closes nothing: `flush` meets a failure again.
+  void close_on_framing_error(const error& failure);
+  /// Writes queued output. A write error does not close the connection here; the next `flush` gets the same
+  /// error and closes it.
   io_result write_some();
-  io_result write_out();
-  bool has_parts() const { return !long_.empty() || !streams_.empty(); }
-  /// Chunks of a long message, or of a stream. What is left of one that has begun goes to `out_`, so that
-  /// nothing refers to where it lay.
-  io_result write_chunks(wire::write_batch& offer);
+  io_result write_buffer();
+  bool has_chunks() const { return !large_messages_.empty() || !streams_.empty(); }
+  /// Writes chunks of a large message or of a stream to the socket. If the socket accepts only part of a
+  /// chunk, the rest is copied to `output_`, so that the memory that the chunk came from can be released.
+  io_result write_chunks(wire::write_batch& batch);
   io_result write(std::span<const wire::write_batch::piece> parts);
-  void catch_up_later();
-  /// The socket is watched for reading while the owner wants frames or a write wants to read, and the other
-  /// way round.
-  void watch_as_wanted();
-  /// Waiting, of all that does not leave in chunks.
-  std::size_t short_bytes() const { return out_.size() - written_; }
-  void note_queue();
-  void note_unfinished();
+  void schedule_deferred_io();
+  /// Updates the events that the socket is watched for. With TLS, a write can need the socket to be readable,
+  /// and a read can need it to be writable.
+  void update_watched_events();
+  /// The number of unsent bytes in `output_`, which excludes queued chunks.
+  std::size_t buffered_bytes() const { return output_.size() - written_; }
+  void update_congestion();
+  void report_partial_input();
   void report_output_held();
-  /// For the socket; until then writing is of no use.
-  bool waits_to_write() const { return is_watched(readiness::writable) || write_wants_read_; }
+  /// Returns true if a write must wait for the socket to become ready.
+  bool is_write_blocked() const { return is_watched(readiness::writable) || write_wants_read_; }
 
-  /// Of long messages and streams.
-  struct chunk_turns {
+  /// State for interleaving the chunks of large messages and streams.
+  struct chunk_schedule {
     bool streams_are_next = false;
-    std::size_t since_short = 0;  // chunks that have left since a short message did
+    std::size_t chunks_since_small = 0;  // Chunks written since the last unchunked message.
   };
 
   event_loop& loop_;
-  std::unique_ptr<transport_socket> connection_;
+  std::unique_ptr<transport_socket> transport_;
   endpoint peer_;
   owner& owner_;
   connection_limits limits_;
@@ -167,21 +183,21 @@ class connection final : public watched_fd {
   bool read_wants_write_ = false;
   bool write_wants_read_ = false;
   bool congested_ = false;
-  bool dirty_ = false;
+  bool is_io_scheduled_ = false;
   bool failed_to_open_ = false;
   wire::frame_splitter splitter_;
   std::vector<wire::frame> frames_;
-  bool takes_chunks_ = false;
-  wire::chunk_writer long_;
+  bool peer_accepts_chunks_ = false;
+  wire::chunk_writer large_messages_;
   wire::stream_scheduler streams_;
-  chunk_turns turns_;
-  std::vector<std::byte> out_;
+  chunk_schedule schedule_;
+  std::vector<std::byte> output_;
   std::size_t written_ = 0;
   std::uint64_t sent_bytes_ = 0;
   std::uint64_t received_bytes_ = 0;
   struct {
-    std::size_t unfinished = 0, output_held = 0;
-  } reported_;  // to the owner, in bytes
+    std::size_t partial_input = 0, output_held = 0;
+  } reported_;  // The byte counts last reported to the owner.
 };
 
 }  // namespace troupe::net

@@ -8,35 +8,37 @@
 
 namespace troupe::net {
 
-connector::connector(event_loop& loop, const connection_limits& limits, connection_factory make)
-    : loop_(loop), limits_(limits), make_(std::move(make)) {}
+connector::connector(event_loop& loop, const connection_limits& limits, transport_factory factory)
+    : loop_(loop), limits_(limits), factory_(std::move(factory)) {}
 
-result<std::unique_ptr<connection>> connector::dial(const endpoint& to, connection::owner& told) const {
+result<std::unique_ptr<connection>> connector::dial(const endpoint& address,
+                                                    connection::owner& event_owner) const {
   if (limits_.unix_sockets)
-    if (auto near = connect_nearby(to)) return make_link(std::move(*near), side::dialling, to, told);
-  auto connecting = os_interface::here().connect(to);
-  if (!connecting) return connecting.error();
-  return make_link(std::move(*connecting), side::dialling, to, told);
+    if (auto unix_fd = connect_unix(address))
+      return make_connection(std::move(*unix_fd), side::dialing, address, event_owner);
+  auto tcp_fd = os_interface::current().connect(address);
+  if (!tcp_fd) return tcp_fd.error();
+  return make_connection(std::move(*tcp_fd), side::dialing, address, event_owner);
 }
 
-std::unique_ptr<connection> connector::adopt(owned_fd fd, const endpoint& from,
-                                             connection::owner& told) const {
-  return make_link(std::move(fd), side::accepting, from, told);
+std::unique_ptr<connection> connector::adopt(owned_fd fd, const endpoint& peer,
+                                             connection::owner& event_owner) const {
+  return make_connection(std::move(fd), side::accepting, peer, event_owner);
 }
 
-std::unique_ptr<transport_socket> connector::make_tcp_connection(int fd, side which, const endpoint&) {
-  return os_interface::here().bytes_of(fd, which);
+std::unique_ptr<transport_socket> connector::make_tcp_transport(int fd, side role, const endpoint&) {
+  return os_interface::current().make_transport(fd, role);
 }
 
-std::unique_ptr<connection> connector::make_link(owned_fd fd, side which, const endpoint& peer,
-                                                 connection::owner& told) const {
+std::unique_ptr<connection> connector::make_connection(owned_fd fd, side role, const endpoint& peer,
+                                                       connection::owner& event_owner) const {
   using sender = wire::frame_splitter::sender;
-  auto bytes = make_(fd.get(), which, peer);
+  auto transport = factory_(fd.get(), role, peer);
   auto limits = limits_;
-  if (which == side::dialling) limits.chunked_high_watermark = std::numeric_limits<std::size_t>::max();
+  if (role == side::dialing) limits.chunked_high_watermark = std::numeric_limits<std::size_t>::max();
   return std::make_unique<connection>(
-      loop_, std::move(fd), std::move(bytes), peer, told, limits,
-      which == side::accepting ? sender::handshake_pending : sender::established);
+      loop_, std::move(fd), std::move(transport), peer, event_owner, limits,
+      role == side::accepting ? sender::handshake_pending : sender::established);
 }
 
 }  // namespace troupe::net

@@ -1,7 +1,6 @@
-// The only maker of links: dials, and adopts what a listener accepted.
+// The factory for all connections of a node, both dialed and accepted.
 //
-// What every link of a node has in common is decided here: the limits, and the connection that its bytes go
-// through.
+// It applies the node's connection limits and chooses the transport (plaintext or TLS) for each connection.
 #pragma once
 
 #include <functional>
@@ -20,31 +19,32 @@ namespace troupe::net {
 
 class connector {
  public:
-  /// Makes what a link's bytes go through. `fd` is non-blocking and, when dialling, still being connected; it
-  /// outlives the connection and is not the connection's to close. `peer` is what was dialled, or where it
-  /// was accepted from.
-  using connection_factory =
-      std::function<std::unique_ptr<transport_socket>(int fd, side which, const endpoint& peer)>;
+  /// Creates the transport for a socket. `fd` is non-blocking and, on the dialing side, may still be
+  /// connecting. `fd` stays open for the transport's lifetime, and the transport must not close it. `peer` is
+  /// the remote address.
+  using transport_factory =
+      std::function<std::unique_ptr<transport_socket>(int fd, side role, const endpoint& peer)>;
 
-  /// `loop` outlives the connector. Plain TCP unless said otherwise.
-  connector(event_loop& loop, const connection_limits& limits, connection_factory make = make_tcp_connection);
+  /// `loop` must outlive the connector. The default transport is plain TCP.
+  connector(event_loop& loop, const connection_limits& limits,
+            transport_factory factory = make_tcp_transport);
 
-  /// A link to `to`, not yet started: `told` hears of its opening, or of why there is none. Errors:
-  /// unavailable.
-  result<std::unique_ptr<connection>> dial(const endpoint& to, connection::owner& told) const;
-  /// A link over what was accepted from `from`, not yet started; for short frames until
-  /// connection::introduced.
-  std::unique_ptr<connection> adopt(owned_fd fd, const endpoint& from, connection::owner& told) const;
+  /// Creates a connection to `address`, which the caller must then start. `event_owner` is notified when the
+  /// connection opens or fails. Returns `unavailable` if connecting fails immediately.
+  result<std::unique_ptr<connection>> dial(const endpoint& address, connection::owner& event_owner) const;
+  /// Wraps an accepted socket in a connection, which the caller must then start. The connection accepts only
+  /// small frames until `connection::complete_handshake` is called.
+  std::unique_ptr<connection> adopt(owned_fd fd, const endpoint& peer, connection::owner& event_owner) const;
 
-  static std::unique_ptr<transport_socket> make_tcp_connection(int fd, side which, const endpoint& peer);
+  static std::unique_ptr<transport_socket> make_tcp_transport(int fd, side role, const endpoint& peer);
 
  private:
-  std::unique_ptr<connection> make_link(owned_fd fd, side which, const endpoint& peer,
-                                        connection::owner& told) const;
+  std::unique_ptr<connection> make_connection(owned_fd fd, side role, const endpoint& peer,
+                                              connection::owner& event_owner) const;
 
   event_loop& loop_;
   connection_limits limits_;
-  connection_factory make_;
+  transport_factory factory_;
 };
 
 }  // namespace troupe::net

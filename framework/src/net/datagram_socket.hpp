@@ -1,5 +1,5 @@
-// UDP on the event loop: packets in by recvmmsg, packets out by sendmmsg, a turn's worth at once. No error
-// ever closes the socket: an unreachable peer is that peer's trouble, not everybody's.
+// A UDP socket on the event loop. It receives and sends packets in batches, with `recvmmsg` and `sendmmsg`.
+// Errors never close the socket, because one unreachable peer must not affect the others.
 #pragma once
 
 #include <array>
@@ -19,45 +19,48 @@ namespace troupe::net {
 
 class datagram_socket final : public watched_fd {
  public:
-  static constexpr std::size_t bytes_max = 2048;  // longer packets are dropped, and counted
+  /// The size limit for a packet. Larger packets are dropped and counted. This is also the upper bound of the
+  /// option `membership.max_packet_bytes`.
+  static constexpr std::size_t max_packet_bytes = 2048;
 
-  using receiver = std::function<void(std::span<const std::byte> packet, const endpoint& from)>;
-  datagram_socket(event_loop& loop, owned_fd fd, receiver received);
+  using receiver = std::function<void(std::span<const std::byte> packet, const endpoint& source)>;
+  datagram_socket(event_loop& loop, owned_fd fd, receiver on_packet);
 
   using watched_fd::start;
   void stop();
 
-  /// Leaves with the next `flush`, or at once when `batch` packets have come together. What the kernel does
-  /// not take then is as good as lost on the way, and counted.
-  void send(std::vector<std::byte> packet, const endpoint& to);
-  /// While packets are being received this does nothing: the answers to all of them leave together.
+  /// Queues a packet. It is sent by the next `flush`, or immediately if the batch is full. Packets that the
+  /// kernel does not accept are dropped and counted in `unsent`.
+  void send(std::vector<std::byte> packet, const endpoint& destination);
+  /// Sends the queued packets. While a batch of received packets is being handled, the flush is deferred so
+  /// that all responses are sent together.
   void flush();
-  /// One that a fault has held back.
-  void deliver(std::span<const std::byte> packet, const endpoint& from) { received_(packet, from); }
+  /// Passes a packet to the receive callback. The fault injector calls this for packets that it has delayed.
+  void deliver(std::span<const std::byte> packet, const endpoint& source) { on_packet_(packet, source); }
 
   struct counters {
     std::uint64_t received = 0, sent = 0, unsent = 0, oversized = 0;
   };
-  const counters& counted() const { return counted_; }
+  const counters& stats() const { return stats_; }
 
-  void handle_event(caf::io::network::operation what) override;
+  void handle_event(caf::io::network::operation event) override;
 
  private:
-  static constexpr std::size_t batch = 16;
+  static constexpr std::size_t batch_size = 16;
 
-  void put();
+  void send_batch();
 
-  struct outgoing {
+  struct outgoing_packet {
     std::vector<std::byte> packet;
-    socket_address to;
+    socket_address destination;
   };
 
   event_loop& loop_;
-  receiver received_;
-  std::vector<outgoing> outgoing_;  // at most `batch`
-  counters counted_;
+  receiver on_packet_;
+  std::vector<outgoing_packet> outgoing_;  // At most `batch_size` packets.
+  counters stats_;
   bool receiving_ = false;
-  alignas(8) std::array<std::array<std::byte, bytes_max>, batch> buffers_{};
+  alignas(8) std::array<std::array<std::byte, max_packet_bytes>, batch_size> buffers_{};
 };
 
 }  // namespace troupe::net

@@ -9,8 +9,9 @@ namespace troupe::net {
 
 namespace {
 
-/// Of links being established, in one poll round.
-constexpr std::size_t turns_max = 4;
+/// The most handshake steps (calls to `connection::establish`) that run in one iteration of the event loop.
+/// Further steps are deferred to a later iteration.
+constexpr std::size_t max_handshake_steps = 4;
 
 }  // namespace
 
@@ -24,32 +25,34 @@ network_fault_injector& event_loop::faults() {
 }
 
 void event_loop::flush() {
-  // Writing may close a link, and its owner may send on another one: the list can grow meanwhile.
+  // The list can grow during this loop, because a write may close a connection whose owner then sends on
+  // another one.
   for (std::size_t next = 0; next < unflushed_.size();)
-    if (auto* const each = unflushed_[next++]) each->catch_up();
+    if (auto* const conn = unflushed_[next++]) conn->run_deferred_io();
   unflushed_.clear();
 }
 
-bool event_loop::establish(connection& which) {
-  if (turns_ == turns_max) return unestablished_.push_back(&which), false;
-  if (turns_++ == 0) post([this] { next_turns(); });
-  which.establish();
+bool event_loop::establish(connection& conn) {
+  if (handshake_steps_ == max_handshake_steps) return deferred_handshakes_.push_back(&conn), false;
+  if (handshake_steps_++ == 0) post([this] { resume_handshakes(); });
+  conn.establish();
   return true;
 }
 
-void event_loop::next_turns() {
-  turns_ = 0;
-  while (!unestablished_.empty() && turns_ < turns_max) {
-    auto* const next = unestablished_.front();
-    unestablished_.pop_front();
-    if (next != nullptr) establish(*next);
+void event_loop::resume_handshakes() {
+  handshake_steps_ = 0;
+  while (!deferred_handshakes_.empty() && handshake_steps_ < max_handshake_steps) {
+    auto* const conn = deferred_handshakes_.front();
+    deferred_handshakes_.pop_front();
+    if (conn != nullptr) establish(*conn);
   }
   flush();
 }
 
-void event_loop::forget(connection& which) {
-  std::replace(unflushed_.begin(), unflushed_.end(), &which, static_cast<connection*>(nullptr));
-  std::replace(unestablished_.begin(), unestablished_.end(), &which, static_cast<connection*>(nullptr));
+void event_loop::forget(connection& conn) {
+  std::replace(unflushed_.begin(), unflushed_.end(), &conn, static_cast<connection*>(nullptr));
+  std::replace(deferred_handshakes_.begin(), deferred_handshakes_.end(), &conn,
+               static_cast<connection*>(nullptr));
 }
 
 }  // namespace troupe::net

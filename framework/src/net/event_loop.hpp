@@ -1,8 +1,7 @@
-// CAF's event loop, as the rest of the framework uses it: one thread, level-triggered epoll, and a list of
-// links that have something to write.
+// The node's network event loop. It wraps CAF's multiplexer, which runs level-triggered epoll on one thread.
 //
-// Writes are gathered: whoever runs on the loop appends frames to links, and `flush` at the end of its turn
-// sends what has come together, one system call a link.
+// Writes are batched. Code on the loop appends frames to connections, and after the current event has been
+// handled, `flush` sends them with one system call per connection.
 #pragma once
 
 #include <cstddef>
@@ -28,51 +27,53 @@ class event_loop {
   event_loop& operator=(const event_loop&) = delete;
 
   loop_backend& backend() { return backend_; }
-  bool on_this_thread() const { return std::this_thread::get_id() == backend_.thread_id(); }
+  bool is_loop_thread() const { return std::this_thread::get_id() == backend_.thread_id(); }
 
-  /// Runs `what` on the loop's thread, after the current poll round. From any thread.
-  template <class What>
-  void post(What what) {
-    backend_.post(std::move(what));
+  /// Runs `callback` on the loop's thread, after the current batch of epoll events. Thread-safe.
+  template <class Callback>
+  void post(Callback callback) {
+    backend_.post(std::move(callback));
   }
 
-  /// Deletes a handler once the current poll round, which may still name it, is over.
+  /// Deletes `handler` after the current batch of epoll events, which may still contain events for it.
   template <class Handler>
   void dispose(std::unique_ptr<Handler> handler) {
     if (handler) backend_.post([held = std::shared_ptr<Handler>(std::move(handler))] {});
   }
 
-  /// Goes on establishing a link. A handshake takes some 0.3 ms: where many are due at once, a few have their
-  /// turn between what the open links want. False: its turn comes later.
-  bool establish(connection& which);
+  /// Performs the next step of establishing a connection. A TLS handshake takes about 0.3 ms, so each loop
+  /// iteration runs only a few steps; otherwise a burst of handshakes would delay open connections. Returns
+  /// false if the step was deferred to a later iteration.
+  bool establish(connection& conn);
 
-  /// What all links have carried since the start.
+  /// The cumulative traffic of all connections.
   struct traffic {
-    std::uint64_t sent = 0, received = 0;  // bytes
+    std::uint64_t sent = 0, received = 0;  // In bytes.
   };
-  const traffic& carried() const { return carried_; }
-  void note_sent(std::size_t bytes) { carried_.sent += bytes; }
-  void note_received(std::size_t bytes) { carried_.received += bytes; }
+  const traffic& total_traffic() const { return total_traffic_; }
+  void record_sent(std::size_t bytes) { total_traffic_.sent += bytes; }
+  void record_received(std::size_t bytes) { total_traffic_.received += bytes; }
 
-  /// Made at the first use, so that a node without any pays nothing.
+  /// Returns the fault injector. It is created on first use, so that a node without injected faults has no
+  /// overhead.
   network_fault_injector& faults();
   bool has_faults() const { return faults_ != nullptr; }
 
-  void flush_later(connection& which) { unflushed_.push_back(&which); }
-  /// `connection::catch_up` of each that asked for it.
+  void flush_later(connection& conn) { unflushed_.push_back(&conn); }
+  /// Calls `connection::run_deferred_io` on each connection that was passed to `flush_later`.
   void flush();
-  /// Before a link goes away.
-  void forget(connection& which);
+  /// Removes all references to a connection. Must be called before the connection is destroyed.
+  void forget(connection& conn);
 
  private:
-  void next_turns();
+  void resume_handshakes();
 
   loop_backend& backend_;
   std::unique_ptr<network_fault_injector> faults_;
   std::vector<connection*> unflushed_;
-  std::deque<connection*> unestablished_;
-  traffic carried_;
-  std::size_t turns_ = 0;  // taken in this poll round
+  std::deque<connection*> deferred_handshakes_;
+  traffic total_traffic_;
+  std::size_t handshake_steps_ = 0;  // Calls of `connection::establish` in this loop iteration.
 };
 
 }  // namespace troupe::net

@@ -1,4 +1,4 @@
-// Accepts connections on the event loop.
+// A listening socket that accepts connections on the event loop.
 #pragma once
 
 #include <cstddef>
@@ -15,28 +15,31 @@ namespace troupe::net {
 
 class listener final : public watched_fd {
  public:
-  /// `accepted` gets each connection. `refused` is told of those that could not be taken because this
-  /// process has no file descriptors left; without the reserve descriptor that is kept for this case, the
-  /// loop would spin on them. If the reserve does not help either, `refused` is called and the listener
-  /// pauses for 100 ms.
-  listener(event_loop& loop, owned_fd fd, std::function<void(owned_fd, endpoint)> accepted,
-           std::function<void()> refused);
+  /// Calls `on_accept` for each new connection, and `on_reject` if a connection cannot be accepted for lack
+  /// of file descriptors or memory.
+  ///
+  /// A connection that cannot be accepted keeps the socket readable, which would make the loop spin. The
+  /// listener therefore keeps a spare descriptor, which it frees in order to accept and close such a
+  /// connection. If that also fails, the listener pauses for 100 ms.
+  listener(event_loop& loop, owned_fd fd, std::function<void(owned_fd, endpoint)> on_accept,
+           std::function<void()> on_reject);
 
   void start();
   void stop();
 
-  void handle_event(caf::io::network::operation what) override;
+  void handle_event(caf::io::network::operation event) override;
 
  private:
-  /// Accepts one connection with the reserve descriptor and closes it. Returns 0, or the errno of `accept`.
+  /// Frees the spare descriptor, uses it to accept one connection, and closes that connection. Returns 0, or
+  /// the errno of `accept`.
   int reject_one();
-  /// Stops accepting for a moment. The socket stays readable, so retrying at once would spin.
+  /// Pauses accepting briefly. The socket stays readable, so an immediate retry would spin.
   void back_off();
 
-  owned_fd reserve_;
-  timer retry_;
-  std::function<void(owned_fd, endpoint)> accepted_;
-  std::function<void()> refused_;
+  owned_fd spare_fd_;
+  timer retry_timer_;
+  std::function<void(owned_fd, endpoint)> on_accept_;
+  std::function<void()> on_reject_;
 };
 
 }  // namespace troupe::net

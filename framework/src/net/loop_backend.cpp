@@ -9,24 +9,25 @@ namespace troupe::net {
 
 namespace {
 
-// Of a caller on the event loop that gets an answer and asks again: the router's turn, its own, and the
-// router's. Sockets wait for no more than that.
-constexpr int rounds_between_polls = 3;
+// The event loop runs all ready jobs in one round, and polls the sockets after at most this many rounds.
+// Three rounds let a caller on the event loop receive a response and send its next call without a poll in
+// between: the router runs, then the caller, then the router again.
+constexpr int max_rounds_between_polls = 3;
 
 }  // namespace
 
-void loop_backend::exec_later(caf::resumable* next) {
-  // CAF passes the job's address through a pipe, which a forked child shares with its parent. The parent
-  // would run whatever it has at that address. The job is leaked, because its destructor may post further
-  // jobs.
-  if (!process_.is_here()) return;
-  // CAF's scheduler runs the other kinds.
-  const auto kind = next->subtype();
-  const bool is_ours = kind == caf::resumable::io_actor || kind == caf::resumable::function_object;
-  if (is_ours && std::this_thread::get_id() == thread_id())
-    due_.emplace_back(next, false);
+void loop_backend::exec_later(caf::resumable* job) {
+  // Drop the job in a forked child. CAF sends job pointers through a pipe that the child shares with its
+  // parent, so the parent would run a pointer that is valid only in the child. The job is deliberately
+  // leaked, because its destructor may post further jobs.
+  if (!process_.is_same_process()) return;
+  // Only I/O actors and posted functions run on this loop. CAF passes other jobs to its thread pool.
+  const auto kind = job->subtype();
+  const bool runs_on_loop = kind == caf::resumable::io_actor || kind == caf::resumable::function_object;
+  if (runs_on_loop && std::this_thread::get_id() == thread_id())
+    ready_.emplace_back(job, false);
   else
-    default_multiplexer::exec_later(next);
+    default_multiplexer::exec_later(job);
 }
 
 void loop_backend::run() {
@@ -35,15 +36,16 @@ void loop_backend::run() {
 
 void loop_backend::run_until_closed() {
   while (num_socket_handlers() > 0) {
-    poll_once(due_.empty());
+    poll_once(ready_.empty());
     int round = 0;
     do {
-      running_.swap(due_);
-      for (auto& each : running_) resume(std::move(each));
+      running_.swap(ready_);
+      for (auto& job : running_) resume(std::move(job));
       running_.clear();
-      // Before anything else runs: it may close a socket that was given up just now.
+      // Apply pending socket removals before the next job runs, because that job may close one of those
+      // sockets.
       handle_internal_events();
-    } while (++round < rounds_between_polls && !due_.empty());
+    } while (++round < max_rounds_between_polls && !ready_.empty());
   }
 }
 

@@ -1,7 +1,7 @@
-// CAF's event loop, except for when it sleeps: as soon as nothing is left to run.
+// A variant of CAF's multiplexer that blocks as soon as it has no runnable jobs.
 //
-// CAF's own asks the kernel once more, without waiting, each time that it has run an actor. For a single call
-// that is one system call more on either side.
+// CAF's default multiplexer makes an extra non-blocking poll after each actor that it runs. For a single
+// call, that costs one more system call on both the client and the server.
 #pragma once
 
 #include <vector>
@@ -10,7 +10,7 @@
 #include <caf/io/network/default_multiplexer.hpp>
 #include <caf/resumable.hpp>
 
-#include "os/process_mark.hpp"
+#include "os/fork_detector.hpp"
 
 namespace troupe::net {
 
@@ -18,16 +18,16 @@ class loop_backend : public caf::io::network::default_multiplexer {
  public:
   using default_multiplexer::default_multiplexer;
 
-  /// From any thread. What the loop itself puts here has its turn after what has arrived at the sockets.
-  /// In a forked child the job is dropped.
-  void exec_later(caf::resumable* next) override;
+  /// Schedules a job. Thread-safe. A job scheduled from the loop's own thread runs after the current batch of
+  /// socket events. In a forked child process, the job is dropped.
+  void exec_later(caf::resumable* job) override;
   void run() override;
 
  private:
   void run_until_closed();
 
   os::process_mark process_;
-  std::vector<caf::intrusive_ptr<caf::resumable>> due_;
+  std::vector<caf::intrusive_ptr<caf::resumable>> ready_;
   std::vector<caf::intrusive_ptr<caf::resumable>> running_;
 };
 

@@ -11,14 +11,16 @@ namespace troupe::net {
 
 namespace {
 
-constexpr duration resent_after = 200ms;  // Linux's least retransmission timeout
-constexpr duration resent_after_max = 4s;
-constexpr std::uint64_t held_bytes_max = 4u << 20;  // of a link: then its sender waits, as for a window
-constexpr std::size_t held_packets_max = 4096;
+constexpr duration min_retransmit_timeout = 200ms;  // Linux's minimum retransmission timeout.
+constexpr duration max_retransmit_timeout = 4s;
+// Reading from a connection pauses when more than this many of its bytes are being delayed, as if the TCP
+// window were full.
+constexpr std::uint64_t max_held_bytes = 4u << 20;
+constexpr std::size_t max_held_packets = 4096;
 
-/// Empty where it is no hello.
-std::string name_in_hello(const wire::frame& first) {
-  const auto opened = wire::open(first, {});
+/// Returns the node name in a hello frame, or an empty string if the frame is not a valid hello.
+std::string name_in_hello(const wire::frame& frame) {
+  const auto opened = wire::open(frame, {});
   if (!opened || (*opened)->kind() != wire::frame_kind::hello) return {};
   const auto hello = wire::read_hello(**opened);
   return hello ? hello->name : std::string();
@@ -30,104 +32,109 @@ network_fault_injector::network_fault_injector(event_loop& loop)
     : loop_(loop), random_(to_micros(now().time_since_epoch())) {}
 
 void network_fault_injector::set(const std::string& name, const endpoint& address,
-                                 const network_fault& what) {
-  if (what == network_fault{}) return end(name);
-  ways_[name] = {address, what};
-  arm();
+                                 const network_fault& fault) {
+  if (fault == network_fault{}) return clear(name);
+  faults_[name] = {address, fault};
+  update_timer();
 }
 
-void network_fault_injector::end(std::string_view names) {
-  std::erase_if(ways_, [names](const auto& each) { return matches(names, each.first); });
-  for (auto& held : links_)
-    if (fault_of(held.of->peer_name, held.of->peer()) == network_fault{})
-      for (auto& each : held.batches) each.due = {};
-  arm();
+void network_fault_injector::clear(std::string_view pattern) {
+  std::erase_if(faults_, [pattern](const auto& entry) { return glob_matches(pattern, entry.first); });
+  for (auto& held : connections_)
+    if (fault_for(held.conn->peer_name, held.conn->peer()) == network_fault{})
+      for (auto& pending_batch : held.batches) pending_batch.due = {};
+  update_timer();
 }
 
-network_fault network_fault_injector::fault_of(const std::string& name, const endpoint& from) const {
-  for (const auto& [whose, each] : ways_)
-    if (whose == name || each.from == from) return each.fault;
+network_fault network_fault_injector::fault_for(const std::string& name, const endpoint& source) const {
+  for (const auto& [peer_name, entry] : faults_)
+    if (peer_name == name || entry.source == source) return entry.fault;
   return {};
 }
 
-network_fault_injector::held_link* network_fault_injector::find(const connection& which) {
-  for (auto& each : links_)
-    if (each.of == &which) return &each;
+network_fault_injector::held_connection* network_fault_injector::find(const connection& conn) {
+  for (auto& entry : connections_)
+    if (entry.conn == &conn) return &entry;
   return nullptr;
 }
 
 // --- Holding -------------------------------------------------------------------------------------------
 
-bool network_fault_injector::hold(connection& of, std::vector<wire::frame>& frames) {
-  if (of.peer_name.empty() && !ways_.empty()) of.peer_name = name_in_hello(frames.front());
-  const auto fault = fault_of(of.peer_name, of.peer());
+bool network_fault_injector::hold(connection& conn, std::vector<wire::frame>& frames) {
+  if (conn.peer_name.empty() && !faults_.empty()) conn.peer_name = name_in_hello(frames.front());
+  const auto fault = fault_for(conn.peer_name, conn.peer());
   auto due = now() + fault.delay;
-  for (auto wait = resent_after; !fault.is_cut() && wait < resent_after_max && loses(fault); wait *= 2)
+  for (auto wait = min_retransmit_timeout;
+       !fault.is_cut() && wait < max_retransmit_timeout && should_drop(fault); wait *= 2)
     due += wait;
-  auto* held = find(of);
+  auto* held = find(conn);
   if (held == nullptr && !fault.is_cut() && due <= now()) return false;
-  if (held == nullptr) held = &links_.emplace_back(held_link{&of});
-  held->batches.push_back({due, std::exchange(frames, {}), of.received_bytes()});
-  // What follows a hello may be long, which only a link that has been introduced takes.
-  if (of.is_of_stranger() || of.received_bytes() - held->batches.front().up_to > held_bytes_max) hold_end(of);
-  arm();
+  if (held == nullptr) held = &connections_.emplace_back(held_connection{&conn});
+  held->batches.push_back({due, std::exchange(frames, {}), conn.received_bytes()});
+  // Pause reading if too much input is being delayed, or if the delayed input includes the peer's handshake
+  // message. The frames that follow may be large, and the connection accepts large frames only once the
+  // handshake message has been delivered.
+  if (conn.is_handshake_pending() ||
+      conn.received_bytes() - held->batches.front().end_offset > max_held_bytes)
+    hold_eof(conn);
+  update_timer();
   return true;
 }
 
-bool network_fault_injector::hold_end(connection& of) {
-  auto* const held = find(of);
+bool network_fault_injector::hold_eof(connection& conn) {
+  auto* const held = find(conn);
   if (held == nullptr) return false;
   held->is_paused = true;
-  of.pause_reading();
+  conn.pause_reading();
   return true;
 }
 
-bool network_fault_injector::hold(datagram_socket& of, std::span<const std::byte> packet,
-                                  const endpoint& from) {
-  const auto fault = fault_of({}, from);
-  if (loses(fault)) return true;
+bool network_fault_injector::hold(datagram_socket& socket, std::span<const std::byte> packet,
+                                  const endpoint& source) {
+  const auto fault = fault_for({}, source);
+  if (should_drop(fault)) return true;
   if (fault.delay <= 0s) return false;
-  if (packets_.size() < held_packets_max)
-    packets_.emplace(now() + fault.delay, held_packet{&of, {packet.begin(), packet.end()}, from});
-  arm();
+  if (packets_.size() < max_held_packets)
+    packets_.emplace(now() + fault.delay, held_packet{&socket, {packet.begin(), packet.end()}, source});
+  update_timer();
   return true;
 }
 
-void network_fault_injector::forget(const watched_fd& which) {
-  std::erase_if(links_, [&](const held_link& each) { return each.of == &which; });
-  std::erase_if(packets_, [&](const auto& each) { return each.second.of == &which; });
-  arm();
+void network_fault_injector::forget(const watched_fd& socket) {
+  std::erase_if(connections_, [&](const held_connection& entry) { return entry.conn == &socket; });
+  std::erase_if(packets_, [&](const auto& entry) { return entry.second.socket == &socket; });
+  update_timer();
 }
 
 // --- Delivering ----------------------------------------------------------------------------------------
 
-time_point network_fault_injector::due_of(const held_link& held) const {
-  return fault_of(held.of->peer_name, held.of->peer()).is_cut() ? never : held.batches.front().due;
+time_point network_fault_injector::next_due(const held_connection& held) const {
+  return fault_for(held.conn->peer_name, held.conn->peer()).is_cut() ? never : held.batches.front().due;
 }
 
-// Whoever is told may close any link: nothing of the lists is held meanwhile.
+// A delivery callback may close any connection, so no iterator is kept across a delivery.
 void network_fault_injector::deliver_due() {
-  const auto at = now();
-  while (!packets_.empty() && packets_.begin()->first <= at) {
+  const auto current_time = now();
+  while (!packets_.empty() && packets_.begin()->first <= current_time) {
     const auto packet = std::move(packets_.extract(packets_.begin()).mapped());
-    packet.of->deliver(packet.bytes, packet.from);
+    packet.socket->deliver(packet.bytes, packet.source);
   }
-  const auto is_due = [&](const held_link& each) { return due_of(each) <= at; };
+  const auto is_due = [&](const held_connection& entry) { return next_due(entry) <= current_time; };
   for (;;) {
-    const auto held = std::find_if(links_.begin(), links_.end(), is_due);
-    if (held == links_.end()) return arm();
-    auto& to = *held->of;
+    const auto held = std::find_if(connections_.begin(), connections_.end(), is_due);
+    if (held == connections_.end()) return update_timer();
+    auto& conn = *held->conn;
     auto frames = std::move(held->batches.front().frames);
     held->batches.pop_front();
-    if (std::exchange(held->is_paused, false)) to.resume_reading();
-    if (held->batches.empty()) links_.erase(held);
-    to.deliver(frames);
+    if (std::exchange(held->is_paused, false)) conn.resume_reading();
+    if (held->batches.empty()) connections_.erase(held);
+    conn.deliver(frames);
   }
 }
 
-void network_fault_injector::arm() {
+void network_fault_injector::update_timer() {
   auto next = packets_.empty() ? never : packets_.begin()->first;
-  for (const auto& each : links_) next = std::min(next, due_of(each));
+  for (const auto& entry : connections_) next = std::min(next, next_due(entry));
   if (next == never) {
     if (timer_) timer_->stop();
     return loop_.dispose(std::move(timer_));
@@ -136,7 +143,7 @@ void network_fault_injector::arm() {
     timer_ = std::make_unique<timer>(loop_, [this] { deliver_due(); });
     timer_->start();
   }
-  timer_->ring_by(next);
+  timer_->fire_by(next);
 }
 
 }  // namespace troupe::net

@@ -1,6 +1,7 @@
-// Holds back, or loses, what comes to a node by ways that have a fault. It is the receiver's doing, so it
-// needs no privileges; connections are still made, and refused, as without it. All of it on the loop's
-// thread.
+// Network fault injection, which delays or drops the traffic that a node receives from selected peers.
+//
+// Faults are applied in the receiving process, so they need no privileges. They do not affect whether a TCP
+// connection can be established. All member functions must be called on the event loop thread.
 #pragma once
 
 #include <cstddef>
@@ -25,53 +26,57 @@ class network_fault_injector {
  public:
   explicit network_fault_injector(event_loop& loop);
 
-  /// Of the way from the node of that name and address, in place of the one before. An empty fault ends it.
-  void set(const std::string& name, const endpoint& address, const network_fault& what);
-  /// Of the nodes whose names match the pattern.
-  void end(std::string_view names);
+  /// Sets the fault for traffic from the node with this name and address, replacing any earlier one. A
+  /// default-constructed `fault` clears it.
+  void set(const std::string& name, const endpoint& address, const network_fault& fault);
+  /// Clears the faults of all nodes whose names match `pattern`.
+  void clear(std::string_view pattern);
 
-  // False: it has come as it should. Else it is delivered later, or never.
-  bool hold(connection& of, std::vector<wire::frame>& frames);
-  bool hold_end(connection& of);
-  bool hold(datagram_socket& of, std::span<const std::byte> packet, const endpoint& from);
+  // These functions apply the injected faults to received frames, an end-of-file or a UDP packet. They return
+  // true if the injector will deliver the input later or drop it. If they return false, the caller must
+  // handle the input normally.
+  bool hold(connection& conn, std::vector<wire::frame>& frames);
+  bool hold_eof(connection& conn);
+  bool hold(datagram_socket& socket, std::span<const std::byte> packet, const endpoint& source);
 
-  /// When it closes.
-  void forget(const watched_fd& which);
+  /// Discards all delayed input of `socket`. Must be called when the socket closes.
+  void forget(const watched_fd& socket);
 
  private:
-  struct way {
-    endpoint from;
+  struct peer_fault {
+    endpoint source;
     network_fault fault;
   };
   struct batch {
     time_point due;
     std::vector<wire::frame> frames;
-    std::uint64_t up_to = 0;  // of the bytes that its link has received
+    std::uint64_t end_offset = 0;  // The connection's `received_bytes` when the batch arrived.
   };
-  struct held_link {
-    connection* of;
-    std::deque<batch> batches;  // never empty
+  struct held_connection {
+    connection* conn;
+    std::deque<batch> batches;  // Never empty.
     bool is_paused = false;
   };
   struct held_packet {
-    datagram_socket* of;
+    datagram_socket* socket;
     std::vector<std::byte> bytes;
-    endpoint from;
+    endpoint source;
   };
 
-  network_fault fault_of(const std::string& name, const endpoint& from) const;
-  bool loses(const network_fault& by) { return random_.below(100) < by.drop_percent; }
-  held_link* find(const connection& which);
-  time_point due_of(const held_link& held) const;
+  network_fault fault_for(const std::string& name, const endpoint& source) const;
+  bool should_drop(const network_fault& fault) { return random_.below(100) < fault.drop_percent; }
+  held_connection* find(const connection& conn);
+  time_point next_due(const held_connection& held) const;
   void deliver_due();
-  void arm();
+  void update_timer();
 
   event_loop& loop_;
   random_source random_;
-  std::map<std::string, way> ways_;
-  std::list<held_link> links_;
+  std::map<std::string, peer_fault> faults_;
+  std::list<held_connection> connections_;
   std::multimap<time_point, held_packet> packets_;
-  std::unique_ptr<timer> timer_;  // only while something is held: it keeps the loop from ending
+  /// Exists only while delayed traffic is waiting, because a timer keeps the event loop from exiting.
+  std::unique_ptr<timer> timer_;
 };
 
 }  // namespace troupe::net

@@ -1,6 +1,7 @@
-// What a node asks of its operating system: clocks, sockets, alarms, threads. That is Linux, except on a
-// thread that runs a simulation (testing/simulated_kernel.hpp). Nothing above this knows the difference, so
-// what is simulated is the very node that is shipped.
+// The interface through which a node uses the operating system: clocks, timers, sockets and threads.
+//
+// The default implementation calls Linux. A thread that runs a deterministic simulation installs a simulated
+// one. Higher layers cannot observe the difference, so simulations run the production code.
 #pragma once
 
 #include <cstdint>
@@ -25,53 +26,56 @@ enum class readiness : std::uint8_t { readable, writable };
 
 class os_interface {
  public:
-  /// This thread's.
-  static os_interface& here() { return *of_thread; }
-  /// Makes it this thread's, and gives the one before.
-  static os_interface& use(os_interface& another) { return *std::exchange(of_thread, &another); }
+  /// Returns the calling thread's implementation.
+  static os_interface& current() { return *current_; }
+  /// Installs `replacement` for the calling thread, and returns the previous implementation.
+  static os_interface& install(os_interface& replacement) { return *std::exchange(current_, &replacement); }
 
   // --- Time --------------------------------------------------------------------------------------------
 
   virtual time_point now() = 0;
-  /// `coarse` may be some milliseconds behind, and costs a fifth.
-  enum class reading : bool { coarse, exact };
-  /// Since 1970.
-  virtual duration wall(reading how) = 0;
+  /// A `coarse` reading may lag by a few milliseconds, but is about five times cheaper.
+  enum class clock_precision : bool { coarse, exact };
+  /// Returns the time since the Unix epoch.
+  virtual duration wall_time(clock_precision precision) = 0;
 
-  /// Readable once it has rung; not valid where no descriptor is left.
-  virtual owned_fd make_alarm() = 0;
-  virtual void set_alarm(int alarm, time_point when) = 0;
-  /// Whether it has rung; then it is readable no more.
-  virtual bool take_ring(int alarm) = 0;
+  /// Creates a timer descriptor that becomes readable when it expires. The descriptor is invalid if the
+  /// process has run out of descriptors.
+  virtual owned_fd create_timer() = 0;
+  virtual void arm_timer(int timer_fd, time_point deadline) = 0;
+  /// Returns true if the timer has expired, and resets its readable state.
+  virtual bool consume_expiration(int timer_fd) = 0;
 
-  // --- Sockets, none of which blocks -------------------------------------------------------------------
+  // --- Non-blocking sockets ----------------------------------------------------------------------------
 
-  /// As listen_on, and begin_connect.
-  virtual result<listening_sockets> listen(const endpoint& where) = 0;
-  virtual result<owned_fd> connect(const endpoint& to) = 0;
-  /// As accept4, sendmmsg and recvmmsg, with errno.
-  virtual owned_fd accept(int listening, socket_address& peer) = 0;
-  virtual int send(int udp, std::span<mmsghdr> packets) = 0;
-  virtual int receive(int udp, std::span<mmsghdr> packets) = 0;
-  /// Of what `connect` or `accept` gave.
-  virtual std::unique_ptr<transport_socket> bytes_of(int fd, side which) = 0;
-  /// While it is wanted, and for as long as it is so, `which` is told on its event loop.
-  virtual void watch(watched_fd& which, readiness what, bool wanted) = 0;
+  /// These behave like `listen_on` and `begin_connect` in socket.hpp.
+  virtual result<listening_sockets> listen(const endpoint& address) = 0;
+  virtual result<owned_fd> connect(const endpoint& address) = 0;
+  /// These behave like `accept4`, `sendmmsg` and `recvmmsg`, and set `errno` on failure.
+  virtual owned_fd accept(int listen_fd, socket_address& peer) = 0;
+  virtual int send(int udp_fd, std::span<mmsghdr> packets) = 0;
+  virtual int receive(int udp_fd, std::span<mmsghdr> packets) = 0;
+  /// Creates the plaintext transport for a descriptor returned by `connect` or `accept`.
+  virtual std::unique_ptr<transport_socket> make_transport(int fd, side role) = 0;
+  /// Enables or disables level-triggered notifications, which `handler` receives on its event loop.
+  virtual void watch(watched_fd& handler, readiness event, bool enabled) = 0;
   virtual void close(int fd) = 0;
 
   // --- Threads -----------------------------------------------------------------------------------------
 
-  /// Where there are no threads: the event loop of a node that starts now, and runs all of it. Else null.
-  virtual loop_backend* lend_loop() = 0;
+  /// In a simulation, returns the event loop for the node that is being started. A simulation has no threads,
+  /// so that loop runs all of the node's work. Outside a simulation, returns null.
+  virtual loop_backend* simulated_loop() = 0;
   virtual void sleep(duration time) = 0;
-  /// This thread is about to block until that is so. Where there is no other to bring it about, this does.
-  virtual void before_blocking(const std::function<bool()>& is_over) = 0;
+  /// Must be called before the thread blocks until `is_done` returns true. A simulation has no other thread
+  /// that could make progress, so it runs its events here until the condition holds.
+  virtual void before_blocking(const std::function<bool()>& is_done) = 0;
 
  protected:
   ~os_interface() = default;
 
  private:
-  static constinit thread_local os_interface* of_thread;
+  static constinit thread_local os_interface* current_;
 };
 
 }  // namespace troupe::net

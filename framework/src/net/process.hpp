@@ -9,17 +9,17 @@
 
 namespace troupe::net {
 
-/// A program may be started with its standard streams closed. Its first sockets would get their numbers, and
-/// hear whatever it prints.
+/// Opens /dev/null in place of any standard stream that is closed. Otherwise the program's first sockets
+/// would get descriptors 0 to 2, and printed output would be sent to their peers.
 inline void occupy_standard_streams() {
-  int got = 0;
-  do got = ::open("/dev/null", O_RDWR);
-  while (got >= 0 && got <= STDERR_FILENO);
-  if (got >= 0) ::close(got);
+  int fd = 0;
+  do fd = ::open("/dev/null", O_RDWR);
+  while (fd >= 0 && fd <= STDERR_FILENO);
+  if (fd >= 0) ::close(fd);
 }
 
-/// How many files and sockets it may have open.
-inline std::size_t descriptors_max() {
+/// Returns the process's limit on open file descriptors (RLIMIT_NOFILE).
+inline std::size_t max_descriptors() {
   rlimit limit{};
   return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? static_cast<std::size_t>(limit.rlim_cur) : 1024;
 }

@@ -17,25 +17,25 @@ namespace troupe::net {
 
 namespace {
 
-error listen_error(const endpoint& where, int number) {
-  if (number == EADDRINUSE)
-    return {code::already_exists, to_string(where) +
-                                      " is in use by another program: stop that program, or listen on "
-                                      "another port (0 picks a free one)"};
-  if (number == EADDRNOTAVAIL)
-    return {code::invalid_argument, to_string(where) +
-                                        " is not an address of this machine: listen on one that is, or "
-                                        "on 127.0.0.1"};
-  return {code::unavailable, "cannot listen on " + to_string(where) + ": " + describe_errno(number)};
+error listen_error(const endpoint& address, int error_number) {
+  if (error_number == EADDRINUSE)
+    return {code::already_exists, to_string(address) +
+                                      " is in use by another program; stop that program or listen on another "
+                                      "port (0 picks a free one)"};
+  if (error_number == EADDRNOTAVAIL)
+    return {code::invalid_argument,
+            to_string(address) +
+                " is not an address of this machine; listen on a local address, such as 127.0.0.1"};
+  return {code::unavailable, "cannot listen on " + to_string(address) + ": " + describe_errno(error_number)};
 }
 
-result<owned_fd> bound_socket(int type, const endpoint& where) {
-  const auto address = to_kernel(where);
+result<owned_fd> bind_socket(int type, const endpoint& bind_address) {
+  const auto address = to_socket_address(bind_address);
   owned_fd fd(::socket(address.storage.ss_family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-  if (fd.get() < 0) return listen_error(where, errno);
-  const int yes = 1;
-  if (type == SOCK_STREAM) ::setsockopt(fd.get(), SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
-  if (::bind(fd.get(), address.get(), address.size) != 0) return listen_error(where, errno);
+  if (fd.get() < 0) return listen_error(bind_address, errno);
+  const int enabled = 1;
+  if (type == SOCK_STREAM) ::setsockopt(fd.get(), SOL_SOCKET, SO_REUSEADDR, &enabled, sizeof enabled);
+  if (::bind(fd.get(), address.get(), address.size) != 0) return listen_error(bind_address, errno);
   return fd;
 }
 
@@ -44,51 +44,51 @@ result<endpoint> local_endpoint(int fd) {
   address.size = sizeof address.storage;
   if (::getsockname(fd, address.get(), &address.size) != 0)
     return error{code::internal, describe_errno(errno)};
-  return from_kernel(address.storage);
+  return to_endpoint(address.storage);
 }
 
-// A free TCP port may be taken on UDP by somebody else: then another one is tried.
-constexpr int free_port_attempts = 16;
+// The free TCP port that the kernel picks may be in use for UDP. In that case, another port is tried.
+constexpr int max_free_port_attempts = 16;
 
 }  // namespace
 
-socket_address to_kernel(const endpoint& where) {
-  socket_address kernel;
-  if (where.is_v4()) {
+socket_address to_socket_address(const endpoint& location) {
+  socket_address address;
+  if (location.is_v4()) {
     sockaddr_in v4{};
     v4.sin_family = AF_INET;
-    v4.sin_port = htons(where.port);
-    std::memcpy(&v4.sin_addr, where.address.data() + 12, 4);
-    std::memcpy(&kernel.storage, &v4, sizeof v4);
-    kernel.size = sizeof v4;
+    v4.sin_port = htons(location.port);
+    std::memcpy(&v4.sin_addr, location.address.data() + 12, 4);
+    std::memcpy(&address.storage, &v4, sizeof v4);
+    address.size = sizeof v4;
   } else {
     sockaddr_in6 v6{};
     v6.sin6_family = AF_INET6;
-    v6.sin6_port = htons(where.port);
-    std::memcpy(&v6.sin6_addr, where.address.data(), 16);
-    std::memcpy(&kernel.storage, &v6, sizeof v6);
-    kernel.size = sizeof v6;
+    v6.sin6_port = htons(location.port);
+    std::memcpy(&v6.sin6_addr, location.address.data(), 16);
+    std::memcpy(&address.storage, &v6, sizeof v6);
+    address.size = sizeof v6;
   }
-  return kernel;
+  return address;
 }
 
-endpoint from_kernel(const sockaddr_storage& where) {
-  endpoint found;
-  if (where.ss_family == AF_INET) {
+endpoint to_endpoint(const sockaddr_storage& storage) {
+  endpoint address;
+  if (storage.ss_family == AF_INET) {
     sockaddr_in v4{};
-    std::memcpy(&v4, &where, sizeof v4);
-    found.address = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};
-    std::memcpy(found.address.data() + 12, &v4.sin_addr, 4);
-    found.port = ntohs(v4.sin_port);
-  } else if (where.ss_family == AF_INET6) {
+    std::memcpy(&v4, &storage, sizeof v4);
+    address.address = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};
+    std::memcpy(address.address.data() + 12, &v4.sin_addr, 4);
+    address.port = ntohs(v4.sin_port);
+  } else if (storage.ss_family == AF_INET6) {
     sockaddr_in6 v6{};
-    std::memcpy(&v6, &where, sizeof v6);
-    std::memcpy(found.address.data(), &v6.sin6_addr, 16);
-    found.port = ntohs(v6.sin6_port);
-  } else if (where.ss_family == AF_UNIX) {
-    return advertised_by(where);
+    std::memcpy(&v6, &storage, sizeof v6);
+    std::memcpy(address.address.data(), &v6.sin6_addr, 16);
+    address.port = ntohs(v6.sin6_port);
+  } else if (storage.ss_family == AF_UNIX) {
+    return endpoint_from_unix_name(storage);
   }
-  return found;
+  return address;
 }
 
 owned_fd& owned_fd::operator=(owned_fd&& other) noexcept {
@@ -97,45 +97,46 @@ owned_fd& owned_fd::operator=(owned_fd&& other) noexcept {
 }
 
 owned_fd::~owned_fd() {
-  if (fd_ >= 0) os_interface::here().close(fd_);
+  if (fd_ >= 0) os_interface::current().close(fd_);
 }
 
 int owned_fd::release() { return std::exchange(fd_, -1); }
 
-result<listening_socket> listen_by_tcp(const endpoint& where) {
-  auto fd = bound_socket(SOCK_STREAM, where);
+result<listening_socket> listen_tcp(const endpoint& address) {
+  auto fd = bind_socket(SOCK_STREAM, address);
   if (!fd) return fd.error();
-  if (::listen(fd->get(), SOMAXCONN) != 0) return listen_error(where, errno);
+  if (::listen(fd->get(), SOMAXCONN) != 0) return listen_error(address, errno);
   const auto bound = local_endpoint(fd->get());
   if (!bound) return bound.error();
   return listening_socket{std::move(*fd), *bound};
 }
 
-result<listening_sockets> listen_on(const endpoint& where) {
+result<listening_sockets> listen_on(const endpoint& address) {
   for (int attempt = 1;; ++attempt) {
-    auto tcp = listen_by_tcp(where);
+    auto tcp = listen_tcp(address);
     if (!tcp) return tcp.error();
-    auto udp = bound_socket(SOCK_DGRAM, tcp->bound);
+    auto udp = bind_socket(SOCK_DGRAM, tcp->bound);
     if (udp) return listening_sockets{std::move(tcp->fd), std::move(*udp), tcp->bound};
-    if (where.port != 0 || attempt == free_port_attempts) return udp.error();
+    if (address.port != 0 || attempt == max_free_port_attempts) return udp.error();
   }
 }
 
-result<owned_fd> begin_connect(const endpoint& to) {
-  const auto address = to_kernel(to);
+result<owned_fd> begin_connect(const endpoint& destination) {
+  const auto address = to_socket_address(destination);
   owned_fd fd(::socket(address.storage.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   if (fd.get() < 0)
-    return error{code::unavailable, "no socket for " + to_string(to) + ": " + describe_errno(errno)};
+    return error{code::unavailable,
+                 "cannot create a socket for " + to_string(destination) + ": " + describe_errno(errno)};
   if (::connect(fd.get(), address.get(), address.size) != 0 && errno != EINPROGRESS)
-    return error{code::unavailable, to_string(to) + ": " + describe_errno(errno)};
+    return error{code::unavailable, to_string(destination) + ": " + describe_errno(errno)};
   return fd;
 }
 
-int connect_outcome(int fd) {
-  int number = 0;
-  socklen_t size = sizeof number;
-  if (::getsockopt(fd, SOL_SOCKET, SO_ERROR, &number, &size) != 0) return errno;
-  return number;
+int take_socket_error(int fd) {
+  int error_number = 0;
+  socklen_t size = sizeof error_number;
+  if (::getsockopt(fd, SOL_SOCKET, SO_ERROR, &error_number, &size) != 0) return errno;
+  return error_number;
 }
 
 result<std::vector<endpoint>> resolve(std::string_view host_and_port) {
@@ -146,20 +147,21 @@ result<std::vector<endpoint>> resolve(std::string_view host_and_port) {
   addrinfo* list = nullptr;
   const int failure = ::getaddrinfo(parts->host.c_str(), nullptr, &hints, &list);
   if (failure != 0)
-    return error{code::not_found,
-                 "the host '" + parts->host + "' does not resolve: " + ::gai_strerror(failure)};
-  const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> owned(list, ::freeaddrinfo);
-  std::vector<endpoint> found;
+    return error{code::not_found, "cannot resolve host '" + parts->host + "': " + ::gai_strerror(failure)};
+  const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> list_owner(list, ::freeaddrinfo);
+  std::vector<endpoint> addresses;
   for (const auto* entry = list; entry != nullptr; entry = entry->ai_next) {
     sockaddr_storage storage{};
     std::memcpy(&storage, entry->ai_addr, entry->ai_addrlen);
-    auto where = from_kernel(storage);
-    where.port = parts->port;
-    found.push_back(where);
+    auto address = to_endpoint(storage);
+    address.port = parts->port;
+    addresses.push_back(address);
   }
-  return found;
+  return addresses;
 }
 
-std::string describe_errno(int number) { return std::error_code(number, std::system_category()).message(); }
+std::string describe_errno(int error_number) {
+  return std::error_code(error_number, std::system_category()).message();
+}
 
 }  // namespace troupe::net

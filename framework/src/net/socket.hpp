@@ -1,4 +1,4 @@
-// The kernel's sockets, opened: addresses in and out, errors as sentences.
+// Thin wrappers around the POSIX socket API that convert addresses and return descriptive errors.
 #pragma once
 
 #include <vector>
@@ -10,16 +10,16 @@
 
 namespace troupe::net {
 
-/// An address in the kernel's form.
+/// A socket address in the kernel's format.
 struct socket_address {
   sockaddr_storage storage{};
   socklen_t size = 0;
   const sockaddr* get() const { return reinterpret_cast<const sockaddr*>(&storage); }
   sockaddr* get() { return reinterpret_cast<sockaddr*>(&storage); }
 };
-socket_address to_kernel(const endpoint& where);
-/// Of a Unix socket (unix_socket.hpp) its name says; who has none comes from 127.0.0.1:0.
-endpoint from_kernel(const sockaddr_storage& where);
+socket_address to_socket_address(const endpoint& location);
+/// Converts a kernel address to an endpoint. For a Unix socket, see `endpoint_from_unix_name`.
+endpoint to_endpoint(const sockaddr_storage& storage);
 
 /// A file descriptor that is closed when it goes out of scope.
 class owned_fd {
@@ -35,35 +35,37 @@ class owned_fd {
   int fd_;
 };
 
-/// A TCP socket, on a free port where `where.port` is 0.
+/// A listening TCP socket and the address that it is bound to.
 struct listening_socket {
   owned_fd fd;
   endpoint bound;
 };
-/// Errors: as of `listen_on`.
-result<listening_socket> listen_by_tcp(const endpoint& where);
+/// Listens on TCP only. Port 0 picks a free port. Returns the same errors as `listen_on`.
+result<listening_socket> listen_tcp(const endpoint& address);
 
-/// A TCP socket and a UDP socket on one and the same port: a free one where `where.port` is 0.
+/// A listening TCP socket and a UDP socket that are bound to the same port.
 struct listening_sockets {
   owned_fd tcp;
   owned_fd udp;
   endpoint bound;
 };
-/// Errors: already_exists for a port in use, invalid_argument for an address that is not this machine's,
-/// each naming the address and what to do.
-result<listening_sockets> listen_on(const endpoint& where);
+/// Listens on TCP and UDP. Port 0 picks a port that is free for both. Returns `already_exists` if the port is
+/// in use, `invalid_argument` if the address does not belong to this machine, and `unavailable` if a socket
+/// call fails for another reason.
+result<listening_sockets> listen_on(const endpoint& address);
 
-/// A TCP connection that is being made: writable when it is there or has failed. Errors: unavailable.
-result<owned_fd> begin_connect(const endpoint& to);
+/// Starts a non-blocking TCP connect. The socket becomes writable when the connect succeeds or fails. Returns
+/// `unavailable` if it fails immediately.
+result<owned_fd> begin_connect(const endpoint& destination);
 
-/// Whether a connection that became writable is there: 0, or the errno of its failure.
-int connect_outcome(int fd);
+/// Returns and clears the socket's pending error (SO_ERROR). After a non-blocking connect, 0 means success.
+int take_socket_error(int fd);
 
-/// The addresses of "host:port", the host being a name or a number. Blocks while names are looked up.
-/// Errors: invalid_argument for text that is no address, not_found for a name that does not resolve.
+/// Resolves "HOST:PORT", where HOST is a name or an IP address. Blocks during the DNS lookup. Returns
+/// `invalid_argument` if the string is malformed, and `not_found` if the name does not resolve.
 result<std::vector<endpoint>> resolve(std::string_view host_and_port);
 
-/// A sentence for an errno: "Connection refused".
-std::string describe_errno(int number);
+/// Returns the message for an errno value, such as "Connection refused".
+std::string describe_errno(int error_number);
 
 }  // namespace troupe::net

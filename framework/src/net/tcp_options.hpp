@@ -1,4 +1,4 @@
-// Options of a connected TCP socket. Each function returns false and sets errno if the kernel refuses.
+// Setters for the options of a connected TCP socket. Each returns false and sets `errno` on failure.
 #pragma once
 
 #include <netinet/in.h>
@@ -15,8 +15,8 @@ inline bool set_no_delay(int socket) {
   return ::setsockopt(socket, IPPROTO_TCP, TCP_NODELAY, &enabled, sizeof enabled) == 0;
 }
 
-/// The kernel aborts the connection if the peer accepts none of the pending output for `timeout`, which is
-/// between 1 ms and 24 days. See TCP_USER_TIMEOUT in tcp(7).
+/// Makes the kernel abort the connection if the peer accepts none of the pending output for `timeout`, which
+/// must be between 1 ms and 24 days. See TCP_USER_TIMEOUT in tcp(7).
 inline bool set_write_timeout(int socket, duration timeout) {
   const auto millis = static_cast<int>(to_micros(timeout) / 1000);
   return ::setsockopt(socket, IPPROTO_TCP, TCP_USER_TIMEOUT, &millis, sizeof millis) == 0;

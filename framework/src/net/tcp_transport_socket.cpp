@@ -19,109 +19,118 @@ using status = io_result::status;
 
 namespace {
 
-// Besides, 1 MiB echoes with 16 in flight are a fifth faster than without a bound: it is still in the cache.
-constexpr int unsent_max = 64 << 10;
-// What has come since a connection was read empty has waited no longer than since then. The kernel takes some
-// 0.4 us longer for a read that tells the time, a hundredth of a single call: not asked of so little.
-constexpr duration untold_max = 200us;
-// What the peer's kernel was given and this side has not read yet nothing overtakes either. So near a peer
-// needs no longer queue than this to keep a link of 10 Gbit/s busy; for one farther away the kernel finds its
-// length. Small calls beside answers of 16 MiB, p99: .2 ms instead of .4.
-constexpr std::uint32_t near_us = 100;
-constexpr int unread_max = 208 << 10;  // the kernel doubles it, for its own notes
+// The limit on unsent bytes in the kernel (TCP_NOTSENT_LOWAT). A short send queue also keeps the data in the
+// CPU cache, which makes 1 MiB echo calls with 16 in flight about 20% faster.
+constexpr int max_unsent_bytes = 64 << 10;
+// A read asks for the kernel's receive timestamp only if the socket was last emptied more than this long ago.
+// Otherwise the data cannot have waited long, and the timestamp is not worth its cost (0.4 us, 1% of a call).
+constexpr duration timestamp_threshold = 200us;
+// If the round-trip time to a peer is at most this many microseconds, the kernel's receive buffer is kept
+// small, because small messages have to wait behind the data in it. At such round-trip times, the small
+// buffer still saturates a 10 Gbit/s link. For small calls that share a connection with 16 MiB responses, it
+// lowers the p99 latency from 0.4 ms to 0.2 ms. For more distant peers, the kernel tunes the buffer size.
+constexpr std::uint32_t max_nearby_rtt_micros = 100;
+constexpr int nearby_receive_buffer_bytes = 208 << 10;  // The kernel doubles this for its bookkeeping.
 
-void keep_queue_short(int fd) {
-  tcp_info known{};
-  socklen_t size = sizeof known;
-  if (::getsockopt(fd, IPPROTO_TCP, TCP_INFO, &known, &size) == 0 && known.tcpi_rtt > 0 &&
-      known.tcpi_rtt <= near_us)
-    (void)::setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &unread_max, sizeof unread_max);
+void limit_receive_buffer(int fd) {
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  if (::getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 && info.tcpi_rtt > 0 &&
+      info.tcpi_rtt <= max_nearby_rtt_micros)
+    (void)::setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &nearby_receive_buffer_bytes,
+                       sizeof nearby_receive_buffer_bytes);
 }
 
 }  // namespace
 
-tcp_transport_socket::tcp_transport_socket(int fd, state now, arrivals when)
-    : fd_(fd), is_nearby_(is_nearby(fd)), now_(now), when_(is_nearby_ ? arrivals::unknown : when) {
-  if (is_nearby_) return;
-  // What the kernel has and the peer cannot take yet nothing may overtake any more.
-  (void)::setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent_max, sizeof unsent_max);
-  const int yes = 1;
-  if (when_ == arrivals::noted && ::setsockopt(fd, SOL_SOCKET, SO_TIMESTAMPNS, &yes, sizeof yes) != 0)
-    when_ = arrivals::unknown;
-  if (now == state::connected) keep_queue_short(fd);
+tcp_transport_socket::tcp_transport_socket(int fd, state initial_state, timestamps timestamp_mode)
+    : fd_(fd),
+      is_unix_(is_unix_socket(fd)),
+      state_(initial_state),
+      timestamps_(is_unix_ ? timestamps::disabled : timestamp_mode) {
+  if (is_unix_) return;
+  // Keep the kernel's send queue short, because small messages cannot overtake data that is already in it.
+  (void)::setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &max_unsent_bytes, sizeof max_unsent_bytes);
+  const int enabled = 1;
+  if (timestamps_ == timestamps::enabled &&
+      ::setsockopt(fd, SOL_SOCKET, SO_TIMESTAMPNS, &enabled, sizeof enabled) != 0)
+    timestamps_ = timestamps::disabled;
+  if (initial_state == state::connected) limit_receive_buffer(fd);
 }
 
 io_result tcp_transport_socket::establish() {
-  if (now_ == state::connected) return {};
-  // A connection that is being made becomes writable when it is there or has failed.
-  if (!std::exchange(tried_, true)) return {status::want_write};
-  errno_ = connect_outcome(fd_);
+  if (state_ == state::connected) return {};
+  // A connecting socket becomes writable when the connect succeeds or fails.
+  if (!std::exchange(connect_started_, true)) return {status::want_write};
+  errno_ = take_socket_error(fd_);
   if (errno_ != 0) return {status::failed};
-  now_ = state::connected;
-  keep_queue_short(fd_);
+  state_ = state::connected;
+  limit_receive_buffer(fd_);
   return {};
 }
 
-io_result tcp_transport_socket::read(std::span<std::byte> into) {
-  arrived_ = duration{0};
-  const auto at = when_ == arrivals::noted ? net::now() : time_point{};
-  auto got = at - drained_ > untold_max
-                 ? read_with_time(into)
-                 : outcome_of(::recv(fd_, into.data(), into.size(), 0), status::want_read);
-  if (got.outcome == status::ok && got.bytes == 0) got.outcome = status::closed;
-  if (got.outcome == status::ok && got.bytes < into.size()) drained_ = at;
-  return got;
+io_result tcp_transport_socket::read(std::span<std::byte> buffer) {
+  arrival_time_ = duration{0};
+  const auto read_time = timestamps_ == timestamps::enabled ? net::now() : time_point{};
+  auto read_result = read_time - last_drained_ > timestamp_threshold
+                         ? read_with_timestamp(buffer)
+                         : to_io_result(::recv(fd_, buffer.data(), buffer.size(), 0), status::want_read);
+  if (read_result.outcome == status::ok && read_result.bytes == 0) read_result.outcome = status::closed;
+  if (read_result.outcome == status::ok && read_result.bytes < buffer.size()) last_drained_ = read_time;
+  return read_result;
 }
 
-io_result tcp_transport_socket::read_with_time(std::span<std::byte> into) {
-  iovec piece{into.data(), into.size()};
-  alignas(cmsghdr) char notes[CMSG_SPACE(sizeof(timespec))];
+io_result tcp_transport_socket::read_with_timestamp(std::span<std::byte> buffer) {
+  iovec piece{buffer.data(), buffer.size()};
+  alignas(cmsghdr) char control_buffer[CMSG_SPACE(sizeof(timespec))];
   msghdr message{};
   message.msg_iov = &piece;
   message.msg_iovlen = 1;
-  message.msg_control = notes;
-  message.msg_controllen = sizeof notes;
-  const auto got = outcome_of(::recvmsg(fd_, &message, 0), status::want_read);
-  if (got.outcome != status::ok) return got;
-  const auto* const note = CMSG_FIRSTHDR(&message);
-  if (note != nullptr && note->cmsg_level == SOL_SOCKET && note->cmsg_type == SCM_TIMESTAMPNS) {
-    timespec at{};
-    std::memcpy(&at, CMSG_DATA(note), sizeof at);
-    arrived_ = std::chrono::seconds(at.tv_sec) + std::chrono::nanoseconds(at.tv_nsec);
+  message.msg_control = control_buffer;
+  message.msg_controllen = sizeof control_buffer;
+  const auto read_result = to_io_result(::recvmsg(fd_, &message, 0), status::want_read);
+  if (read_result.outcome != status::ok) return read_result;
+  const auto* const control_message = CMSG_FIRSTHDR(&message);
+  if (control_message != nullptr && control_message->cmsg_level == SOL_SOCKET &&
+      control_message->cmsg_type == SCM_TIMESTAMPNS) {
+    timespec timestamp{};
+    std::memcpy(&timestamp, CMSG_DATA(control_message), sizeof timestamp);
+    arrival_time_ = std::chrono::seconds(timestamp.tv_sec) + std::chrono::nanoseconds(timestamp.tv_nsec);
   }
-  return got;
+  return read_result;
 }
 
 io_result tcp_transport_socket::write(std::span<const iovec> pieces) {
-  const auto done = write_now(pieces);
-  if (!is_nearby_ || done.outcome != status::failed || errno_ != EPIPE) return done;
-  // By TCP a little would have left once: what the peer said before it closed is still to be read.
-  std::size_t all = 0;
-  for (const auto& each : pieces) all += each.iov_len;
-  if (all > unsent_max || std::exchange(peer_is_gone_, true)) return done;
-  return {status::ok, all};
+  const auto write_result = send_pieces(pieces);
+  if (!is_unix_ || write_result.outcome != status::failed || errno_ != EPIPE) return write_result;
+  // A Unix socket fails the first write after the peer has closed, whereas TCP accepts one small write.
+  // Emulate TCP, so that the peer's last messages can still be read.
+  std::size_t total_bytes = 0;
+  for (const auto& piece : pieces) total_bytes += piece.iov_len;
+  if (total_bytes > max_unsent_bytes || std::exchange(peer_closed_, true)) return write_result;
+  return {status::ok, total_bytes};
 }
 
-io_result tcp_transport_socket::write_now(std::span<const iovec> pieces) {
+io_result tcp_transport_socket::send_pieces(std::span<const iovec> pieces) {
   if (pieces.size() == 1) {
     const auto& [bytes, count] = pieces.front();
-    return outcome_of(::send(fd_, bytes, count, MSG_NOSIGNAL), status::want_write);
+    return to_io_result(::send(fd_, bytes, count, MSG_NOSIGNAL), status::want_write);
   }
   msghdr message{};
   message.msg_iov = const_cast<iovec*>(pieces.data());
   message.msg_iovlen = pieces.size();
-  return outcome_of(::sendmsg(fd_, &message, MSG_NOSIGNAL), status::want_write);
+  return to_io_result(::sendmsg(fd_, &message, MSG_NOSIGNAL), status::want_write);
 }
 
-io_result tcp_transport_socket::outcome_of(ssize_t transferred, status wanted) {
+io_result tcp_transport_socket::to_io_result(ssize_t transferred, status blocked_status) {
   if (transferred >= 0) return {status::ok, static_cast<std::size_t>(transferred)};
-  if (errno == EAGAIN || errno == EINTR) return {wanted};
+  if (errno == EAGAIN || errno == EINTR) return {blocked_status};
   errno_ = errno;
   return {status::failed};
 }
 
-std::string tcp_transport_socket::problem() const {
-  return (now_ == state::connected ? "connection lost: " : "") + describe_errno(errno_);
+std::string tcp_transport_socket::failure_reason() const {
+  return (state_ == state::connected ? "connection lost: " : "") + describe_errno(errno_);
 }
 
 }  // namespace troupe::net

@@ -4,22 +4,24 @@
 
 namespace troupe::net {
 
-timer::timer(event_loop& loop, std::function<void()> rings)
-    : watched_fd(loop, os_interface::here().make_alarm()), loop_(loop), rings_(std::move(rings)) {
-  TROUPE_INVARIANT(fd() >= 0);  // this process has no file descriptors left (ulimit -n)
+timer::timer(event_loop& loop, std::function<void()> on_expiry)
+    : watched_fd(loop, os_interface::current().create_timer()),
+      loop_(loop),
+      on_expiry_(std::move(on_expiry)) {
+  TROUPE_INVARIANT(fd() >= 0);  // Fails if the process is out of file descriptors (ulimit -n).
 }
 
-void timer::ring_by(time_point when) {
-  if (is_stopped() || when >= armed_) return;
-  armed_ = when;
-  os_interface::here().set_alarm(fd(), when);
+void timer::fire_by(time_point deadline) {
+  if (is_stopped() || deadline >= deadline_) return;
+  deadline_ = deadline;
+  os_interface::current().arm_timer(fd(), deadline);
 }
 
-void timer::handle_event(caf::io::network::operation what) {
-  if (is_stopped() || what != caf::io::network::operation::read) return;
-  if (!os_interface::here().take_ring(fd())) return;
-  armed_ = never;
-  rings_();
+void timer::handle_event(caf::io::network::operation event) {
+  if (is_stopped() || event != caf::io::network::operation::read) return;
+  if (!os_interface::current().consume_expiration(fd())) return;
+  deadline_ = never;
+  on_expiry_();
   loop_.flush();
 }
 

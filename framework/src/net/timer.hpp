@@ -1,5 +1,5 @@
-// One alarm on the event loop, by timerfd: no thread, no lock, no queue. An actor keeps one and arms it for
-// whatever of its own is due next.
+// A one-shot timer on the event loop. It is backed by a timerfd, so it needs no thread, lock or queue. An
+// actor typically owns one timer and arms it for its earliest deadline.
 #pragma once
 
 #include <functional>
@@ -13,20 +13,21 @@ namespace troupe::net {
 
 class timer final : public watched_fd {
  public:
-  timer(event_loop& loop, std::function<void()> rings);
+  timer(event_loop& loop, std::function<void()> on_expiry);
 
   using watched_fd::start;
   using watched_fd::stop;
 
-  /// Rings once, at `when` or at an earlier time it was armed for already; `never` changes nothing.
-  void ring_by(time_point when);
+  /// Arms the timer to fire once at `deadline`, unless it is already armed for an earlier time. Passing
+  /// `never` has no effect.
+  void fire_by(time_point deadline);
 
-  void handle_event(caf::io::network::operation what) override;
+  void handle_event(caf::io::network::operation event) override;
 
  private:
   event_loop& loop_;
-  std::function<void()> rings_;
-  time_point armed_ = never;
+  std::function<void()> on_expiry_;
+  time_point deadline_ = never;
 };
 
 }  // namespace troupe::net

@@ -18,41 +18,42 @@ namespace troupe::net {
 namespace {
 
 constexpr std::string_view derivation_label = "troupe link, 1";
-constexpr std::array<std::byte, 32> no_salt{};  // as RFC 5869, 2.2, has it
-/// Of peers that did not take a key; beyond it they are forgotten, and asked with the first one again. And of
-/// those that speak no TLS.
-constexpr std::size_t refused_max = 1024;
+constexpr std::array<std::byte, 32> no_salt{};  // The default salt of RFC 5869, 2.2.
+/// The maximum number of entries in `next_key_index_` and in `plaintext_peers_`. When `next_key_index_` is
+/// full, it is cleared, and its peers are offered the first key again.
+constexpr std::size_t max_tracked_peers = 1024;
 
 }  // namespace
 
-void tls::deleter::operator()(ssl_ctx_st* what) const { SSL_CTX_free(what); }
-void tls::deleter::operator()(bio_method_st* what) const { BIO_meth_free(what); }
+void tls::deleter::operator()(ssl_ctx_st* ssl_context) const { SSL_CTX_free(ssl_context); }
+void tls::deleter::operator()(bio_method_st* method) const { BIO_meth_free(method); }
 
-tls::tls(const security::keyring& keys, std::optional<security::credentials> own, tls_mode of_peers)
-    : own_(std::move(own)),
-      of_peers_(of_peers),
+tls::tls(const security::keyring& keys, std::optional<security::credentials> credentials, tls_mode mode)
+    : credentials_(std::move(credentials)),
+      mode_(mode),
       context_(make_context()),
-      pipe_(BIO_meth_new(BIO_TYPE_SOURCE_SINK, "link")),
-      on_(!keys.empty() || own_) {
-  TROUPE_INVARIANT(pipe_ != nullptr);
-  BIO_meth_set_write(pipe_.get(), tls_transport_socket::put);
-  BIO_meth_set_read(pipe_.get(), tls_transport_socket::take);
-  // Flushing, for one, is always done.
-  BIO_meth_set_ctrl(pipe_.get(),
-                    [](BIO*, int what, long, void*) { return what == BIO_CTRL_FLUSH ? 1L : 0L; });
-  use(keys);
+      bio_method_(BIO_meth_new(BIO_TYPE_SOURCE_SINK, "link")),
+      is_enabled_(!keys.empty() || credentials_) {
+  TROUPE_INVARIANT(bio_method_ != nullptr);
+  BIO_meth_set_write(bio_method_.get(), tls_transport_socket::on_bio_write);
+  BIO_meth_set_read(bio_method_.get(), tls_transport_socket::on_bio_read);
+  // OpenSSL requires a flush to succeed, although this BIO has nothing to flush. Other BIO commands fail.
+  BIO_meth_set_ctrl(bio_method_.get(),
+                    [](BIO*, int command, long, void*) { return command == BIO_CTRL_FLUSH ? 1L : 0L; });
+  set_keyring(keys);
 }
 
 std::unique_ptr<SSL_CTX, tls::deleter> tls::make_context() const {
-  std::unique_ptr<SSL_CTX, deleter> made(SSL_CTX_new(TLS_method()));
-  auto* const context = made.get();
-  // OpenSSL without these, or without memory, is of no use to anybody.
+  std::unique_ptr<SSL_CTX, deleter> owned_context(SSL_CTX_new(TLS_method()));
+  auto* const context = owned_context.get();
+  // These calls fail only if memory is exhausted or OpenSSL lacks the algorithms. Neither is recoverable.
   TROUPE_INVARIANT(context != nullptr);
   TROUPE_INVARIANT(SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) == 1 &&
                    SSL_CTX_set_ciphersuites(context, "TLS_AES_128_GCM_SHA256") == 1 &&
                    SSL_CTX_set1_groups_list(context, "X25519") == 1 &&
                    SSL_CTX_set_num_tickets(context, 0) == 1);
-  // A peer that goes without a word is a closed link, as always: frames tell how long they are.
+  // Treat an EOF without close_notify as a normal close. Frames carry their length, so truncation cannot go
+  // unnoticed.
   SSL_CTX_set_options(context, SSL_OP_NO_TICKET | SSL_OP_IGNORE_UNEXPECTED_EOF);
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
@@ -60,64 +61,65 @@ std::unique_ptr<SSL_CTX, tls::deleter> tls::make_context() const {
   SSL_CTX_set_session_id_context(context, &session_context, 1);
   SSL_CTX_set_read_ahead(context, 1);
   SSL_CTX_set_default_read_buffer_len(context, 64 << 10);
-  SSL_CTX_set_psk_use_session_callback(context, tls_transport_socket::offer_secret);
-  SSL_CTX_set_psk_find_session_callback(context, tls_transport_socket::find_secret);
-  if (own_) {
-    TROUPE_INVARIANT(present_certificate(*context, *own_));  // security::check has accepted it
-    require_peer_certificate(*context, own_->roots);
+  SSL_CTX_set_psk_use_session_callback(context, tls_transport_socket::on_use_psk);
+  SSL_CTX_set_psk_find_session_callback(context, tls_transport_socket::on_find_psk);
+  if (credentials_) {
+    // This cannot fail, because the credentials were validated when they were loaded.
+    TROUPE_INVARIANT(present_certificate(*context, *credentials_));
+    require_peer_certificate(*context, credentials_->roots);
   }
-  return made;
+  return owned_context;
 }
 
 tls::~tls() = default;
 
-void tls::use(const security::keyring& keys) {
-  secrets_.clear();
-  next_.clear();
-  for (const auto& one : keys.entries())
-    if (one.secret)
-      secrets_.push_back({to_string(one.id),
-                          one.standing == security::key_state::held ? proof::key : proof::retired_key,
-                          deriving_.derive(*one.secret, no_salt, derivation_label)});
+void tls::set_keyring(const security::keyring& keys) {
+  keys_.clear();
+  next_key_index_.clear();
+  for (const auto& entry : keys.entries())
+    if (entry.secret)
+      keys_.push_back({to_string(entry.id),
+                       entry.state == security::key_state::held ? peer_auth::key : peer_auth::retired_key,
+                       key_deriver_.derive(*entry.secret, no_salt, derivation_label)});
 }
 
-void tls::use(security::credentials own) {
-  own_ = std::move(own);
+void tls::set_credentials(security::credentials credentials) {
+  credentials_ = std::move(credentials);
   context_ = make_context();
 }
 
-std::unique_ptr<transport_socket> tls::connect(int fd, side which, const endpoint& peer) {
-  auto plain = connector::make_tcp_connection(fd, which, peer);
-  if (which == side::dialling && (!on_ || plainly_.erase(peer) > 0)) return plain;
-  return std::make_unique<tls_transport_socket>(*this, std::move(plain), which, peer);
+std::unique_ptr<transport_socket> tls::connect(int fd, side role, const endpoint& peer) {
+  auto tcp_transport = connector::make_tcp_transport(fd, role, peer);
+  if (role == side::dialing && (!is_enabled_ || plaintext_peers_.erase(peer) > 0)) return tcp_transport;
+  return std::make_unique<tls_transport_socket>(*this, std::move(tcp_transport), role, peer);
 }
 
-const tls::secret* tls::secret_for(const endpoint& peer) const {
-  if (secrets_.empty() || !takes_keys()) return nullptr;
-  const auto next = next_.find(peer);
-  return &secrets_[next == next_.end() ? 0 : next->second];
+const tls::pre_shared_key* tls::key_for(const endpoint& peer) const {
+  if (keys_.empty() || !accepts_keys()) return nullptr;
+  const auto next = next_key_index_.find(peer);
+  return &keys_[next == next_key_index_.end() ? 0 : next->second];
 }
 
-const tls::secret* tls::find(std::string_view name) const {
-  if (!takes_keys()) return nullptr;
-  for (const auto& one : secrets_)
-    if (one.name == name) return &one;
+const tls::pre_shared_key* tls::find_key(std::string_view name) const {
+  if (!accepts_keys()) return nullptr;
+  for (const auto& candidate : keys_)
+    if (candidate.name == name) return &candidate;
   return nullptr;
 }
 
-bool tls::try_next(const endpoint& peer, const secret& offered) {
-  const auto at = std::find_if(secrets_.begin(), secrets_.end(),
-                               [&](const auto& one) { return one.name == offered.name; });
-  if (at == secrets_.end()) return true;  // the ring has changed meanwhile
-  const auto next = static_cast<std::size_t>(at - secrets_.begin()) + 1;
-  if (next_.size() >= refused_max) next_.clear();
-  next_[peer] = next % secrets_.size();
-  return next < secrets_.size();
+bool tls::try_next_key(const endpoint& peer, const pre_shared_key& offered) {
+  const auto offered_key = std::find_if(
+      keys_.begin(), keys_.end(), [&](const auto& candidate) { return candidate.name == offered.name; });
+  if (offered_key == keys_.end()) return true;  // The keyring changed during the handshake.
+  const auto next = static_cast<std::size_t>(offered_key - keys_.begin()) + 1;
+  if (next_key_index_.size() >= max_tracked_peers) next_key_index_.clear();
+  next_key_index_[peer] = next % keys_.size();
+  return next < keys_.size();
 }
 
-bool tls::try_plainly(const endpoint& peer) {
-  if (of_peers_ != tls_mode::permissive || plainly_.size() >= refused_max) return false;
-  return plainly_.insert(peer).second;
+bool tls::try_plaintext(const endpoint& peer) {
+  if (mode_ != tls_mode::permissive || plaintext_peers_.size() >= max_tracked_peers) return false;
+  return plaintext_peers_.insert(peer).second;
 }
 
 }  // namespace troupe::net

@@ -1,18 +1,18 @@
-// TLS 1.3 for all links of one node, by OpenSSL: whoever has a key of the ring that seals gossip is a member,
-// on links as in gossip. Where nodes have certificates, these say besides who each of them is.
+// The TLS 1.3 context that all connections of a node share, based on OpenSSL. Peers authenticate with the
+// cluster key or with certificates (mTLS).
 //
-// By the key: both sides prove it by an external pre-shared key (RFC 8446, 4.2.11; RFC 9257), which is
-// derived from the ring's key and named by its id. X25519 goes with it, so that a key which is stolen later
-// opens no recorded traffic. AES-128-GCM, as it is the quickest that every TLS 1.3 has. No tickets.
+// With the cluster key, both sides prove possession of an external pre-shared key (RFC 8446, 4.2.11; RFC
+// 9257). The PSK is derived from a key in the keyring, which also encrypts gossip, and is identified by that
+// key's id. An X25519 key exchange provides forward secrecy. The cipher is AES-128-GCM, the fastest one that
+// every TLS 1.3 implementation supports. Session tickets are disabled.
 //
-// A node dials with the first key of its ring. Whoever does not take it, since one of the two was away while
-// the ring changed, is dialled with the next one, retired ones too: what may be said over a link that a
-// retired key has opened is its owner's to decide (transport_socket.hpp, `proof`).
+// A node dials with the first key in its keyring. If one side missed a key rotation, the peer may reject that
+// key. The node then tries its other keys in order, including retired ones. The connection's owner decides
+// what a peer with a retired key may do (see `peer_auth` in transport_socket.hpp).
 //
-// By certificate: both sides show one, signed by a root that the other side believes. A node that has one
-// takes no key in its place.
-//
-// While a running cluster gets its first key, or its first certificates, nodes can be told to take less.
+// With certificates, each side presents a chain that leads to a root that the other side trusts. This also
+// proves the peer's identity. A node that has a certificate does not accept the cluster key instead, unless
+// `tls_mode` relaxes this while a running cluster migrates to keys or certificates.
 #pragma once
 
 #include <cstddef>
@@ -34,74 +34,81 @@
 #include "security/key.hpp"
 #include "security/keyring.hpp"
 
-struct ssl_ctx_st;     // OpenSSL's SSL_CTX
-struct bio_method_st;  // and BIO_METHOD
+struct ssl_ctx_st;     // OpenSSL's SSL_CTX.
+struct bio_method_st;  // OpenSSL's BIO_METHOD.
 
 namespace troupe::net {
 
-/// All but the constructor on the event loop.
+/// The TLS context that all connections of a node share. All member functions except the constructor must be
+/// called on the event loop thread.
 class tls {
  public:
-  /// Without a key and a certificate this node speaks plainly, and tells whoever speaks TLS to it.
-  explicit tls(const security::keyring& keys, std::optional<security::credentials> own = std::nullopt,
-               tls_mode of_peers = tls_mode::strict);
+  /// If there is neither a key nor a certificate, the node uses plaintext and responds to TLS handshakes with
+  /// an alert.
+  explicit tls(const security::keyring& keys, std::optional<security::credentials> credentials = std::nullopt,
+               tls_mode mode = tls_mode::strict);
   tls(const tls&) = delete;
   tls& operator=(const tls&) = delete;
   ~tls();
 
-  /// The ring has changed. Links that are open stay.
-  void use(const security::keyring& keys);
-  /// Its certificate or its roots have. Links that are open stay.
-  void use(security::credentials own);
+  /// Replaces the keys. Open connections are not affected.
+  void set_keyring(const security::keyring& keys);
+  /// Replaces the certificate and the trusted roots. Open connections are not affected.
+  void set_credentials(security::credentials credentials);
 
-  /// As connector::connection_factory wants it. What it makes must not outlive this.
-  std::unique_ptr<transport_socket> connect(int fd, side which, const endpoint& peer);
+  /// Creates a transport; usable as a `connector::transport_factory`. The transport must not outlive this
+  /// object.
+  std::unique_ptr<transport_socket> connect(int fd, side role, const endpoint& peer);
 
-  // --- For its connections -----------------------------------------------------------------------------
+  // --- Used by `tls_transport_socket` ------------------------------------------------------------------
 
-  /// Of all sessions: OpenSSL compares it.
+  /// The session id context. OpenSSL requires it to match between the SSL_CTX and each PSK session.
   static constexpr unsigned char session_context = 0;
 
-  struct secret {
-    std::string name;  // the key's id
-    proof shows;
+  struct pre_shared_key {
+    std::string name;  // The id of the cluster key, used as the PSK identity.
+    peer_auth auth;
     security::key bytes;
   };
-  bool is_on() const { return on_; }
-  bool has_certificate() const { return own_.has_value(); }
-  /// When the first certificate in this node's own chain expires, in seconds since 1970.
-  std::int64_t own_chain_expiry() const { return own_ ? own_->ends : INT64_MAX; }
-  bool takes_keys() const { return !own_ || of_peers_ != tls_mode::strict; }
-  /// What to dial `peer` with. Null where every key was called stolen, or none is taken.
-  const secret* secret_for(const endpoint& peer) const;
-  const secret* find(std::string_view name) const;
-  /// `peer` does not take `offered`: it is dialled with the next one. False: that was the last one.
-  bool try_next(const endpoint& peer, const secret& offered);
-  /// `peer` speaks no TLS. True: the next connection to it is a plain one.
-  bool try_plainly(const endpoint& peer);
-  /// `peer` has taken one.
-  void taken_by(const endpoint& peer) { next_.erase(peer); }
+  bool is_enabled() const { return is_enabled_; }
+  bool has_certificate() const { return credentials_.has_value(); }
+  /// The earliest expiry in this node's own certificate chain, in seconds since the Unix epoch.
+  std::int64_t own_chain_expiry() const { return credentials_ ? credentials_->not_after : INT64_MAX; }
+  bool accepts_keys() const { return !credentials_ || mode_ != tls_mode::strict; }
+  /// Returns the key to offer when dialing `peer`. Returns null if no usable key is left or key
+  /// authentication is disabled.
+  const pre_shared_key* key_for(const endpoint& peer) const;
+  const pre_shared_key* find_key(std::string_view name) const;
+  /// Records that `peer` rejected the pre-shared key `offered`, so that the next connection to `peer` tries
+  /// the next key. Returns false if no key is left to try.
+  bool try_next_key(const endpoint& peer, const pre_shared_key& offered);
+  /// Records that `peer` does not support TLS. Returns true if the next connection to it will use plaintext.
+  bool try_plaintext(const endpoint& peer);
+  /// Records that `peer` accepted a handshake, so that the next connection to it offers the first pre-shared
+  /// key again.
+  void on_accepted_by(const endpoint& peer) { next_key_index_.erase(peer); }
   ssl_ctx_st& context() const { return *context_; }
-  /// By which OpenSSL reads and writes them.
-  const bio_method_st& pipe() const { return *pipe_; }
+  /// The BIO method through which OpenSSL reads from and writes to a `tls_transport_socket`.
+  const bio_method_st& bio_method() const { return *bio_method_; }
 
  private:
   struct deleter {
-    void operator()(ssl_ctx_st* what) const;
-    void operator()(bio_method_st* what) const;
+    void operator()(ssl_ctx_st* ssl_context) const;
+    void operator()(bio_method_st* method) const;
   };
 
   std::unique_ptr<ssl_ctx_st, deleter> make_context() const;
 
-  std::optional<security::credentials> own_;
-  tls_mode of_peers_;
+  std::optional<security::credentials> credentials_;
+  tls_mode mode_;
   std::unique_ptr<ssl_ctx_st, deleter> context_;
-  std::unique_ptr<bio_method_st, deleter> pipe_;
-  security::cipher deriving_;
-  bool on_;
-  std::vector<secret> secrets_;           // in the order of the ring
-  std::map<endpoint, std::size_t> next_;  // which of them a peer is dialled with that refused those before
-  std::set<endpoint> plainly_;            // whom the next connection to goes without
+  std::unique_ptr<bio_method_st, deleter> bio_method_;
+  security::cipher key_deriver_;
+  bool is_enabled_;
+  std::vector<pre_shared_key> keys_;  // In keyring order.
+  /// For each peer that rejected a key, the index in `keys_` of the key to offer next.
+  std::map<endpoint, std::size_t> next_key_index_;
+  std::set<endpoint> plaintext_peers_;  // The peers whose next connection uses plaintext.
 };
 
 }  // namespace troupe::net

@@ -10,16 +10,16 @@
 
 namespace troupe::net {
 
-result<void> present_certificate(SSL_CTX& context, const security::key_pair& own) {
-  bool loaded = SSL_CTX_use_certificate(&context, own.own.get()) == 1 &&
-                SSL_CTX_use_PrivateKey(&context, own.key.get()) == 1;
-  for (const auto& issuer : own.between)
+result<void> present_certificate(SSL_CTX& context, const security::key_pair& key_pair) {
+  bool loaded = SSL_CTX_use_certificate(&context, key_pair.leaf.get()) == 1 &&
+                SSL_CTX_use_PrivateKey(&context, key_pair.key.get()) == 1;
+  for (const auto& issuer : key_pair.intermediates)
     loaded = loaded && SSL_CTX_add1_chain_cert(&context, issuer.get()) == 1;
   if (loaded) return {};
   const auto* const reason = ERR_reason_error_string(ERR_peek_last_error());
   ERR_clear_error();
   return {code::invalid_argument,
-          std::string("OpenSSL rejects it: ") + (reason != nullptr ? reason : "unknown reason")};
+          std::string("rejected by OpenSSL: ") + (reason != nullptr ? reason : "unknown reason")};
 }
 
 void require_peer_certificate(SSL_CTX& context, const std::vector<security::certificate>& authorities) {
@@ -34,14 +34,14 @@ void require_peer_certificate(SSL_CTX& context, const std::vector<security::cert
 result<certified_peer> identify_peer(const SSL& session) {
   const auto* const chain = SSL_get0_verified_chain(&session);
   if (chain == nullptr || sk_X509_num(chain) < 1 || SSL_get_verify_result(&session) != X509_V_OK)
-    return error{code::unauthenticated, "it has no verified certificate"};
+    return error{code::unauthenticated, "the peer has no verified certificate"};
   auto identity = security::principal_of(*sk_X509_value(chain, 0));
   if (!identity)
     return error{code::unauthenticated,
-                 "its certificate has no valid SPIFFE ID: " + identity.error().message};
+                 "the peer's certificate has no valid SPIFFE ID: " + identity.error().message};
   certified_peer peer{std::move(*identity), INT64_MAX};
   for (int i = 0; i < sk_X509_num(chain); ++i)
-    peer.expires = std::min(peer.expires, security::end_of(*sk_X509_value(chain, i)));
+    peer.expires = std::min(peer.expires, security::expiry_of(*sk_X509_value(chain, i)));
   return peer;
 }
 

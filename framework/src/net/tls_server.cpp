@@ -24,21 +24,21 @@ std::string fingerprint_of(const X509& certificate) {
 
 result<tls_server_config> tls_server_config::read(const security::certificate_files& files,
                                                   std::string cluster) {
-  const auto own = security::read_key_pair(files);
-  if (!own) return own.error();
+  const auto key_pair = security::read_key_pair(files);
+  if (!key_pair) return key_pair.error();
   tls_server_config config;
   config.cluster_ = std::move(cluster);
   config.context_.reset(SSL_CTX_new(TLS_server_method()), SSL_CTX_free);
   auto* const context = config.context_.get();
-  // The list applies to TLS 1.2, and leaves only forward secrecy with authenticated encryption, as in
-  // TLS 1.3.
+  // The cipher list applies only to TLS 1.2. It allows only forward-secret AEAD suites, as TLS 1.3 does.
   TROUPE_INVARIANT(context != nullptr && SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) == 1 &&
                    SSL_CTX_set_cipher_list(context, "ECDHE+AESGCM:ECDHE+CHACHA20") == 1);
   SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION);
   SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
-  if (const auto loaded = present_certificate(*context, *own); !loaded)
-    return error{loaded.error().code, "the certificate " + files.certificate + ": " + loaded.error().message};
+  if (const auto loaded = present_certificate(*context, *key_pair); !loaded)
+    return error{loaded.error().code,
+                 "cannot use the certificate " + files.certificate + ": " + loaded.error().message};
   if (X509_cmp_current_time(X509_get0_notAfter(SSL_CTX_get0_certificate(context))) <= 0)
     return error{code::invalid_argument, "the certificate " + files.certificate + " has expired; renew it"};
   if (files.authority.empty()) return config;
@@ -47,7 +47,7 @@ result<tls_server_config> tls_server_config::read(const security::certificate_fi
   if (!authorities) return authorities.error();
   require_peer_certificate(*context, *authorities);
   for (const auto& authority : *authorities) config.trust_anchors_.insert(fingerprint_of(*authority));
-  // A resumed session would skip the verification of the client's chain.
+  // Disable session tickets, because a resumed session would skip the verification of the client's chain.
   SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
   SSL_CTX_set_num_tickets(context, 0);
   return config;
@@ -84,8 +84,8 @@ result<bool> tls_server_session::handshake() {
   if (SSL_get_verify_mode(session_.get()) == SSL_VERIFY_NONE) return true;
   auto peer = identify_peer(*session_);
   if (!peer) return peer.error();
-  if (const auto same = check_same_cluster(peer->identity, cluster_); !same)
-    return error{code::unauthenticated, same.error().message};
+  if (const auto cluster_check = check_same_cluster(peer->identity, cluster_); !cluster_check)
+    return error{code::unauthenticated, cluster_check.error().message};
   peer_ = std::move(*peer);
   return true;
 }
@@ -97,16 +97,16 @@ std::string tls_server_session::trust_anchor() const {
 
 error tls_server_session::handshake_failure() const {
   ERR_clear_error();
-  const auto verdict = SSL_get_verify_result(session_.get());
-  if (verdict == X509_V_OK) return {code::unavailable, "the TLS handshake failed"};
-  return {code::unauthenticated, security::meaning_of(verdict)};
+  const auto verify_result = SSL_get_verify_result(session_.get());
+  if (verify_result == X509_V_OK) return {code::unavailable, "the TLS handshake failed"};
+  return {code::unauthenticated, security::describe_verify_error(verify_result)};
 }
 
-io_result tls_server_session::read(std::span<std::byte> plain) {
+io_result tls_server_session::read(std::span<std::byte> plaintext) {
   ERR_clear_error();
   std::size_t size = 0;
   const auto outcome =
-      SSL_get_error(session_.get(), SSL_read_ex(session_.get(), plain.data(), plain.size(), &size));
+      SSL_get_error(session_.get(), SSL_read_ex(session_.get(), plaintext.data(), plaintext.size(), &size));
   collect_output();
   if (outcome == SSL_ERROR_NONE) return {io_result::status::ok, size};
   if (outcome == SSL_ERROR_WANT_READ) return {io_result::status::want_read};
@@ -114,16 +114,17 @@ io_result tls_server_session::read(std::span<std::byte> plain) {
   return {outcome == SSL_ERROR_ZERO_RETURN ? io_result::status::closed : io_result::status::failed};
 }
 
-bool tls_server_session::write(std::span<const std::byte> plain) {
-  // One record at a time, because OpenSSL's memory buffer never shrinks.
-  while (!plain.empty()) {
-    const auto size = std::min<std::size_t>(plain.size(), SSL3_RT_MAX_PLAIN_LENGTH);
-    if (SSL_write(session_.get(), plain.data(), static_cast<int>(size)) <= 0) {
+bool tls_server_session::write(std::span<const std::byte> plaintext) {
+  // Encrypt one TLS record at a time to keep OpenSSL's memory buffer small, because that buffer never
+  // shrinks.
+  while (!plaintext.empty()) {
+    const auto size = std::min<std::size_t>(plaintext.size(), SSL3_RT_MAX_PLAIN_LENGTH);
+    if (SSL_write(session_.get(), plaintext.data(), static_cast<int>(size)) <= 0) {
       ERR_clear_error();
       return false;
     }
     collect_output();
-    plain = plain.subspan(size);
+    plaintext = plaintext.subspan(size);
   }
   return true;
 }

@@ -1,7 +1,7 @@
 // The server side of TLS 1.2 and 1.3 for clients outside the cluster, such as HTTPS clients.
 //
-// It does no I/O: the caller moves the encrypted bytes. Client certificates follow the same rules as on links
-// (tls_certificates.hpp). Nothing here is thread-safe.
+// These classes perform no I/O; the caller transfers the encrypted bytes. Client certificates follow the same
+// rules as between nodes (tls_certificates.hpp). Not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -18,16 +18,15 @@
 
 namespace troupe::net {
 
-/// What all connections of a server share. Copies are cheap.
+/// The TLS configuration that all connections of a server share. Copies are cheap.
 class tls_server_config {
  public:
-  /// Reads the server's key and chain. If `files.authority` is set, every client must present a certificate
-  /// from one of those CAs that names a principal of `cluster`. Errors, naming the file: those of
-  /// `security::read_key_pair`, `security::read_authorities` and `present_certificate`; invalid_argument if
-  /// the server's certificate has expired.
+  /// Reads the server's key and certificate chain. If `files.authority` is set, every client must present a
+  /// certificate that one of those CAs issued to a principal of `cluster`. Returns an error that names the
+  /// file if a file cannot be loaded, and `invalid_argument` if the server's certificate has expired.
   static result<tls_server_config> read(const security::certificate_files& files, std::string cluster);
 
-  /// Whether a CA, as `tls_server_session::trust_anchor` identifies it, is among the trusted ones.
+  /// Returns true if the CA with this fingerprint is trusted. See `tls_server_session::trust_anchor`.
   bool trusts(const std::string& trust_anchor) const { return trust_anchors_.contains(trust_anchor); }
 
  private:
@@ -37,29 +36,33 @@ class tls_server_config {
   std::set<std::string> trust_anchors_;
 };
 
-/// One connection. After any call, send what `take_output` returns, in order.
+/// The TLS state of one connection. After every call, the caller must send the bytes from `take_output`, in
+/// order.
 class tls_server_session {
  public:
   /// `config` need not outlive the session.
   explicit tls_server_session(const tls_server_config& config);
 
-  /// Adds bytes from the client. Call it only after `handshake` or `read` has asked for more.
+  /// Adds bytes received from the client. Call it only after `handshake` or `read` has requested more input.
   void receive(std::span<const std::byte> encrypted);
   /// Removes and returns the bytes to send to the client.
   std::vector<std::byte> take_output() { return std::exchange(output_, {}); }
 
-  /// Continues the handshake. Returns true when it is complete, and false if it needs more bytes. Errors:
-  /// unauthenticated if the client's certificate is not acceptable; unavailable for any other failure.
+  /// Continues the handshake. Returns true when it is complete, and false if it needs more input. Fails with
+  /// `unauthenticated` if the client's certificate is not acceptable, and with `unavailable` for any other
+  /// reason.
   result<bool> handshake();
-  /// The client's identity after the handshake. Empty only if the server does not ask for certificates.
+  /// The client's identity after the handshake. Empty only if the server does not require client
+  /// certificates.
   const std::optional<certified_peer>& peer() const { return peer_; }
   /// The fingerprint of the CA at which the client's chain ends. REQUIRES: `peer` is not empty.
   std::string trust_anchor() const;
 
-  /// Decrypts into `plain`, which is not empty. The outcome is ok, want_read, closed or failed.
-  io_result read(std::span<std::byte> plain);
-  /// Encrypts all of `plain`. Returns false if the session has failed.
-  [[nodiscard]] bool write(std::span<const std::byte> plain);
+  /// Decrypts into `plaintext`, which must not be empty. The outcome is `ok`, `want_read`, `closed` or
+  /// `failed`.
+  io_result read(std::span<std::byte> plaintext);
+  /// Encrypts all of `plaintext`. Returns false if the session has failed.
+  [[nodiscard]] bool write(std::span<const std::byte> plaintext);
   /// Notifies the client that nothing more will be written.
   void close();
 

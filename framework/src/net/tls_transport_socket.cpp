@@ -18,312 +18,324 @@ using status = io_result::status;
 
 namespace {
 
-/// The first bytes of every TLS connection. A plain link begins with the length of its hello in words, which
-/// can be 0x16 but is less than 0x0316.
+/// The first two bytes of every TLS connection. A plaintext connection cannot start with them: it starts with
+/// the length of its hello message in 8-byte words, little-endian, which is always less than 0x0316.
 constexpr std::array tls_prefix{std::byte{0x16}, std::byte{0x03}};
-/// What OpenSSL adds to the number of an alert that it received.
+/// OpenSSL reports a received alert as its alert number plus this offset.
 constexpr int alert_offset = SSL_AD_REASON_OFFSET;
-/// A fatal alert, "access denied" (RFC 8446, 6.2), for who speaks TLS to a node without a key.
-constexpr std::array<unsigned char, 7> no_key_here{0x15, 3, 3, 0, 2, 2, 49};
-constexpr std::size_t record_bytes = 16 << 10;
-/// So much is encrypted before it is handed on: for one system call.
-constexpr std::size_t gathered_bytes = 64 << 10;
-/// Below what AES-GCM bears under one key (RFC 8446, 5.5).
-constexpr std::uint64_t records_max = 1 << 23;
+/// A fatal access_denied alert (RFC 8446, 6.2). A node without a key sends it to peers that start a TLS
+/// handshake.
+constexpr std::array<unsigned char, 7> access_denied_alert{0x15, 3, 3, 0, 2, 2, 49};
+constexpr std::size_t max_record_bytes = 16 << 10;
+/// The amount of plaintext that is encrypted for one system call.
+constexpr std::size_t write_batch_bytes = 64 << 10;
+/// The number of records after which the traffic key is updated. It is below the safety limit of AES-GCM (RFC
+/// 8446, 5.5).
+constexpr std::uint64_t max_records_per_key = 1 << 23;
 
-/// What earlier calls have left would be taken for the next one's. There is hardly ever anything, and
-/// clearing that takes OpenSSL a tenth of the time of a short record.
-void forget_errors() {
+/// Clears OpenSSL's error queue, so that stale errors are not attributed to the next call. The queue is
+/// checked first, because it is almost always empty and clearing it would add about 10% to the cost of a
+/// small record.
+void clear_openssl_errors() {
   if (ERR_peek_error() != 0) ERR_clear_error();
 }
 
-/// The session that both sides make of a secret, as if they had met before.
-SSL_SESSION* session_of(ssl_st* by, const tls::secret& what) {
+/// Builds an `SSL_SESSION` that holds a pre-shared key (PSK). OpenSSL implements external PSKs as the
+/// resumption of such a session.
+SSL_SESSION* make_psk_session(ssl_st* ssl, const tls::pre_shared_key& psk) {
   constexpr std::array<unsigned char, 2> suite{0x13, 0x01};  // TLS_AES_128_GCM_SHA256
-  auto* const made = SSL_SESSION_new();
-  const auto& bytes = what.bytes.secret();
-  if (made != nullptr && SSL_SESSION_set1_master_key(made, bytes.data(), bytes.size()) == 1 &&
-      SSL_SESSION_set_cipher(made, SSL_CIPHER_find(by, suite.data())) == 1 &&
-      SSL_SESSION_set_protocol_version(made, TLS1_3_VERSION) == 1 &&
-      SSL_SESSION_set1_id_context(made, &tls::session_context, 1) == 1)
-    return made;
-  SSL_SESSION_free(made);
+  auto* const session = SSL_SESSION_new();
+  const auto& bytes = psk.bytes.secret();
+  if (session != nullptr && SSL_SESSION_set1_master_key(session, bytes.data(), bytes.size()) == 1 &&
+      SSL_SESSION_set_cipher(session, SSL_CIPHER_find(ssl, suite.data())) == 1 &&
+      SSL_SESSION_set_protocol_version(session, TLS1_3_VERSION) == 1 &&
+      SSL_SESSION_set1_id_context(session, &tls::session_context, 1) == 1)
+    return session;
+  SSL_SESSION_free(session);
   return nullptr;
 }
 
 }  // namespace
 
-void tls_transport_socket::free_session::operator()(ssl_st* what) const { SSL_free(what); }
+void tls_transport_socket::session_deleter::operator()(ssl_st* ssl) const { SSL_free(ssl); }
 
-tls_transport_socket::tls_transport_socket(tls& shared, std::unique_ptr<transport_socket> below, side which,
-                                           const endpoint& peer)
-    : shared_(shared), below_(std::move(below)), which_(which), peer_(peer) {}
+tls_transport_socket::tls_transport_socket(tls& shared_tls, std::unique_ptr<transport_socket> inner,
+                                           side role, const endpoint& peer)
+    : tls_(shared_tls), inner_(std::move(inner)), role_(role), peer_(peer) {}
 
 tls_transport_socket::~tls_transport_socket() = default;
 
 // --- Establishing --------------------------------------------------------------------------------------
 
 io_result tls_transport_socket::establish() {
-  if (now_ == phase::connecting) {
-    if (const auto ready = below_->establish(); ready.outcome != status::ok) return ready;
-    if (which_ == side::accepting) {
-      now_ = phase::greeting;
+  if (phase_ == phase::connecting) {
+    if (const auto inner_result = inner_->establish(); inner_result.outcome != status::ok)
+      return inner_result;
+    if (role_ == side::accepting) {
+      phase_ = phase::detecting;
     } else {
-      if (const auto* const own = shared_.secret_for(peer_)) with_ = *own;
-      if (!with_ && !shared_.has_certificate()) {
-        refused_ = refusal::of_all;
-        return fail("every key of this node was called stolen: it needs a new one, by hand");
+      if (const auto* const psk = tls_.key_for(peer_)) psk_ = *psk;
+      if (!psk_ && !tls_.has_certificate()) {
+        rejection_ = auth_rejection::all_credentials;
+        return fail(
+            "all of this node's cluster keys were retired as compromised; add a current key to its keyring "
+            "manually");
       }
       begin_handshake();
     }
   }
-  if (now_ == phase::greeting)
-    if (const auto greeted = read_greeting(); greeted.outcome != status::ok || now_ == phase::plain)
-      return greeted;
-  return shake_hands();
+  if (phase_ == phase::detecting)
+    if (const auto detected = detect_protocol(); detected.outcome != status::ok || phase_ == phase::plaintext)
+      return detected;
+  return continue_handshake();
 }
 
-io_result tls_transport_socket::read_greeting() {
+io_result tls_transport_socket::detect_protocol() {
   while (peeked_.size() < tls_prefix.size()) {
     std::byte next{};
-    const auto got = below_->read({&next, 1});
-    if (got.outcome != status::ok) return got;
+    const auto read_result = inner_->read({&next, 1});
+    if (read_result.outcome != status::ok) return read_result;
     peeked_.push_back(next);
     if (next != tls_prefix[peeked_.size() - 1]) {
-      now_ = phase::plain;
+      phase_ = phase::plaintext;
       return {};
     }
   }
-  if (!shared_.is_on()) {
-    const iovec alert{const_cast<unsigned char*>(no_key_here.data()), no_key_here.size()};
-    (void)below_->write({&alert, 1});
-    return fail("it speaks TLS, and this node has no key: give it the cluster's, as the option keyring");
+  if (!tls_.is_enabled()) {
+    const iovec alert{const_cast<unsigned char*>(access_denied_alert.data()), access_denied_alert.size()};
+    (void)inner_->write({&alert, 1});
+    return fail("the peer uses TLS, but this node has no cluster key; set this node's 'keyring' option");
   }
   begin_handshake();
   return {};
 }
 
 void tls_transport_socket::begin_handshake() {
-  now_ = phase::shaking_hands;
-  session_.reset(SSL_new(&shared_.context()));
-  own_chain_expiry_ = shared_.own_chain_expiry();
-  auto* const pipe = BIO_new(&shared_.pipe());
-  TROUPE_INVARIANT(session_ != nullptr && pipe != nullptr);
-  BIO_set_data(pipe, this);
-  BIO_set_init(pipe, 1);
-  SSL_set_bio(session_.get(), pipe, pipe);
+  phase_ = phase::handshaking;
+  session_.reset(SSL_new(&tls_.context()));
+  own_chain_expiry_ = tls_.own_chain_expiry();
+  auto* const bio = BIO_new(&tls_.bio_method());
+  TROUPE_INVARIANT(session_ != nullptr && bio != nullptr);
+  BIO_set_data(bio, this);
+  BIO_set_init(bio, 1);
+  SSL_set_bio(session_.get(), bio, bio);
   SSL_set_app_data(session_.get(), this);
-  if (which_ == side::accepting)
+  if (role_ == side::accepting)
     SSL_set_accept_state(session_.get());
   else
     SSL_set_connect_state(session_.get());
 }
 
-io_result tls_transport_socket::shake_hands() {
-  io_result said;
+io_result tls_transport_socket::continue_handshake() {
+  io_result handshake_result;
   if (!SSL_is_init_finished(session_.get())) {
-    forget_errors();
-    const auto done = SSL_do_handshake(session_.get());
-    if (done != 1) said = outcome_of(done);
-    if (said.outcome == status::failed || said.outcome == status::closed) {
-      (void)drain();  // it says why
-      if (!problem_.empty()) note_refusal();
-      return said;
+    clear_openssl_errors();
+    const auto ssl_result = SSL_do_handshake(session_.get());
+    if (ssl_result != 1) handshake_result = to_io_result(ssl_result);
+    if (handshake_result.outcome == status::failed || handshake_result.outcome == status::closed) {
+      (void)flush_ciphertext();  // Send the alert that explains the failure.
+      if (!failure_reason_.empty()) record_rejection();
+      return handshake_result;
     }
   }
-  if (const auto put = drain(); put.outcome != status::ok) return put;
-  if (said.outcome != status::ok) return said;
-  if (const auto shown = take_proof(); !shown) {
-    note_refusal();
-    return fail(shown.error().message);
+  if (const auto flush_result = flush_ciphertext(); flush_result.outcome != status::ok) return flush_result;
+  if (handshake_result.outcome != status::ok) return handshake_result;
+  if (const auto authenticated = authenticate_peer(); !authenticated) {
+    record_rejection();
+    return fail(authenticated.error().message);
   }
-  now_ = phase::open;
-  // What came with the end of the handshake is in OpenSSL's hands, and no longer in the kernel's.
-  holds_more_ = SSL_has_pending(session_.get()) == 1;
+  phase_ = phase::open;
+  // Data that arrived with the last handshake message is already buffered in OpenSSL, so the socket will not
+  // become readable for it.
+  has_pending_input_ = SSL_has_pending(session_.get()) == 1;
   return {};
 }
 
-result<void> tls_transport_socket::take_proof() {
-  if (with_ && SSL_session_reused(session_.get()) == 1) {
-    proven_ = with_->shows;
+result<void> tls_transport_socket::authenticate_peer() {
+  if (psk_ && SSL_session_reused(session_.get()) == 1) {
+    authentication_ = psk_->auth;
     return {};
   }
-  const auto* const shown = SSL_get0_peer_certificate(session_.get());
-  if (shown == nullptr || !shared_.has_certificate())
-    return error{
-        code::unauthenticated,
-        "it shows a certificate, and does not take this node's key: give this node a certificate, too, "
-        "as the option certificate"};
+  const auto* const certificate = SSL_get0_peer_certificate(session_.get());
+  if (certificate == nullptr || !tls_.has_certificate())
+    return error{code::unauthenticated,
+                 "the peer uses a certificate and does not accept this node's cluster key; set this node's "
+                 "'certificate' option"};
   auto peer = identify_peer(*session_);
   if (!peer) return peer.error();
-  named_ = std::move(peer->identity);
-  proof_ends_ = std::min(own_chain_expiry_, peer->expires);
-  proven_ = proof::certificate;
+  peer_identity_ = std::move(peer->identity);
+  auth_expiry_ = std::min(own_chain_expiry_, peer->expires);
+  authentication_ = peer_auth::certificate;
   return {};
 }
 
-// Who accepts looks at a certificate when this side is done: then the first thing that is read says so.
-void tls_transport_socket::note_refusal() {
-  if (which_ != side::dialling || heard_) return;
+// In TLS 1.3, the server verifies the client's certificate after the client has finished its handshake. A
+// rejection can therefore also arrive on the first read.
+void tls_transport_socket::record_rejection() {
+  if (role_ != side::dialing || has_received_data_) return;
   const auto reason = ERR_GET_REASON(ERR_peek_last_error());
-  const bool speaks_none =
+  const bool peer_lacks_tls =
       reason == SSL_R_WRONG_VERSION_NUMBER || reason == alert_offset + SSL_AD_ACCESS_DENIED;
-  if (speaks_none && shared_.try_plainly(peer_)) return void(refused_ = refusal::of_this_key);
-  refused_ = with_ && shared_.try_next(peer_, *with_) ? refusal::of_this_key : refusal::of_all;
+  if (peer_lacks_tls && tls_.try_plaintext(peer_)) return void(rejection_ = auth_rejection::this_credential);
+  rejection_ = psk_ && tls_.try_next_key(peer_, *psk_) ? auth_rejection::this_credential
+                                                       : auth_rejection::all_credentials;
 }
 
-int tls_transport_socket::offer_secret(ssl_st* by, const evp_md_st*, const unsigned char** name,
-                                       std::size_t* name_bytes, ssl_session_st** made) {
-  const auto& self = *static_cast<const tls_transport_socket*>(SSL_get_app_data(by));
-  *made = nullptr;
-  if (!self.with_) return 1;
-  *made = session_of(by, *self.with_);
-  *name = reinterpret_cast<const unsigned char*>(self.with_->name.data());
-  *name_bytes = self.with_->name.size();
-  return *made != nullptr ? 1 : 0;
+int tls_transport_socket::on_use_psk(ssl_st* ssl, const evp_md_st*, const unsigned char** name,
+                                     std::size_t* name_bytes, ssl_session_st** session) {
+  const auto& self = *static_cast<const tls_transport_socket*>(SSL_get_app_data(ssl));
+  *session = nullptr;
+  if (!self.psk_) return 1;
+  *session = make_psk_session(ssl, *self.psk_);
+  *name = reinterpret_cast<const unsigned char*>(self.psk_->name.data());
+  *name_bytes = self.psk_->name.size();
+  return *session != nullptr ? 1 : 0;
 }
 
-int tls_transport_socket::find_secret(ssl_st* by, const unsigned char* name, std::size_t name_bytes,
-                                      ssl_session_st** made) {
-  auto& self = *static_cast<tls_transport_socket*>(SSL_get_app_data(by));
-  const auto* const found = self.shared_.find({reinterpret_cast<const char*>(name), name_bytes});
-  *made = nullptr;
-  if (found == nullptr) return 1;  // the handshake goes on without it, and fails for want of a certificate
-  self.with_ = *found;
-  *made = session_of(by, *found);
-  return *made != nullptr ? 1 : 0;
+int tls_transport_socket::on_find_psk(ssl_st* ssl, const unsigned char* name, std::size_t name_bytes,
+                                      ssl_session_st** session) {
+  auto& self = *static_cast<tls_transport_socket*>(SSL_get_app_data(ssl));
+  const auto* const psk = self.tls_.find_key({reinterpret_cast<const char*>(name), name_bytes});
+  *session = nullptr;
+  // Unknown pre-shared key: continue without it, so the handshake needs a certificate.
+  if (psk == nullptr) return 1;
+  self.psk_ = *psk;
+  *session = make_psk_session(ssl, *psk);
+  return *session != nullptr ? 1 : 0;
 }
 
-// --- Bytes ---------------------------------------------------------------------------------------------
+// --- Reading and writing -------------------------------------------------------------------------------
 
-std::size_t tls_transport_socket::take_peeked(std::span<std::byte> into) {
-  const auto count = std::min(peeked_.size(), into.size());
-  std::copy_n(peeked_.begin(), count, into.begin());
+std::size_t tls_transport_socket::take_peeked(std::span<std::byte> buffer) {
+  const auto count = std::min(peeked_.size(), buffer.size());
+  std::copy_n(peeked_.begin(), count, buffer.begin());
   peeked_.erase(peeked_.begin(), peeked_.begin() + static_cast<std::ptrdiff_t>(count));
   return count;
 }
 
-io_result tls_transport_socket::read_plain(std::span<std::byte> into) {
-  if (peeked_.empty() || into.empty()) return below_->read(into);
-  const auto count = take_peeked(into);
-  const auto rest = into.size() > count ? below_->read(into.subspan(count)) : io_result{};
+io_result tls_transport_socket::read_plaintext(std::span<std::byte> buffer) {
+  if (peeked_.empty() || buffer.empty()) return inner_->read(buffer);
+  const auto count = take_peeked(buffer);
+  const auto rest = buffer.size() > count ? inner_->read(buffer.subspan(count)) : io_result{};
   return {status::ok, count + rest.bytes};
 }
 
-io_result tls_transport_socket::read(std::span<std::byte> into) {
-  if (now_ == phase::plain) return read_plain(into);
-  io_result got;
-  holds_more_ = false;
-  while (got.bytes < into.size()) {
-    std::size_t part = 0;
-    forget_errors();
-    const auto done = SSL_read_ex(session_.get(), into.data() + got.bytes, into.size() - got.bytes, &part);
-    got.bytes += part;
-    if (done != 1) {
-      const auto said = outcome_of(done);
-      // The peer may have changed its keys, and wants to hear of ours.
-      if (!encrypted_.empty() && owed_ == 0) (void)drain();
-      if (got.bytes > 0) return got;
-      if (said.outcome == status::failed && !problem_.empty()) note_refusal();
-      return said;
+io_result tls_transport_socket::read(std::span<std::byte> buffer) {
+  if (phase_ == phase::plaintext) return read_plaintext(buffer);
+  io_result read_result;
+  has_pending_input_ = false;
+  while (read_result.bytes < buffer.size()) {
+    std::size_t transferred = 0;
+    clear_openssl_errors();
+    const auto ssl_result = SSL_read_ex(session_.get(), buffer.data() + read_result.bytes,
+                                        buffer.size() - read_result.bytes, &transferred);
+    read_result.bytes += transferred;
+    if (ssl_result != 1) {
+      const auto error_result = to_io_result(ssl_result);
+      // A read can produce output, such as the response to a key update request.
+      if (!ciphertext_.empty() && unreported_bytes_ == 0) (void)flush_ciphertext();
+      if (read_result.bytes > 0) return read_result;
+      if (error_result.outcome == status::failed && !failure_reason_.empty()) record_rejection();
+      return error_result;
     }
-    if (!std::exchange(heard_, true) && which_ == side::dialling) shared_.taken_by(peer_);
-    if (SSL_has_pending(session_.get()) == 0) return got;
+    if (!std::exchange(has_received_data_, true) && role_ == side::dialing) tls_.on_accepted_by(peer_);
+    if (SSL_has_pending(session_.get()) == 0) return read_result;
   }
-  holds_more_ = true;
-  return got;
+  has_pending_input_ = true;
+  return read_result;
 }
 
 io_result tls_transport_socket::write(std::span<const iovec> pieces) {
-  if (now_ == phase::plain) return below_->write(pieces);
-  if (const auto put = drain(); put.outcome != status::ok) return put;
-  if (owed_ > 0) return {status::ok, std::exchange(owed_, 0)};
-  const auto taken = encrypt(pieces);
-  if (taken == 0 && !problem_.empty()) return {status::failed};
-  const auto put = drain();
-  if (put.outcome == status::ok) return {status::ok, taken};
-  // Whoever is told to come again brings the same bytes: then they have left.
-  owed_ = taken;
-  return put;
+  if (phase_ == phase::plaintext) return inner_->write(pieces);
+  if (const auto flush_result = flush_ciphertext(); flush_result.outcome != status::ok) return flush_result;
+  if (unreported_bytes_ > 0) return {status::ok, std::exchange(unreported_bytes_, 0)};
+  const auto consumed = encrypt(pieces);
+  if (consumed == 0 && !failure_reason_.empty()) return {status::failed};
+  const auto flush_result = flush_ciphertext();
+  if (flush_result.outcome == status::ok) return {status::ok, consumed};
+  // The caller must retry with the same bytes. They are already encrypted, so the retry only flushes them and
+  // reports them as written.
+  unreported_bytes_ = consumed;
+  return flush_result;
 }
 
 std::size_t tls_transport_socket::encrypt(std::span<const iovec> pieces) {
-  std::size_t taken = 0;
+  std::size_t consumed = 0;
   for (const auto& piece : pieces) {
     const auto* const first = static_cast<const std::byte*>(piece.iov_base);
-    for (std::size_t at = 0; at < piece.iov_len;) {
-      if (taken >= gathered_bytes) return taken;
-      if (++records_ >= records_max) {
-        records_ = 0;
+    for (std::size_t offset = 0; offset < piece.iov_len;) {
+      if (consumed >= write_batch_bytes) return consumed;
+      if (++records_since_rekey_ >= max_records_per_key) {
+        records_since_rekey_ = 0;
         SSL_key_update(session_.get(), SSL_KEY_UPDATE_NOT_REQUESTED);
       }
-      std::size_t part = 0;
-      forget_errors();
-      const auto done =
-          SSL_write_ex(session_.get(), first + at, std::min(piece.iov_len - at, record_bytes), &part);
-      if (done != 1) {
-        (void)outcome_of(done);
-        return taken;
+      std::size_t transferred = 0;
+      clear_openssl_errors();
+      const auto ssl_result = SSL_write_ex(session_.get(), first + offset,
+                                           std::min(piece.iov_len - offset, max_record_bytes), &transferred);
+      if (ssl_result != 1) {
+        (void)to_io_result(ssl_result);
+        return consumed;
       }
-      at += part;
-      taken += part;
+      offset += transferred;
+      consumed += transferred;
     }
   }
-  return taken;
+  return consumed;
 }
 
-io_result tls_transport_socket::drain() {
-  while (drained_ < encrypted_.size()) {
-    const iovec rest{encrypted_.data() + drained_, encrypted_.size() - drained_};
-    const auto put = below_->write({&rest, 1});
-    if (put.outcome != status::ok) return {put.outcome};
-    drained_ += put.bytes;
+io_result tls_transport_socket::flush_ciphertext() {
+  while (flushed_bytes_ < ciphertext_.size()) {
+    const iovec rest{ciphertext_.data() + flushed_bytes_, ciphertext_.size() - flushed_bytes_};
+    const auto write_result = inner_->write({&rest, 1});
+    if (write_result.outcome != status::ok) return {write_result.outcome};
+    flushed_bytes_ += write_result.bytes;
   }
-  encrypted_.clear();
-  drained_ = 0;
-  if (encrypted_.capacity() > 2 * gathered_bytes) encrypted_.shrink_to_fit();
+  ciphertext_.clear();
+  flushed_bytes_ = 0;
+  if (ciphertext_.capacity() > 2 * write_batch_bytes) ciphertext_.shrink_to_fit();
   return {};
 }
 
-int tls_transport_socket::put(bio_st* by, const char* bytes, int count) {
-  auto& self = *static_cast<tls_transport_socket*>(BIO_get_data(by));
+int tls_transport_socket::on_bio_write(bio_st* bio, const char* bytes, int count) {
+  auto& self = *static_cast<tls_transport_socket*>(BIO_get_data(bio));
   const auto* const first = reinterpret_cast<const std::byte*>(bytes);
-  self.encrypted_.insert(self.encrypted_.end(), first, first + count);
+  self.ciphertext_.insert(self.ciphertext_.end(), first, first + count);
   return count;
 }
 
-int tls_transport_socket::take(bio_st* by, char* bytes, int count) {
-  auto& self = *static_cast<tls_transport_socket*>(BIO_get_data(by));
-  BIO_clear_retry_flags(by);
+int tls_transport_socket::on_bio_read(bio_st* bio, char* bytes, int count) {
+  auto& self = *static_cast<tls_transport_socket*>(BIO_get_data(bio));
+  BIO_clear_retry_flags(bio);
   if (count <= 0) return 0;
-  const std::span into(reinterpret_cast<std::byte*>(bytes), static_cast<std::size_t>(count));
-  if (!self.peeked_.empty()) return static_cast<int>(self.take_peeked(into));
-  const auto got = self.below_->read(into);
-  self.below_said_ = got.outcome;
-  if (got.outcome == status::want_read) BIO_set_retry_read(by);
-  if (got.outcome == status::closed) return 0;
-  if (got.outcome != status::ok) return -1;
-  if (self.now_ == phase::shaking_hands && self.which_ == side::accepting) {
-    self.handshake_bytes_ += got.bytes;
+  const std::span buffer(reinterpret_cast<std::byte*>(bytes), static_cast<std::size_t>(count));
+  if (!self.peeked_.empty()) return static_cast<int>(self.take_peeked(buffer));
+  const auto read_result = self.inner_->read(buffer);
+  self.inner_read_status_ = read_result.outcome;
+  if (read_result.outcome == status::want_read) BIO_set_retry_read(bio);
+  if (read_result.outcome == status::closed) return 0;
+  if (read_result.outcome != status::ok) return -1;
+  if (self.phase_ == phase::handshaking && self.role_ == side::accepting) {
+    self.handshake_bytes_ += read_result.bytes;
     if (self.handshake_bytes_ > self.handshake_limit()) return -1;
   }
-  return static_cast<int>(got.bytes);
+  return static_cast<int>(read_result.bytes);
 }
 
-void tls_transport_socket::say_goodbye() {
-  if (now_ != phase::open || owed_ > 0) return;
+void tls_transport_socket::notify_close() {
+  if (phase_ != phase::open || unreported_bytes_ > 0) return;
   SSL_shutdown(session_.get());
-  (void)drain();
+  (void)flush_ciphertext();
 }
 
-// --- What went wrong -----------------------------------------------------------------------------------
+// --- Errors --------------------------------------------------------------------------------------------
 
-io_result tls_transport_socket::fail(std::string why) {
-  problem_ = std::move(why);
+io_result tls_transport_socket::fail(std::string reason) {
+  failure_reason_ = std::move(reason);
   return {status::failed};
 }
 
-io_result tls_transport_socket::outcome_of(int result) {
+io_result tls_transport_socket::to_io_result(int result) {
   switch (SSL_get_error(session_.get(), result)) {
     case SSL_ERROR_WANT_READ:
       return {status::want_read};
@@ -332,55 +344,63 @@ io_result tls_transport_socket::outcome_of(int result) {
     default:
       break;
   }
-  if (below_said_ == status::closed) return {status::closed};
-  if (below_said_ == status::failed) return {status::failed};
-  return fail(meaning_of_last_error());
+  if (inner_read_status_ == status::closed) return {status::closed};
+  if (inner_read_status_ == status::failed) return {status::failed};
+  return fail(describe_last_error());
 }
 
-std::string tls_transport_socket::meaning_of_last_error() const {
-  const auto last = ERR_peek_last_error();
-  const auto* const text = ERR_reason_error_string(last);
-  const std::string said = text != nullptr ? text : "it broke the protocol";
-  if (now_ == phase::open && (which_ == side::accepting || heard_)) return "TLS: " + said;
-  if (shared_.has_certificate())
-    if (auto of_certificates = meaning_for_certificates(ERR_GET_REASON(last), said); !of_certificates.empty())
-      return of_certificates;
-  if (which_ == side::accepting) {
-    if (handshake_bytes_ > handshake_limit()) return "its TLS handshake is too long";
-    if (with_) return "it does not have the key " + with_->name + ", which it named (TLS: " + said + ")";
-    return "it has no key of this cluster (TLS: " + said + ")";
+std::string tls_transport_socket::describe_last_error() const {
+  const auto error_code = ERR_peek_last_error();
+  const auto* const text = ERR_reason_error_string(error_code);
+  const std::string detail = text != nullptr ? text : "protocol violation";
+  if (phase_ == phase::open && (role_ == side::accepting || has_received_data_)) return "TLS: " + detail;
+  if (tls_.has_certificate())
+    if (auto description = describe_certificate_error(ERR_GET_REASON(error_code), detail);
+        !description.empty())
+      return description;
+  if (role_ == side::accepting) {
+    if (handshake_bytes_ > handshake_limit()) return "the peer's TLS handshake exceeds the size limit";
+    if (psk_)
+      return "the peer offered the cluster key " + psk_->name +
+             ", but failed to prove that it has this key (TLS: " + detail + ")";
+    return "the peer does not have a key of this cluster (TLS: " + detail + ")";
   }
-  switch (ERR_GET_REASON(last)) {
+  switch (ERR_GET_REASON(error_code)) {
     case SSL_R_WRONG_VERSION_NUMBER:
-      return "it speaks no TLS, as it has no key: give it the cluster's, as the option keyring";
+      return "the peer does not use TLS because it has no cluster key; set the peer's 'keyring' option";
     case alert_offset + SSL_AD_ACCESS_DENIED:
-      return "it has no key: give it this node's, as the option keyring";
+      return "the peer has no cluster key; set the peer's 'keyring' option to a copy of this node's "
+             "keyring";
     default:
-      return with_ ? "it does not take this node's key " + with_->name +
-                         ": give both the same one, as the option keyring (TLS: " + said + ")"
-                   : "it has no certificate: give it one, as the option certificate (TLS: " + said + ")";
+      return psk_ ? "the peer rejected this node's cluster key " + psk_->name +
+                        "; give both nodes the same key with the 'keyring' option (TLS: " + detail + ")"
+                  : "the peer has no certificate; set the peer's 'certificate' option (TLS: " + detail + ")";
   }
 }
 
-std::string tls_transport_socket::meaning_for_certificates(int reason, const std::string& said) const {
+std::string tls_transport_socket::describe_certificate_error(int reason, const std::string& detail) const {
   switch (reason) {
     case SSL_R_CERTIFICATE_VERIFY_FAILED:
-      return std::string("its certificate does not count: ") +
-             security::meaning_of(SSL_get_verify_result(session_.get()));
+      return std::string("the peer's certificate failed verification: ") +
+             security::describe_verify_error(SSL_get_verify_result(session_.get()));
     case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
-      return "it has no certificate, and the cluster's key alone does not do here (the option tls)";
+      return "the peer has no certificate, and this node's 'tls' option does not allow authentication by "
+             "cluster key; "
+             "set the peer's 'certificate' option";
     case alert_offset + SSL_AD_BAD_CERTIFICATE:
     case alert_offset + SSL_AD_UNSUPPORTED_CERTIFICATE:
     case alert_offset + SSL_AD_CERTIFICATE_REVOKED:
     case alert_offset + SSL_AD_CERTIFICATE_EXPIRED:
     case alert_offset + SSL_AD_CERTIFICATE_UNKNOWN:
     case alert_offset + SSL_AD_UNKNOWN_CA:
-      return "it does not believe this node's certificate: " + said;
+      return "the peer rejected this node's certificate: " + detail;
     default:
       return {};
   }
 }
 
-std::string tls_transport_socket::problem() const { return problem_.empty() ? below_->problem() : problem_; }
+std::string tls_transport_socket::failure_reason() const {
+  return failure_reason_.empty() ? inner_->failure_reason() : failure_reason_;
+}
 
 }  // namespace troupe::net

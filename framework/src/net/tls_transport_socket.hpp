@@ -1,7 +1,7 @@
-// The bytes of a link, encrypted between two nodes of one ring (tls.hpp).
+// The TLS transport between two nodes. See tls.hpp for how peers authenticate.
 //
-// The accepting side looks at the first two bytes. If they are not TLS, it passes the connection on
-// unauthenticated, so that the link's owner can tell the peer what is missing.
+// The accepting side inspects the first two bytes. If they are not TLS, it continues in plaintext and reports
+// the peer as unauthenticated, so that the connection's owner can send an error that the peer can read.
 #pragma once
 
 #include <cstddef>
@@ -13,100 +13,112 @@
 
 #include "net/tls.hpp"
 
-struct ssl_st;          // OpenSSL's SSL,
-struct ssl_session_st;  // SSL_SESSION
-struct bio_st;          // BIO
-struct evp_md_st;       // and EVP_MD
+struct ssl_st;          // OpenSSL's SSL.
+struct ssl_session_st;  // OpenSSL's SSL_SESSION.
+struct bio_st;          // OpenSSL's BIO.
+struct evp_md_st;       // OpenSSL's EVP_MD.
 
 namespace troupe::net {
 
 class tls_transport_socket final : public transport_socket {
  public:
-  /// `shared` outlives it. `below` carries what is encrypted.
-  tls_transport_socket(tls& shared, std::unique_ptr<transport_socket> below, side which,
+  /// `shared_tls` must outlive this object. `inner` carries the encrypted bytes.
+  tls_transport_socket(tls& shared_tls, std::unique_ptr<transport_socket> inner, side role,
                        const endpoint& peer);
   ~tls_transport_socket() override;
 
   io_result establish() override;
-  io_result read(std::span<std::byte> into) override;
-  duration arrived() const override { return below_->arrived(); }
-  bool shares_clock() const override { return below_->shares_clock(); }
+  io_result read(std::span<std::byte> buffer) override;
+  duration arrival_time() const override { return inner_->arrival_time(); }
+  bool shares_clock() const override { return inner_->shares_clock(); }
   io_result write(std::span<const iovec> pieces) override;
-  bool forgets_untaken() const override { return now_ == phase::plain && below_->forgets_untaken(); }
-  proof proven() const override { return proven_; }
-  const principal* named() const override { return named_ ? &*named_ : nullptr; }
-  std::int64_t proof_ends() const override { return proof_ends_; }
-  refusal refused() const override { return refused_; }
-  bool holds_bytes() const override { return holds_more_ || !peeked_.empty(); }
-  void say_goodbye() override;
-  std::string problem() const override;
+  bool can_discard_unwritten() const override {
+    return phase_ == phase::plaintext && inner_->can_discard_unwritten();
+  }
+  peer_auth authentication() const override { return authentication_; }
+  const principal* peer_identity() const override { return peer_identity_ ? &*peer_identity_ : nullptr; }
+  std::int64_t auth_expiry() const override { return auth_expiry_; }
+  auth_rejection rejection() const override { return rejection_; }
+  bool has_buffered_input() const override { return has_pending_input_ || !peeked_.empty(); }
+  void notify_close() override;
+  std::string failure_reason() const override;
 
-  /// What a stranger may send before it has proven anything: no handshake of ours takes more,
-  static constexpr std::size_t handshake_bytes_max = 4096;
-  /// where it shows a certificate and those between it and its root.
-  static constexpr std::size_t certified_handshake_bytes_max = 16 << 10;
+  /// The maximum number of bytes that an unauthenticated peer may send during the handshake.
+  static constexpr std::size_t max_handshake_bytes = 4096;
+  /// The maximum size of the peer's handshake if certificates are used. It allows for intermediate CAs.
+  static constexpr std::size_t max_certificate_handshake_bytes = 16 << 10;
 
  private:
-  enum class phase : std::uint8_t { connecting, greeting, shaking_hands, open, plain };
-  struct free_session {
-    void operator()(ssl_st* what) const;
+  enum class phase : std::uint8_t { connecting, detecting, handshaking, open, plaintext };
+  struct session_deleter {
+    void operator()(ssl_st* ssl) const;
   };
 
-  io_result read_greeting();
+  io_result detect_protocol();
   void begin_handshake();
-  io_result shake_hands();
-  /// What the peer has shown. Errors: nothing that counts.
-  result<void> take_proof();
-  /// The peer does not let this side in.
-  void note_refusal();
-  /// Moves peeked bytes to `into`, and returns their number.
-  std::size_t take_peeked(std::span<std::byte> into);
-  io_result read_plain(std::span<std::byte> into);
-  /// Encrypts so much of `pieces` as one system call may carry. How much that was.
+  io_result continue_handshake();
+  /// Determines how the peer authenticated in the completed handshake. Returns `unauthenticated` if it did
+  /// not present acceptable credentials.
+  result<void> authenticate_peer();
+  /// On the dialing side, records that the handshake was rejected and selects the credentials for the next
+  /// attempt.
+  void record_rejection();
+  /// Moves bytes from `peeked_` to `buffer`, and returns how many were moved.
+  std::size_t take_peeked(std::span<std::byte> buffer);
+  io_result read_plaintext(std::span<std::byte> buffer);
+  /// Encrypts a prefix of `pieces` that is large enough for one system call. Returns the number of plaintext
+  /// bytes consumed.
   std::size_t encrypt(std::span<const iovec> pieces);
-  /// Hands on what is encrypted. Want-write: not all of it.
-  io_result drain();
-  io_result fail(std::string why);
-  /// What OpenSSL has just stumbled over.
-  io_result outcome_of(int result);
-  std::string meaning_of_last_error() const;
-  /// Empty where that is nothing about certificates. `said`: OpenSSL's words.
-  std::string meaning_for_certificates(int reason, const std::string& said) const;
+  /// Writes the buffered ciphertext to `inner_`. Returns `want_write` if some of it remains.
+  io_result flush_ciphertext();
+  io_result fail(std::string reason);
+  /// Translates the return value of an unsuccessful OpenSSL call.
+  io_result to_io_result(int result);
+  std::string describe_last_error() const;
+  /// Describes a certificate-related handshake error, or returns an empty string for any other error.
+  /// `detail` is OpenSSL's own message.
+  std::string describe_certificate_error(int reason, const std::string& detail) const;
   std::size_t handshake_limit() const {
-    return shared_.has_certificate() ? certified_handshake_bytes_max : handshake_bytes_max;
+    return tls_.has_certificate() ? max_certificate_handshake_bytes : max_handshake_bytes;
   }
 
-  // Called back by OpenSSL.
+  // OpenSSL callbacks.
   friend class tls;
-  static int offer_secret(ssl_st* by, const evp_md_st*, const unsigned char** name, std::size_t* name_bytes,
-                          ssl_session_st** made);
-  static int find_secret(ssl_st* by, const unsigned char* name, std::size_t name_bytes,
-                         ssl_session_st** made);
-  static int put(bio_st* by, const char* bytes, int count);
-  static int take(bio_st* by, char* bytes, int count);
+  static int on_use_psk(ssl_st* ssl, const evp_md_st*, const unsigned char** name, std::size_t* name_bytes,
+                        ssl_session_st** session);
+  static int on_find_psk(ssl_st* ssl, const unsigned char* name, std::size_t name_bytes,
+                         ssl_session_st** session);
+  static int on_bio_write(bio_st* bio, const char* bytes, int count);
+  static int on_bio_read(bio_st* bio, char* bytes, int count);
 
-  tls& shared_;
-  std::unique_ptr<transport_socket> below_;
-  side which_;
+  tls& tls_;
+  std::unique_ptr<transport_socket> inner_;
+  side role_;
   endpoint peer_;
-  phase now_ = phase::connecting;
-  proof proven_ = proof::none;
-  refusal refused_ = refusal::none;
-  std::optional<principal> named_;
-  std::int64_t proof_ends_ = INT64_MAX;
-  std::int64_t own_chain_expiry_ = INT64_MAX;  // of the certificate that this handshake presents
-  bool heard_ = false;                         // dialling: bytes of the peer's own, so this side is in
-  bool holds_more_ = false;
-  std::vector<std::byte> peeked_;  // read to detect TLS, and not yet handed on
-  std::unique_ptr<ssl_st, free_session> session_;
-  std::optional<tls::secret> with_;  // dialling: what it offers; accepting: what the peer has
+  phase phase_ = phase::connecting;
+  peer_auth authentication_ = peer_auth::none;
+  auth_rejection rejection_ = auth_rejection::none;
+  std::optional<principal> peer_identity_;
+  std::int64_t auth_expiry_ = INT64_MAX;
+  std::int64_t own_chain_expiry_ = INT64_MAX;  // When this node's certificate chain expires (Unix time).
+  /// Whether application data has arrived, which proves that the peer accepted this node's credentials.
+  bool has_received_data_ = false;
+  bool has_pending_input_ = false;
+  std::vector<std::byte> peeked_;  // Bytes that were read to detect TLS and have not been consumed.
+  std::unique_ptr<ssl_st, session_deleter> session_;
+  /// The pre-shared key of this connection: the one that this node offered if it dialed, or the one that the
+  /// peer asked for if this node accepted.
+  std::optional<tls::pre_shared_key> psk_;
   std::size_t handshake_bytes_ = 0;
-  io_result::status below_said_ = io_result::status::ok;  // to the last read
-  std::vector<std::byte> encrypted_;                      // on its way
-  std::size_t drained_ = 0;                               // of it
-  std::size_t owed_ = 0;       // bytes that `encrypted_` stands for, and whose writer was told to come again
-  std::uint64_t records_ = 0;  // since the last change of keys
-  std::string problem_;
+  /// The outcome of OpenSSL's last read from `inner_`.
+  io_result::status inner_read_status_ = io_result::status::ok;
+  std::vector<std::byte> ciphertext_;  // Ciphertext that is waiting to be written.
+  std::size_t flushed_bytes_ = 0;      // The number of bytes of `ciphertext_` already written.
+  /// The number of plaintext bytes that `write` has encrypted into `ciphertext_` but has not yet reported as
+  /// written. The caller will pass these bytes to `write` again.
+  std::size_t unreported_bytes_ = 0;
+  std::uint64_t records_since_rekey_ = 0;  // TLS records sent since the last traffic key update.
+  std::string failure_reason_;
 };
 
 }  // namespace troupe::net

@@ -1,9 +1,9 @@
-// The bytes of a link: what it reads from and writes to. A link knows frames, a connection knows bytes.
+// The non-blocking byte stream underneath a `connection`, comparable to Envoy's transport socket.
 //
-// Plain TCP is one (tcp_transport_socket.hpp), TLS over it another (tls_transport_socket.hpp). It may want to
-// read before it can write and the other way round, may take some time until it is established, and may hold
-// bytes that the kernel does not know of any more. The link watches the socket for what a connection wants; a
-// connection itself never waits.
+// The implementations are plaintext (tcp_transport_socket.hpp) and TLS (tls_transport_socket.hpp). A
+// transport may need several steps to become established, may need to read before it can write or vice versa,
+// and may buffer input that it has taken from the kernel. It never blocks. Instead, it reports which socket
+// event it needs, and the connection waits for that event.
 #pragma once
 
 #include <cstddef>
@@ -19,30 +19,30 @@
 namespace troupe::net {
 
 struct io_result {
-  /// `want_read`, `want_write`: nothing is done before the socket is readable, or writable; then the same
-  /// call, with the same bytes, is worth another try. `closed`: the peer has shut its side down. `failed`:
-  /// for good.
+  /// `want_read` and `want_write` mean that the call should be repeated, with the same bytes, once the socket
+  /// is readable or writable. `closed` means that the peer has shut down its side. `failed` is a permanent
+  /// error.
   enum class status { ok, want_read, want_write, closed, failed };
   status outcome = status::ok;
   std::size_t bytes = 0;
 };
 
-/// Which end of a connection this is.
-enum class side : std::uint8_t { dialling, accepting };
+/// Whether this node initiated or accepted a connection.
+enum class side : std::uint8_t { dialing, accepting };
 
-/// What the peer has shown of itself.
-enum class proof : std::uint8_t {
-  none,         // nothing: it may be anybody
-  retired_key,  // a key that the ring has retired: it was away since then, or has it from somebody who was
-  key,          // a key of this node's ring
-  certificate,  // who it is, besides: transport_socket::named
+/// How the peer authenticated.
+enum class peer_auth : std::uint8_t {
+  none,         // The peer is unauthenticated.
+  retired_key,  // A retired cluster key. The peer may have missed a key rotation.
+  key,          // A current cluster key.
+  certificate,  // A certificate, which also proves `transport_socket::peer_identity`.
 };
 
-/// Of a connection that failed: whether the peer is there, and will not have this side.
-enum class refusal : std::uint8_t {
+/// Whether a connection failed because the peer rejected this node's credentials.
+enum class auth_rejection : std::uint8_t {
   none,
-  of_this_key,  // another connection shows the next one, or none
-  of_all,       // whatever this side has to show
+  this_credential,  // Dialing again will try the next key, or plaintext.
+  all_credentials,  // This node has no other credentials to try.
 };
 
 class transport_socket {
@@ -52,33 +52,37 @@ class transport_socket {
   transport_socket(const transport_socket&) = delete;
   transport_socket& operator=(const transport_socket&) = delete;
 
-  /// Until it is `ok` nothing else is called: connecting, handshakes. Called once at the beginning, and again
-  /// whenever the socket is as was wanted.
+  /// Advances the connect and any handshake. Call it once at the start, and again whenever the requested
+  /// socket event occurs. Reads and writes are allowed only after it has returned `ok`.
   virtual io_result establish() = 0;
-  /// `into` is not empty.
-  virtual io_result read(std::span<std::byte> into) = 0;
-  /// When what was read last reached this machine, by the wall clock, since 1970: a busy event loop, or a
-  /// process that was stopped, reads it later. 0 where nobody tells, and of what has hardly waited.
-  virtual duration arrived() const { return duration{0}; }
-  /// Whether the peer's monotonic clock is this one's, too: it is on this machine.
+  /// REQUIRES: `buffer` is not empty.
+  virtual io_result read(std::span<std::byte> buffer) = 0;
+  /// When the most recently read bytes reached this machine, as wall-clock time since the Unix epoch. This
+  /// can be well before the read if the event loop was busy or the process was suspended. Returns 0 if the
+  /// time is unknown or the bytes waited only briefly.
+  virtual duration arrival_time() const { return duration{0}; }
+  /// Returns true if the peer is known to be on this machine, and therefore shares its monotonic clock.
   virtual bool shares_clock() const { return false; }
-  /// May take less than all. What it took has left, or leaves without a further call.
+  /// Writes as many leading bytes of `pieces` as possible, and returns how many were written. Those bytes
+  /// reach the peer without a separate flush.
   virtual io_result write(std::span<const iovec> pieces) = 0;
-  /// Whether the next write may leave out what the last one did not take, or bring something else before it.
-  virtual bool forgets_untaken() const { return false; }
-  /// None before it is established.
-  virtual proof proven() const { return proof::none; }
-  /// Null without a certificate.
-  virtual const principal* named() const { return nullptr; }
-  /// When the first certificate in either side's chain expires, in seconds since 1970.
-  virtual std::int64_t proof_ends() const { return INT64_MAX; }
-  virtual refusal refused() const { return refusal::none; }
-  /// Whether bytes wait to be read that the socket will not become readable for.
-  virtual bool holds_bytes() const { return false; }
-  /// Last words to the peer, where the protocol has any. One try.
-  virtual void say_goodbye() {}
-  /// What made it fail, as a sentence without a full stop.
-  virtual std::string problem() const = 0;
+  /// Returns true if the bytes that a write did not accept may be dropped or reordered. If false, as with
+  /// TLS, the next write must start with those same bytes.
+  virtual bool can_discard_unwritten() const { return false; }
+  /// Returns how the peer authenticated. The result is `none` until the transport is established.
+  virtual peer_auth authentication() const { return peer_auth::none; }
+  /// Returns the identity in the peer's certificate, or null if the peer has no certificate.
+  virtual const principal* peer_identity() const { return nullptr; }
+  /// The earliest expiry in either side's certificate chain, in seconds since the Unix epoch.
+  virtual std::int64_t auth_expiry() const { return INT64_MAX; }
+  virtual auth_rejection rejection() const { return auth_rejection::none; }
+  /// Returns true if the transport has buffered input, for which the socket will not become readable.
+  virtual bool has_buffered_input() const { return false; }
+  /// Makes one attempt to notify the peer of the close, if the protocol has such a message (TLS
+  /// close_notify).
+  virtual void notify_close() {}
+  /// A human-readable description of the last failure, without a final period.
+  virtual std::string failure_reason() const = 0;
 };
 
 }  // namespace troupe::net

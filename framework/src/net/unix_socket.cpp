@@ -17,71 +17,76 @@ namespace {
 
 constexpr std::string_view name_prefix = "troupe/";
 
-socket_address name_of(const endpoint& where) {
-  const std::string text = std::string(name_prefix) + to_string(where);
+socket_address unix_address_for(const endpoint& address) {
+  const std::string text = std::string(name_prefix) + to_string(address);
   sockaddr_un name{};
   name.sun_family = AF_UNIX;
-  // The zero before it says that it is no path.
+  // The leading zero byte selects the abstract namespace.
   std::copy(text.begin(), text.end(), name.sun_path + 1);
-  socket_address made;
-  made.size = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + 1 + text.size());
-  std::copy_n(reinterpret_cast<const char*>(&name), made.size, reinterpret_cast<char*>(&made.storage));
-  return made;
+  socket_address unix_address;
+  unix_address.size = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + 1 + text.size());
+  std::copy_n(reinterpret_cast<const char*>(&name), unix_address.size,
+              reinterpret_cast<char*>(&unix_address.storage));
+  return unix_address;
 }
 
 owned_fd open_socket(int family, int type) {
   return owned_fd(::socket(family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
 }
 
-/// The kernel would send to it from itself.
-bool is_here(const endpoint& where) {
-  if (where.is_loopback()) return true;
-  const auto to = to_kernel(where);
-  const auto asked = open_socket(to.storage.ss_family, SOCK_DGRAM);
-  socket_address from;
-  from.size = sizeof from.storage;
-  return ::connect(asked.get(), to.get(), to.size) == 0 &&
-         ::getsockname(asked.get(), from.get(), &from.size) == 0 &&
-         from_kernel(from.storage).address == where.address;
+/// Returns true if `address` belongs to this machine. The test connects a UDP socket to `address` and checks
+/// whether the kernel picks the same IP address as the source.
+bool is_local_address(const endpoint& address) {
+  if (address.is_loopback()) return true;
+  const auto destination = to_socket_address(address);
+  const auto probe_socket = open_socket(destination.storage.ss_family, SOCK_DGRAM);
+  socket_address source;
+  source.size = sizeof source.storage;
+  return ::connect(probe_socket.get(), destination.get(), destination.size) == 0 &&
+         ::getsockname(probe_socket.get(), source.get(), &source.size) == 0 &&
+         to_endpoint(source.storage).address == address.address;
 }
 
-/// Anybody on this machine may take a name that is free.
+/// Returns true if the process listening at the other end of `fd` runs as this user or as root. The check is
+/// needed because any local process can bind an unused abstract socket name.
 bool is_trusted(int fd) {
-  ucred who{};
-  socklen_t size = sizeof who;
-  return ::getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &who, &size) == 0 &&
-         (who.uid == 0 || who.uid == ::geteuid());
+  ucred credentials{};
+  socklen_t size = sizeof credentials;
+  return ::getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &credentials, &size) == 0 &&
+         (credentials.uid == 0 || credentials.uid == ::geteuid());
 }
 
 }  // namespace
 
-result<owned_fd> listen_nearby(const endpoint& advertised) {
+result<owned_fd> listen_unix(const endpoint& advertised) {
   auto fd = open_socket(AF_UNIX, SOCK_STREAM);
-  const auto name = name_of(advertised);
+  const auto name = unix_address_for(advertised);
   if (::bind(fd.get(), name.get(), name.size) != 0 || ::listen(fd.get(), SOMAXCONN) != 0)
     return error{code::unavailable, describe_errno(errno)};
   return fd;
 }
 
-std::optional<owned_fd> connect_nearby(const endpoint& to) {
-  if (!is_here(to)) return std::nullopt;
+std::optional<owned_fd> connect_unix(const endpoint& address) {
+  if (!is_local_address(address)) return std::nullopt;
   auto fd = open_socket(AF_UNIX, SOCK_STREAM);
-  const auto name = name_of(to);
+  const auto name = unix_address_for(address);
   if (::connect(fd.get(), name.get(), name.size) != 0 || !is_trusted(fd.get())) return std::nullopt;
   return fd;
 }
 
-endpoint advertised_by(const sockaddr_storage& name) {
-  const endpoint nameless{{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 127, 0, 0, 1}, 0};
-  sockaddr_un own{};
-  std::copy_n(reinterpret_cast<const char*>(&name), sizeof own, reinterpret_cast<char*>(&own));
-  const std::string_view text(own.sun_path + 1, ::strnlen(own.sun_path + 1, sizeof own.sun_path - 1));
-  if (own.sun_path[0] != 0 || !text.starts_with(name_prefix)) return nameless;
-  const auto said = parse_endpoint(text.substr(name_prefix.size()));
-  return said ? *said : nameless;
+endpoint endpoint_from_unix_name(const sockaddr_storage& name) {
+  const endpoint fallback{{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 127, 0, 0, 1}, 0};
+  sockaddr_un unix_address{};
+  std::copy_n(reinterpret_cast<const char*>(&name), sizeof unix_address,
+              reinterpret_cast<char*>(&unix_address));
+  const std::string_view text(unix_address.sun_path + 1,
+                              ::strnlen(unix_address.sun_path + 1, sizeof unix_address.sun_path - 1));
+  if (unix_address.sun_path[0] != 0 || !text.starts_with(name_prefix)) return fallback;
+  const auto parsed = parse_endpoint(text.substr(name_prefix.size()));
+  return parsed ? *parsed : fallback;
 }
 
-bool is_nearby(int fd) {
+bool is_unix_socket(int fd) {
   int family = 0;
   socklen_t size = sizeof family;
   return ::getsockopt(fd, SOL_SOCKET, SO_DOMAIN, &family, &size) == 0 && family == AF_UNIX;

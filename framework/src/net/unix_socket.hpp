@@ -1,8 +1,9 @@
-// The short way between two nodes of one machine: a Unix socket beside the TCP port, which carries the same
-// bytes in half the time.
+// A Unix socket fast path for nodes on the same machine. It carries the same bytes as TCP, with about half
+// the latency.
 //
-// Its name is the address that others dial, in Linux's abstract names: there is no file, and nothing is left
-// of it. Those are of a network namespace, so it is there exactly where TCP would have gone through loopback.
+// A node listens on a socket in Linux's abstract namespace, named after its advertised address, so there is
+// no file to clean up. Abstract names are scoped to the network namespace, so the socket is reachable exactly
+// when TCP would use the loopback interface.
 #pragma once
 
 #include <optional>
@@ -14,16 +15,16 @@
 
 namespace troupe::net {
 
-/// For whoever dials `advertised`. Errors: unavailable; a node goes without, then.
-result<owned_fd> listen_nearby(const endpoint& advertised);
+/// Listens on the Unix socket for the address `advertised`. Returns `unavailable` on failure, in which case
+/// the node can still use TCP.
+result<owned_fd> listen_unix(const endpoint& advertised);
 
-/// A connection to who listens there on this machine, as the same user or as root; nothing where it takes
-/// TCP.
-std::optional<owned_fd> connect_nearby(const endpoint& to);
+/// Connects to the Unix socket for `address`, if its listener is on this machine and runs as the same user or
+/// as root. Otherwise returns nullopt, and the caller should use TCP.
+std::optional<owned_fd> connect_unix(const endpoint& address);
 
-/// What its name says, as the kernel gives it; 127.0.0.1:0 where it has none.
-endpoint advertised_by(const sockaddr_storage& name);
-/// Whether it is one of these.
-bool is_nearby(int fd);
+/// Returns the address encoded in a Unix socket's name, or 127.0.0.1:0 if the name does not contain one.
+endpoint endpoint_from_unix_name(const sockaddr_storage& name);
+bool is_unix_socket(int fd);
 
 }  // namespace troupe::net

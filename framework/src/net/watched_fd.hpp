@@ -1,4 +1,5 @@
-// A descriptor that the event loop watches: the base of links, listeners, datagram sockets and timers.
+// A file descriptor that the event loop watches. It is the base class of connections, listeners, datagram
+// sockets and timers.
 #pragma once
 
 #include <utility>
@@ -10,14 +11,14 @@
 
 namespace troupe::net {
 
-constexpr auto operation_of(readiness what) {
+constexpr auto to_caf_operation(readiness event) {
   using caf::io::network::operation;
-  return what == readiness::readable ? operation::read : operation::write;
+  return event == readiness::readable ? operation::read : operation::write;
 }
 
 class watched_fd : public caf::io::network::event_handler {
  public:
-  ~watched_fd() override { os_interface::here().close(std::exchange(fd_, -1)); }
+  ~watched_fd() override { os_interface::current().close(std::exchange(fd_, -1)); }
 
   void removed_from_loop(caf::io::network::operation) final {}
   void graceful_shutdown() override { stop(); }
@@ -25,14 +26,17 @@ class watched_fd : public caf::io::network::event_handler {
  protected:
   watched_fd(event_loop& loop, owned_fd fd) : event_handler(loop.backend(), fd.release()) {}
 
-  void watch(readiness what, bool wanted) {
-    if (wanted == is_watched(what)) return;
-    (what == readiness::readable ? for_reading_ : for_writing_) = wanted;
-    os_interface::here().watch(*this, what, wanted);
+  void watch(readiness event, bool enabled) {
+    if (enabled == is_watched(event)) return;
+    (event == readiness::readable ? watches_read_ : watches_write_) = enabled;
+    os_interface::current().watch(*this, event, enabled);
   }
-  bool is_watched(readiness what) const { return what == readiness::readable ? for_reading_ : for_writing_; }
+  bool is_watched(readiness event) const {
+    return event == readiness::readable ? watches_read_ : watches_write_;
+  }
 
-  // For those that only ever read.
+  // Start and stop watching for input. These functions are for subclasses that only wait for the descriptor
+  // to become readable.
   void start() { watch(readiness::readable, true); }
   void stop() {
     state_.reading = false;
@@ -41,7 +45,7 @@ class watched_fd : public caf::io::network::event_handler {
   bool is_stopped() const { return !state_.reading; }
 
  private:
-  bool for_reading_ = false, for_writing_ = false;
+  bool watches_read_ = false, watches_write_ = false;
 };
 
 }  // namespace troupe::net

@@ -1,4 +1,5 @@
-// Asking an actor from a plain thread: blocks until it has answered. Not from an actor's turn.
+// Blocking requests to an actor, for threads outside the actor system. Calling these functions from code that
+// runs in an actor can deadlock.
 #pragma once
 
 #include <future>
@@ -9,19 +10,20 @@
 
 namespace troupe {
 
-/// `ask` is given a function that takes the answer, once, from any thread.
-template <class Answer, class Ask>
-Answer ask_actor(Ask ask) {
-  auto promise = std::make_shared<std::promise<Answer>>();
+/// Calls `send_request` with a callback, and blocks until that callback receives the response. The callback
+/// must be called exactly once, from any thread.
+template <class Response, class SendRequest>
+Response ask_actor(SendRequest send_request) {
+  auto promise = std::make_shared<std::promise<Response>>();
   auto future = promise->get_future();
-  ask([promise](Answer answer) { promise->set_value(std::move(answer)); });
+  send_request([promise](Response response) { promise->set_value(std::move(response)); });
   return runtime::block_on(std::move(future));
 }
 
-/// The same where the answer is only that it is done.
-template <class Ask>
-void wait_for_actor(Ask ask) {
-  ask_actor<bool>([&](auto answer) { ask([answer] { answer(true); }); });
+/// Like `ask_actor`, for a callback that only signals completion and takes no argument.
+template <class SendRequest>
+void wait_for_actor(SendRequest send_request) {
+  ask_actor<bool>([&](auto respond) { send_request([respond] { respond(true); }); });
 }
 
 }  // namespace troupe

@@ -9,97 +9,102 @@ namespace troupe {
 
 namespace {
 
-constexpr duration look_every = std::chrono::seconds(1);
-constexpr std::int64_t day = 24 * 60 * 60;                          // s
-constexpr std::array<std::int64_t, 4> days_before = {0, 1, 7, 30};  // the nearest first
+constexpr duration poll_interval = std::chrono::seconds(1);
+constexpr std::int64_t seconds_per_day = 24 * 60 * 60;
+constexpr std::array<std::int64_t, 4> warning_days = {0, 1, 7, 30};  // must be ascending
 
-std::int64_t seconds_until(std::int64_t end) {
-  return end - static_cast<std::int64_t>(runtime::wall_seconds());
+std::int64_t seconds_until(std::int64_t unix_seconds) {
+  return unix_seconds - static_cast<std::int64_t>(runtime::wall_seconds());
 }
 
 }  // namespace
 
-certificate_watch::certificate_watch(net::event_loop& loop, net::tls& links, spdlog::logger& log,
-                                     security::certificate_files files, const security::credentials& own)
+certificate_watch::certificate_watch(net::event_loop& loop, net::tls& tls_context, spdlog::logger& log,
+                                     security::certificate_files files, const security::credentials& current)
     : loop_(loop),
-      links_(links),
+      tls_(tls_context),
       log_(log),
       files_(std::move(files)),
-      who_(own.who),
-      begins_(own.begins),
-      ends_(own.ends),
-      roots_(own.roots),
-      version_(own.version) {
+      principal_(current.subject),
+      not_before_(current.not_before),
+      not_after_(current.not_after),
+      roots_(current.roots),
+      files_version_(current.version) {
   loop_.post([this] {
-    timer_ = std::make_unique<net::timer>(loop_, [this] { look(); });
+    timer_ = std::make_unique<net::timer>(loop_, [this] { poll_files(); });
     timer_->start();
-    look();
+    poll_files();
   });
 }
 
-void certificate_watch::stop(std::function<void()> ended) {
-  loop_.post([this, ended = std::move(ended)] {
+void certificate_watch::stop(std::function<void()> on_stopped) {
+  loop_.post([this, notify_stopped = std::move(on_stopped)] {
     timer_->stop();
     loop_.dispose(std::move(timer_));
-    ended();
+    notify_stopped();
   });
 }
 
-std::int64_t certificate_watch::seconds_left() const { return seconds_until(ends_); }
+std::int64_t certificate_watch::seconds_left() const { return seconds_until(not_after_); }
 
-void certificate_watch::look() {
-  // Unusable files are retried even if unchanged: a certificate may not have been valid yet.
-  if (auto version = security::version_of(files_); version != version_ || !problem_.empty()) {
-    version_ = std::move(version);
+void certificate_watch::poll_files() {
+  // After a failed reload, try again even if the files are unchanged, because the new certificate's validity
+  // period may have begun since.
+  if (auto version = security::version_of(files_); version != files_version_ || !reload_error_.empty()) {
+    files_version_ = std::move(version);
     reload();
   }
-  tell_end();
-  timer_->ring_by(runtime::now() + look_every);
+  warn_about_expiry();
+  timer_->fire_by(runtime::now() + poll_interval);
 }
 
 void certificate_watch::reload() {
-  auto read = security::read_credentials(files_);
-  std::string problem;
-  if (!read)
-    problem = read.error().message;
-  else if (read->who != who_)
-    problem = "the certificate " + files_.certificate + " is that of " + to_string(read->who) + " now";
-  else if (const auto counts = security::check(*read, static_cast<std::int64_t>(runtime::wall_seconds()));
-           !counts)
-    problem = "nobody would take the certificate " + files_.certificate + ": " + counts.error().message;
-  else if (!is_believed(*read))
-    problem = "the certificate " + files_.certificate +
-              " is of an authority that this node did not believe until now, as those will not that have not "
-              "changed yet: first give all of them both roots";
-  if (problem != std::exchange(problem_, problem) && !problem.empty())
-    log_.error("this node goes on as {} with the certificate that it has: {}", to_string(who_), problem);
-  if (!problem.empty()) return;
-  begins_ = read->begins;
-  ends_ = read->ends;
-  roots_ = read->roots;
-  told_days_ = 0;
-  links_.use(std::move(*read));
-  log_.info("the certificate {} was read again: it ends in {} days", files_.certificate,
-            seconds_until(ends_) / day);
+  auto loaded = security::read_credentials(files_);
+  std::string failure;
+  if (!loaded)
+    failure = loaded.error().message;
+  else if (loaded->subject != principal_)
+    failure = "certificate " + files_.certificate + " now belongs to another principal, " +
+              to_string(loaded->subject);
+  else if (const auto validity =
+               security::verify_chain(*loaded, static_cast<std::int64_t>(runtime::wall_seconds()));
+           !validity)
+    failure = "peers would reject certificate " + files_.certificate + ": " + validity.error().message;
+  else if (!is_trusted_by_current_roots(*loaded))
+    failure = "certificate " + files_.certificate +
+              " is signed by a CA that this node does not trust yet, so nodes that have not been updated "
+              "would reject it; first distribute both CA certificates to all nodes";
+  if (failure != std::exchange(reload_error_, failure) && !failure.empty())
+    log_.error("certificate reload failed, so this node keeps its current certificate for {}: {}",
+               to_string(principal_), failure);
+  if (!failure.empty()) return;
+  not_before_ = loaded->not_before;
+  not_after_ = loaded->not_after;
+  roots_ = loaded->roots;
+  last_warning_ = 0;
+  tls_.set_credentials(std::move(*loaded));
+  log_.info("reloaded certificate {}, which expires in {} days", files_.certificate,
+            seconds_until(not_after_) / seconds_per_day);
 }
 
-bool certificate_watch::is_believed(security::credentials what) const {
-  what.roots = roots_;
-  return static_cast<bool>(security::check(what, static_cast<std::int64_t>(runtime::wall_seconds())));
+bool certificate_watch::is_trusted_by_current_roots(security::credentials candidate) const {
+  candidate.roots = roots_;
+  return static_cast<bool>(
+      security::verify_chain(candidate, static_cast<std::int64_t>(runtime::wall_seconds())));
 }
 
-void certificate_watch::tell_end() {
-  const auto left = seconds_until(ends_);
-  if (left > (ends_ - begins_) / 3) return;
-  for (const auto days : days_before) {
-    if (left > days * day) continue;
-    if (std::exchange(told_days_, days + 1) == days + 1) return;
+void certificate_watch::warn_about_expiry() {
+  const auto remaining_seconds = seconds_until(not_after_);
+  if (remaining_seconds > (not_after_ - not_before_) / 3) return;
+  for (const auto days : warning_days) {
+    if (remaining_seconds > days * seconds_per_day) continue;
+    if (std::exchange(last_warning_, days + 1) == days + 1) return;
     if (days == 0)
-      log_.error("the certificate {} has ended: no new link takes it. Put another one there",
+      log_.error("certificate {} has expired, so new connections will fail; replace the file",
                  files_.certificate);
     else
-      log_.warn("the certificate {} ends in {} h: put another one there, which is read without a restart",
-                files_.certificate, left / 3600);
+      log_.warn("certificate {} expires in {} h; replace the file (no restart is needed)", files_.certificate,
+                remaining_seconds / 3600);
     return;
   }
 }

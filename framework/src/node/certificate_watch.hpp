@@ -1,4 +1,5 @@
-// Keeps the certificate of a running node as its file has it, and tells in time when it ends.
+// Certificate hot reload. The watch polls the node's certificate files, installs a new certificate if it is
+// valid, and logs warnings as the current one approaches expiry.
 #pragma once
 
 #include <cstdint>
@@ -18,33 +19,40 @@ namespace troupe {
 
 class certificate_watch {
  public:
-  /// Looks at the files every second from now on. All but `own` and `files` outlive this.
-  certificate_watch(net::event_loop& loop, net::tls& links, spdlog::logger& log,
-                    security::certificate_files files, const security::credentials& own);
+  /// Starts polling `files` once a second. `current` is the certificate in use. `loop`, `tls_context` and
+  /// `log` must outlive this object.
+  certificate_watch(net::event_loop& loop, net::tls& tls_context, spdlog::logger& log,
+                    security::certificate_files files, const security::credentials& current);
 
-  /// Until its end; negative after it. On the event loop.
+  /// Returns the seconds until the certificate expires, or a negative number if it has expired. Must be
+  /// called on the event loop.
   std::int64_t seconds_left() const;
-  /// From any thread; `ended` is called on the event loop's. This stays until then.
-  void stop(std::function<void()> ended);
+  /// Stops polling and then calls `on_stopped` on the event loop. This object must stay alive until then.
+  /// Thread-safe.
+  void stop(std::function<void()> on_stopped);
 
  private:
-  void look();
+  void poll_files();
   void reload();
-  /// Whether it counts for who believes what this node has believed until now.
-  bool is_believed(security::credentials what) const;
-  /// Says it 30, 7 and 1 day before, and at the end; of a short life not before its last third.
-  void tell_end();
+  /// Returns true if `candidate` is valid under the CA certificates that this node trusts now. Peers that
+  /// have not been updated yet are assumed to trust the same CAs.
+  bool is_trusted_by_current_roots(security::credentials candidate) const;
+  /// Logs once at 30, 7 and 1 days before expiry, and at expiry. Logs nothing before the last third of the
+  /// validity period, so that short-lived certificates do not cause constant warnings.
+  void warn_about_expiry();
 
   net::event_loop& loop_;
-  net::tls& links_;
+  net::tls& tls_;
   spdlog::logger& log_;
   security::certificate_files files_;
-  principal who_;
-  std::int64_t begins_, ends_;
+  principal principal_;
+  std::int64_t not_before_, not_after_;
   std::vector<security::certificate> roots_;
-  std::string problem_;         // of the file as it is now
-  std::int64_t told_days_ = 0;  // how many were left when that was said; 0: not yet
-  std::string version_;         // of the files when they were last read
+  std::string reload_error_;  // why the current files are unusable; empty if they are fine
+  /// The threshold of the last expiry warning logged, in days before expiry, plus 1. It is 0 if no warning
+  /// has been logged.
+  std::int64_t last_warning_ = 0;
+  std::string files_version_;  // a fingerprint of the files as last read, to detect changes
   std::unique_ptr<net::timer> timer_;
 };
 

@@ -14,25 +14,27 @@ namespace troupe {
 
 namespace {
 
-constexpr duration join_within = std::chrono::seconds(5);
-/// Whether waiting for an actor here would keep one from having its turn.
-bool in_actor(const node_impl& of) {
-  return of.port->on_event_loop() || runtime::run_queue::current() != nullptr;
+constexpr duration join_timeout = std::chrono::seconds(5);
+/// Returns true if this thread is running an actor, so that blocking on another actor could deadlock.
+bool is_on_actor_thread(const node_impl& impl) {
+  return impl.port->is_on_event_loop() || runtime::run_queue::current() != nullptr;
 }
 
-/// Why the node cannot be asked now, if so.
-std::optional<error> obstacle(const node_impl& of) {
-  if (!of.port->is_in_this_process())
+/// Returns an error if this thread cannot make a blocking call to the node's actors now.
+std::optional<error> blocking_call_error(const node_impl& impl) {
+  if (!impl.port->is_in_this_process())
     return error{code::failed_precondition,
-                 "this node belongs to the parent process; create a node after fork()"};
-  if (of.stopped()) return error{code::unavailable, "this node has stopped"};
-  if (in_actor(of))
+                 "this node belongs to the parent process, so a forked child cannot use it; create a node "
+                 "after fork()"};
+  if (impl.stopped()) return error{code::unavailable, "this node has stopped"};
+  if (is_on_actor_thread(impl))
     return error{code::failed_precondition,
-                 "asking the node waits for its actors, which would block this one: ask from another thread"};
+                 "this function waits for the node's own threads, so it cannot be called from a handler or "
+                 "the event loop; call it from another thread"};
   return std::nullopt;
 }
 
-constexpr auto join_poll = std::chrono::milliseconds(1);
+constexpr auto join_poll_interval = std::chrono::milliseconds(1);
 
 }  // namespace
 
@@ -54,20 +56,20 @@ node::~node() {
 node node::join(const std::string& seed, node_options options) {
   options.join.push_back(seed);
   node joined(std::move(options));
-  const auto limit = runtime::now() + join_within;
+  const auto deadline = runtime::now() + join_timeout;
   for (;;) {
-    const auto seen = ask_actor<membership::gossip_actor::report>(
-        [&](auto take) { joined.impl_->gossip().inspect(std::move(take)); });
-    if (seen.joined) {
-      joined.impl_->options.cluster = seen.cluster;
+    const auto report = ask_actor<membership::gossip_actor::report>(
+        [&](auto respond) { joined.impl_->gossip().inspect(std::move(respond)); });
+    if (report.joined) {
+      joined.impl_->options.cluster = report.cluster;
       break;
     }
-    if (seen.problem) throw start_error(*seen.problem);
-    if (runtime::now() > limit)
-      throw start_error({code::unavailable, "nobody has answered at " + seed + " for " +
-                                                format_duration(join_within) +
-                                                ": check the address, and that the node runs"});
-    runtime::sleep_for(join_poll);
+    if (report.join_error) throw start_error(*report.join_error);
+    if (runtime::now() > deadline)
+      throw start_error({code::unavailable, "no response from seed " + seed + " within " +
+                                                format_duration(join_timeout) +
+                                                "; check the address and that the node is running"});
+    runtime::sleep_for(join_poll_interval);
   }
   joined.mark_ready();
   return joined;
@@ -78,76 +80,77 @@ node connect(const std::string& address, node_options options) {
   return node::join(address, std::move(options));
 }
 
-void node::host_made(const interface_descriptor& interface, const service_config& how,
-                     std::function<std::unique_ptr<service>()> make) {
-  if (const auto problem = obstacle(*impl_)) throw start_error(*problem);
-  if (const auto hosted = impl_->host(interface, how, std::move(make)); !hosted)
+void node::host_service(const interface_descriptor& interface, const service_config& config,
+                        std::function<std::unique_ptr<service>()> factory) {
+  if (const auto problem = blocking_call_error(*impl_)) throw start_error(*problem);
+  if (const auto hosted = impl_->host(interface, config, std::move(factory)); !hosted)
     throw start_error(hosted.error());
 }
 
-void node::host_actors(const interface_descriptor& interface, const service_config& how,
+void node::host_actors(const interface_descriptor& interface, const service_config& config,
                        std::shared_ptr<storage::store> store, actor_class actors) {
-  if (const auto problem = obstacle(*impl_)) throw start_error(*problem);
-  if (const auto hosted = impl_->actors.host(*impl_, interface, how, std::move(store), std::move(actors));
+  if (const auto problem = blocking_call_error(*impl_)) throw start_error(*problem);
+  if (const auto hosted = impl_->actors.host(*impl_, interface, config, std::move(store), std::move(actors));
       !hosted)
     throw start_error(hosted.error());
 }
 
-std::shared_ptr<router::channel> node::port() const { return impl_->port; }
+std::shared_ptr<router::channel> node::channel() const { return impl_->port; }
 
 void node::mark_ready() {
-  if (!impl_->stopped()) impl_->ready();
+  if (!impl_->stopped()) impl_->mark_ready();
 }
 
 std::vector<membership::member> node::members() const {
-  if (const auto problem = obstacle(*impl_)) {
+  if (const auto problem = blocking_call_error(*impl_)) {
     if (problem->code == code::unavailable) return {};
     throw start_error(*problem);
   }
   return ask_actor<membership::gossip_actor::report>(
-             [this](auto take) { impl_->gossip().inspect(std::move(take)); })
+             [this](auto respond) { impl_->gossip().inspect(std::move(respond)); })
       .members;
 }
 
 bool node::joined() const {
-  if (const auto problem = obstacle(*impl_)) {
+  if (const auto problem = blocking_call_error(*impl_)) {
     if (problem->code == code::unavailable) return false;
     throw start_error(*problem);
   }
   return ask_actor<membership::gossip_actor::report>(
-             [this](auto take) { impl_->gossip().inspect(std::move(take)); })
+             [this](auto respond) { impl_->gossip().inspect(std::move(respond)); })
       .joined;
 }
 
 result<void> node::set_policy(std::string_view service, balancing::policy_kind kind,
                               std::vector<router::weight_setting> weights) {
-  if (const auto problem = obstacle(*impl_)) return *problem;
-  return ask_actor<result<void>>([&](auto take) {
+  if (const auto problem = blocking_call_error(*impl_)) return *problem;
+  return ask_actor<result<void>>([&](auto respond) {
     impl_->router().set_options(std::string(service), {kind, std::move(weights)},
-                                router::router_actor::unknown::taken, std::move(take));
+                                router::router_actor::unknown_service_mode::accept, std::move(respond));
   });
 }
 
-result<void> node::set_policy(std::string_view service, std::unique_ptr<balancing::policy> own) {
-  if (const auto problem = obstacle(*impl_)) return *problem;
-  if (!own) return error{code::invalid_argument, "there is no policy in that pointer"};
-  return ask_actor<result<void>>(
-      [&](auto take) { impl_->router().use_policy(std::string(service), std::move(own), std::move(take)); });
+result<void> node::set_policy(std::string_view service, std::unique_ptr<balancing::policy> policy) {
+  if (const auto problem = blocking_call_error(*impl_)) return *problem;
+  if (!policy) return error{code::invalid_argument, "the policy passed to set_policy is null"};
+  return ask_actor<result<void>>([&](auto respond) {
+    impl_->router().set_policy(std::string(service), std::move(policy), std::move(respond));
+  });
 }
 
 result<balancing::explanation> node::explain(std::string_view service) const {
-  if (const auto problem = obstacle(*impl_)) return *problem;
-  auto seen = ask_actor<result<router::router_actor::service_view>>([&](auto take) {
-    impl_->router().explain(std::string(service), std::nullopt, std::nullopt, "", std::move(take));
+  if (const auto problem = blocking_call_error(*impl_)) return *problem;
+  auto view = ask_actor<result<router::router_actor::service_view>>([&](auto respond) {
+    impl_->router().explain(std::string(service), std::nullopt, std::nullopt, "", std::move(respond));
   });
-  if (!seen) return seen.error();
-  return std::move(seen->replicas);
+  if (!view) return view.error();
+  return std::move(view->replicas);
 }
 
 result<router::recent_call> node::explain_call(std::string_view name) const {
-  if (const auto problem = obstacle(*impl_)) return *problem;
+  if (const auto problem = blocking_call_error(*impl_)) return *problem;
   return ask_actor<result<router::recent_call>>(
-      [&](auto take) { impl_->router().find_call(std::string(name), std::move(take)); });
+      [&](auto respond) { impl_->router().find_call(std::string(name), std::move(respond)); });
 }
 
 const std::string& node::name() const { return impl_->shared->name; }
@@ -166,7 +169,7 @@ const endpoint* node::metrics_address() const {
 
 identity node::self() const { return impl_->shared->self; }
 
-bool node::is_encrypted() const { return impl_->shared->is_private; }
+bool node::is_encrypted() const { return impl_->shared->is_encrypted; }
 
 const std::vector<std::string>& node::arguments() const {
   impl_->arguments_read = true;
@@ -174,21 +177,22 @@ const std::vector<std::string>& node::arguments() const {
 }
 
 std::size_t node::stop() {
-  if (in_actor(*impl_))
+  if (is_on_actor_thread(*impl_))
     throw application_error(
         code::failed_precondition,
-        "stop() waits for the node's actors, and this is one: call it from another thread");
+        "stop() waits for the node's own threads, so it cannot be called from a handler or "
+        "the event loop; call it from another thread");
   return impl_->stop();
 }
 
-void node::on_shutdown_request(const std::function<void(const std::string& why)>& what) {
-  std::string why;
+void node::on_shutdown_request(const std::function<void(const std::string& why)>& callback) {
+  std::string pending_reason;
   {
     const std::lock_guard lock(impl_->mutex);
-    impl_->stop_asked = what;
-    why = impl_->stop_reason;
+    impl_->on_stop_request = callback;
+    pending_reason = impl_->stop_reason;
   }
-  if (!why.empty()) what(why);
+  if (!pending_reason.empty()) callback(pending_reason);
 }
 
 }  // namespace troupe

@@ -11,24 +11,25 @@ namespace troupe {
 
 namespace {
 
-/// Bounds the memory and the log lines that a member can cause by changing its name.
-constexpr std::size_t reported_members_max = 1000;
+/// Limits how many members are logged for advertising a forbidden service. Otherwise a member that keeps
+/// changing its name could grow the log and `reported_members_` without bound.
+constexpr std::size_t max_reported_members = 1000;
 
 std::shared_ptr<const security::authorization_policy> parse_policy(const trust_options& trust,
                                                                    bool has_certificate) {
   if (!has_certificate && !(trust.impersonate.empty() && trust.served_by.empty()))
     throw start_error(
         {code::failed_precondition,
-         "the options impersonate and served_by require certificates, because the cluster key does "
-         "not prove a node's name; set the option certificate"});
+         "the 'impersonate' and 'served_by' options require certificates, because the cluster key does "
+         "not prove a node's name; set this node's 'certificate' option"});
   auto policy =
       security::authorization_policy::parse({trust.allow, trust.roles, trust.impersonate, trust.served_by});
   if (!policy) throw start_error(policy.error());
   return std::make_shared<const security::authorization_policy>(std::move(*policy));
 }
 
-/// The candidate that `subject` probably means: a similar one, or one that adds a namespace. Empty if there
-/// is none.
+/// Returns the service or method name in `candidates` that a rule's `subject` was probably meant to be: the
+/// same name with a namespace, or a similar spelling. Returns an empty string if there is none.
 std::string_view intended_subject(const std::string& subject, const std::vector<std::string>& candidates) {
   for (const auto& candidate : candidates)
     if (candidate.ends_with("." + subject)) return candidate;
@@ -49,14 +50,15 @@ result<security::authorizer> node_authorization::authorizer_for(const std::strin
   if (certified_ && !policy_->may_serve(short_name(*certified_), service))
     return error{code::permission_denied,
                  short_name(*certified_) + " may not serve " + service +
-                     "; list it in the option served_by, or host the service elsewhere"};
+                     "; list this node in the service's served_by rule, or host the service elsewhere"};
   std::vector<security::authorizer::method_declaration> methods;
   std::set<std::string> undefined_roles;
   bool has_rules = false;
   for (const auto& method : interface.methods) {
     methods.push_back({method.interface_id, method.ordinal, method.name, method.allow,
                        method.traits.criticality_or_normal()});
-    // Every node has the annotations of troupe.Admin. Only rules that a user wrote deserve a warning.
+    // Ignore the built-in annotations of troupe.Admin when deciding whether to warn. Every node hosts that
+    // service, so otherwise every node without a certificate would warn that its rules are not enforced.
     const auto annotations = service == security::admin_service_name ? std::string_view() : method.allow;
     has_rules |= policy_->policy_for(service + "." + std::string(method.name), annotations).is_restricted();
     for (auto& role : policy_->undefined_roles(annotations)) undefined_roles.insert(std::move(role));
@@ -68,7 +70,7 @@ result<security::authorizer> node_authorization::authorizer_for(const std::strin
         "do apply to a gateway's callers. To enforce them for all callers, give every node a certificate",
         service);
   for (const auto& role : undefined_roles)
-    log_->warn("$Troupe.allow in {} uses role '{}', which has no members; define it in the option roles",
+    log_->warn("$Troupe.allow in {} uses role '{}', which has no members; define it in the 'roles' option",
                service, role);
   return security::authorizer(policy_, service, methods);
 }
@@ -82,10 +84,11 @@ void node_authorization::warn_about_misspelled_rules(
     for (const auto& method : interface->methods) methods.push_back(service + "." + std::string(method.name));
   }
   subjects.insert(subjects.end(), methods.begin(), methods.end());
-  // Many rules are meant for the services of other nodes, so an unused rule alone is no mistake.
+  // Rules are often meant for services on other nodes, so an unused rule is reported only if it looks like a
+  // typo.
   for (const auto& unused : policy_->unused_subjects(methods))
     if (const auto nearest = intended_subject(unused, subjects); !nearest.empty())
-      log_->warn("the allow rule for {} matches no method of this node; did you mean {}?", unused, nearest);
+      log_->warn("the 'allow' rule for {} matches no method of this node; did you mean {}?", unused, nearest);
   for (const auto& unused : policy_->unused_service_subjects(names))
     if (const auto nearest = intended_subject(unused, names); !nearest.empty())
       log_->warn("the served_by rule for {} matches no service of this node; did you mean {}?", unused,
@@ -105,15 +108,16 @@ access_explanation node_authorization::explain(std::string_view principal, const
 
 void node_authorization::filter_services(membership::member& member) {
   if (!certified_) return;
-  // A connection proves the member's id. Its name comes from gossip, and counts only if it matches the id.
+  // The handshake authenticates only the member's ID. The name comes from gossip, so it is trusted only if
+  // the ID was derived from it.
   const bool name_is_genuine = member.id.node == node_id_of(certified_->cluster, member.name);
   const auto node = name_is_genuine ? "node:" + member.name : std::string();
   std::erase_if(member.registration.services, [&](const membership::service_entry& service) {
     if (policy_->may_serve(node, service.name)) return false;
-    if (reported_members_.size() < reported_members_max && reported_members_.insert(member.name).second)
+    if (reported_members_.size() < max_reported_members && reported_members_.insert(member.name).second)
       log_->warn(
-          "node {} advertises {}, but the option served_by does not list it; it gets no calls for that "
-          "service",
+          "node {} advertises {}, but no served_by rule allows it to serve that service, so this node does "
+          "not send it those calls",
           member.name, service.name);
     return true;
   });

@@ -1,6 +1,5 @@
-// Applies a node's authorization policy (security/authorization/authorization_policy.hpp) to the services
-// that it hosts and to the members that it calls, and warns about rules that will not do what their author
-// expects.
+// Applies a node's authorization policy to the services that it hosts and to the members that it calls. Also
+// warns about rules that are probably mistakes. See guides/security.md.
 #pragma once
 
 #include <map>
@@ -21,26 +20,28 @@
 
 namespace troupe {
 
-/// The const methods may be called from any thread.
+/// Applies a node's authorization policy. The const methods may be called from any thread.
 class node_authorization {
  public:
-  /// `certified` is the principal in the node's certificate, if it has one. Throws start_error if a rule is
-  /// invalid, or requires a certificate that the node does not have.
+  /// `certified` is the identity in the node's certificate, or nullopt if the node has no certificate. Throws
+  /// `start_error` if a rule is invalid, or requires a certificate that the node does not have.
   node_authorization(const trust_options& trust, std::optional<principal> certified,
                      std::shared_ptr<spdlog::logger> log);
 
-  /// For a service that is about to be hosted. Warns if its rules cannot be fully enforced.
-  /// Errors: permission_denied if the option `served_by` does not list this node.
+  /// Returns the authorizer for a service that is about to be hosted, and warns if its rules cannot be fully
+  /// enforced. Fails with `permission_denied` if the option `served_by` does not list this node.
   result<security::authorizer> authorizer_for(const std::string& service,
                                               const interface_descriptor& interface) const;
-  /// Warns about rules that match nothing here but nearly do. A typo leaves a method unprotected.
+  /// Warns about rules that match nothing on this node but resemble a hosted service or method, because a
+  /// typo leaves a method unprotected.
   void warn_about_misspelled_rules(const std::map<std::string, const interface_descriptor*>& services) const;
 
-  /// What the rules say about `principal` calling a method; for `troupe can-i`.
+  /// Returns whether the rules allow `principal` to call `method`, and why. Used by `troupe can-i`.
   access_explanation explain(std::string_view principal, const std::string& service,
                              const method_descriptor& method) const;
 
-  /// Removes the services that `served_by` forbids from what `member` advertises. Event loop only.
+  /// Removes each service that `member` advertises but that the option `served_by` does not allow it to
+  /// serve, so that this node sends it no such calls. Must be called on the event loop.
   void filter_services(membership::member& member);
 
  private:
@@ -48,7 +49,8 @@ class node_authorization {
   std::optional<principal> certified_;
   bool admits_uncertified_peers_;
   std::shared_ptr<spdlog::logger> log_;
-  std::set<std::string> reported_members_;  // already logged for advertising a forbidden service
+  /// The members that have already been logged for advertising a service that they may not serve.
+  std::set<std::string> reported_members_;
 };
 
 }  // namespace troupe

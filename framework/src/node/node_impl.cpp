@@ -31,38 +31,38 @@ std::string random_name() {
   std::array<char, 256> host{};
   ::gethostname(host.data(), host.size() - 1);
   std::random_device entropy;
-  const auto tail = (std::uint64_t{entropy()} << 32) | entropy();
+  const auto suffix = (std::uint64_t{entropy()} << 32) | entropy();
   auto name = std::string(host.data()).substr(0, 40);
-  std::erase_if(name, [](char one) { return !is_name_character(one); });
+  std::erase_if(name, [](char character) { return !is_name_character(character); });
   name.erase(0, name.find_first_not_of(".-"));
-  name += (name.empty() ? "" : "-") + std::to_string(::getpid()) + "-" + to_hex(tail).substr(0, 6);
+  name += (name.empty() ? "" : "-") + std::to_string(::getpid()) + "-" + to_hex(suffix).substr(0, 6);
   return name;
 }
 
-node_id id_of(const node_options& options, const std::optional<security::credentials>& own) {
+node_id id_of(const node_options& options, const std::optional<security::credentials>& credentials) {
   if (options.role == membership::role::member) return node_id_of(options.cluster, options.name);
-  // It may not know yet which cluster it looks at; its certificate does.
-  return own ? wire::observer_id_of(own->who.cluster, options.name, &own->who)
-             : wire::observer_id_of(options.cluster, options.name);
+  // A client-only node (observer) may not know the cluster's name yet, so prefer the one in its certificate.
+  return credentials ? wire::observer_id_of(credentials->subject.cluster, options.name, &credentials->subject)
+                     : wire::observer_id_of(options.cluster, options.name);
 }
 
-/// Translates a gossip member into the router's view of a node. Neither module depends on the other.
-router::node_change node_change_of(const membership::member& who) {
+/// Converts a gossip member to the router's view of a node, so that neither module depends on the other.
+router::node_change node_change_of(const membership::member& member) {
   router::node_view view;
-  view.self = who.id;
-  view.name = who.name;
-  view.address = to_string(who.address);
-  view.zone = who.registration.zone;
-  // Only what is certain excludes a node: a wrong suspicion must be cheap.
-  const auto gone = who.state == membership::state::dead || who.state == membership::state::left;
-  view.status = gone                                     ? router::node_status::gone
-                : who.mode == membership::mode::draining ? router::node_status::draining
-                                                         : router::node_status::serving;
-  view.suspected = who.state == membership::state::suspect;
-  view.degraded = who.degraded || who.worker_lag > 0;
-  for (const auto& service : who.registration.services)
+  view.self = member.id;
+  view.name = member.name;
+  view.address = to_string(member.address);
+  view.zone = member.registration.zone;
+  // A node that is only suspected of having failed still gets calls, so a false suspicion does little harm.
+  const auto is_gone = member.state == membership::state::dead || member.state == membership::state::left;
+  view.status = is_gone                                     ? router::node_status::gone
+                : member.mode == membership::mode::draining ? router::node_status::draining
+                                                            : router::node_status::serving;
+  view.suspected = member.state == membership::state::suspect;
+  view.degraded = member.degraded || member.worker_lag > 0;
+  for (const auto& service : member.registration.services)
     view.services.push_back({service.name, service.weight, service.methods});
-  return {std::move(view), who.address};
+  return {std::move(view), member.address};
 }
 
 std::shared_ptr<spdlog::logger> make_log(const node_options& options) {
@@ -72,10 +72,10 @@ std::shared_ptr<spdlog::logger> make_log(const node_options& options) {
   return log;
 }
 
-std::shared_ptr<spdlog::logger> also_to(spdlog::sink_ptr another, spdlog::logger& log) {
-  auto both = log.clone(log.name());
-  both->sinks().push_back(std::move(another));
-  return both;
+std::shared_ptr<spdlog::logger> clone_with_sink(spdlog::sink_ptr sink, spdlog::logger& log) {
+  auto logger = log.clone(log.name());
+  logger->sinks().push_back(std::move(sink));
+  return logger;
 }
 
 endpoint advertised_address(const node_options& options, const endpoint& bound) {
@@ -85,8 +85,8 @@ endpoint advertised_address(const node_options& options, const endpoint& bound) 
   return address;
 }
 
-/// None where no HTTP is wanted. Throws start_error.
-std::vector<gateway::listening_port> listen_for_http(const gateway::options& wanted) {
+/// Opens the gateway's configured listening sockets, if any. Throws `start_error`.
+std::vector<gateway::listening_port> listen_for_http(const gateway::options& config) {
   std::vector<gateway::listening_port> ports;
   const auto require_gateway = [](const std::string& option) {
     if (gateway::start_gateway != nullptr) return;
@@ -94,63 +94,75 @@ std::vector<gateway::listening_port> listen_for_http(const gateway::options& wan
                                                 " needs the gateway, but this program was built without it; "
                                                 "link it with troupe::gateway (pkg-config: troupe-gateway)"});
   };
-  if (!wanted.otlp_endpoint.empty()) require_gateway("otlp_endpoint");
-  const auto open = [&](const char* option, const std::string& where, gateway::route_set what) {
-    if (where.empty()) return;
+  if (!config.otlp_endpoint.empty()) require_gateway("otlp_endpoint");
+  const auto open_port = [&](const char* option, const std::string& address, gateway::route_set routes) {
+    if (address.empty()) return;
     require_gateway(option);
-    auto made = net::listen_by_tcp(parse_endpoint(where).value());
-    if (!made) throw start_error({made.error().code, std::string(option) + ": " + made.error().message});
-    ports.push_back({std::move(*made), what});
+    auto listener = net::listen_tcp(parse_endpoint(address).value());
+    if (!listener)
+      throw start_error({listener.error().code, std::string(option) + ": " + listener.error().message});
+    ports.push_back({std::move(*listener), routes});
   };
-  open("gateway.listen", wanted.listen, gateway::route_set::calls);
-  open("gateway.rpc_listen", wanted.rpc_listen, gateway::route_set::rpc);
-  open("metrics_listen", wanted.metrics_listen, gateway::route_set::monitoring);
+  open_port("gateway.listen", config.listen, gateway::route_set::calls);
+  open_port("gateway.rpc_listen", config.rpc_listen, gateway::route_set::rpc);
+  open_port("metrics_listen", config.metrics_listen, gateway::route_set::monitoring);
   return ports;
+}
+
+void warn_about_tls_mode(net::tls_mode mode, spdlog::logger& log) {
+  if (mode == net::tls_mode::permissive)
+    log.warn(
+        "this node is insecure while its 'tls' option is 'permissive': it accepts unauthenticated peers");
+  else if (mode == net::tls_mode::keys)
+    log.warn(
+        "while the 'tls' option is 'keys', peers that have only the cluster key are accepted and may call "
+        "every method");
 }
 
 }  // namespace
 
-node_impl::node_impl(node_options wanted) : managed_node(std::move(wanted)), started_(runtime::now()) {
-  if (const auto sound = options.validate(); !sound) throw start_error(sound.error());
+node_impl::node_impl(node_options config) : managed_node(std::move(config)), started_(runtime::now()) {
+  if (const auto status = options.validate(); !status) throw start_error(status.error());
   net::occupy_standard_streams();
   auto keys = load_keys(options);
   if (!keys) throw start_error(keys.error());
-  if (const auto may = may_listen(options, *keys); !may) throw start_error(may.error());
-  auto own = load_certificate(options, *keys);
-  if (!own) throw start_error(own.error());
+  if (const auto status = check_may_listen(options, *keys); !status) throw start_error(status.error());
+  auto credentials = load_certificate(options, *keys);
+  if (!credentials) throw start_error(credentials.error());
   if (options.name.empty()) options.name = random_name();
-  // Who only looks on learns the cluster's name from whom it asks.
+  // Only members get the default cluster name. A client-only node (observer) learns the name from the member
+  // that it connects to.
   if (options.cluster.empty() && options.role == membership::role::member) options.cluster = default_cluster;
   const auto log = make_log(options);
-  const auto certified = *own ? std::optional((*own)->who) : std::nullopt;
+  const auto certified = *credentials ? std::optional((*credentials)->subject) : std::nullopt;
   authorization_ = std::make_unique<node_authorization>(options.trust, certified, log);
-  auto sockets = net::os_interface::here().listen(parse_endpoint(options.listen).value());
+  auto sockets = net::os_interface::current().listen(parse_endpoint(options.listen).value());
   if (!sockets) throw start_error(sockets.error());
   auto ports = listen_for_http(options.gateway);
-  tls_ = std::make_unique<net::tls>(*keys, *own, options.trust.tls);
-  engine_ = std::make_unique<runtime::actor_runtime>(options.pool_threads, blocking_pool_options());
+  tls_ = std::make_unique<net::tls>(*keys, *credentials, options.trust.tls);
+  runtime_ = std::make_unique<runtime::actor_runtime>(options.pool_threads, blocking_pool_options());
   shared = std::make_unique<runtime::node_context>(runtime::node_context{
-      .engine = *engine_,
+      .engine = *runtime_,
       .log = log,
       .cluster = options.cluster,
       .name = options.name,
       .zone = options.zone,
-      .self = identity{id_of(options, *own), epoch{runtime::wall_micros()}},
+      .self = identity{id_of(options, *credentials), epoch{runtime::wall_micros()}},
       .address = advertised_address(options, sockets->bound),
-      .links = options.connections,
-      .connector = net::connector(engine_->loop(), options.connections,
-                                  [tls = tls_.get()](int fd, net::side which, const endpoint& peer) {
-                                    return tls->connect(fd, which, peer);
+      .connection_limits = options.connections,
+      .connector = net::connector(runtime_->loop(), options.connections,
+                                  [tls = tls_.get()](int fd, net::side role, const endpoint& peer) {
+                                    return tls->connect(fd, role, peer);
                                   }),
-      .keep_alive = options.keepalive,
+      .keepalive = options.keepalive,
       .features = options.features,
-      .is_private = (!keys->empty() || *own) && options.trust.tls != net::tls_mode::permissive,
-      .certified = certified,
+      .is_encrypted = (!keys->empty() || *credentials) && options.trust.tls != net::tls_mode::permissive,
+      .certificate_principal = certified,
   });
-  handlers_log_ = also_to(lines_of_calls, *shared->log);
+  handler_log_ = clone_with_sink(call_logs, *shared->log);
   port = std::make_shared<router::channel_impl>();
   spawn_actors(std::move(*sockets), std::move(*keys));
-  runtime::actor_runtime::let_go();
+  runtime::actor_runtime::detach_current_thread();
   install_interceptors();
   if (options.role == membership::role::member)
     if (const auto hosted = host(admin::AdminService::descriptor(), {.runs_on = placement::event_loop},
@@ -159,171 +171,177 @@ node_impl::node_impl(node_options wanted) : managed_node(std::move(wanted)), sta
       (void)stop();
       throw start_error(hosted.error());
     }
-  if (*own)
-    certificate_ = std::make_unique<certificate_watch>(engine_->loop(), *tls_, *shared->log,
-                                                       certificate_files_of(options.trust), **own);
+  if (*credentials)
+    certificate_watch_ = std::make_unique<certificate_watch>(
+        runtime_->loop(), *tls_, *shared->log, certificate_files_of(options.trust), **credentials);
   if (!ports.empty() || !options.gateway.otlp_endpoint.empty()) open_gateway(std::move(ports));
 }
 
 os::thread_pool::options node_impl::blocking_pool_options() {
-  return {.threads_max = options.server.max_blocking_threads,
-          .queue_max = options.server.max_blocking_queue_size,
+  return {.max_threads = options.server.max_blocking_threads,
+          .max_queue_size = options.server.max_blocking_queue_size,
           .log_error = [this](const std::string& message) { shared->log->error(message); }};
 }
 
-void node_impl::open_gateway(std::vector<gateway::listening_port> at) {
-  if (!options.gateway.otlp_endpoint.empty()) server().remember();
+void node_impl::open_gateway(std::vector<gateway::listening_port> ports) {
+  if (!options.gateway.otlp_endpoint.empty()) server().enable_request_log();
   try {
-    gateway_ = gateway::start_gateway(*this, std::move(at));
-  } catch (const std::runtime_error& problem) {  // of a file that it was given, too
+    gateway_ = gateway::start_gateway(*this, std::move(ports));
+  } catch (const std::runtime_error& failure) {  // includes errors in the gateway's configuration files
     (void)stop();
-    throw start_error({code::unavailable, problem.what()});
+    throw start_error({code::unavailable, failure.what()});
   }
-  if (const auto* const where = gateway_address(gateway::route_set::calls))
-    shared->log->info("node {} answers HTTP at {}://{}", shared->name,
-                      options.gateway.certificate.empty() ? "http" : "https", to_string(*where));
-  if (const auto* const where = gateway_address(gateway::route_set::rpc))
-    shared->log->info("node {} answers Cap'n Proto RPC at {}", shared->name, to_string(*where));
-  if (const auto* const where = gateway_address(gateway::route_set::monitoring))
-    shared->log->info("node {} tells its metrics at http://{}/metrics", shared->name, to_string(*where));
+  if (const auto* const address = gateway_address(gateway::route_set::calls))
+    shared->log->info("node {} is serving HTTP at {}://{}", shared->name,
+                      options.gateway.certificate.empty() ? "http" : "https", to_string(*address));
+  if (const auto* const address = gateway_address(gateway::route_set::rpc))
+    shared->log->info("node {} is serving Cap'n Proto RPC at {}", shared->name, to_string(*address));
+  if (const auto* const address = gateway_address(gateway::route_set::monitoring))
+    shared->log->info("node {} is serving metrics at http://{}/metrics", shared->name, to_string(*address));
 }
 
 void node_impl::install_interceptors() {
   if (options.interceptors.empty()) return;
-  port->ask_first([all = options.interceptors](router::outgoing_call& call) -> result<void> {
-    intercepted_call seen(call);
-    try {
-      for (const auto& each : all)
-        if (auto may = each->before_call(seen); !may) return may;
-    } catch (...) {
-      return error{code::internal, "an interceptor's before_call " + threw()};
-    }
-    return {};
-  });
-  router().tell_after([all = options.interceptors](router::outgoing_call& call) {
-    const intercepted_call seen(call);
-    const auto took = runtime::now() - call.started;
-    for (const auto& each : all) each->after_call(seen, call.problem().get(), took);
+  port->set_before_call_hook(
+      [interceptors = options.interceptors](router::outgoing_call& call) -> result<void> {
+        intercepted_call intercepted(call);
+        try {
+          for (const auto& hook : interceptors)
+            if (auto status = hook->before_call(intercepted); !status) return status;
+        } catch (...) {
+          return error{code::internal, "an interceptor's before_call " + describe_current_exception()};
+        }
+        return {};
+      });
+  router().set_after_call_hook([interceptors = options.interceptors](router::outgoing_call& call) {
+    const intercepted_call intercepted(call);
+    const auto elapsed = runtime::now() - call.started;
+    for (const auto& hook : interceptors) hook->after_call(intercepted, call.failure().get(), elapsed);
   });
 }
 
 void node_impl::spawn_actors(net::listening_sockets sockets, security::keyring keys) {
-  auto& system = engine_->system();
-  auto* loop = engine_->loop_unit();
+  auto& system = runtime_->system();
+  auto* loop = runtime_->loop_unit();
   router_ = runtime::spawn_pinned<router::router_actor>(system, loop, *shared, options.routing, port);
   membership::gossip_options gossip_settings;
   gossip_settings.role = options.role;
-  gossip_settings.core = effective_membership_options(options);
-  gossip_settings.periods = options.discovery;
+  gossip_settings.protocol = effective_membership_options(options);
+  gossip_settings.discovery = options.discovery;
   gossip_settings.seeds = options.join;
   gossip_settings.keys = std::move(keys);
-  gossip_settings.keyring = options.keyring;
-  gossip_settings.plainly_too = options.trust.tls == net::tls_mode::permissive;
-  gossip_settings.ring_changed = [this](const security::keyring& now) { tls_->use(now); };
+  gossip_settings.keyring_path = options.keyring;
+  gossip_settings.allow_plaintext = options.trust.tls == net::tls_mode::permissive;
+  gossip_settings.on_keyring_changed = [this](const security::keyring& new_keys) {
+    tls_->set_keyring(new_keys);
+  };
   gossip_ = runtime::spawn_pinned<membership::gossip_actor>(
       system, loop, *shared, gossip_settings, std::move(sockets.udp),
       membership::gossip_actor::collaborators{
-          .members_changed =
+          .on_members_changed =
               [this](const std::vector<membership::member>& members) {
                 std::vector<router::node_change> changes;
-                for (const auto& who : members) changes.push_back(node_change_of(who));
-                router().nodes_changed(std::move(changes));
+                for (const auto& member : members) changes.push_back(node_change_of(member));
+                router().update_nodes(std::move(changes));
               },
-          .renewed = [this](epoch own) { shared->self.renew(own); },
-          .barred =
-              [this](const std::string& why) {
-                barred = true;
-                ask_to_stop(why);
+          .on_new_epoch = [this](epoch new_epoch) { shared->self.set_epoch(new_epoch); },
+          .on_fatal_error =
+              [this](const std::string& reason) {
+                membership_denied = true;
+                request_shutdown(reason);
               },
           .filter_services =
               [this](membership::member& member) { authorization_->filter_services(member); }});
   server_ = runtime::spawn_pinned<server::server_actor>(
       system, loop, *shared, options.server, std::move(sockets.tcp),
       server::server_actor::collaborators{
-          .membership = {.exchange =
-                             [this](server::link_number link, const std::optional<principal>& shown,
-                                    std::vector<std::byte> message,
-                                    server::ingress::collaborators::sync_answer answer) {
-                               gossip().exchange(link, shown, std::move(message), std::move(answer));
-                             },
-                         .exchange_cut = [this](server::link_number link) { gossip().exchange_cut(link); }},
-          .local_answer = [door = port](wire::frame answer) { door->local_answer(std::move(answer)); },
+          .membership =
+              {.on_sync_message =
+                   [this](server::connection_id link, const std::optional<principal>& peer_principal,
+                          std::vector<std::byte> message,
+                          server::ingress::collaborators::sync_responder respond) {
+                     gossip().on_sync_message(link, peer_principal, std::move(message), std::move(respond));
+                   },
+               .on_sync_closed = [this](server::connection_id link) { gossip().on_sync_closed(link); }},
+          .send_local =
+              [channel = port](wire::frame response) { channel->post_local_response(std::move(response)); },
           .on_stuck_changed = [this](const std::string& service,
                                      bool stuck) { gossip().set_stuck(service, stuck); }});
   router().serve_locally(server().local_requests());
-  router().report_life([this](std::vector<identity> heard) { gossip().heard_from(std::move(heard)); });
-  if (options.trust.tls == net::tls_mode::permissive)
-    shared->log->warn(
-        "this node is insecure while the option tls is permissive: whoever reaches it is let in");
-  else if (options.trust.tls == net::tls_mode::keys)
-    shared->log->warn(
-        "who shows the cluster's key alone is let in, and may call everything, while the option tls is keys");
-  // Whoever only connects learns the cluster's name from it.
-  const auto of = shared->cluster.empty() ? "" : " of cluster " + shared->cluster;
-  shared->log->info("node {}{} listens on {}", shared->name, of, to_string(shared->address));
+  router().set_liveness_callback(
+      [this](std::vector<identity> peers) { gossip().report_alive(std::move(peers)); });
+  warn_about_tls_mode(options.trust.tls, *shared->log);
+  // A node that only watches the cluster without joining it may not know the cluster's name yet.
+  const auto cluster_suffix = shared->cluster.empty() ? "" : " of cluster " + shared->cluster;
+  shared->log->info("node {}{} is listening on {}", shared->name, cluster_suffix, to_string(shared->address));
 }
 
-result<void> node_impl::host(const interface_descriptor& interface, const service_config& wanted,
-                             std::function<std::unique_ptr<service>()> make) {
-  const auto name = wanted.name_for(interface.service);
-  const auto how = effective_service_config(options, name, wanted);
-  if (!is_name(name, service_name_bytes_max))
-    return error{code::invalid_argument, "a service cannot be hosted as '" + name +
-                                             "': a name is 1 to 128 characters of " +
+result<void> node_impl::host(const interface_descriptor& interface, const service_config& base_config,
+                             std::function<std::unique_ptr<service>()> factory) {
+  const auto name = base_config.name_for(interface.service);
+  const auto config = effective_service_config(options, name, base_config);
+  if (!is_valid_name(name, max_service_name_bytes))
+    return error{code::invalid_argument, "invalid service name '" + name +
+                                             "'; a name must have 1 to 128 characters from " +
                                              std::string(name_characters)};
   if (options.role == membership::role::observer)
-    return error{code::failed_precondition, "an observer hosts no services: start the node as a member"};
-  if (const auto sound = service_config::list().check(how); !sound)
-    return error{code::invalid_argument, name + ": " + sound.error().message};
-  if (auto room = has_room_for({name, interface.id, how.weight, interface.implemented()}); !room) return room;
+    return error{code::failed_precondition,
+                 "this node cannot host services, because it is an observer (it only makes calls); set its "
+                 "'role' option to 'member'"};
+  if (const auto status = service_config::list().check(config); !status)
+    return error{code::invalid_argument, name + ": " + status.error().message};
+  if (auto status = check_registration_size({name, interface.id, config.weight, interface.implemented()});
+      !status)
+    return status;
   auto authorizer = authorization_->authorizer_for(name, interface);
   if (!authorizer) return authorizer.error();
-  server::service_spec spec{
-      name, interface.id, how,
-      [make = std::move(make), door = port, log = handlers_log_, name, interceptors = options.interceptors] {
-        return std::make_unique<coroutine_host>(make(), door, log, name, interceptors);
-      },
-      std::move(*authorizer)};
+  server::service_spec spec{name, interface.id, config,
+                            [factory = std::move(factory), channel = port, log = handler_log_, name,
+                             interceptors = options.interceptors] {
+                              return std::make_unique<coroutine_host>(factory(), channel, log, name,
+                                                                      interceptors);
+                            },
+                            std::move(*authorizer)};
   auto started =
-      ask_actor<result<void>>([&](auto ready) { server().host(std::move(spec), std::move(ready)); });
+      ask_actor<result<void>>([&](auto respond) { server().host(std::move(spec), std::move(respond)); });
   if (!started) return started;
   {
     const std::lock_guard lock(services_mutex_);
-    services_.emplace(name, std::make_pair(&interface, how.weight));
+    services_.emplace(name, std::make_pair(&interface, config.weight));
   }
-  publish();
+  publish_services();
   return {};
 }
 
-std::vector<membership::service_entry> node_impl::offered() const {
-  std::vector<membership::service_entry> all;
+std::vector<membership::service_entry> node_impl::advertised_services() const {
+  std::vector<membership::service_entry> entries;
   const std::lock_guard lock(services_mutex_);
   for (const auto& [name, hosted] : services_)
-    all.push_back({name, hosted.first->id, hosted.second, hosted.first->implemented()});
-  return all;
+    entries.push_back({name, hosted.first->id, hosted.second, hosted.first->implemented()});
+  return entries;
 }
 
-/// Whether the members can be told of one more service.
-result<void> node_impl::has_room_for(membership::service_entry another) const {
-  membership::registration document{1, options.zone, offered()};
-  document.services.push_back(std::move(another));
-  const auto most = effective_membership_options(options).max_registration_bytes;
-  const auto taken = membership::size_bound(document);
-  if (taken <= most && document.services.size() <= membership::max_services) return {};
-  return error{code::resource_exhausted, "a node cannot host so many services: the names of " +
-                                             std::to_string(document.services.size()) + " take " +
-                                             std::to_string(taken) + " bytes in gossip, of " +
-                                             std::to_string(most) +
-                                             " (membership.max_registration_bytes) and of " +
-                                             std::to_string(membership::max_services) + " names"};
+result<void> node_impl::check_registration_size(membership::service_entry new_service) const {
+  membership::registration registration{1, options.zone, advertised_services()};
+  registration.services.push_back(std::move(new_service));
+  const auto max_bytes = effective_membership_options(options).max_registration_bytes;
+  const auto bytes = membership::size_bound(registration);
+  if (bytes <= max_bytes && registration.services.size() <= membership::max_services) return {};
+  return error{code::resource_exhausted,
+               "too many services on this node: " + std::to_string(registration.services.size()) +
+                   " services need a registration of " + std::to_string(bytes) +
+                   " bytes, but the limits are " + std::to_string(max_bytes) +
+                   " bytes (membership.max_registration_bytes) and " +
+                   std::to_string(membership::max_services) + " services"};
 }
 
-void node_impl::count(event_counts& into) const {
-  if (certificate_)
-    into.emplace_back("certificate_seconds_left", std::max<std::int64_t>(certificate_->seconds_left(), 0));
+void node_impl::collect_counters(event_counts& counts) const {
+  if (certificate_watch_)
+    counts.emplace_back("certificate_seconds_left",
+                        std::max<std::int64_t>(certificate_watch_->seconds_left(), 0));
 }
 
-void node_impl::publish() { gossip().publish(offered()); }
+void node_impl::publish_services() { gossip().publish(advertised_services()); }
 
 const interface_descriptor* node_impl::interface_of(std::string_view service) const {
   const std::lock_guard lock(services_mutex_);
@@ -331,7 +349,7 @@ const interface_descriptor* node_impl::interface_of(std::string_view service) co
   return found == services_.end() ? nullptr : found->second.first;
 }
 
-void node_impl::ready() {
+void node_impl::mark_ready() {
   std::map<std::string, const interface_descriptor*> hosted;
   {
     const std::lock_guard lock(services_mutex_);
@@ -341,66 +359,71 @@ void node_impl::ready() {
   gossip().set_mode(membership::mode::ready);
 }
 
-void node_impl::ask_to_stop(const std::string& why) {
-  std::function<void(const std::string&)> told;
+void node_impl::request_shutdown(const std::string& reason) {
+  std::function<void(const std::string&)> callback;
   {
     const std::lock_guard lock(mutex);
     if (!stop_reason.empty()) return;
-    stop_reason = why;
-    told = stop_asked;
+    stop_reason = reason;
+    callback = on_stop_request;
   }
-  // Whoever only looks on is told by the call that connects it.
+  // If this node is only a client of the cluster (an observer), `connect` already reports the reason as an
+  // error, so log it only at info level.
   shared->log->log(options.role == membership::role::observer ? spdlog::level::info : spdlog::level::warn,
-                   "this node should stop: {}", why);
-  if (told) told(why);
+                   "shutdown requested: {}", reason);
+  if (callback) callback(reason);
 }
 
-std::size_t node_impl::stop(ends how) {
-  std::size_t left = 0;
-  if (!port->is_in_this_process()) return left;
-  // Whoever comes second waits for the end, too: it may be about to destroy the node.
-  std::call_once(stopping_, [&] {
+std::size_t node_impl::stop(stop_mode mode) {
+  std::size_t unfinished = 0;
+  if (!port->is_in_this_process()) return unfinished;
+  // A concurrent caller also blocks until shutdown is complete, because it may be about to destroy the node.
+  std::call_once(stop_once_, [&] {
     stopped_ = true;
-    if (how == ends::gracefully)
-      left = take_leave();
+    if (mode == stop_mode::graceful)
+      unfinished = drain_and_leave();
     else
-      server().hang_up();
-    if (how == ends::abruptly && gateway_) gateway_->stop(0s);
-    end_all();
+      server().close_connections();
+    if (mode == stop_mode::abrupt && gateway_) gateway_->stop(0s);
+    stop_actors();
   });
-  return left;
+  return unfinished;
 }
 
-std::size_t node_impl::take_leave() {
-  shared->log->info("node {} stops", shared->name);
+std::size_t node_impl::drain_and_leave() {
+  shared->log->info("node {} is shutting down", shared->name);
   gossip().set_mode(membership::mode::draining);
-  const auto limit = runtime::now() + options.drain_timeout;
+  const auto deadline = runtime::now() + options.drain_timeout;
   if (gateway_) gateway_->drain(options.drain_timeout);
-  const auto hand_over_limit = std::max(limit - runtime::now(), duration::zero()) / 2;
-  if (!actors.hand_over(hand_over_limit))
-    shared->log->warn("virtual actors are still here after {}: their handlers, or their store, take long",
-                      format_duration(hand_over_limit));
-  const auto left = ask_actor<std::size_t>(
-      [&](auto idle) { server().drain("it is stopping", limit - runtime::now(), std::move(idle)); });
-  if (left > 0)
-    shared->log->warn("{} requests were still under way after {}", left,
+  const auto handoff_timeout = std::max(deadline - runtime::now(), duration::zero()) / 2;
+  if (!actors.hand_off_all(handoff_timeout))
+    shared->log->warn(
+        "handoff of virtual actors did not finish within {}; check for slow handlers or a slow store",
+        format_duration(handoff_timeout));
+  const auto unfinished = ask_actor<std::size_t>([&](auto on_drained) {
+    server().drain("the node is shutting down", deadline - runtime::now(), std::move(on_drained));
+  });
+  if (unfinished > 0)
+    shared->log->warn("{} requests were still in flight after the drain timeout of {}", unfinished,
                       format_duration(options.drain_timeout));
-  actors.linger();
-  wait_for_actor([this](auto ended) { gossip().leave(std::move(ended)); });
-  // Last, so that probes, metrics and trace export work throughout the drain.
-  if (gateway_) gateway_->stop(std::max<duration>(limit - runtime::now(), 0s));
-  return left;
+  actors.wait_for_late_redirects();
+  wait_for_actor([this](auto on_done) { gossip().leave(std::move(on_done)); });
+  // The gateway stops last, so that health checks, metrics and trace export work throughout the drain.
+  if (gateway_) gateway_->stop(std::max<duration>(deadline - runtime::now(), 0s));
+  return unfinished;
 }
 
-void node_impl::end_all() {
-  // Services first: what they still wait for comes back through the router, which must be there.
-  wait_for_actor([this](auto ended) { server().stop(std::move(ended)); });
-  wait_for_actor([this](auto ended) { gossip().stop(std::move(ended)); });
-  wait_for_actor([this](auto ended) { router().stop(std::move(ended)); });
-  if (certificate_) wait_for_actor([this](auto ended) { certificate_->stop(std::move(ended)); });
-  engine_->wait_for_end({server_, gossip_, router_});
+void node_impl::stop_actors() {
+  // The server actor stops before the router, because the hosted services may still be waiting for outgoing
+  // calls.
+  wait_for_actor([this](auto on_done) { server().stop(std::move(on_done)); });
+  wait_for_actor([this](auto on_done) { gossip().stop(std::move(on_done)); });
+  wait_for_actor([this](auto on_done) { router().stop(std::move(on_done)); });
+  if (certificate_watch_)
+    wait_for_actor([this](auto on_done) { certificate_watch_->stop(std::move(on_done)); });
+  runtime_->wait_for_exit({server_, gossip_, router_});
   server_ = gossip_ = router_ = nullptr;
-  engine_.reset();
+  runtime_.reset();
 }
 
 node_impl::~node_impl() { (void)stop(); }

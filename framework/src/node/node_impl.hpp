@@ -1,4 +1,6 @@
-// What a node is made of: one engine, and the actors that run on it.
+// The private implementation of `node`. It owns the actor runtime and the three actors that make up a node:
+// the server (incoming calls), the router (outgoing calls) and the gossip actor (membership). It connects
+// them at startup and stops them in order at shutdown.
 #pragma once
 
 #include <atomic>
@@ -28,17 +30,20 @@ namespace troupe {
 
 class node_impl final : public managed_node {
  public:
-  explicit node_impl(node_options wanted);
+  explicit node_impl(node_options config);
   ~node_impl();
 
-  /// `wanted` by the program; what the options say of the service goes before it.
-  result<void> host(const interface_descriptor& interface, const service_config& wanted,
-                    std::function<std::unique_ptr<service>()> make);
-  void ready();
-  enum class ends : bool { gracefully, abruptly };
-  std::size_t stop(ends how = ends::gracefully);
+  /// Starts a service and advertises it to the cluster. Per-service options override `base_config`. Blocks
+  /// until the service has started.
+  result<void> host(const interface_descriptor& interface, const service_config& base_config,
+                    std::function<std::unique_ptr<service>()> factory);
+  void mark_ready();
+  enum class stop_mode : bool { graceful, abrupt };
+  /// Stops the node and blocks until it has stopped. Returns the number of requests that were still in flight
+  /// when the drain timed out. Only the first call has an effect.
+  std::size_t stop(stop_mode mode = stop_mode::graceful);
   bool stopped() const override { return stopped_; }
-  void ask_to_stop(const std::string& why) override;
+  void request_shutdown(const std::string& reason) override;
 
   server::server_actor& server() override { return runtime::object_of<server::server_actor>(server_); }
   router::router_actor& router() override { return runtime::object_of<router::router_actor>(router_); }
@@ -56,48 +61,51 @@ class node_impl final : public managed_node {
     return authorization_->explain(principal, service, method);
   }
   time_point started() const override { return started_; }
-  /// Where its gateway answers that; null: nowhere.
-  const endpoint* gateway_address(gateway::route_set what) const {
-    return gateway_ ? gateway_->address_of(what) : nullptr;
+  /// Returns the address at which the gateway serves `routes`, or null if it does not serve them.
+  const endpoint* gateway_address(gateway::route_set routes) const {
+    return gateway_ ? gateway_->address_of(routes) : nullptr;
   }
-  void count(event_counts& into) const override;
+  void collect_counters(event_counts& counts) const override;
 
   virtual_actor_registry actors;
   std::vector<std::string> arguments;
-  mutable std::atomic<bool> arguments_read{false};  // somebody looks at them
-  std::atomic<bool> barred{false};                  // it should stop since it may not be a member
+  mutable std::atomic<bool> arguments_read{false};  // the program has called `node::arguments`
+  std::atomic<bool> membership_denied{false};       // the cluster rejected this node, so it must stop
 
-  std::mutex mutex;                                    // guards what follows
-  std::function<void(const std::string&)> stop_asked;  // told once
+  std::mutex mutex;                                         // guards the next two members
+  std::function<void(const std::string&)> on_stop_request;  // called for the first shutdown request only
   std::string stop_reason;
 
  private:
-  /// Gives the number of requests that are still under way.
-  std::size_t take_leave();
-  void end_all();
+  /// Drains requests, hands off virtual actors and leaves the cluster. Returns the number of requests that
+  /// were still in flight when the drain timed out.
+  std::size_t drain_and_leave();
+  void stop_actors();
   void spawn_actors(net::listening_sockets sockets, security::keyring keys);
   void install_interceptors();
   os::thread_pool::options blocking_pool_options();
-  void open_gateway(std::vector<gateway::listening_port> at);
-  std::vector<membership::service_entry> offered() const;
-  result<void> has_room_for(membership::service_entry another) const;
-  void publish();
+  void open_gateway(std::vector<gateway::listening_port> ports);
+  std::vector<membership::service_entry> advertised_services() const;
+  /// Fails with `resource_exhausted` if adding `new_service` would make the list of services that this node
+  /// advertises by gossip (its registration) too large.
+  result<void> check_registration_size(membership::service_entry new_service) const;
+  void publish_services();
 
-  std::unique_ptr<net::tls> tls_;                   // of all links
-  std::unique_ptr<certificate_watch> certificate_;  // null without one
-  std::unique_ptr<runtime::actor_runtime> engine_;
+  std::unique_ptr<net::tls> tls_;                         // shared by all connections
+  std::unique_ptr<certificate_watch> certificate_watch_;  // null if the node has no certificate
+  std::unique_ptr<runtime::actor_runtime> runtime_;
   std::unique_ptr<gateway::gateway_handle> gateway_;
-  std::shared_ptr<spdlog::logger> handlers_log_;  // the node's, which remembers the lines
+  std::shared_ptr<spdlog::logger> handler_log_;  // writes to the node's log and to the per-call log buffer
   std::unique_ptr<node_authorization> authorization_;
   caf::actor server_;
   caf::actor router_;
   caf::actor gossip_;
   time_point started_{};
-  std::once_flag stopping_;
-  std::atomic<bool> stopped_{false};  // or about to
+  std::once_flag stop_once_;
+  std::atomic<bool> stopped_{false};  // set when shutdown begins
   mutable std::mutex services_mutex_;
-  std::map<std::string, std::pair<const interface_descriptor*, std::uint32_t>, std::less<>>
-      services_;  // and weight
+  /// The interface and the weight of each hosted service, by name.
+  std::map<std::string, std::pair<const interface_descriptor*, std::uint32_t>, std::less<>> services_;
 };
 
 }  // namespace troupe

@@ -7,16 +7,16 @@
 
 namespace troupe {
 
-void node_test_peer::kill() const { of_.stop(node_impl::ends::abruptly); }
+void node_test_peer::kill() const { impl_.stop(node_impl::stop_mode::abrupt); }
 
-void node_test_peer::join(std::vector<std::string> seeds) const { of_.gossip().join(std::move(seeds)); }
+void node_test_peer::join(std::vector<std::string> seeds) const { impl_.gossip().join(std::move(seeds)); }
 
-net::event_loop& node_test_peer::loop() const { return of_.shared->engine.loop(); }
+net::event_loop& node_test_peer::loop() const { return impl_.shared->engine.loop(); }
 
 void node_test_peer::await_loop() const {
-  wait_for_actor([this](auto done) { loop().post(std::move(done)); });
+  wait_for_actor([this](auto on_done) { loop().post(std::move(on_done)); });
 }
 
-router::channel& node_test_peer::port() const { return *of_.port; }
+router::channel& node_test_peer::channel() const { return *impl_.port; }
 
 }  // namespace troupe

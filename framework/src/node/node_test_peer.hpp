@@ -1,4 +1,4 @@
-// What a test may do to a node, and a program has no need of. Not from an actor, and not once it has stopped.
+// Gives tests access to a node's internals. Do not use it from inside an actor or after the node has stopped.
 #pragma once
 
 #include <string>
@@ -12,19 +12,20 @@ namespace troupe {
 
 class node_test_peer {
  public:
-  explicit node_test_peer(node& of) : of_(*of.impl_) {}
+  explicit node_test_peer(node& target) : impl_(*target.impl_) {}
 
-  /// Stops it as if its process was killed: nothing is finished or handed over, and nobody is told.
+  /// Stops the node as if its process had been killed: requests are not drained, virtual actors are not
+  /// handed off, and the cluster is not notified.
   void kill() const;
-  /// Further seeds, which it asks at once.
+  /// Adds the addresses of seed nodes, which the node contacts immediately to join their cluster.
   void join(std::vector<std::string> seeds) const;
   net::event_loop& loop() const;
-  /// Waits until that has run all that was posted to it.
+  /// Blocks until the event loop has run everything that was posted to it before this call.
   void await_loop() const;
-  router::channel& port() const;
+  router::channel& channel() const;
 
  private:
-  node_impl& of_;
+  node_impl& impl_;
 };
 
 }  // namespace troupe

@@ -1,4 +1,5 @@
-// A program's main: command line, start, set up, serve, drain.
+// Implements `troupe::run`, the main function of a service: it parses the command line, starts the node,
+// calls the program's setup function, serves until a stop is requested, and shuts down gracefully.
 #include <atomic>
 #include <cerrno>
 #include <csignal>
@@ -26,20 +27,20 @@ namespace troupe {
 
 namespace {
 
-enum exit_code : int { ended = 0, failed = 1, bad_command_line = 2 };
+enum exit_code : int { exit_ok = 0, exit_failed = 1, exit_usage = 2 };
 
-// What signals say to a program. They are handled, and neither blocked nor ignored: handlers do not outlive
-// an exec, so that programs which a service starts have all of their signals.
+// Signals are caught with handlers instead of being blocked or ignored. exec resets handlers but keeps signal
+// masks and SIG_IGN, so this way child processes start with the default signal behavior.
 
-sem_t end_wanted;  // a handler has no other way to tell anybody
-pid_t who_runs;
+sem_t stop_requested;  // a semaphore, because sem_post is async-signal-safe
+pid_t main_pid;
 std::atomic<bool> next_signal_drains{false};
 
 void restore_stop_signals() {
-  for (const int stop : {SIGTERM, SIGINT}) std::signal(stop, SIG_DFL);
+  for (const int signal_number : {SIGTERM, SIGINT}) std::signal(signal_number, SIG_DFL);
 }
 
-/// Async-signal-safe.
+/// Terminates the process with the signal's default action. Async-signal-safe.
 [[noreturn]] void die_by_signal(int signal_number) {
   std::signal(signal_number, SIG_DFL);
   sigset_t signals;
@@ -47,22 +48,23 @@ void restore_stop_signals() {
   ::sigaddset(&signals, signal_number);
   ::pthread_sigmask(SIG_UNBLOCK, &signals, nullptr);
   (void)std::raise(signal_number);
-  // The kernel does not apply the default action to PID 1. This is the status that a shell would report.
+  // Reached only as PID 1, which ignores default signal actions. Exit with the status a shell would report.
   ::_exit(128 + signal_number);
 }
 
-/// The first signal to a ready node starts a drain. During setup, during a drain that a signal started, and
-/// in a forked child, a signal ends the process.
+/// The first signal to a ready node starts a graceful shutdown. A second signal, a signal during setup, or a
+/// signal to a forked child terminates the process.
 void on_stop_signal(int signal_number) {
-  if (::getpid() != who_runs || !next_signal_drains.exchange(false)) die_by_signal(signal_number);
-  ::sem_post(&end_wanted);
+  if (::getpid() != main_pid || !next_signal_drains.exchange(false)) die_by_signal(signal_number);
+  ::sem_post(&stop_requested);
 }
 
 void handle_stop_signals() {
-  for (const int stop : {SIGTERM, SIGINT}) std::signal(stop, on_stop_signal);
+  for (const int signal_number : {SIGTERM, SIGINT}) std::signal(signal_number, on_stop_signal);
 }
 
-/// The usual 1,024 are for programs that use select(); links take more.
+/// Raises the soft limit on file descriptors to the hard limit. The default of 1,024 exists for programs that
+/// use select(), and is too low for a node's connections.
 void raise_descriptor_limit() {
   rlimit limit{};
   if (::getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur == limit.rlim_max) return;
@@ -78,36 +80,37 @@ std::size_t resident_bytes() {
   return resident * static_cast<std::size_t>(::sysconf(_SC_PAGESIZE));
 }
 
-/// The C library keeps what a peak of requests has used, hundreds of megabytes: it is given back where most
-/// of the process is that.
-void give_back_memory() {
-  constexpr std::size_t worth_it = 64u << 20;
-  if (resident_bytes() > 2 * ::mallinfo2().uordblks + worth_it) (void)::malloc_trim(0);
+/// Returns free heap memory to the kernel if it makes up most of the resident size. After a load spike, glibc
+/// can otherwise retain hundreds of megabytes.
+void trim_heap() {
+  constexpr std::size_t min_excess_bytes = 64u << 20;
+  if (resident_bytes() > 2 * ::mallinfo2().uordblks + min_excess_bytes) (void)::malloc_trim(0);
 }
 
-/// Until a signal, or an order. The thread has nothing else to do meanwhile. `stopped`: whether the program
-/// has stopped its node itself.
-void wait_for_end(const std::function<bool()>& stopped, systemd_notifier& manager) {
-  constexpr int tidy_every = 10;  // seconds
-  for (int seconds = 1; !stopped(); ++seconds) {
-    manager.feed_watchdog();
-    timespec until{};
-    ::clock_gettime(CLOCK_MONOTONIC, &until);
-    until.tv_sec += 1;
-    if (::sem_clockwait(&end_wanted, CLOCK_MONOTONIC, &until) == 0) return;
-    if (errno == ETIMEDOUT && seconds % tidy_every == 0) give_back_memory();
+/// Blocks until a signal or a shutdown request arrives, or until `is_stopped` reports that the program has
+/// stopped the node itself. Meanwhile it feeds the systemd watchdog and trims the heap.
+void wait_for_stop_request(const std::function<bool()>& is_stopped, systemd_notifier& notifier) {
+  constexpr int trim_interval_seconds = 10;
+  for (int seconds = 1; !is_stopped(); ++seconds) {
+    notifier.feed_watchdog();
+    timespec deadline{};
+    ::clock_gettime(CLOCK_MONOTONIC, &deadline);
+    deadline.tv_sec += 1;
+    if (::sem_clockwait(&stop_requested, CLOCK_MONOTONIC, &deadline) == 0) return;
+    if (errno == ETIMEDOUT && seconds % trim_interval_seconds == 0) trim_heap();
   }
 }
 
-int complain(const char* program, const std::string& text, int code) {
-  std::fprintf(stderr, "%s: %s\n", program, text.c_str());
+int report_error(const char* program, const std::string& message, int code) {
+  std::fprintf(stderr, "%s: %s\n", program, message.c_str());
   return code;
 }
 
-/// Of what the command line held: an option that the program has neither declared nor looked at.
-std::string unread_option(const std::vector<std::string>& arguments) {
-  for (const auto& each : arguments)
-    if (each.size() > 2 && each.starts_with("--")) return without_option_value(each);
+/// Returns the first argument that looks like an option, without its value, or an empty string if there is
+/// none.
+std::string first_option_in(const std::vector<std::string>& arguments) {
+  for (const auto& argument : arguments)
+    if (argument.size() > 2 && argument.starts_with("--")) return without_option_value(argument);
   return {};
 }
 
@@ -115,52 +118,57 @@ std::string unread_option(const std::vector<std::string>& arguments) {
 
 class program_run {
  public:
-  program_run(int argc, char** argv, program_options* own, const node_options& defaults)
-      : program_(argc > 0 ? argv[0] : "troupe"), said_(read_command_line(argc, argv, defaults, own)) {}
+  program_run(int argc, char** argv, program_options* program_opts, const node_options& defaults)
+      : program_(argc > 0 ? argv[0] : "troupe"),
+        command_line_(read_command_line(argc, argv, defaults, program_opts)) {}
 
   int operator()(const std::function<void(node&)>& setup) {
-    if (!said_) return complain(program_, said_.error().message, bad_command_line);
-    if (!said_->help.empty()) return std::fputs(said_->help.c_str(), stdout), ended;
+    if (!command_line_) return report_error(program_, command_line_.error().message, exit_usage);
+    if (!command_line_->help.empty()) return std::fputs(command_line_->help.c_str(), stdout), exit_ok;
     raise_descriptor_limit();
-    ::sem_init(&end_wanted, 0, 0);
-    who_runs = ::getpid();
-    std::signal(SIGPIPE, [](int) {});  // a peer that has gone is an error of the write
+    ::sem_init(&stop_requested, 0, 0);
+    main_pid = ::getpid();
+    std::signal(SIGPIPE, [](int) {});  // writing to a closed connection then fails with EPIPE
     next_signal_drains = false;
     handle_stop_signals();
     KJ_DEFER(restore_stop_signals());
     try {
-      shutdown_watchdog watchdog(said_->options.drain_timeout);
-      auto options = said_->options;
+      shutdown_watchdog watchdog(command_line_->options.drain_timeout);
+      auto options = command_line_->options;
       options.drain_timeout = shutdown_watchdog::request_time_for(options.drain_timeout);
-      node serving(std::move(options));
-      KJ_DEFER(watchdog.arm());  // the node's destructor stops it if setup fails
-      serving.impl_->arguments = said_->arguments;
-      serving.on_shutdown_request([](const std::string&) { ::sem_post(&end_wanted); });
-      systemd_notifier manager(serving.impl_->gossip().posting());
-      setup(serving);
-      if (!serving.impl_->port->is_in_this_process())
-        os::exit_with("a forked child returned from setup, so it exits; fork before troupe::run");
-      if (const auto unread = unread_option(said_->arguments);
-          !unread.empty() && !serving.impl_->arguments_read)
-        return complain(program_, "there is no option '" + unread + "' (--help lists the options)",
-                        bad_command_line);
+      node running_node(std::move(options));
+      KJ_DEFER(watchdog.arm());  // If `setup` throws, this still puts a time limit on the shutdown in ~node.
+      running_node.impl_->arguments = command_line_->arguments;
+      running_node.on_shutdown_request([](const std::string&) { ::sem_post(&stop_requested); });
+      systemd_notifier notifier(running_node.impl_->gossip().make_poster());
+      setup(running_node);
+      if (!running_node.impl_->port->is_in_this_process())
+        os::exit_with(
+            "a forked child returned from the setup function and exits because it cannot run its parent's "
+            "node; fork before troupe::run");
+      if (const auto unknown_option = first_option_in(command_line_->arguments);
+          !unknown_option.empty() && !running_node.impl_->arguments_read)
+        return report_error(program_, "unknown option '" + unknown_option + "' (--help lists the options)",
+                            exit_usage);
       handle_stop_signals();  // again, in case setup has replaced the handlers
       next_signal_drains = true;
-      serving.mark_ready();
+      running_node.mark_ready();
       systemd_notifier::notify_ready();
-      wait_for_end([&serving] { return serving.impl_->stopped(); }, manager);
+      wait_for_stop_request([&running_node] { return running_node.impl_->stopped(); }, notifier);
       watchdog.arm();
       systemd_notifier::notify_stopping();
-      (void)serving.stop();
-      return serving.impl_->barred ? complain(program_, serving.impl_->stop_reason, failed) : ended;
-    } catch (const std::exception& problem) {
-      return complain(program_, problem.what(), failed);
+      (void)running_node.stop();
+      return running_node.impl_->membership_denied
+                 ? report_error(program_, running_node.impl_->stop_reason, exit_failed)
+                 : exit_ok;
+    } catch (const std::exception& failure) {
+      return report_error(program_, failure.what(), exit_failed);
     }
   }
 
  private:
   const char* program_;
-  result<command_line> said_;
+  result<command_line> command_line_;
 };
 
 int run(int argc, char** argv, const node_options& defaults, const std::function<void(node&)>& setup) {
@@ -171,13 +179,13 @@ int run(int argc, char** argv, const std::function<void(node&)>& setup) {
   return run(argc, argv, node_options{}, setup);
 }
 
-int run(int argc, char** argv, program_options& own, const node_options& defaults,
+int run(int argc, char** argv, program_options& program, const node_options& defaults,
         const std::function<void(node&)>& setup) {
-  return program_run(argc, argv, &own, defaults)(setup);
+  return program_run(argc, argv, &program, defaults)(setup);
 }
 
-int run(int argc, char** argv, program_options& own, const std::function<void(node&)>& setup) {
-  return run(argc, argv, own, {}, setup);
+int run(int argc, char** argv, program_options& program, const std::function<void(node&)>& setup) {
+  return run(argc, argv, program, {}, setup);
 }
 
 }  // namespace troupe

@@ -1,5 +1,5 @@
-// Ends the process if graceful shutdown takes too long. A thread that is stuck in user code cannot be
-// interrupted, so exiting is the only way to stop it.
+// The shutdown watchdog exits the process if graceful shutdown takes too long. A thread that is stuck in user
+// code cannot be interrupted, so exiting is the only way to stop it.
 #pragma once
 
 #include <algorithm>
@@ -14,22 +14,24 @@ namespace troupe {
 
 class shutdown_watchdog {
  public:
-  /// The time from the start of shutdown until the process exits. Leaving the cluster needs some time, so a
-  /// very short `drain_timeout` is extended.
+  /// Returns the time from the start of shutdown until the watchdog exits the process. It is at least 2 s,
+  /// because leaving the cluster takes some time.
   static duration timeout_for(duration drain_timeout) { return std::max<duration>(drain_timeout, 2s); }
-  /// The part of that time in which requests may finish. The last second is for leaving the cluster.
+  /// Returns how long in-flight requests get to finish during shutdown. The last second before the watchdog
+  /// fires is reserved for leaving the cluster.
   static duration request_time_for(duration drain_timeout) {
     return std::min(drain_timeout, timeout_for(drain_timeout) - 1s);
   }
 
-  /// Starts the thread now, because that may be impossible later. Throws os::thread_error.
+  /// Starts the watchdog thread right away, because creating a thread may fail by the time of shutdown.
+  /// Throws `os::thread_error`.
   explicit shutdown_watchdog(duration drain_timeout);
   shutdown_watchdog(const shutdown_watchdog&) = delete;
   shutdown_watchdog& operator=(const shutdown_watchdog&) = delete;
   ~shutdown_watchdog();
 
-  /// The process exits with status 1 unless this object is destroyed within `timeout_for(drain_timeout)` of
-  /// the first call. Thread-safe.
+  /// Starts the countdown. The process exits with status 1 unless this object is destroyed within
+  /// `timeout_for(drain_timeout)` of the first call. Thread-safe.
   void arm();
 
  private:

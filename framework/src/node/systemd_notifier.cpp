@@ -20,8 +20,8 @@ std::string_view environment_variable(const char* name) {
   return value != nullptr ? value : "";
 }
 
-/// Sends one datagram to NOTIFY_SOCKET, by systemd's notification protocol. A failure is ignored: systemd
-/// then acts on its own timeout, and reports that.
+/// Sends one datagram to NOTIFY_SOCKET. Failures are ignored, because systemd then times out and reports the
+/// problem itself.
 void send_notification(std::string_view message) {
   const auto path = environment_variable("NOTIFY_SOCKET");
   sockaddr_un address{};
@@ -47,16 +47,16 @@ bool is_watchdog_enabled() {
 }  // namespace
 
 systemd_notifier::systemd_notifier(std::function<void(std::function<void()>)> post)
-    : post_(std::move(post)), is_watched_(is_watchdog_enabled()) {}
+    : post_(std::move(post)), has_watchdog_(is_watchdog_enabled()) {}
 
 void systemd_notifier::notify_ready() { send_notification("READY=1"); }
 
 void systemd_notifier::notify_stopping() { send_notification("STOPPING=1"); }
 
 void systemd_notifier::feed_watchdog() {
-  if (!is_watched_ || !turned_->exchange(false)) return;
+  if (!has_watchdog_ || !loop_has_run_->exchange(false)) return;
   send_notification("WATCHDOG=1");
-  post_([turned = turned_] { *turned = true; });
+  post_([loop_has_run = loop_has_run_] { *loop_has_run = true; });
 }
 
 }  // namespace troupe

@@ -1,7 +1,8 @@
-// What a program tells systemd, where that has started it with Type=notify; elsewhere nothing happens.
+// Sends readiness and watchdog notifications to systemd (the sd_notify protocol). It does nothing unless
+// systemd started the program with Type=notify.
 //
-// The watchdog is fed for the event loop, not for the process: a handler that blocks the loop for good leaves
-// a node that its cluster holds for dead, and that nobody would start again.
+// The watchdog is fed only while the event loop makes progress. Otherwise a handler that blocks the loop
+// forever would leave a process that the cluster has declared dead but that systemd never restarts.
 #pragma once
 
 #include <atomic>
@@ -12,19 +13,19 @@ namespace troupe {
 
 class systemd_notifier {
  public:
-  /// `post` runs what it is given on the event loop.
+  /// `post` schedules a function on the event loop.
   explicit systemd_notifier(std::function<void(std::function<void()>)> post);
 
   static void notify_ready();
   static void notify_stopping();
-  /// Feeds the watchdog, unless the event loop has had no turn since it was last fed. Does not wait for the
+  /// Feeds the watchdog if the event loop has run since the watchdog was last fed. Does not wait for the
   /// loop.
   void feed_watchdog();
 
  private:
   std::function<void(std::function<void()>)> post_;
-  bool is_watched_;
-  std::shared_ptr<std::atomic<bool>> turned_ = std::make_shared<std::atomic<bool>>(true);
+  bool has_watchdog_;
+  std::shared_ptr<std::atomic<bool>> loop_has_run_ = std::make_shared<std::atomic<bool>>(true);
 };
 
 }  // namespace troupe

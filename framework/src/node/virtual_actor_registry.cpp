@@ -19,113 +19,121 @@ namespace troupe {
 
 namespace {
 
-/// In bytes: the machine's, or the least limit of this process's cgroups (version 2).
+/// Returns the memory available to this process in bytes: the minimum of the physical memory and the limits
+/// of its cgroup (v2) and that cgroup's ancestors.
 std::uint64_t memory_limit() {
-  auto least = static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES) * ::sysconf(_SC_PAGESIZE));
-  std::ifstream groups("/proc/self/cgroup");
-  for (std::string line; std::getline(groups, line);) {
+  auto min_bytes = static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES) * ::sysconf(_SC_PAGESIZE));
+  std::ifstream cgroups("/proc/self/cgroup");
+  for (std::string line; std::getline(cgroups, line);) {
     if (!line.starts_with("0::/")) continue;
-    std::filesystem::path folder = "/sys/fs";
+    std::filesystem::path directory = "/sys/fs";
     for (const auto& part : std::filesystem::path("cgroup") / line.substr(4))
-      if (std::uint64_t limit = 0; std::ifstream((folder /= part) / "memory.max") >> limit)
-        least = std::min(least, limit);
+      if (std::uint64_t limit = 0; std::ifstream((directory /= part) / "memory.max") >> limit)
+        min_bytes = std::min(min_bytes, limit);
   }
-  return least;
+  return min_bytes;
 }
 
-sharding::presence presence_of(membership::state state) {
+sharding::member_state to_member_state(membership::state state) {
   switch (state) {
     case membership::state::alive:
-      return sharding::presence::alive;
+      return sharding::member_state::alive;
     case membership::state::suspect:
-      return sharding::presence::suspect;
+      return sharding::member_state::suspect;
     case membership::state::dead:
-      return sharding::presence::dead;
+      return sharding::member_state::dead;
     case membership::state::left:
       break;
   }
-  return sharding::presence::left;
+  return sharding::member_state::left;
 }
 
-sharding::membership_snapshot view_for(const std::string& service,
-                                       const membership::gossip_actor::report& seen) {
-  sharding::membership_snapshot made{.isolated = seen.isolated};
-  if (!seen.joined) return made;
-  for (const auto& each : seen.members) {
-    auto& member = made.members[each.id.node] = {each.id.epoch, each.name, presence_of(each.state)};
-    for (const auto& offered : each.registration.services)
-      if (offered.name == service && each.mode == membership::mode::ready) member.weight = offered.weight;
+sharding::membership_snapshot make_snapshot(const std::string& service,
+                                            const membership::gossip_actor::report& report) {
+  sharding::membership_snapshot snapshot{.isolated = report.isolated};
+  if (!report.joined) return snapshot;
+  for (const auto& source : report.members) {
+    auto& member =
+        snapshot.members[source.id.node] = {source.id.epoch, source.name, to_member_state(source.state)};
+    for (const auto& entry : source.registration.services)
+      if (entry.name == service && source.mode == membership::mode::ready) member.weight = entry.weight;
   }
-  return made;
+  return snapshot;
 }
 
-/// But for its actors, its options and its store.
-virtual_actors::runtime_context setting_on(node_impl& node, const std::string& service) {
+/// Returns a context that is connected to `node`. The caller fills in `actors`, `options` and `store`.
+virtual_actors::runtime_context make_runtime_context(node_impl& node, const std::string& service) {
   return {.service = service,
           .self = node.shared->self.node(),
           .cluster = node.shared->cluster,
           .now = runtime::now,
-          .wall = runtime::wall_micros,
-          .after =
-              [port = node.port](duration wait, std::function<void()> what) {
-                const auto& home = runtime::run_queue::current();
-                wait > 0s ? port->after(wait, home, std::move(what)) : home->post(std::move(what));
+          .wall_micros = runtime::wall_micros,
+          .run_after =
+              [channel = node.port](duration delay, std::function<void()> callback) {
+                const auto& queue = runtime::run_queue::current();
+                delay > 0s ? channel->run_after(delay, queue, std::move(callback))
+                           : queue->post(std::move(callback));
               },
-          .ask_view =
-              [&node, service](std::function<void(sharding::membership_snapshot)> told) {
-                node.gossip().inspect(
-                    [service, told = std::move(told)](const auto& seen) { told(view_for(service, seen)); });
+          .fetch_membership =
+              [&node, service](std::function<void(sharding::membership_snapshot)> on_snapshot) {
+                node.gossip().inspect([service, on_snapshot = std::move(on_snapshot)](const auto& report) {
+                  on_snapshot(make_snapshot(service, report));
+                });
               },
-          .complain = runtime::rate_limited_logger(node.shared->log, service)};
+          .log_error = runtime::rate_limited_logger(node.shared->log, service)};
 }
 
 }  // namespace
 
-result<void> virtual_actor_registry::host(node_impl& on, const interface_descriptor& interface,
-                                          const service_config& wanted, std::shared_ptr<storage::store> store,
-                                          actor_class actors) {
-  const auto name = wanted.name_for(interface.service);
-  const auto how = effective_service_config(on.options, name, wanted);
-  if (!store) return error{code::invalid_argument, name + " needs a store: see troupe::open_store"};
-  if (how.instances != 1)
+result<void> virtual_actor_registry::host(node_impl& host_node, const interface_descriptor& interface,
+                                          const service_config& base_config,
+                                          std::shared_ptr<storage::store> store, actor_class actors) {
+  const auto name = base_config.name_for(interface.service);
+  const auto config = effective_service_config(host_node.options, name, base_config);
+  if (!store)
+    return error{code::invalid_argument, name + " requires a store; create one with troupe::open_store"};
+  if (config.instances != 1)
     return error{code::invalid_argument, name +
-                                             ": hosting.instances must be 1 for virtual actors; for more "
-                                             "cores run more nodes, or compute by on_pool"};
-  auto in = setting_on(on, name);
-  in.actors = std::move(actors);
-  in.store = std::move(store);
-  in.options = how.actors;
-  if (in.options.max_memory_bytes == 0) in.options.max_memory_bytes = memory_limit() / 2;
-  const auto port = std::make_shared<virtual_actors::activation_manager_handle>();
-  auto hosted = on.host(interface, wanted, [&interface, in = std::move(in), port] {
-    return std::make_unique<virtual_actors::host>(interface, in, port);
-  });
+                                             ": hosting.instances must be 1 for virtual actors; to use more "
+                                             "cores, run more nodes or offload computation with on_pool"};
+  auto actor_context = make_runtime_context(host_node, name);
+  actor_context.actors = std::move(actors);
+  actor_context.store = std::move(store);
+  actor_context.options = config.actors;
+  if (actor_context.options.max_memory_bytes == 0)
+    actor_context.options.max_memory_bytes = memory_limit() / 2;
+  const auto handle = std::make_shared<virtual_actors::activation_manager_handle>();
+  auto hosted =
+      host_node.host(interface, base_config, [&interface, actor_context = std::move(actor_context), handle] {
+        return std::make_unique<virtual_actors::host>(interface, actor_context, handle);
+      });
   const std::lock_guard lock(mutex_);
-  if (hosted) ports_.emplace(name, port);
+  if (hosted) managers_.emplace(name, handle);
   return hosted;
 }
 
 std::shared_ptr<virtual_actors::activation_manager_handle> virtual_actor_registry::find(
     std::string_view service) const {
   const std::lock_guard lock(mutex_);
-  const auto found = ports_.find(service);
-  return found != ports_.end() ? found->second : nullptr;
+  const auto found = managers_.find(service);
+  return found != managers_.end() ? found->second : nullptr;
 }
 
-bool virtual_actor_registry::hand_over(duration limit) const {
-  const auto leaving = std::make_shared<std::atomic<std::size_t>>();
+bool virtual_actor_registry::hand_off_all(duration timeout) const {
+  const auto remaining = std::make_shared<std::atomic<std::size_t>>();
   {
     const std::lock_guard lock(mutex_);
-    *leaving = ports_.size();
-    for (const auto& [name, port] : ports_)
-      port->post(
-          [leaving](virtual_actors::activation_manager& all) { all.leave([leaving] { --*leaving; }); });
+    *remaining = managers_.size();
+    for (const auto& [name, handle] : managers_)
+      handle->post([remaining](virtual_actors::activation_manager& manager) {
+        manager.leave([remaining] { --*remaining; });
+      });
   }
-  return runtime::poll_until([&] { return *leaving == 0; }, limit);
+  return runtime::poll_until([&] { return *remaining == 0; }, timeout);
 }
 
-void virtual_actor_registry::linger() const {
-  if (const std::lock_guard lock(mutex_); ports_.empty()) return;
+void virtual_actor_registry::wait_for_late_redirects() const {
+  if (const std::lock_guard lock(mutex_); managers_.empty()) return;
   runtime::sleep_for(retry::options{}.max_unavailable_backoff + 100ms);
 }
 

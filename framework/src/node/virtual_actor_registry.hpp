@@ -1,4 +1,6 @@
-// The services of a node that are virtual actors: what each is told of the node, and the way to each.
+// The virtual actor services that a node hosts. For each service, the registry builds its dependencies
+// (`runtime_context`) from the node. It also keeps a handle to the object that runs the service's actors, for
+// use by the admin service and during shutdown.
 #pragma once
 
 #include <functional>
@@ -13,22 +15,28 @@
 
 namespace troupe {
 
-/// From any thread.
+/// Keeps track of the virtual actor services that a node hosts. Thread-safe.
 class virtual_actor_registry {
  public:
-  /// Errors: as of node_impl::host.
-  result<void> host(node_impl& on, const interface_descriptor& interface, const service_config& wanted,
-                    std::shared_ptr<storage::store> store, actor_class actors);
-  /// Null where that is no service of virtual actors here.
+  /// Hosts a virtual actor service on `host_node`. Fails with `invalid_argument` if `store` is null or
+  /// `base_config` asks for more than one instance of the service. Also returns any error from
+  /// `node_impl::host`.
+  result<void> host(node_impl& host_node, const interface_descriptor& interface,
+                    const service_config& base_config, std::shared_ptr<storage::store> store,
+                    actor_class actors);
+  /// Returns null if this node does not host `service` as virtual actors.
   std::shared_ptr<virtual_actors::activation_manager_handle> find(std::string_view service) const;
-  /// Blocks until other replicas have all of them, and says whether they do within `limit`.
-  bool hand_over(duration limit) const;
-  /// Blocks for as long as a call may take to come that another replica has sent here before that.
-  void linger() const;
+  /// Hands off the actors of all services to other replicas. Blocks for at most `timeout`, and returns true
+  /// if the handoff finished.
+  bool hand_off_all(duration timeout) const;
+  /// Sleeps for the longest default retry backoff. Just before this node handed off its virtual actors, other
+  /// replicas may have named it as their owner, so callers may still retry here. Returns immediately if the
+  /// node hosts no virtual actors.
+  void wait_for_late_redirects() const;
 
  private:
   mutable std::mutex mutex_;
-  std::map<std::string, std::shared_ptr<virtual_actors::activation_manager_handle>, std::less<>> ports_;
+  std::map<std::string, std::shared_ptr<virtual_actors::activation_manager_handle>, std::less<>> managers_;
 };
 
 }  // namespace troupe

@@ -13,10 +13,12 @@ namespace troupe::os {
 
 namespace {
 
-/// A pipe that is writable takes PIPE_BUF bytes without blocking.
+/// A buffer for one message. Its size is the most that a pipe accepts without blocking once `poll` reports
+/// the pipe as writable.
 using fatal_line = std::array<char, PIPE_BUF>;
 
-/// Avoids stdio, whose lock may be held by a thread that is blocked on stderr. `length` is snprintf's result.
+/// Writes `line` to stderr, or drops it if stderr stays blocked. Avoids stdio, because a thread that is
+/// blocked on stderr may hold the stdio lock. `length` is the return value of `snprintf`.
 void write_fatal_line(const fatal_line& line, int length) {
   constexpr int timeout_ms = 100;
   pollfd stream{.fd = STDERR_FILENO, .events = POLLOUT, .revents = 0};

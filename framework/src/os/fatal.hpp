@@ -1,4 +1,4 @@
-// Fatal errors: one line on stderr, and then the process ends.
+// Fatal error reporting: writes one line to stderr and terminates the process.
 //
 // These functions bypass the node's log, whose thread may be the one that failed. They do not allocate, and
 // they drop the line if stderr does not accept it within 100 ms. All are thread-safe.
@@ -9,7 +9,8 @@
 
 namespace troupe::os {
 
-/// Reports that `component` ("event loop") failed with `exception`, which must not be null, and aborts.
+/// Reports that `component` (such as "event loop") failed with `exception`, and aborts. `exception` must not
+/// be null.
 [[noreturn]] void abort_with(const char* component, const std::exception_ptr& exception) noexcept;
 
 /// Prints `message` and exits with status 1, without running destructors or exit handlers.

@@ -5,7 +5,8 @@
 namespace troupe::os {
 
 void release_free_memory_before_copying(std::size_t bytes) {
-  // glibc maps blocks of 32 MiB and more, and an encoded message is larger than the original.
+  // glibc always maps new pages for blocks of 32 MiB or more, instead of reusing its free memory. The
+  // threshold is half of that size, because the encoded copy may be larger than the message.
   constexpr std::size_t large_bytes = 16u << 20;
   if (bytes >= large_bytes) (void)::malloc_trim(0);
 }

@@ -1,13 +1,13 @@
-// Returns the free memory that malloc keeps resident to the kernel.
+// Gives the free memory in malloc's cache back to the kernel.
 #pragma once
 
 #include <cstddef>
 
 namespace troupe::os {
 
-/// Call this before copying or encoding a message of `bytes`. malloc maps new pages for a very large block,
-/// so the memory that it kept from earlier, smaller blocks would add to the peak. Does nothing below 16 MiB,
-/// and can take some milliseconds above. Thread-safe.
+/// Releases malloc's cached free memory before a large message of size `bytes` is copied or encoded. malloc
+/// maps new pages for a very large block instead of reusing its cache, so this lowers peak memory use. Does
+/// nothing for messages below 16 MiB, and can otherwise take several milliseconds. Thread-safe.
 void release_free_memory_before_copying(std::size_t bytes);
 
 }  // namespace troupe::os

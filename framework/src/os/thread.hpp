@@ -1,4 +1,4 @@
-// Starts the framework's threads, so that none of them can die silently.
+// Starts framework threads with error reporting, both for a failure to start and for uncaught exceptions.
 #pragma once
 
 #include <stdexcept>
@@ -10,14 +10,16 @@
 
 namespace troupe::os {
 
-/// The operating system refused to create a thread. The message names the thread and the limits to check.
+/// Thrown if the operating system cannot create a thread. The message names the thread and the limits to
+/// check.
 class thread_error : public std::runtime_error {
  public:
   thread_error(const char* name, const std::system_error& cause);
 };
 
 /// Runs `body` on a new thread. An exception that escapes from `body` is reported and aborts the process.
-/// `name` ("gateway thread") is used in messages and must outlive the thread. Throws `thread_error`.
+/// `name`, such as "gateway thread", appears in error messages and must outlive the thread. Throws
+/// `thread_error` if the thread cannot be created.
 template <class Body>
 [[nodiscard]] std::thread start_thread(const char* name, Body body) {
   try {

@@ -14,29 +14,29 @@ struct thread_pool::state {
   void run_jobs() {
     std::unique_lock lock(mutex);
     for (;;) {
-      has_work.wait(lock, [this] { return stopping || !queue.empty(); });
+      work_available.wait(lock, [this] { return stopping || !queue.empty(); });
       if (stopping) return;
       auto job = std::move(queue.front());
       queue.pop_front();
       lock.unlock();
       std::exchange(job, nullptr)();
       lock.lock();
-      --unfinished;
+      --unfinished_jobs;
     }
   }
 
   options config;
   std::mutex mutex;  // guards the following members
-  std::condition_variable has_work;
+  std::condition_variable work_available;
   std::deque<std::function<void()>> queue;
   std::vector<std::thread> threads;
-  std::size_t unfinished = 0;  // jobs, queued or running
+  std::size_t unfinished_jobs = 0;  // number of queued and running jobs
   bool thread_error_logged = false;
   bool stopping = false;
 };
 
 thread_pool::thread_pool(options config) : state_(std::make_shared<state>()) {
-  state_->threads.reserve(config.threads_max);  // so that storing a running thread cannot throw
+  state_->threads.reserve(config.max_threads);  // so that storing a running thread cannot throw
   state_->config = std::move(config);
 }
 
@@ -48,7 +48,7 @@ thread_pool::~thread_pool() {
     discarded.swap(state_->queue);
   }
   discarded.clear();
-  state_->has_work.notify_all();
+  state_->work_available.notify_all();
   for (auto& thread : state_->threads)
     thread.get_id() == std::this_thread::get_id() ? thread.detach() : thread.join();
 }
@@ -57,16 +57,16 @@ result<void> thread_pool::submit(std::function<void()> job) {
   auto& pool = *state_;
   {
     const std::lock_guard lock(pool.mutex);
-    if (pool.unfinished >= pool.threads.size() && pool.threads.size() < pool.config.threads_max)
+    if (pool.unfinished_jobs >= pool.threads.size() && pool.threads.size() < pool.config.max_threads)
       if (auto added = add_thread(); !added && pool.threads.empty()) return added;
-    if (pool.unfinished >= pool.threads.size() + pool.config.queue_max)
+    if (pool.unfinished_jobs >= pool.threads.size() + pool.config.max_queue_size)
       return error{code::resource_exhausted, "all " + std::to_string(pool.threads.size()) +
                                                  " threads are busy and the queue is full with " +
-                                                 std::to_string(pool.config.queue_max) + " jobs"};
+                                                 std::to_string(pool.config.max_queue_size) + " jobs"};
     pool.queue.push_back(std::move(job));
-    ++pool.unfinished;
+    ++pool.unfinished_jobs;
   }
-  pool.has_work.notify_one();
+  pool.work_available.notify_one();
   return {};
 }
 

@@ -10,14 +10,15 @@
 
 namespace troupe::os {
 
-/// Starts a thread only if a job finds none idle, and keeps it until destruction. Jobs start in the order in
-/// which they were submitted. Thread-safe.
+/// A bounded thread pool for jobs that block. A new thread is started only if no thread is idle, and it lives
+/// until the pool is destroyed. Jobs start in FIFO order. Thread-safe.
 class thread_pool {
  public:
   struct options {
-    std::size_t threads_max = 1;  // at least 1
-    std::size_t queue_max = 0;    // jobs that wait while all threads are busy
-    /// Called if a thread cannot be created, once for each series of failures. Must not use the pool.
+    std::size_t max_threads = 1;     // at least 1
+    std::size_t max_queue_size = 0;  // jobs that may wait while all threads are busy
+    /// Called if a thread cannot be created. Consecutive failures are reported only once. Must not call into
+    /// the pool.
     std::function<void(const std::string&)> log_error;
   };
 
@@ -27,8 +28,8 @@ class thread_pool {
   /// Discards the jobs that have not started, and waits for the running ones. May be called from a job.
   ~thread_pool();
 
-  /// Never blocks. An exception that escapes from `job` aborts the process.
-  /// Errors: resource_exhausted if the queue is full, or if the pool has no thread and cannot create one.
+  /// Queues `job` without blocking. An exception that escapes from `job` aborts the process. Returns
+  /// `resource_exhausted` if the queue is full, or if the pool has no thread and cannot create one.
   result<void> submit(std::function<void()> job);
 
  private:

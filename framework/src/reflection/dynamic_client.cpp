@@ -5,66 +5,67 @@ namespace troupe::reflection {
 
 dynamic_client dynamic_client::on_behalf_of(std::string principal) const {
   TROUPE_INVARIANT(!principal.empty());
-  dynamic_client copy(port_);
+  dynamic_client copy(channel_);
   copy.principal_ = std::move(principal);
   return copy;
 }
 
-call<capnp::AnyPointer> dynamic_client::start(const method_view& called,
+call<capnp::AnyPointer> dynamic_client::start(const method_view& method,
                                               capnp::DynamicStruct::Reader params) const {
-  return {prepare(called, params), port_};
+  return {prepare(method, params), channel_};
 }
 
 stream_call<capnp::AnyPointer, capnp::AnyPointer> dynamic_client::start_stream(
-    const method_view& called, capnp::DynamicStruct::Reader params, router::item_admission admit) const {
-  auto prepared = prepare_streams(called, params);
-  prepared->items->limit_memory(std::move(admit));
-  return {std::move(prepared), port_};
+    const method_view& method, capnp::DynamicStruct::Reader params, router::item_admission admit) const {
+  auto prepared = prepare_streams(method, params);
+  prepared->response_stream->limit_memory(std::move(admit));
+  return {std::move(prepared), channel_};
 }
 
 upload_call<capnp::AnyPointer, capnp::AnyPointer> dynamic_client::start_upload(
-    const method_view& called, capnp::DynamicStruct::Reader params) const {
-  return {prepare_streams(called, params), port_};
+    const method_view& method, capnp::DynamicStruct::Reader params) const {
+  return {prepare_streams(method, params), channel_};
 }
 
 bidi_call<capnp::AnyPointer, capnp::AnyPointer, capnp::AnyPointer> dynamic_client::start_bidi(
-    const method_view& called, capnp::DynamicStruct::Reader params) const {
-  return {prepare_streams(called, params), port_};
+    const method_view& method, capnp::DynamicStruct::Reader params) const {
+  return {prepare_streams(method, params), channel_};
 }
 
-router::call_ptr dynamic_client::prepare_streams(const method_view& called,
+router::call_ptr dynamic_client::prepare_streams(const method_view& method,
                                                  capnp::DynamicStruct::Reader params) const {
-  auto made = prepare(called, params);
-  router::incoming_stream::resumption resume;
-  if (called.resume_fields)
-    resume = [after = called.resume_fields->first, at = called.resume_fields->second, asked = called.params,
-              items = called.result_item_type->asStruct()](auto next, auto item) {
-      next.template getAs<capnp::DynamicStruct>(asked).set(
-          after, item.template getAs<capnp::DynamicStruct>(items).get(at));
+  auto outgoing = prepare(method, params);
+  router::incoming_stream::resume_function resume;
+  if (method.resume_fields)
+    resume = [resume_field = method.resume_fields->first, position_field = method.resume_fields->second,
+              params_schema = method.params,
+              item_schema = method.result_item_type->asStruct()](auto next_params, auto item) {
+      next_params.template getAs<capnp::DynamicStruct>(params_schema)
+          .set(resume_field, item.template getAs<capnp::DynamicStruct>(item_schema).get(position_field));
     };
-  made->items = std::make_shared<router::incoming_stream>(
-      port_, std::move(resume),
-      called.param_item_type ? std::make_shared<router::client_stream_writer>(port_) : nullptr);
-  return made;
+  outgoing->response_stream = std::make_shared<router::incoming_stream>(
+      channel_, std::move(resume),
+      method.param_item_type ? std::make_shared<router::client_stream_writer>(channel_) : nullptr);
+  return outgoing;
 }
 
-router::call_ptr dynamic_client::prepare(const method_view& called,
+router::call_ptr dynamic_client::prepare(const method_view& method,
                                          capnp::DynamicStruct::Reader params) const {
-  auto made = prepare(called.info);
-  made->affinity = affinity_key(called, params);
-  made->params().setAs<capnp::DynamicStruct>(params);
-  return made;
+  auto outgoing = prepare(method.info);
+  outgoing->affinity = affinity_key(method, params);
+  outgoing->params().setAs<capnp::DynamicStruct>(params);
+  return outgoing;
 }
 
-router::call_ptr dynamic_client::prepare(const method_info& called) const {
-  auto made = router::outgoing_call::make();
-  const auto names = std::make_shared<const method_info>(called);
-  made->init({names->service, called.interface_id, called.ordinal}, names->name);
-  if (!principal_.empty()) made->envelope().set_on_behalf_of(principal_);
-  made->policy = names->policy;
-  made->traits = called.traits;
-  made->names = names;
-  return made;
+router::call_ptr dynamic_client::prepare(const method_info& method) const {
+  auto outgoing = router::outgoing_call::make();
+  const auto owned_info = std::make_shared<const method_info>(method);
+  outgoing->init({owned_info->service, method.interface_id, method.ordinal}, owned_info->name);
+  if (!principal_.empty()) outgoing->envelope().set_on_behalf_of(principal_);
+  outgoing->policy = owned_info->policy;
+  outgoing->traits = method.traits;
+  outgoing->name_storage = owned_info;
+  return outgoing;
 }
 
 }  // namespace troupe::reflection

@@ -17,22 +17,25 @@ namespace troupe::reflection {
 
 namespace {
 
-std::optional<capnp::StructSchema::Field> marked_by(const wire::known_annotation& what,
-                                                    capnp::StructSchema in) {
-  for (const auto field : in.getFields())
-    if (wire::find_annotation(field.getProto().getAnnotations(), what.id)) return field;
+std::optional<capnp::StructSchema::Field> find_annotated_field(const wire::known_annotation& annotation,
+                                                               capnp::StructSchema type) {
+  for (const auto field : type.getFields())
+    if (wire::find_annotation(field.getProto().getAnnotations(), annotation.id)) return field;
   return std::nullopt;
 }
 
-/// Whether affinity_key can read the field from any message. The code generator rejects other keys.
+/// Returns true if the field `key` can serve as the affinity key (the value that calls are routed by): it
+/// must be present in every message, and must not be a list or a capability. The code generator enforces this
+/// too, but a peer's schema is untrusted.
 bool is_usable_key(const wire::marked_field& key) {
-  constexpr std::size_t depth_max = 64;  // Cap'n Proto's default nesting limit
+  constexpr std::size_t max_depth = 64;  // Cap'n Proto's default nesting limit
   const auto type = key.path.back().getType();
-  return !key.in_union && key.path.size() <= depth_max && !type.isInterface() && !type.isList();
+  return !key.in_union && key.path.size() <= max_depth && !type.isInterface() && !type.isList();
 }
 
 error unreadable_schema(const std::string& service, const std::string& reason) {
-  return {code::data_loss, printable("the schema of " + service + " cannot be read: " + reason)};
+  return {code::data_loss,
+          escape_control_characters("invalid schema for service " + service + ": " + reason)};
 }
 
 }  // namespace
@@ -46,89 +49,90 @@ result<interface_view> interface_view::load(const std::string& service, std::uin
   return load_all(service, interface_id, nodes);
 }
 
-result<interface_view> interface_view::load(const std::string& service, capnp::InterfaceSchema known) {
+result<interface_view> interface_view::load(const std::string& service, capnp::InterfaceSchema compiled) {
   std::vector<capnp::schema::Node::Reader> nodes;
-  for (const auto& each : schema_nodes(known)) nodes.push_back(each.getProto());
-  return load_all(service, known.getProto().getId(), nodes);
+  for (const auto& node : schema_nodes(compiled)) nodes.push_back(node.getProto());
+  return load_all(service, compiled.getProto().getId(), nodes);
 }
 
 template <class Nodes>
 result<interface_view> interface_view::load_all(const std::string& service, std::uint64_t interface_id,
                                                 const Nodes& nodes) {
-  interface_view made;
-  made.service_ = service;
-  made.loader_ = std::make_unique<capnp::SchemaLoader>();
+  interface_view view;
+  view.service_ = service;
+  view.loader_ = std::make_unique<capnp::SchemaLoader>();
   try {
     node_validator validator;
     for (const auto node : nodes) validator.add(node);
     validator.finish();
-    for (const auto node : nodes) made.loader_->load(node);
-    const auto interface = made.loader_->get(interface_id).asInterface();
+    for (const auto node : nodes) view.loader_->load(node);
+    const auto interface = view.loader_->get(interface_id).asInterface();
     validate_loaded_types(interface);
-    // The service's own, also for the methods that it inherits.
-    made.policy_ = wire::declared_policy(interface.getProto().getAnnotations());
+    // The load-balancing policy declared on the service's interface also applies to inherited methods.
+    view.policy_ = wire::declared_policy(interface.getProto().getAnnotations());
     std::vector<std::uint64_t> seen;
-    made.add_methods(interface, seen);
-    made.schema_ = interface;
-  } catch (const invalid_schema& problem) {
-    return unreadable_schema(service, problem.reason);
-  } catch (const kj::Exception& problem) {
-    return unreadable_schema(service, wire::reason_of(problem));
+    view.add_methods(interface, seen);
+    view.schema_ = interface;
+  } catch (const invalid_schema& failure) {
+    return unreadable_schema(service, failure.reason);
+  } catch (const kj::Exception& failure) {
+    return unreadable_schema(service, wire::describe_exception(failure));
   }
-  return made;
+  return view;
 }
 
-void interface_view::add_methods(capnp::InterfaceSchema of, std::vector<std::uint64_t>& seen) {
-  const auto declaring = of.getProto();
-  if (std::find(seen.begin(), seen.end(), declaring.getId()) != seen.end()) return;
-  seen.push_back(declaring.getId());
+void interface_view::add_methods(capnp::InterfaceSchema interface, std::vector<std::uint64_t>& seen) {
+  const auto interface_node = interface.getProto();
+  if (std::find(seen.begin(), seen.end(), interface_node.getId()) != seen.end()) return;
+  seen.push_back(interface_node.getId());
   wire::affinity_search keys;
-  for (const auto declared : of.getMethods()) {
+  for (const auto declared : interface.getMethods()) {
     const auto proto = declared.getProto();
-    method_view one;
-    one.info.service = service_;
-    one.info.name = proto.getName().cStr();
-    one.info.interface_id = declaring.getId();
-    one.info.ordinal = declared.getOrdinal();
-    // What makes no sense to this program, as a newer one wrote it, counts as not said.
-    one.info.traits = wire::read_traits(declaring.getAnnotations(), proto.getAnnotations()).traits;
-    one.info.policy = policy_;
-    one.params = declared.getParamType();
-    one.results = declared.getResultType();
-    for (const auto field : one.results.getFields())
-      if (const auto item = wire::item_type(field)) one.result_item_type = item;
-    for (const auto field : one.params.getFields())
-      if (const auto item = wire::item_type(field)) one.param_item_type = item;
-    const auto after = marked_by(wire::resume_annotation, one.params);
-    if (after && one.result_item_type && one.result_item_type->isStruct())
-      if (const auto at = marked_by(wire::position_annotation, one.result_item_type->asStruct());
-          at && at->getType() == after->getType())
-        one.resume_fields.emplace(*after, *at);
-    if (auto marked = keys.in(one.params); !marked.empty() && is_usable_key(marked.front()))
-      one.affinity = std::move(marked.front().path);
-    methods_.push_back(std::move(one));
+    method_view method;
+    method.info.service = service_;
+    method.info.name = proto.getName().cStr();
+    method.info.interface_id = interface_node.getId();
+    method.info.ordinal = declared.getOrdinal();
+    // Ignore annotation values that cannot be parsed, because a newer version may have written them.
+    method.info.traits = wire::read_traits(interface_node.getAnnotations(), proto.getAnnotations()).traits;
+    method.info.policy = policy_;
+    method.params = declared.getParamType();
+    method.results = declared.getResultType();
+    for (const auto field : method.results.getFields())
+      if (const auto item = wire::item_type(field)) method.result_item_type = item;
+    for (const auto field : method.params.getFields())
+      if (const auto item = wire::item_type(field)) method.param_item_type = item;
+    const auto resume_field = find_annotated_field(wire::resume_annotation, method.params);
+    if (resume_field && method.result_item_type && method.result_item_type->isStruct())
+      if (const auto position_field =
+              find_annotated_field(wire::position_annotation, method.result_item_type->asStruct());
+          position_field && position_field->getType() == resume_field->getType())
+        method.resume_fields.emplace(*resume_field, *position_field);
+    if (auto marked = keys.find_keys(method.params); !marked.empty() && is_usable_key(marked.front()))
+      method.affinity = std::move(marked.front().path);
+    methods_.push_back(std::move(method));
   }
-  for (const auto super : of.getSuperclasses()) add_methods(super, seen);
+  for (const auto superclass : interface.getSuperclasses()) add_methods(superclass, seen);
 }
 
 const method_view* interface_view::find(std::string_view name) const {
-  for (const auto& one : methods_)
-    if (one.info.name == name) return &one;
+  for (const auto& method : methods_)
+    if (method.info.name == name) return &method;
   return nullptr;
 }
 
 const method_view* interface_view::find(std::uint64_t interface_id, std::uint16_t ordinal) const {
-  for (const auto& one : methods_)
-    if (one.info.interface_id == interface_id && one.info.ordinal == ordinal) return &one;
+  for (const auto& method : methods_)
+    if (method.info.interface_id == interface_id && method.info.ordinal == ordinal) return &method;
   return nullptr;
 }
 
-std::optional<std::uint64_t> affinity_key(const method_view& called, capnp::DynamicStruct::Reader params) {
-  if (called.affinity.empty()) return std::nullopt;
-  auto inside = params;
-  for (std::size_t i = 0; i + 1 < called.affinity.size(); ++i)
-    inside = inside.get(called.affinity[i]).as<capnp::DynamicStruct>();
-  const auto value = inside.get(called.affinity.back());
+std::optional<std::uint64_t> affinity_key(const method_view& method, capnp::DynamicStruct::Reader params) {
+  if (method.affinity.empty()) return std::nullopt;
+  auto parent = params;
+  for (std::size_t i = 0; i + 1 < method.affinity.size(); ++i)
+    parent = parent.get(method.affinity[i]).as<capnp::DynamicStruct>();
+  const auto value = parent.get(method.affinity.back());
   switch (value.getType()) {
     case capnp::DynamicValue::BOOL:
       return affinity_of(value.as<bool>());
@@ -147,6 +151,6 @@ std::optional<std::uint64_t> affinity_key(const method_view& called, capnp::Dyna
   }
 }
 
-std::string affinity_name(const method_view& called) { return wire::marked_field{called.affinity}.name(); }
+std::string affinity_name(const method_view& method) { return wire::marked_field{method.affinity}.name(); }
 
 }  // namespace troupe::reflection

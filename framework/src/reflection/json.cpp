@@ -26,15 +26,15 @@ namespace schema = capnp::schema;
 using json_value = json_document::value;
 using json_kind = json_document::kind;
 
-// Cap'n Proto's own decoder corrupts \u escapes and rounds 64-bit numbers, so nlohmann's parser reads the
-// text, and what it read is filled in here. A problem is a sentence that begins with the field's path; empty
-// is none.
+// JSON decoding. Cap'n Proto's own decoder corrupts \u escapes and rounds 64-bit numbers, so the text is
+// parsed into a `json_document`, and the `fill_*` functions copy its values into the message. Each of them
+// returns an error message that names the field, or an empty string on success.
 
-/// The location of a value, such as "box.sheets[1].at". It is turned into text only for an error.
+/// The location of a value, such as "box.sheets[1].at". It is formatted only if an error occurs.
 struct value_path {
   const value_path* parent = nullptr;
-  std::string_view name;               // of a field; empty for the root
-  std::optional<std::size_t> index{};  // of a list element, in place of a name
+  std::string_view name;               // The field name; empty for the root.
+  std::optional<std::size_t> index{};  // Set instead of `name` for a list element.
 
   std::string text() const {
     const auto prefix = parent != nullptr ? parent->text() : std::string();
@@ -43,16 +43,16 @@ struct value_path {
   }
 };
 
-std::string kind_of(json_value value) {
+std::string describe_kind(json_value value) {
   switch (value.type()) {
     case json_kind::null:
       return "null";
     case json_kind::boolean:
-      return "true or false";
+      return "a boolean";
     case json_kind::string:
-      return "a text";
+      return "a string";
     case json_kind::array:
-      return "a list";
+      return "an array";
     case json_kind::object:
       return "an object";
     default:
@@ -60,335 +60,350 @@ std::string kind_of(json_value value) {
   }
 }
 
-std::string misfit(const value_path& path, json_value value, const std::string& wanted) {
-  return path.text() + " is " + kind_of(value) + ", and must be " + wanted;
+std::string type_mismatch(const value_path& path, json_value value, const std::string& expected) {
+  return path.text() + " must be " + expected + ", but is " + describe_kind(value);
 }
 
-// --- Where a value goes: a field or an element of a list ------------------------------------------------
+// --- Targets: adapters that give fields, list elements and stream items one interface -------------------
 
-struct field_place {
-  capnp::DynamicStruct::Builder in;
+struct field_target {
+  capnp::DynamicStruct::Builder builder;
   capnp::StructSchema::Field field;
 
   capnp::Type type() const { return field.getType(); }
-  void set(const capnp::DynamicValue::Reader& value) { in.set(field, value); }
-  capnp::DynamicStruct::Builder init_struct() { return in.init(field).as<capnp::DynamicStruct>(); }
+  void set(const capnp::DynamicValue::Reader& value) { builder.set(field, value); }
+  capnp::DynamicStruct::Builder init_struct() { return builder.init(field).as<capnp::DynamicStruct>(); }
   capnp::DynamicList::Builder init_list(capnp::uint size) {
-    return in.init(field, size).as<capnp::DynamicList>();
+    return builder.init(field, size).as<capnp::DynamicList>();
   }
 };
 
-struct element_place {
-  capnp::DynamicList::Builder in;
+struct element_target {
+  capnp::DynamicList::Builder builder;
   capnp::uint index;
 
-  capnp::Type type() const { return in.getSchema().getElementType(); }
-  void set(const capnp::DynamicValue::Reader& value) { in.set(index, value); }
-  capnp::DynamicStruct::Builder init_struct() { return in[index].as<capnp::DynamicStruct>(); }
+  capnp::Type type() const { return builder.getSchema().getElementType(); }
+  void set(const capnp::DynamicValue::Reader& value) { builder.set(index, value); }
+  capnp::DynamicStruct::Builder init_struct() { return builder[index].as<capnp::DynamicStruct>(); }
   capnp::DynamicList::Builder init_list(capnp::uint size) {
-    return in.init(index, size).as<capnp::DynamicList>();
+    return builder.init(index, size).as<capnp::DynamicList>();
   }
 };
 
-/// An item of a stream.
-struct pointer_place {
-  capnp::AnyPointer::Builder in;
-  capnp::Type kind;
+/// A stream item, which is stored in an untyped pointer.
+struct pointer_target {
+  capnp::AnyPointer::Builder builder;
+  capnp::Type item_type;
 
-  capnp::Type type() const { return kind; }
+  capnp::Type type() const { return item_type; }
   void set(const capnp::DynamicValue::Reader& value) {
-    if (kind.isText())
-      in.setAs<capnp::Text>(value.as<capnp::Text>());
+    if (item_type.isText())
+      builder.setAs<capnp::Text>(value.as<capnp::Text>());
     else
-      in.setAs<capnp::Data>(value.as<capnp::Data>());
+      builder.setAs<capnp::Data>(value.as<capnp::Data>());
   }
-  capnp::DynamicStruct::Builder init_struct() { return in.initAs<capnp::DynamicStruct>(kind.asStruct()); }
+  capnp::DynamicStruct::Builder init_struct() {
+    return builder.initAs<capnp::DynamicStruct>(item_type.asStruct());
+  }
   capnp::DynamicList::Builder init_list(capnp::uint size) {
-    return in.initAs<capnp::DynamicList>(kind.asList(), size);
+    return builder.initAs<capnp::DynamicList>(item_type.asList(), size);
   }
 };
 
 // --- Numbers -------------------------------------------------------------------------------------------
 
+// Returns nullopt unless all of `text` is a number that fits into `Number`.
 template <class Number>
-std::optional<Number> parse_whole(std::string_view text) {
+std::optional<Number> parse_number(std::string_view text) {
   Number value{};
   const auto* const end = text.data() + text.size();
-  const auto [rest, failure] = std::from_chars(text.data(), end, value);
-  if (failure != std::errc{} || rest != end) return std::nullopt;
+  const auto [parsed_end, status] = std::from_chars(text.data(), end, value);
+  if (status != std::errc{} || parsed_end != end) return std::nullopt;
   return value;
 }
 
-/// Is it a number at all, whatever its range?
+/// Returns true if the value is a number, or a string that contains one.
 bool is_number(json_value value) {
-  return value.is_number() || (value.is_string() && parse_whole<double>(value.string()).has_value());
+  return value.is_number() || (value.is_string() && parse_number<double>(value.string()).has_value());
 }
 
-/// The exact value, if it is an integer that fits.
+/// Returns the value as an `Integer`, or nullopt if it cannot be represented exactly.
 template <class Integer>
 std::optional<Integer> integer_of(json_value value) {
-  constexpr auto exact_in_double = 9007199254740992.0;  // 2^53
-  if (value.is_string()) return parse_whole<Integer>(value.string());
+  constexpr auto max_exact_integer = 9007199254740992.0;  // 2^53
+  if (value.is_string()) return parse_number<Integer>(value.string());
   if (value.type() == json_kind::real) {
     const auto number = value.real();
-    if (number != std::floor(number) || std::abs(number) > exact_in_double) return std::nullopt;
-    const auto whole = static_cast<std::int64_t>(number);
-    if (!std::in_range<Integer>(whole)) return std::nullopt;
-    return static_cast<Integer>(whole);
+    if (number != std::floor(number) || std::abs(number) > max_exact_integer) return std::nullopt;
+    const auto integer = static_cast<std::int64_t>(number);
+    if (!std::in_range<Integer>(integer)) return std::nullopt;
+    return static_cast<Integer>(integer);
   }
   if (value.type() == json_kind::natural) {
-    const auto whole = value.natural();
-    if (!std::in_range<Integer>(whole)) return std::nullopt;
-    return static_cast<Integer>(whole);
+    const auto integer = value.natural();
+    if (!std::in_range<Integer>(integer)) return std::nullopt;
+    return static_cast<Integer>(integer);
   }
-  const auto whole = value.negative();
-  if (!std::in_range<Integer>(whole)) return std::nullopt;
-  return static_cast<Integer>(whole);
+  const auto integer = value.negative();
+  if (!std::in_range<Integer>(integer)) return std::nullopt;
+  return static_cast<Integer>(integer);
 }
 
-template <class Integer, class Place>
-std::string fill_integer(const value_path& path, json_value value, Place to) {
-  if (!is_number(value)) return misfit(path, value, "a number (" + type_name(to.type()) + ")");
-  const auto whole = integer_of<Integer>(value);
-  if (!whole) return path.text() + " is out of the range of " + type_name(to.type());
-  to.set(*whole);
+template <class Integer, class Target>
+std::string fill_integer(const value_path& path, json_value value, Target target) {
+  if (!is_number(value)) return type_mismatch(path, value, "a number (" + type_name(target.type()) + ")");
+  const auto integer = integer_of<Integer>(value);
+  if (!integer) return path.text() + " is not an integer in the range of " + type_name(target.type());
+  target.set(*integer);
   return {};
 }
 
-/// Texts, too: "NaN" and "Infinity", which are no JSON numbers.
-template <class Place>
-std::string fill_float(const value_path& path, json_value value, Place to) {
-  if (!is_number(value)) return misfit(path, value, "a number (" + type_name(to.type()) + ")");
-  const double number = value.is_string() ? *parse_whole<double>(value.string()) : value.real();
-  if (to.type().isFloat32() && std::isfinite(number) && std::abs(number) > std::numeric_limits<float>::max())
-    return path.text() + " is out of the range of " + type_name(to.type());
-  to.set(number);
+/// Stores a JSON number in a floating-point field. Also accepts a string, because "NaN" and "Infinity" cannot
+/// be written as JSON numbers.
+template <class Target>
+std::string fill_float(const value_path& path, json_value value, Target target) {
+  if (!is_number(value)) return type_mismatch(path, value, "a number (" + type_name(target.type()) + ")");
+  const double number = value.is_string() ? *parse_number<double>(value.string()) : value.real();
+  if (target.type().isFloat32() && std::isfinite(number) &&
+      std::abs(number) > std::numeric_limits<float>::max())
+    return path.text() + " is out of range for " + type_name(target.type());
+  target.set(number);
   return {};
 }
 
-// --- Everything else -----------------------------------------------------------------------------------
+// --- Strings, data, enums, lists and structs -----------------------------------------------------------
 
-template <class Place>
-std::string fill_text(const value_path& path, json_value value, Place to) {
-  if (!value.is_string()) return misfit(path, value, "a text");
+template <class Target>
+std::string fill_text(const value_path& path, json_value value, Target target) {
+  if (!value.is_string()) return type_mismatch(path, value, "a string");
   const auto text = value.string();
-  to.set(capnp::Text::Reader(text.data(), text.size()));
+  target.set(capnp::Text::Reader(text.data(), text.size()));
   return {};
 }
 
-/// The state of one conversion.
+/// The state of one conversion from JSON to Cap'n Proto. It limits how large the message can grow.
 class fill_context {
  public:
   fill_context(std::size_t text_bytes, const file_reader& reader)
-      : files(reader), struct_bytes_max_(base_bytes + growth_max * text_bytes) {}
+      : files(reader), max_struct_bytes_(base_bytes + max_growth_factor * text_bytes) {}
 
-  /// Accounts for structs before they are allocated. Gives a problem if they would exceed the limit.
+  /// Counts `count` structs of `type` toward the message size limit. Call this before allocating them.
+  /// Returns an error message if they would exceed the limit, or else an empty string.
   std::string reserve_structs(const value_path& path, capnp::StructSchema type, std::size_t count) {
-    const auto shape = type.getProto().getStruct();
-    if (shape.getIsGroup()) return {};  // it is stored inside its parent
-    struct_bytes_ += count * sizeof(capnp::word) * (shape.getDataWordCount() + shape.getPointerCount());
-    if (struct_bytes_ <= struct_bytes_max_) return {};
-    return path.text() + " would make the message larger than " + std::to_string(struct_bytes_max_) +
+    const auto layout = type.getProto().getStruct();
+    if (layout.getIsGroup()) return {};  // A group is stored inside its parent.
+    struct_bytes_ += count * sizeof(capnp::word) * (layout.getDataWordCount() + layout.getPointerCount());
+    if (struct_bytes_ <= max_struct_bytes_) return {};
+    return path.text() + " would make the message larger than " + std::to_string(max_struct_bytes_) +
            " bytes, the limit for JSON of this length; send fewer elements in one request";
   }
 
   const file_reader& files;
 
  private:
-  // "{}" allocates a whole struct, however large. All other values take at most 6 times their text.
+  // The structs of a message may take `base_bytes`, plus `max_growth_factor` bytes per byte of JSON. Only
+  // structs need a limit, because the two bytes "{}" allocate a whole struct of any size. Every other value
+  // takes at most 6 times the size of its JSON text.
   static constexpr std::size_t base_bytes = 8u << 20;
-  static constexpr std::size_t growth_max = 16;
+  static constexpr std::size_t max_growth_factor = 16;
 
-  std::size_t struct_bytes_max_;
+  std::size_t max_struct_bytes_;
   std::size_t struct_bytes_ = 0;
 };
 
-template <class Place>
-std::string fill_data(const value_path& path, json_value value, Place to, fill_context& context) {
-  const char* const wanted = "base64, or a list of bytes, 0 to 255";
+template <class Target>
+std::string fill_data(const value_path& path, json_value value, Target target, fill_context& context) {
+  const char* const expected = "a base64 string or an array of bytes (0 to 255)";
   if (value.is_string()) {
     const auto text = value.string();
     if (text.starts_with('@') && context.files) {
       const auto bytes = context.files(std::string(text.substr(1)));
       if (!bytes) return path.text() + ": " + bytes.error().message;
-      to.set(capnp::Data::Reader(reinterpret_cast<const kj::byte*>(bytes->data()), bytes->size()));
+      target.set(capnp::Data::Reader(reinterpret_cast<const kj::byte*>(bytes->data()), bytes->size()));
       return {};
     }
     const auto bytes = kj::decodeBase64(kj::ArrayPtr<const char>(text.data(), text.size()));
-    if (bytes.hadErrors) return path.text() + " is no base64; it must be " + wanted;
-    to.set(capnp::Data::Reader(bytes.begin(), bytes.size()));
+    if (bytes.hadErrors) return path.text() + " is not valid base64; it must be " + expected;
+    target.set(capnp::Data::Reader(bytes.begin(), bytes.size()));
     return {};
   }
-  if (!value.is_array()) return misfit(path, value, wanted);
+  if (!value.is_array()) return type_mismatch(path, value, expected);
   std::vector<kj::byte> bytes;
   bytes.reserve(value.size());
   for (auto element = value.first_child(); bytes.size() < value.size(); element = element.next_sibling()) {
     const auto byte = element.is_number() ? integer_of<std::uint8_t>(element) : std::nullopt;
-    if (!byte) return path.text() + "[" + std::to_string(bytes.size()) + "] is no byte, 0 to 255";
+    if (!byte) return path.text() + "[" + std::to_string(bytes.size()) + "] must be a byte (0 to 255)";
     bytes.push_back(*byte);
   }
-  to.set(capnp::Data::Reader(bytes.data(), bytes.size()));
+  target.set(capnp::Data::Reader(bytes.data(), bytes.size()));
   return {};
 }
 
-/// By name; or by number, as an enumerant is written that the writer's schema does not have.
-template <class Place>
-std::string fill_enum(const value_path& path, json_value value, Place to) {
-  const auto type = to.type().asEnum();
+/// Stores an enum value given by name or by number. Numbers are accepted because the JSON encoder writes them
+/// for values that its schema does not define.
+template <class Target>
+std::string fill_enum(const value_path& path, json_value value, Target target) {
+  const auto type = target.type().asEnum();
   if (value.is_number()) {
     const auto number = integer_of<std::uint16_t>(value);
-    if (!number) return path.text() + " is out of the range of " + type_name(to.type());
-    to.set(capnp::DynamicEnum(type, *number));
+    if (!number) return path.text() + " is out of range for " + type_name(target.type());
+    target.set(capnp::DynamicEnum(type, *number));
     return {};
   }
   if (value.is_string()) {
     KJ_IF_MAYBE (enumerant, type.findEnumerantByName({value.string().data(), value.string().size()}))
-      return to.set(capnp::DynamicEnum(*enumerant)), "";
+      return target.set(capnp::DynamicEnum(*enumerant)), "";
   }
   std::string names;
   for (const auto enumerant : type.getEnumerants())
     names.append(names.empty() ? "" : ", ").append(enumerant.getProto().getName().cStr());
-  return misfit(path, value, "one of " + names);
+  return type_mismatch(path, value, "one of " + names);
 }
 
-std::string nearest_field(std::string_view name, capnp::StructSchema in) {
+std::string suggest_field(std::string_view name, capnp::StructSchema type) {
   std::vector<std::string_view> names;
-  for (const auto field : in.getFields()) names.emplace_back(field.getProto().getName().cStr());
+  for (const auto field : type.getFields()) names.emplace_back(field.getProto().getName().cStr());
   return did_you_mean(name, names);
 }
 
-std::string fill_struct(const value_path& path, json_value value, capnp::DynamicStruct::Builder into,
+std::string fill_struct(const value_path& path, json_value value, capnp::DynamicStruct::Builder builder,
                         fill_context& context);
 
-template <class Place>
-std::string fill(const value_path& path, json_value value, Place to, fill_context& context);
+template <class Target>
+std::string fill_value(const value_path& path, json_value value, Target target, fill_context& context);
 
-template <class Place>
-std::string fill_list(const value_path& path, json_value value, Place to, fill_context& context) {
-  if (!value.is_array()) return misfit(path, value, "a list (" + type_name(to.type()) + ")");
-  if (const auto type = to.type().asList().getElementType(); type.isStruct())
-    if (auto problem = context.reserve_structs(path, type.asStruct(), value.size()); !problem.empty())
-      return problem;
-  const auto list = to.init_list(value.size());
+template <class Target>
+std::string fill_list(const value_path& path, json_value value, Target target, fill_context& context) {
+  if (!value.is_array()) return type_mismatch(path, value, "an array (" + type_name(target.type()) + ")");
+  if (const auto type = target.type().asList().getElementType(); type.isStruct())
+    if (auto failure = context.reserve_structs(path, type.asStruct(), value.size()); !failure.empty())
+      return failure;
+  const auto list = target.init_list(value.size());
   auto element = value.first_child();
   for (capnp::uint i = 0; i < value.size(); ++i, element = element.next_sibling())
-    if (auto problem = fill({&path, {}, i}, element, element_place{list, i}, context); !problem.empty())
-      return problem;
+    if (auto failure = fill_value({&path, {}, i}, element, element_target{list, i}, context);
+        !failure.empty())
+      return failure;
   return {};
 }
 
-template <class Place>
-std::string fill(const value_path& path, json_value value, Place to, fill_context& context) {
-  const auto type = to.type();
+template <class Target>
+std::string fill_value(const value_path& path, json_value value, Target target, fill_context& context) {
+  const auto type = target.type();
   switch (type.which()) {
     case schema::Type::VOID:
-      if (value.type() != json_kind::null) return misfit(path, value, "null");
-      return to.set(capnp::VOID), "";
+      if (value.type() != json_kind::null) return type_mismatch(path, value, "null");
+      return target.set(capnp::VOID), "";
     case schema::Type::BOOL:
-      if (value.type() != json_kind::boolean) return misfit(path, value, "true or false");
-      return to.set(value.boolean()), "";
+      if (value.type() != json_kind::boolean) return type_mismatch(path, value, "true or false");
+      return target.set(value.boolean()), "";
     case schema::Type::INT8:
-      return fill_integer<std::int8_t>(path, value, to);
+      return fill_integer<std::int8_t>(path, value, target);
     case schema::Type::INT16:
-      return fill_integer<std::int16_t>(path, value, to);
+      return fill_integer<std::int16_t>(path, value, target);
     case schema::Type::INT32:
-      return fill_integer<std::int32_t>(path, value, to);
+      return fill_integer<std::int32_t>(path, value, target);
     case schema::Type::INT64:
-      return fill_integer<std::int64_t>(path, value, to);
+      return fill_integer<std::int64_t>(path, value, target);
     case schema::Type::UINT8:
-      return fill_integer<std::uint8_t>(path, value, to);
+      return fill_integer<std::uint8_t>(path, value, target);
     case schema::Type::UINT16:
-      return fill_integer<std::uint16_t>(path, value, to);
+      return fill_integer<std::uint16_t>(path, value, target);
     case schema::Type::UINT32:
-      return fill_integer<std::uint32_t>(path, value, to);
+      return fill_integer<std::uint32_t>(path, value, target);
     case schema::Type::UINT64:
-      return fill_integer<std::uint64_t>(path, value, to);
+      return fill_integer<std::uint64_t>(path, value, target);
     case schema::Type::FLOAT32:
     case schema::Type::FLOAT64:
-      return fill_float(path, value, to);
+      return fill_float(path, value, target);
     case schema::Type::TEXT:
-      return fill_text(path, value, to);
+      return fill_text(path, value, target);
     case schema::Type::DATA:
-      return fill_data(path, value, to, context);
+      return fill_data(path, value, target, context);
     case schema::Type::ENUM:
-      return fill_enum(path, value, to);
+      return fill_enum(path, value, target);
     case schema::Type::STRUCT:
-      if (!value.is_object()) return misfit(path, value, "an object: {...}");
-      // The elements of a list have been allocated together.
-      if (auto problem = context.reserve_structs(path, type.asStruct(), path.index ? 0 : 1); !problem.empty())
-        return problem;
-      return fill_struct(path, value, to.init_struct(), context);
+      if (!value.is_object()) return type_mismatch(path, value, "an object");
+      // Charge the struct to the size limit, unless it is a list element, which `fill_list` has already
+      // charged.
+      if (auto failure = context.reserve_structs(path, type.asStruct(), path.index ? 0 : 1); !failure.empty())
+        return failure;
+      return fill_struct(path, value, target.init_struct(), context);
     case schema::Type::LIST:
-      return fill_list(path, value, to, context);
+      return fill_list(path, value, target, context);
     case schema::Type::INTERFACE:
     case schema::Type::ANY_POINTER:
       break;
   }
-  return path.text() + " is " + type_name(type) + ", which JSON cannot say";
+  return path.text() + " has type " + type_name(type) + ", which cannot be represented in JSON";
 }
 
-std::string fill_struct(const value_path& path, json_value value, capnp::DynamicStruct::Builder into,
+std::string fill_struct(const value_path& path, json_value value, capnp::DynamicStruct::Builder builder,
                         fill_context& context) {
-  std::string_view chosen;  // of the struct's union
+  std::string_view union_member;  // The member of the union that has been set, if any.
   auto key = value.first_child();
   for (std::uint32_t i = 0; i < value.size(); i += 2, key = key.next_sibling().next_sibling()) {
     const auto name = key.string();
     const value_path field_path{&path, name};
-    KJ_IF_MAYBE (field, into.getSchema().findFieldByName({name.data(), name.size()})) {
+    KJ_IF_MAYBE (field, builder.getSchema().findFieldByName({name.data(), name.size()})) {
       if (field->getProto().getDiscriminantValue() != schema::Field::NO_DISCRIMINANT) {
-        if (!chosen.empty() && chosen != name)
-          return value_path{&path, std::min(chosen, name)}.text() + " and " +
-                 value_path{&path, std::max(chosen, name)}.text() + " are of one union: say one of them";
-        chosen = name;
+        if (!union_member.empty() && union_member != name)
+          return value_path{&path, std::min(union_member, name)}.text() + " and " +
+                 value_path{&path, std::max(union_member, name)}.text() +
+                 " are members of the same union; set only one of them";
+        union_member = name;
       }
-      auto problem = fill(field_path, key.next_sibling(), field_place{into, *field}, context);
-      if (!problem.empty()) return problem;
+      auto failure = fill_value(field_path, key.next_sibling(), field_target{builder, *field}, context);
+      if (!failure.empty()) return failure;
     } else {
-      return "there is no field '" + field_path.text() + "'" + nearest_field(name, into.getSchema()) +
-             (path.text().empty() ? "" : "\n" + path.text() + ": " + fields_text(into.getSchema()));
+      return "unknown field '" + field_path.text() + "'" + suggest_field(name, builder.getSchema()) +
+             (path.text().empty() ? "" : "\n" + path.text() + ": " + fields_text(builder.getSchema()));
     }
   }
   return {};
 }
 
-error bad_params(const method_view& called, const std::string& what) {
-  return {code::invalid_argument, called.info.service + "." + called.info.name + ": " + what +
+error invalid_params(const method_view& called, const std::string& reason) {
+  return {code::invalid_argument, called.info.service + "." + called.info.name + ": " + reason +
                                       "\nparameters: " + fields_text(called.params)};
 }
 
 }  // namespace
 
-result<void> fill_params(const method_view& called, std::string_view text,
+result<void> fill_params(const method_view& method, std::string_view text,
                          capnp::DynamicStruct::Builder params, const file_reader& files) {
   const auto document = json_document::parse(text);
-  if (!document) return bad_params(called, document.error().message);
+  if (!document) return invalid_params(method, document.error().message);
   const auto value = document->root();
-  if (!value.is_object()) return bad_params(called, misfit({nullptr, "this"}, value, "an object: {...}"));
+  if (!value.is_object())
+    return invalid_params(method, type_mismatch({nullptr, "the input"}, value, "a JSON object"));
   try {
     fill_context context(text.size(), files);
-    if (const auto problem = fill_struct({}, value, params, context); !problem.empty())
-      return bad_params(called, problem);
-  } catch (const kj::Exception& problem) {
-    return bad_params(called, wire::reason_of(problem));
+    if (const auto failure = fill_struct({}, value, params, context); !failure.empty())
+      return invalid_params(method, failure);
+  } catch (const kj::Exception& failure) {
+    return invalid_params(method, wire::describe_exception(failure));
   }
   return {};
 }
 
 result<void> fill_item(std::string_view text, capnp::Type type, capnp::AnyPointer::Builder item,
                        const file_reader& files) {
-  const auto bad = [](const std::string& what) { return error{code::invalid_argument, "an item: " + what}; };
+  const auto invalid_item = [](const std::string& reason) {
+    return error{code::invalid_argument, "invalid stream item: " + reason};
+  };
   const auto document = json_document::parse(text);
-  if (!document) return bad(document.error().message);
+  if (!document) return invalid_item(document.error().message);
   const auto value = document->root();
   try {
     fill_context context(text.size(), files);
-    const auto problem =
+    const auto failure =
         type.isStruct() && value.is_object()
             ? fill_struct({}, value, item.initAs<capnp::DynamicStruct>(type.asStruct()), context)
-            : fill({nullptr, "it"}, value, pointer_place{item, type}, context);
-    if (!problem.empty()) return bad(problem);
-  } catch (const kj::Exception& problem) {
-    return bad(wire::reason_of(problem));
+            : fill_value({nullptr, "item"}, value, pointer_target{item, type}, context);
+    if (!failure.empty()) return invalid_item(failure);
+  } catch (const kj::Exception& failure) {
+    return invalid_item(wire::describe_exception(failure));
   }
   return {};
 }

@@ -11,13 +11,14 @@ namespace troupe::reflection {
 
 namespace {
 
-/// Replaces tabs and line breaks between tokens with spaces. On a syntax error, nlohmann's parser makes
-/// several copies of all input since the last string or number, with eight bytes for each control character.
-std::string with_plain_spaces(std::string_view text) {
-  std::string plain(text);
+/// Replaces tabs and line breaks between tokens with spaces, to limit the memory that invalid input can use.
+/// To report a syntax error, nlohmann's parser copies the recent input several times, and expands each
+/// control character to eight bytes.
+std::string normalize_whitespace(std::string_view text) {
+  std::string normalized(text);
   bool in_string = false;
-  for (std::size_t i = 0; i < plain.size(); ++i) {
-    auto& byte = plain[i];
+  for (std::size_t i = 0; i < normalized.size(); ++i) {
+    auto& byte = normalized[i];
     if (byte == '"')
       in_string = !in_string;
     else if (in_string && byte == '\\')
@@ -25,21 +26,23 @@ std::string with_plain_spaces(std::string_view text) {
     else if (!in_string && (byte == '\n' || byte == '\r' || byte == '\t'))
       byte = ' ';
   }
-  return plain;
+  return normalized;
 }
 
-/// `consumed` is the number of bytes that the parser has read, including the offending one.
-std::string syntax_error_text(std::string_view text, std::size_t consumed, std::string_view message) {
-  // "[json.exception.parse_error.101] parse error at line 1, column 2: syntax error while ..."
+/// Rewrites nlohmann's parse error `message` with the line and column of the error in `text`. `consumed` is
+/// the number of bytes that the parser has read, including the offending one.
+std::string format_syntax_error(std::string_view text, std::size_t consumed, std::string_view message) {
+  // Strip the prefix of a message such as "[json.exception.parse_error.101] parse error at line 1, column 2:
+  // ...".
   message.remove_prefix(std::min(message.find("] ") + 2, message.size()));
   if (message.starts_with("parse error")) message.remove_prefix(message.find(": ") + 2);
   const auto before = text.substr(0, std::max<std::size_t>(consumed, 1) - 1);
   const auto line = 1 + std::count(before.begin(), before.end(), '\n');
   const auto column = consumed - (before.rfind('\n') + 1);
-  constexpr std::size_t bytes_shown = 300;  // the message quotes a token of any length
-  return "this is not JSON: parse error at line " + std::to_string(line) + ", column " +
-         std::to_string(column) + ": " + std::string(message.substr(0, bytes_shown)) +
-         (message.size() > bytes_shown ? "..." : "");
+  constexpr std::size_t max_message_bytes = 300;  // The message can quote a token of any length.
+  return "invalid JSON at line " + std::to_string(line) + ", column " + std::to_string(column) + ": " +
+         std::string(message.substr(0, max_message_bytes)) +
+         (message.size() > max_message_bytes ? "..." : "");
 }
 
 }  // namespace
@@ -62,53 +65,53 @@ class json_document::builder {
     return add(kind::string, offset, static_cast<std::uint32_t>(text.size()));
   }
   bool key(const std::string& text) { return string(text); }
-  static bool binary(const nlohmann::json::binary_t&) { return false; }  // not part of JSON text
-  bool start_object(std::size_t) { return open(kind::object); }
-  bool end_object() { return close(); }
-  bool start_array(std::size_t) { return open(kind::array); }
-  bool end_array() { return close(); }
+  static bool binary(const nlohmann::json::binary_t&) { return false; }  // Never called for JSON.
+  bool start_object(std::size_t) { return open_container(kind::object); }
+  bool end_object() { return close_container(); }
+  bool start_array(std::size_t) { return open_container(kind::array); }
+  bool end_array() { return close_container(); }
   bool parse_error(std::size_t consumed, const std::string&, const nlohmann::json::exception& failure) {
-    problem_ = syntax_error_text(text_, consumed, failure.what());
+    error_message_ = format_syntax_error(text_, consumed, failure.what());
     return false;
   }
 
-  const std::string& problem() const { return problem_; }
+  const std::string& error_message() const { return error_message_; }
 
  private:
   bool add(kind type, std::uint64_t payload, std::uint32_t size = 0) {
-    if (!open_.empty()) ++open_.back()->size;
+    if (!open_containers_.empty()) ++open_containers_.back()->size;
     document_.entries_.push_back({type, size, payload});
     return true;
   }
-  bool open(kind type) {
-    if (open_.size() == json_depth_max) {
-      problem_ = "this JSON is nested deeper than " + std::to_string(json_depth_max) + " levels";
+  bool open_container(kind type) {
+    if (open_containers_.size() == max_json_depth) {
+      error_message_ = "the JSON is nested deeper than " + std::to_string(max_json_depth) + " levels";
       return false;
     }
     add(type, 0);
-    open_.push_back(&document_.entries_.back());
+    open_containers_.push_back(&document_.entries_.back());
     return true;
   }
-  bool close() {
-    open_.back()->payload = document_.entries_.size();
-    open_.pop_back();
+  bool close_container() {
+    open_containers_.back()->payload = document_.entries_.size();
+    open_containers_.pop_back();
     return true;
   }
 
   json_document& document_;
   std::string_view text_;
-  std::vector<value::stored*> open_;  // appending to a deque does not move its elements
-  std::string problem_;
+  std::vector<value::stored_value*> open_containers_;  // The pointers stay valid as the deque grows.
+  std::string error_message_;
 };
 
 result<json_document> json_document::parse(std::string_view text) {
   if (text.size() > std::numeric_limits<std::uint32_t>::max())
     return error{code::invalid_argument,
-                 "this JSON has " + std::to_string(text.size()) + " bytes; it must be smaller than 4 GiB"};
+                 "the JSON has " + std::to_string(text.size()) + " bytes; it must be smaller than 4 GiB"};
   json_document document;
-  builder events(document, text);
-  if (!nlohmann::json::sax_parse(with_plain_spaces(text), &events))
-    return error{code::invalid_argument, events.problem()};
+  builder handler(document, text);
+  if (!nlohmann::json::sax_parse(normalize_whitespace(text), &handler))
+    return error{code::invalid_argument, handler.error_message()};
   return document;
 }
 

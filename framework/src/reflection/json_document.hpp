@@ -1,7 +1,8 @@
-// A parsed JSON text in a compact, read-only form, for untrusted input.
+// A compact, read-only JSON document for untrusted input.
 //
-// A tree of nlohmann::json values can take 80 times the size of its text. This form takes 16 bytes per value
-// plus the content of the strings, which is at most about 8 times the size of the text.
+// A tree of `nlohmann::json` values can take 80 times the size of its text. This class stores the values in
+// one flat sequence instead. It takes 16 bytes per value plus the content of the strings, which is at most
+// about 8 times the size of the text.
 #pragma once
 
 #include <cstddef>
@@ -15,14 +16,14 @@
 namespace troupe::reflection {
 
 /// The limit on nested arrays and objects. It equals Cap'n Proto's default nesting limit.
-inline constexpr std::size_t json_depth_max = 64;
+inline constexpr std::size_t max_json_depth = 64;
 
 /// Immutable after parsing, so it can be read from any thread.
 class json_document {
  public:
   enum class kind : std::uint8_t { null, boolean, negative, natural, real, string, array, object };
 
-  /// Refers to its document, which must not be moved or destroyed meanwhile.
+  /// A view of one value. The document must not be moved or destroyed while the view is in use.
   class value {
    public:
     kind type() const { return entry().type; }
@@ -33,16 +34,16 @@ class json_document {
       return type() == kind::negative || type() == kind::natural || type() == kind::real;
     }
 
-    // Each accessor requires the matching kind.
+    // Each of these accessors may be called only if `type()` is the `kind` of the same name.
     bool boolean() const { return entry().payload != 0; }
     std::int64_t negative() const { return static_cast<std::int64_t>(entry().payload); }
     std::uint64_t natural() const { return entry().payload; }
-    /// Accepts any number.
+    /// Returns a number of any kind as a `double`.
     double real() const;
-    /// A zero byte follows the text.
+    /// Returns the text of a JSON string. The viewed characters are followed by a null terminator.
     std::string_view string() const { return {document_->strings_.data() + entry().payload, entry().size}; }
 
-    /// The number of children: the elements of an array, or the keys and values of an object in turn.
+    /// Returns the number of children. An object's children are its keys and values, in alternating order.
     std::uint32_t size() const { return entry().size; }
     value first_child() const { return {document_, index_ + 1}; }
     value next_sibling() const;
@@ -50,20 +51,21 @@ class json_document {
    private:
     friend json_document;
     value(const json_document* document, std::size_t index) : document_(document), index_(index) {}
-    struct stored {
+    struct stored_value {
       kind type;
-      std::uint32_t size;  // bytes of a string, or children of a container
-      /// The bits of a scalar, the offset of a string, or the index that follows a container's content.
+      std::uint32_t size;  // The length of a string, or a container's number of children.
+      /// For a number or boolean, its bits. For a string, its offset in `strings_`. For an array or object,
+      /// the index in `entries_` just past its last descendant.
       std::uint64_t payload;
     };
-    const stored& entry() const { return document_->entries_[index_]; }
+    const stored_value& entry() const { return document_->entries_[index_]; }
 
     const json_document* document_;
     std::size_t index_;
   };
 
-  /// Errors: invalid_argument, if the text is not JSON, is nested deeper than json_depth_max, or has 4 GiB or
-  /// more.
+  /// Fails with `invalid_argument` if `text` is not valid JSON, is nested deeper than `max_json_depth`, or is
+  /// 4 GiB or larger.
   static result<json_document> parse(std::string_view text);
 
   value root() const { return {this, 0}; }
@@ -71,7 +73,7 @@ class json_document {
  private:
   class builder;
 
-  std::deque<value::stored> entries_;  // in the order of the text
+  std::deque<value::stored_value> entries_;  // In document order.
   std::string strings_;
 };
 

@@ -11,62 +11,63 @@ namespace troupe::reflection {
 
 namespace {
 
-bool says_secret(wire::annotation_list said) {
-  return wire::find_annotation(said, wire::secret_annotation.id).has_value();
+bool has_secret_annotation(wire::annotation_list annotations) {
+  return wire::find_annotation(annotations, wire::secret_annotation.id).has_value();
 }
 
-/// Throws kj::Exception.
-class open_copy {
+/// Copies a struct without its secret fields. Throws `kj::Exception` if the source is malformed or too large.
+class redacting_copier {
  public:
-  explicit open_copy(std::size_t bytes_max) : left_(bytes_max) {}
+  explicit redacting_copier(std::size_t max_bytes) : remaining_bytes_(max_bytes) {}
 
-  void fields(capnp::DynamicStruct::Reader from, capnp::DynamicStruct::Builder to) {
-    for (const auto each : from.getSchema().getNonUnionFields()) field(from, each, to);
-    KJ_IF_MAYBE (chosen, from.which()) field(from, *chosen, to);
+  void copy_struct(capnp::DynamicStruct::Reader source, capnp::DynamicStruct::Builder target) {
+    for (const auto field : source.getSchema().getNonUnionFields()) copy_field(source, field, target);
+    KJ_IF_MAYBE (union_member, source.which()) copy_field(source, *union_member, target);
   }
 
  private:
-  void field(capnp::DynamicStruct::Reader from, capnp::StructSchema::Field which,
-             capnp::DynamicStruct::Builder to) {
-    const auto type = which.getType();
-    // Of a union, `clear` keeps which member it was.
-    if (!may_be_shown(which) || !from.has(which)) return to.clear(which);
-    if (!type.isStruct()) return place(from.get(which), which, to);
-    spend(bytes_of(type));
-    fields(from.get(which).as<capnp::DynamicStruct>(), to.init(which).as<capnp::DynamicStruct>());
+  void copy_field(capnp::DynamicStruct::Reader source, capnp::StructSchema::Field field,
+                  capnp::DynamicStruct::Builder target) {
+    const auto type = field.getType();
+    // For a union member, `clear` also sets the union's tag, so the copy shows which member was active.
+    if (!may_be_shown(field) || !source.has(field)) return target.clear(field);
+    if (!type.isStruct()) return copy_value(source.get(field), field, target);
+    charge(cost_in_bytes(type));
+    copy_struct(source.get(field).as<capnp::DynamicStruct>(), target.init(field).as<capnp::DynamicStruct>());
   }
 
-  /// What is no struct, as a field or as an element.
-  template <class Where, class Builder>
-  void place(const capnp::DynamicValue::Reader& value, Where at, Builder to) {
+  /// Copies a value other than a struct. `key` is a struct field or a list index.
+  template <class Key, class Builder>
+  void copy_value(const capnp::DynamicValue::Reader& value, Key key, Builder target) {
     const auto kind = value.getType();
     if (kind == capnp::DynamicValue::TEXT || kind == capnp::DynamicValue::DATA)
-      spend(value.as<capnp::Data>().size());
-    if (kind != capnp::DynamicValue::LIST) return to.set(at, value);
-    const auto from = value.as<capnp::DynamicList>();
-    const auto element = from.getSchema().getElementType();
-    spend(from.size() * bytes_of(element));
-    capnp::DynamicList::Builder list = to.init(at, from.size()).template as<capnp::DynamicList>();
-    for (capnp::uint i = 0; i < from.size(); ++i)
+      charge(value.as<capnp::Data>().size());
+    if (kind != capnp::DynamicValue::LIST) return target.set(key, value);
+    const auto source = value.as<capnp::DynamicList>();
+    const auto element = source.getSchema().getElementType();
+    charge(source.size() * cost_in_bytes(element));
+    capnp::DynamicList::Builder list = target.init(key, source.size()).template as<capnp::DynamicList>();
+    for (capnp::uint i = 0; i < source.size(); ++i)
       if (element.isStruct())
-        fields(from[i].as<capnp::DynamicStruct>(), list[i].as<capnp::DynamicStruct>());
+        copy_struct(source[i].as<capnp::DynamicStruct>(), list[i].as<capnp::DynamicStruct>());
       else
-        place(from[i], i, list);
+        copy_value(source[i], i, list);
   }
 
-  /// A word at least: what takes no room takes time all the same.
-  static std::size_t bytes_of(capnp::Type type) {
+  /// Returns how much one value of `type` counts toward the size limit. This is at least one word, because
+  /// even a value of size zero takes time to copy.
+  static std::size_t cost_in_bytes(capnp::Type type) {
     if (!type.isStruct()) return sizeof(capnp::word);
-    const auto shape = type.asStruct().getProto().getStruct();
-    return sizeof(capnp::word) * (1u + shape.getDataWordCount() + shape.getPointerCount());
+    const auto layout = type.asStruct().getProto().getStruct();
+    return sizeof(capnp::word) * (1u + layout.getDataWordCount() + layout.getPointerCount());
   }
 
-  void spend(std::size_t bytes) {
-    KJ_REQUIRE(bytes <= left_, "it is too long");
-    left_ -= bytes;
+  void charge(std::size_t bytes) {
+    KJ_REQUIRE(bytes <= remaining_bytes_, "the message exceeds the size limit");
+    remaining_bytes_ -= bytes;
   }
 
-  std::size_t left_;
+  std::size_t remaining_bytes_;
 };
 
 }  // namespace
@@ -75,16 +76,16 @@ bool may_be_shown(capnp::StructSchema::Field field) {
   auto type = field.getType();
   while (type.isList()) type = type.asList().getElementType();
   if (type.isAnyPointer() || type.isInterface()) return false;
-  if (type.isStruct() && says_secret(type.asStruct().getProto().getAnnotations())) return false;
-  return !says_secret(field.getProto().getAnnotations()) &&
-         !says_secret(field.getContainingStruct().getProto().getAnnotations());
+  if (type.isStruct() && has_secret_annotation(type.asStruct().getProto().getAnnotations())) return false;
+  return !has_secret_annotation(field.getProto().getAnnotations()) &&
+         !has_secret_annotation(field.getContainingStruct().getProto().getAnnotations());
 }
 
-result<void> copy_without_secrets(capnp::AnyPointer::Reader from, capnp::StructSchema type,
-                                  capnp::AnyPointer::Builder to, std::size_t bytes_max) {
-  return wire::catching_kj("it cannot be copied", [&] {
-    open_copy(bytes_max).fields(from.getAs<capnp::DynamicStruct>(type),
-                                to.initAs<capnp::DynamicStruct>(type));
+result<void> copy_without_secrets(capnp::AnyPointer::Reader source, capnp::StructSchema type,
+                                  capnp::AnyPointer::Builder target, std::size_t max_bytes) {
+  return wire::catch_kj_errors("cannot redact the message", [&] {
+    redacting_copier(max_bytes).copy_struct(source.getAs<capnp::DynamicStruct>(type),
+                                            target.initAs<capnp::DynamicStruct>(type));
   });
 }
 

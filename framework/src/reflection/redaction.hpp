@@ -1,7 +1,7 @@
-// A copy of parameters or results that may be shown: without what the schema marks $Troupe.secret.
+// Redaction: copies parameters or results without the fields that are annotated with `$Troupe.secret`.
 //
-// What is known to be open is copied, not what is known to be secret erased. So the copy has neither the
-// fields of a newer schema nor what an AnyPointer points to: nobody here knows what they are.
+// Only fields that are known to be safe are copied (an allowlist). The copy therefore also omits fields from
+// a newer schema and the content of `AnyPointer` fields, because either could contain secrets.
 #pragma once
 
 #include <cstddef>
@@ -13,14 +13,14 @@
 
 namespace troupe::reflection {
 
-/// Not where it is marked, or the struct that it is in, or its type, or that of its elements; nor where these
-/// have no schema.
+/// Returns false if the field, its containing struct, its type or its list element type is annotated as
+/// secret. Also returns false if the field holds untyped pointers or capabilities.
 bool may_be_shown(capnp::StructSchema::Field field);
 
-/// The other fields have their defaults in `to`. Time and memory are bounded by `bytes_max`, whatever `from`
-/// claims. Errors: invalid_argument where `from` cannot be read, or has more than about so many bytes; `to`
-/// is half filled then.
-result<void> copy_without_secrets(capnp::AnyPointer::Reader from, capnp::StructSchema type,
-                                  capnp::AnyPointer::Builder to, std::size_t bytes_max);
+/// Copies a struct of the given `type`. Redacted fields have their default values in `target`. Time and
+/// memory are bounded by `max_bytes`, even for malicious input. Fails with `invalid_argument` if `source` is
+/// malformed or larger than about `max_bytes`, in which case `target` is partially filled.
+result<void> copy_without_secrets(capnp::AnyPointer::Reader source, capnp::StructSchema type,
+                                  capnp::AnyPointer::Builder target, std::size_t max_bytes);
 
 }  // namespace troupe::reflection

@@ -1,4 +1,4 @@
-// The checks of schema_validation.hpp that run before loading.
+// Validates untrusted schema nodes before they are loaded. See schema_validation.hpp.
 #include <algorithm>
 #include <set>
 #include <string>
@@ -21,50 +21,55 @@ namespace schema = capnp::schema;
 using node_reader = schema::Node::Reader;
 using node_map = std::map<std::uint64_t, node_reader>;
 
-constexpr std::size_t identifier_bytes_max = 256;
-constexpr std::size_t display_name_bytes_max = 512;
+constexpr std::size_t max_identifier_bytes = 256;
+constexpr std::size_t max_display_name_bytes = 512;
 constexpr std::size_t max_members = 65'535;  // Cap'n Proto indexes members with 16 bits
-// The elements of a list can have size zero, so schema_bytes_max does not bound these lists.
-constexpr std::size_t annotations_max = 256;
-constexpr std::size_t generic_parameters_max = 32;
-constexpr std::size_t group_depth_max = 32;
-constexpr std::size_t ancestors_max = 256;
+// A Cap'n Proto list of zero-sized elements can be arbitrarily long within `max_schema_bytes`, so these
+// counts need their own limits.
+constexpr std::size_t max_annotations = 256;
+constexpr std::size_t max_generic_parameters = 32;
+constexpr std::size_t max_group_depth = 32;
+constexpr std::size_t max_ancestors = 256;
 
-/// Requires a node whose display name has been checked.
-[[noreturn]] void reject(node_reader node, const std::string& fault) {
-  throw invalid_schema{wire::text_of(node.getDisplayName()) + ": " + fault};
+/// Throws `invalid_schema` for `node`. REQUIRES: the node's display name has been validated, because the
+/// error message includes it.
+[[noreturn]] void reject(node_reader node, const std::string& reason) {
+  throw invalid_schema{wire::text_of(node.getDisplayName()) + ": " + reason};
 }
 
 void require_at_most(node_reader node, std::size_t count, std::size_t limit, const char* items) {
   if (count > limit)
-    reject(node, "it has " + std::to_string(count) + " " + items + "; the limit is " + std::to_string(limit));
+    reject(node, std::string("too many ") + items + ": " + std::to_string(count) + " (the limit is " +
+                     std::to_string(limit) + ")");
 }
 
 // --- Names ---------------------------------------------------------------------------------------------
 
-/// The start of untrusted text in quotes, as ASCII.
+/// Returns the start of an untrusted string in quotes, with '?' in place of anything but printable ASCII.
 std::string quoted_excerpt(std::string_view text) {
-  constexpr std::size_t bytes_shown = 64;
-  std::string excerpt(text.substr(0, bytes_shown));
+  constexpr std::size_t max_excerpt_bytes = 64;
+  std::string excerpt(text.substr(0, max_excerpt_bytes));
   std::replace_if(
       excerpt.begin(), excerpt.end(), [](char byte) { return byte < ' ' || byte > '~'; }, '?');
-  return "'" + excerpt + (text.size() > bytes_shown ? "...'" : "'");
+  return "'" + excerpt + (text.size() > max_excerpt_bytes ? "...'" : "'");
 }
 
-/// The compiler puts '$' into the names of implicit structs: "get$Params".
+/// Returns true if `text` is a valid identifier. '$' is allowed, because the schema compiler uses it in
+/// generated struct names such as "get$Params".
 bool is_identifier(std::string_view text) {
   const auto is_digit = [](char byte) { return byte >= '0' && byte <= '9'; };
   const auto is_allowed = [&](char byte) {
     return (byte >= 'a' && byte <= 'z') || (byte >= 'A' && byte <= 'Z') || is_digit(byte) || byte == '_' ||
            byte == '$';
   };
-  return !text.empty() && text.size() <= identifier_bytes_max && !is_digit(text.front()) &&
+  return !text.empty() && text.size() <= max_identifier_bytes && !is_digit(text.front()) &&
          std::all_of(text.begin(), text.end(), is_allowed);
 }
 
-/// Whether the text is valid UTF-8 with no control characters other than tabs and newlines.
+/// Returns true if `text` is valid UTF-8 with no control characters other than tabs and newlines.
 bool is_printable(std::string_view text) {
-  return printable(text) == text && !kj::encodeUtf32(kj::arrayPtr(text.data(), text.size())).hadErrors;
+  return escape_control_characters(text) == text &&
+         !kj::encodeUtf32(kj::arrayPtr(text.data(), text.size())).hadErrors;
 }
 
 bool is_printable_line(std::string_view text) {
@@ -74,24 +79,25 @@ bool is_printable_line(std::string_view text) {
 void check_identifier(node_reader node, std::string_view name) {
   if (!is_identifier(name))
     reject(node, "the name " + quoted_excerpt(name) + " is not an identifier of at most " +
-                     std::to_string(identifier_bytes_max) + " bytes");
+                     std::to_string(max_identifier_bytes) + " bytes");
 }
 
-/// A display name is a file path followed by a type name: "shop/cart.capnp:Cart.Item".
+/// Rejects a node whose display name is too long, is not printable, or does not end in an identifier. A
+/// display name is a file path followed by a type name, such as "shop/cart.capnp:Cart.Item".
 void check_display_name(node_reader node) {
   const auto name = wire::view_of(node.getDisplayName());
-  if (name.size() > display_name_bytes_max || !is_printable_line(name))
+  if (name.size() > max_display_name_bytes || !is_printable_line(name))
     throw invalid_schema{"the type name " + quoted_excerpt(name) + " is not printable text of at most " +
-                         std::to_string(display_name_bytes_max) + " bytes"};
+                         std::to_string(max_display_name_bytes) + " bytes"};
   check_identifier(node, name.substr(std::min<std::size_t>(node.getDisplayNamePrefixLength(), name.size())));
 }
 
 void check_annotations(node_reader node, wire::annotation_list annotations) {
-  require_at_most(node, annotations.size(), annotations_max, "annotations in one place");
+  require_at_most(node, annotations.size(), max_annotations, "annotations on one declaration");
   for (const auto annotation : annotations) {
     if (!annotation.getValue().isText()) continue;
     const auto text = wire::view_of(annotation.getValue().getText());
-    // Tools print these three. Other annotations may hold any text.
+    // Check only the `service`, `policy` and `allow` annotations, because tools print no others.
     const auto id = annotation.getId();
     const bool is_name = id == wire::service_annotation.id || id == wire::policy_annotation.id;
     if ((is_name && !is_printable_line(text)) || (id == wire::allow_annotation.id && !is_printable(text)))
@@ -99,7 +105,7 @@ void check_annotations(node_reader node, wire::annotation_list annotations) {
   }
 }
 
-/// For fields, enumerants and methods.
+/// Checks the fields of a struct, the enumerants of an enum, or the methods of an interface.
 template <class Members>
 void check_members(node_reader node, Members members) {
   require_at_most(node, members.size(), max_members, "members");
@@ -114,17 +120,18 @@ void check_members(node_reader node, Members members) {
 void check_type(node_reader node, schema::Type::Reader type);
 
 void check_brand(node_reader node, schema::Brand::Reader brand) {
-  require_at_most(node, brand.getScopes().size(), generic_parameters_max, "generic scopes in one type");
+  require_at_most(node, brand.getScopes().size(), max_generic_parameters, "generic scopes in one type");
   for (const auto scope : brand.getScopes()) {
     if (scope.isInherit()) continue;
-    if (!scope.isBind()) reject(node, "a generic scope is of an unknown kind");
-    require_at_most(node, scope.getBind().size(), generic_parameters_max, "generic arguments in one type");
+    if (!scope.isBind()) reject(node, "unknown kind of generic scope");
+    require_at_most(node, scope.getBind().size(), max_generic_parameters, "generic arguments in one type");
     for (const auto binding : scope.getBind())
       if (binding.isType()) check_type(node, binding.getType());
   }
 }
 
-/// The loader treats unknown kinds as unreachable. The message's nesting limit bounds the recursion.
+/// Rejects a type whose kind is unknown, because `capnp::SchemaLoader` does not handle that case. Cap'n
+/// Proto's nesting limit for messages bounds the recursion.
 void check_type(node_reader node, schema::Type::Reader type) {
   if (type.isList()) return check_type(node, type.getList().getElementType());
   if (type.isStruct()) return check_brand(node, type.getStruct().getBrand());
@@ -133,7 +140,7 @@ void check_type(node_reader node, schema::Type::Reader type) {
   if (type.which() > schema::Type::ANY_POINTER ||
       (type.isAnyPointer() &&
        type.getAnyPointer().which() > schema::Type::AnyPointer::IMPLICIT_METHOD_PARAMETER))
-    reject(node, "it uses a type of an unknown kind");
+    reject(node, "unknown kind of type");
 }
 
 bool is_union_member(schema::Field::Reader field) {
@@ -147,12 +154,13 @@ void check_struct(node_reader node) {
   for (const auto field : fields) {
     if (is_union_member(field)) ++union_members;
     if (field.isGroup()) continue;
-    if (!field.isSlot()) reject(node, "field " + wire::text_of(field.getName()) + " is of an unknown kind");
+    if (!field.isSlot())
+      reject(node, "field " + wire::text_of(field.getName()) + " is neither a slot nor a group");
     check_type(node, field.getSlot().getType());
   }
-  // The loader writes past the end of an array if these differ.
+  // `capnp::SchemaLoader` would write past the end of an array if these counts differed.
   if (union_members != node.getStruct().getDiscriminantCount())
-    reject(node, "its union has " + std::to_string(union_members) + " members but declares " +
+    reject(node, "the union has " + std::to_string(union_members) + " members but declares " +
                      std::to_string(node.getStruct().getDiscriminantCount()));
 }
 
@@ -163,20 +171,21 @@ void check_interface(node_reader node) {
     check_brand(node, method.getParamBrand());
     check_brand(node, method.getResultBrand());
   }
-  require_at_most(node, interface.getSuperclasses().size(), ancestors_max, "superclasses");
+  require_at_most(node, interface.getSuperclasses().size(), max_ancestors, "superclasses");
   for (const auto superclass : interface.getSuperclasses()) check_brand(node, superclass.getBrand());
 }
 
-/// Counts an ancestor once for each path that leads to it, so a cycle exceeds the limit.
+/// Rejects an interface that inherits from itself or has more than `max_ancestors` ancestors. An ancestor is
+/// counted once for each path to it, so an inheritance cycle always exceeds that limit.
 void check_ancestors(node_reader node, const node_map& nodes) {
   std::vector<node_reader> ancestors{node};
   for (std::size_t i = 0; i < ancestors.size(); ++i)
     for (const auto superclass : ancestors[i].getInterface().getSuperclasses()) {
       const auto found = nodes.find(superclass.getId());
       if (found == nodes.end() || !found->second.isInterface()) reject(node, "a superclass is missing");
-      if (ancestors.size() > ancestors_max)
-        reject(node,
-               "it inherits from itself, or from more than " + std::to_string(ancestors_max) + " interfaces");
+      if (ancestors.size() > max_ancestors)
+        reject(node, "the interface inherits from itself, or from more than " +
+                         std::to_string(max_ancestors) + " interfaces");
       ancestors.push_back(found->second);
     }
 }
@@ -202,10 +211,11 @@ std::uint64_t width_in_bits(schema::Type::Reader type) {
 
 /// Checks that the fields of one struct, including those of its groups, lie inside it and do not overlap.
 /// Overlapping pointer fields would make a small message read like an exponentially larger one.
-class layout_check {
+class layout_checker {
  public:
-  /// Adds the ids of the struct's groups to `groups`.
-  layout_check(node_reader root, const node_map& nodes, std::set<std::uint64_t>& groups)
+  /// Prepares to check the struct `root`. Calling `run` also fills `groups` with the IDs of the Cap'n Proto
+  /// groups that are nested in `root`.
+  layout_checker(node_reader root, const node_map& nodes, std::set<std::uint64_t>& groups)
       : root_(root),
         nodes_(nodes),
         groups_(groups),
@@ -214,26 +224,28 @@ class layout_check {
 
   void run() {
     (void)scope_ranges(root_, 0);
-    if (data_words_ + pointers_ > slots_) reject(root_, "it is larger than its fields require");
+    if (data_words_ + pointers_ > slots_) reject(root_, "the struct is larger than its fields require");
   }
 
  private:
-  /// Half-open ranges of bits. The pointer section follows the data section.
+  /// Half-open ranges [begin, end) of bit offsets in a struct. Offsets count from the start of the struct's
+  /// data section, and continue into its pointer section.
   using bit_ranges = std::vector<std::pair<std::uint64_t, std::uint64_t>>;
 
-  /// The bits that a struct or group uses.
+  /// Returns the bits that a struct or group occupies.
   bit_ranges scope_ranges(node_reader scope, std::size_t depth) {
-    const auto shape = scope.getStruct();
+    const auto layout = scope.getStruct();
     bit_ranges ranges;
     bit_ranges union_ranges;
-    for (const auto field : shape.getFields()) {
+    for (const auto field : layout.getFields()) {
       const auto used =
           field.isGroup() ? scope_ranges(group_node(scope, field, depth), depth + 1) : slot_ranges(field);
       auto& target = is_union_member(field) ? union_ranges : ranges;
       target.insert(target.end(), used.begin(), used.end());
     }
-    if (shape.getDiscriminantCount() > 0)
-      ranges.push_back(place("the union's tag", shape.getDiscriminantOffset(), discriminant_bits, false));
+    if (layout.getDiscriminantCount() > 0)
+      ranges.push_back(
+          claim_range("the union's tag", layout.getDiscriminantOffset(), discriminant_bits, false));
     // The members of a union may overlap each other, but nothing else.
     std::sort(union_ranges.begin(), union_ranges.end());
     std::uint64_t covered = 0;
@@ -248,13 +260,14 @@ class layout_check {
   bit_ranges slot_ranges(schema::Field::Reader field) {
     const auto slot = field.getSlot();
     if (slot.getType().isVoid()) return {};
-    return {place("field " + wire::text_of(field.getName()), slot.getOffset(), width_in_bits(slot.getType()),
-                  is_pointer(slot.getType()))};
+    return {claim_range("field " + wire::text_of(field.getName()), slot.getOffset(),
+                        width_in_bits(slot.getType()), is_pointer(slot.getType()))};
   }
 
-  /// `offset` is in multiples of `width`.
-  bit_ranges::value_type place(const std::string& name, std::uint64_t offset, std::uint64_t width,
-                               bool in_pointer_section) {
+  /// Returns the range of bits that a field occupies, and rejects the schema if it lies outside the struct.
+  /// `width` is the field's size in bits, and `offset` is in multiples of `width`.
+  bit_ranges::value_type claim_range(const std::string& name, std::uint64_t offset, std::uint64_t width,
+                                     bool in_pointer_section) {
     if ((offset + 1) * width > (in_pointer_section ? pointers_ : data_words_) * word_bits)
       reject(root_, name + " has offset " + std::to_string(offset) + ", which is outside the struct");
     ++slots_;
@@ -262,9 +275,9 @@ class layout_check {
     return {begin, begin + width};
   }
 
-  /// Each group belongs to exactly one field, which rules out cycles.
+  /// Returns the node of a group field. Each group must belong to exactly one field, which rules out cycles.
   node_reader group_node(node_reader scope, schema::Field::Reader field, std::size_t depth) {
-    require_at_most(root_, depth + 1, group_depth_max, "levels of nested groups");
+    require_at_most(root_, depth + 1, max_group_depth, "levels of nested groups");
     const auto found = nodes_.find(field.getGroup().getTypeId());
     const auto is_own_group = [&](node_reader group) {
       return group.isStruct() && group.getStruct().getIsGroup() && group.getScopeId() == scope.getId() &&
@@ -281,7 +294,9 @@ class layout_check {
   std::set<std::uint64_t>& groups_;
   std::uint64_t data_words_;
   std::uint64_t pointers_;
-  std::uint64_t slots_ = 0;  // each needs at most one word
+  // The number of fields and union tags seen so far. Each needs at most one word, so a struct with more words
+  // than the final count is invalid.
+  std::uint64_t slots_ = 0;
 };
 
 }  // namespace
@@ -289,29 +304,30 @@ class layout_check {
 void node_validator::add(node_reader node) {
   check_display_name(node);
   const auto size = node.totalSize();
-  if (size.capCount > 0) reject(node, "it contains a capability");
+  if (size.capCount > 0) reject(node, "the schema node contains a capability");
   bytes_ += size.wordCount * sizeof(capnp::word);
-  if (bytes_ > schema_bytes_max || nodes_.size() == schema_types_max)
-    throw invalid_schema{"it has more than " + std::to_string(schema_bytes_max) + " bytes or more than " +
-                         std::to_string(schema_types_max) + " types; split the service"};
+  if (bytes_ > max_schema_bytes || nodes_.size() == max_schema_types)
+    throw invalid_schema{"the schema has more than " + std::to_string(max_schema_bytes) +
+                         " bytes or more than " + std::to_string(max_schema_types) +
+                         " types; split the service"};
   if (!nodes_.emplace(node.getId(), node).second) reject(node, "another type has the same id");
-  require_at_most(node, node.getParameters().size(), generic_parameters_max, "generic parameters");
+  require_at_most(node, node.getParameters().size(), max_generic_parameters, "generic parameters");
   check_annotations(node, node.getAnnotations());
   if (node.isStruct()) return check_struct(node);
   if (node.isInterface()) return check_interface(node);
   if (node.isEnum()) return check_members(node, node.getEnum().getEnumerants());
-  reject(node, "it is not a struct, an enum or an interface");
+  reject(node, "the schema node is not a struct, an enum or an interface");
 }
 
 void node_validator::finish() const {
   std::set<std::uint64_t> groups;
   for (const auto& [id, node] : nodes_) {
     if (node.isInterface()) check_ancestors(node, nodes_);
-    if (node.isStruct() && !node.getStruct().getIsGroup()) layout_check(node, nodes_, groups).run();
+    if (node.isStruct() && !node.getStruct().getIsGroup()) layout_checker(node, nodes_, groups).run();
   }
   for (const auto& [id, node] : nodes_)
     if (node.isStruct() && node.getStruct().getIsGroup() && !groups.contains(id))
-      reject(node, "it is a group that belongs to no struct");
+      reject(node, "the group does not belong to any struct");
 }
 
 }  // namespace troupe::reflection

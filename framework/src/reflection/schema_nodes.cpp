@@ -8,24 +8,26 @@ namespace troupe::reflection {
 
 namespace {
 
-class collector {
+class node_collector {
  public:
   void add(capnp::InterfaceSchema interface) {
-    if (!note(interface)) return;
-    for (const auto super : interface.getSuperclasses()) add(super);
+    if (!add_node(interface)) return;
+    for (const auto superclass : interface.getSuperclasses()) add(superclass);
     for (const auto method : interface.getMethods()) {
       add(method.getParamType());
       add(method.getResultType());
     }
   }
 
-  std::vector<capnp::Schema> take() { return std::move(found_); }
+  std::vector<capnp::Schema> take() { return std::move(nodes_); }
 
  private:
-  /// Of a generic struct each use is looked at, as each has arguments of its own; it is one node.
+  /// Collects a struct's schema node and the types of its fields. Each instantiation of a generic struct,
+  /// such as `Box(A)` and `Box(B)`, is visited separately, because it refers to different types.
   void add(capnp::StructSchema type) {
-    if (uses_.size() >= uses_max || !uses_.insert(type.hashCode()).second) return;
-    note(type);
+    if (instantiations_.size() >= max_instantiations || !instantiations_.insert(type.hashCode()).second)
+      return;
+    add_node(type);
     for (const auto field : type.getFields()) add(field.getType());
   }
 
@@ -34,38 +36,41 @@ class collector {
     if (type.isStruct())
       add(type.asStruct());
     else if (type.isEnum())
-      note(type.asEnum());
+      add_node(type.asEnum());
     else if (type.isInterface())
-      add_use(type.asInterface());
+      add_with_arguments(type.asInterface());
   }
 
-  /// A stream's items are named by its arguments alone.
-  void add_use(capnp::InterfaceSchema type) {
+  /// Collects an interface and its generic arguments. The arguments are needed because this may be the
+  /// schema's only reference to them, as with the item type `T` of a `Stream(T)`.
+  void add_with_arguments(capnp::InterfaceSchema type) {
     add(type);
     if (!type.getProto().getIsGeneric()) return;
     for (const auto argument : type.getBrandArgumentsAtScope(type.getProto().getId())) add(argument);
   }
 
-  bool note(capnp::Schema schema) {
-    if (!seen_.insert(schema.getProto().getId()).second) return false;
-    found_.push_back(schema);
+  // Returns false if the node was already collected.
+  bool add_node(capnp::Schema schema) {
+    if (!node_ids_.insert(schema.getProto().getId()).second) return false;
+    nodes_.push_back(schema);
     return true;
   }
 
-  /// A generic that nests itself in new arguments has no end of them.
-  static constexpr std::size_t uses_max = 10'000;
+  /// The maximum number of struct instantiations to visit. A limit is needed because a generic struct that
+  /// contains itself with different type arguments has infinitely many.
+  static constexpr std::size_t max_instantiations = 10'000;
 
-  std::unordered_set<std::size_t> uses_;
-  std::unordered_set<std::uint64_t> seen_;
-  std::vector<capnp::Schema> found_;
+  std::unordered_set<std::size_t> instantiations_;
+  std::unordered_set<std::uint64_t> node_ids_;
+  std::vector<capnp::Schema> nodes_;
 };
 
 }  // namespace
 
 std::vector<capnp::Schema> schema_nodes(capnp::InterfaceSchema interface) {
-  collector found;
-  found.add(interface);
-  return found.take();
+  node_collector collector;
+  collector.add(interface);
+  return collector.take();
 }
 
 }  // namespace troupe::reflection

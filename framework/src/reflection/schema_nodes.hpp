@@ -1,4 +1,4 @@
-// The schema of an interface as a list of nodes: what a tool needs to call it without generated code.
+// Collects the schema nodes of an interface, so that a tool can load them and call it without generated code.
 #pragma once
 
 #include <vector>
@@ -7,7 +7,7 @@
 
 namespace troupe::reflection {
 
-/// The interface, its superclasses, and every struct and enum that their methods name, each once.
+/// Returns the interface, its superclasses, and every type that their methods refer to, without duplicates.
 std::vector<capnp::Schema> schema_nodes(capnp::InterfaceSchema interface);
 
 }  // namespace troupe::reflection

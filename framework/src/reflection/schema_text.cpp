@@ -19,8 +19,8 @@ namespace schema = capnp::schema;
 
 namespace {
 
-/// "Box(Item)".
-std::string name_of(capnp::Schema type) {
+/// Returns the type's name with its generic arguments, such as "Box(Item)".
+std::string name_with_arguments(capnp::Schema type) {
   std::string name = type.getUnqualifiedName().cStr();
   const auto proto = type.getProto();
   if (proto.getParameters().size() == 0) return name;
@@ -67,18 +67,18 @@ std::string type_name(capnp::Type type) {
     case schema::Type::ENUM:
       return type.asEnum().getUnqualifiedName().cStr();
     case schema::Type::STRUCT:
-      return name_of(type.asStruct());
+      return name_with_arguments(type.asStruct());
     case schema::Type::INTERFACE:
-      return name_of(type.asInterface());
+      return name_with_arguments(type.asInterface());
     case schema::Type::ANY_POINTER:
       return "AnyPointer";
   }
   return "?";
 }
 
-std::string fields_text(capnp::StructSchema of) {
+std::string fields_text(capnp::StructSchema type) {
   std::string text;
-  for (const auto field : of.getFields()) {
+  for (const auto field : type.getFields()) {
     text += text.empty() ? "" : ", ";
     text += field.getProto().getName().cStr();
     text += field.getProto().isGroup() ? " :group " + fields_text(field.getType().asStruct())
@@ -89,20 +89,20 @@ std::string fields_text(capnp::StructSchema of) {
 
 namespace {
 
-/// Of nested lists what is in them.
-capnp::Type innermost(capnp::Type type) {
+/// Strips all list levels from a type, so that `List(List(T))` becomes `T`.
+capnp::Type innermost_type(capnp::Type type) {
   while (type.isList()) type = type.asList().getElementType();
   return type;
 }
 
 class type_lister {
  public:
-  void add_fields(capnp::StructSchema of) {
-    for (const auto field : of.getFields()) {
+  void add_fields(capnp::StructSchema type) {
+    for (const auto field : type.getFields()) {
       if (field.getProto().isGroup())
         add_fields(field.getType().asStruct());
       else
-        add(innermost(wire::item_type(field).value_or(field.getType())));
+        add(innermost_type(wire::item_type(field).value_or(field.getType())));
     }
   }
   std::vector<std::string> take() { return std::move(lines_); }
@@ -111,23 +111,24 @@ class type_lister {
   void add(capnp::Type type) {
     if (!type.isStruct() && !type.isEnum()) return;
     const auto name = type_name(type);
-    if (lines_.size() >= lines_max || !seen_.insert(name).second) return;
-    lines_.push_back(name + " " + (type.isEnum() ? names_text(type.asEnum()) : fields_text(type.asStruct())));
+    if (lines_.size() >= max_lines || !seen_.insert(name).second) return;
+    lines_.push_back(name + " " +
+                     (type.isEnum() ? format_enumerants(type.asEnum()) : fields_text(type.asStruct())));
     if (type.isStruct()) add_fields(type.asStruct());
   }
-  static std::string names_text(capnp::EnumSchema of) {
+  static std::string format_enumerants(capnp::EnumSchema type) {
     std::string names;
-    for (const auto one : of.getEnumerants())
-      names.append(names.empty() ? "" : " | ").append(one.getProto().getName().cStr());
+    for (const auto enumerant : type.getEnumerants())
+      names.append(names.empty() ? "" : " | ").append(enumerant.getProto().getName().cStr());
     return names;
   }
 
-  static constexpr std::size_t lines_max = 200;
+  static constexpr std::size_t max_lines = 200;
   std::set<std::string> seen_;
   std::vector<std::string> lines_;
 };
 
-/// A JSON string that is safe to print, and to paste into a shell between single quotes.
+/// Returns a JSON string that is safe to print, and to paste into a shell between single quotes.
 std::string quoted_for_shell(std::string_view text) {
   std::string quoted;
   for (const char byte : json_string(text)) {
@@ -139,15 +140,15 @@ std::string quoted_for_shell(std::string_view text) {
   return quoted;
 }
 
-/// By name if the enum has that number.
+/// Returns the enumerant's name as JSON, or its number if the enum does not define it.
 std::string enumerant_json(capnp::EnumSchema type, std::uint16_t number) {
   const auto enumerants = type.getEnumerants();
   if (number >= enumerants.size()) return std::to_string(number);
   return "\"" + wire::text_of(enumerants[number].getProto().getName()) + "\"";
 }
 
-/// The field's explicit default value as JSON, if it is a scalar or a text.
-std::optional<std::string> default_of(capnp::StructSchema::Field field) {
+/// Returns the field's explicit default as JSON, or nullopt if it has none or is not a scalar or a string.
+std::optional<std::string> default_value_json(capnp::StructSchema::Field field) {
   const auto proto = field.getProto();
   if (!proto.isSlot() || !proto.getSlot().getHadExplicitDefault()) return std::nullopt;
   const auto value = proto.getSlot().getDefaultValue();
@@ -158,11 +159,12 @@ std::optional<std::string> default_of(capnp::StructSchema::Field field) {
   if (std::isnan(real)) return R"("NaN")";
   if (std::isinf(real)) return real > 0 ? R"("Infinity")" : R"("-Infinity")";
   const capnp::DynamicStruct::Reader scalar = value;
-  KJ_IF_MAYBE (which, scalar.which()) return kj::str(scalar.get(*which)).cStr();
+  KJ_IF_MAYBE (member, scalar.which()) return kj::str(scalar.get(*member)).cStr();
   return std::nullopt;
 }
 
-/// Types can contain themselves, so structs and lists are left empty beyond a depth and a total size.
+/// Writes example JSON for a struct. Types can be recursive, so structs and lists are left empty beyond a
+/// maximum depth and output size.
 class example_writer {
  public:
   std::string write(capnp::StructSchema type) && {
@@ -171,10 +173,10 @@ class example_writer {
   }
 
  private:
-  static constexpr int depth_max = 4;
-  static constexpr std::size_t size_max = 64u << 10;
+  static constexpr int max_depth = 4;
+  static constexpr std::size_t max_size = 64u << 10;
 
-  /// Of a union, only the first member is written.
+  /// Writes a JSON object with an example value for each field. Of a union, only the first member is written.
   void write_struct(capnp::StructSchema type, int depth) {
     const char* separator = "";
     bool has_union_member = false;
@@ -187,7 +189,7 @@ class example_writer {
         continue;
       if (field.getType().isAnyPointer() || field.getType().isInterface()) continue;
       text_.append(std::exchange(separator, ", ")).append("\"").append(proto.getName().cStr()).append("\": ");
-      if (const auto value = default_of(field))
+      if (const auto value = default_value_json(field))
         text_ += *value;
       else
         write_value(field.getType(), depth);
@@ -196,9 +198,9 @@ class example_writer {
   }
 
   void write_value(capnp::Type type, int depth) {
-    const bool expands = depth < depth_max && text_.size() + fields_visited_ < size_max;
-    if (type.isStruct() && expands) return write_struct(type.asStruct(), depth + 1);
-    if (type.isList() && expands) {
+    const bool can_expand = depth < max_depth && text_.size() + fields_visited_ < max_size;
+    if (type.isStruct() && can_expand) return write_struct(type.asStruct(), depth + 1);
+    if (type.isList() && can_expand) {
       text_ += '[';
       write_value(type.asList().getElementType(), depth + 1);
       text_ += ']';
@@ -222,12 +224,12 @@ class example_writer {
 
 }  // namespace
 
-std::vector<std::string> types_text(const std::vector<capnp::StructSchema>& of) {
-  type_lister found;
-  for (const auto& each : of) found.add_fields(each);
-  return found.take();
+std::vector<std::string> types_text(const std::vector<capnp::StructSchema>& roots) {
+  type_lister lister;
+  for (const auto& root : roots) lister.add_fields(root);
+  return lister.take();
 }
 
-std::string example_json(capnp::StructSchema of) { return example_writer().write(of); }
+std::string example_json(capnp::StructSchema type) { return example_writer().write(type); }
 
 }  // namespace troupe::reflection

@@ -1,4 +1,4 @@
-// Types and fields of a schema as people read them.
+// Formats the types and fields of a schema for help output and error messages.
 #pragma once
 
 #include <string>
@@ -8,15 +8,15 @@
 
 namespace troupe::reflection {
 
-/// "Text", "List(Item)", "Box(Item)".
+/// Returns a type's name as it is written in a schema, such as "Text", "List(Item)" or "Box(Item)".
 std::string type_name(capnp::Type type);
-/// "(user :Text, count :UInt32)".
-std::string fields_text(capnp::StructSchema of);
+/// Formats the fields of a struct as a parameter list, such as "(user :Text, count :UInt32)".
+std::string fields_text(capnp::StructSchema type);
 
-/// The structs and enums that these name, and those that they name in turn, each once: "Item (name :Text)",
-/// "Paper plain | lined".
-std::vector<std::string> types_text(const std::vector<capnp::StructSchema>& of);
-/// JSON with a value for each field, to begin from.
-std::string example_json(capnp::StructSchema of);
+/// Returns one line for each struct and enum that `roots` refer to, directly or indirectly, up to 200 lines.
+/// Examples are "Item (name :Text)" and "Paper plain | lined".
+std::vector<std::string> types_text(const std::vector<capnp::StructSchema>& roots);
+/// Returns example JSON with a placeholder or default value for each field, for a user to edit.
+std::string example_json(capnp::StructSchema type);
 
 }  // namespace troupe::reflection

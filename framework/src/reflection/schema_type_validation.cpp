@@ -1,4 +1,4 @@
-// The checks of schema_validation.hpp that run after loading.
+// Validates the types of an untrusted schema after it has been loaded. See schema_validation.hpp.
 #include <string>
 #include <unordered_set>
 #include <vector>
@@ -16,16 +16,17 @@ namespace troupe::reflection {
 
 namespace {
 
-/// "List(Box(Text))" has three parts.
-constexpr std::size_t type_parts_max = 32;
-/// Descriptions (`troupe describe`, OpenAPI) repeat a type wherever it is used, so they can be much larger
-/// than the schema. Their estimated size is limited as well.
-constexpr std::size_t description_bytes_max = 16u << 20;
+/// The limit on the components of one type expression. For example, "List(Box(Text))" has three.
+constexpr std::size_t max_type_parts = 32;
+/// The limit on the estimated size of a service's description (`troupe describe`, OpenAPI). A description
+/// repeats a type wherever it is used, so it can be much larger than the schema.
+constexpr std::size_t max_description_bytes = 16u << 20;
 constexpr std::size_t bytes_per_type_part = 128;
 constexpr std::size_t bytes_per_enumerant = 32;
 
-/// Visits each type once, without recursing from one struct into the next.
-class type_walk {
+/// Validates every type that an interface refers to, visiting each once. It uses a work list instead of
+/// recursion, so a long chain of structs cannot overflow the stack.
+class type_validator {
  public:
   void run(capnp::InterfaceSchema root) {
     discover(root);
@@ -34,7 +35,8 @@ class type_walk {
       if (type.getProto().isStruct()) visit_fields(type.asStruct());
       if (type.getProto().isInterface()) visit_methods(type.asInterface());
     }
-    // These steps follow references between types, so they wait until all types are known to be bounded.
+    // These checks recurse into referenced types, so they are safe only after the loop above has limited the
+    // number and size of all types.
     for (const auto type : method_structs_) charge(fields_text(type).size());
     for (const auto type : types_)
       if (type.getProto().isStruct())
@@ -50,23 +52,23 @@ class type_walk {
     if (!seen_.insert(type).second) return;
     types_.push_back(type);
     schema_bytes_ += type.getProto().totalSize().wordCount * sizeof(capnp::word);
-    if (types_.size() > schema_types_max || schema_bytes_ > schema_bytes_max)
-      throw invalid_schema{"its generic types expand to more than " + std::to_string(schema_types_max) +
-                           " types or " + std::to_string(schema_bytes_max) + " bytes; split the service"};
+    if (types_.size() > max_schema_types || schema_bytes_ > max_schema_bytes)
+      throw invalid_schema{"the generic types expand to more than " + std::to_string(max_schema_types) +
+                           " types or " + std::to_string(max_schema_bytes) + " bytes; split the service"};
   }
 
   void charge(std::size_t bytes) {
     description_bytes_ += bytes;
-    if (description_bytes_ > description_bytes_max)
-      throw invalid_schema{"its description would have more than " + std::to_string(description_bytes_max) +
-                           " bytes; split the service"};
+    if (description_bytes_ > max_description_bytes)
+      throw invalid_schema{"the service's description would have more than " +
+                           std::to_string(max_description_bytes) + " bytes; split the service"};
   }
 
   void visit_methods(capnp::InterfaceSchema interface) {
     for (const auto superclass : interface.getSuperclasses()) discover(superclass);
     for (const auto method : interface.getMethods()) {
-      if (++methods_ > schema_methods_max)
-        throw invalid_schema{"it has more than " + std::to_string(schema_methods_max) +
+      if (++method_count_ > max_schema_methods)
+        throw invalid_schema{"the service has more than " + std::to_string(max_schema_methods) +
                              " methods; split the service"};
       for (const auto type : {method.getParamType(), method.getResultType()}) {
         visit_use(interface, type);
@@ -78,17 +80,16 @@ class type_walk {
   void visit_fields(capnp::StructSchema type) {
     for (const auto field : type.getFields()) {
       visit_use(type, field.getType());
-      (void)wire::item_type(field);  // throws if the stream marker is not generic
+      (void)wire::item_type(field);  // Throws if the stream type is not generic.
     }
   }
 
-  void visit_use(capnp::Schema user, capnp::Type used) {
-    std::vector<capnp::Type> parts{used};
+  void visit_use(capnp::Schema owner, capnp::Type type) {
+    std::vector<capnp::Type> parts{type};
     for (std::size_t i = 0; i < parts.size(); ++i) {
-      if (parts.size() > type_parts_max)
-        throw invalid_schema{wire::text_of(user.getProto().getDisplayName()) +
-                             ": it uses a type with more than " + std::to_string(type_parts_max) +
-                             " nested lists and generic arguments"};
+      if (parts.size() > max_type_parts)
+        throw invalid_schema{wire::text_of(owner.getProto().getDisplayName()) + ": a type has more than " +
+                             std::to_string(max_type_parts) + " nested lists and generic arguments"};
       const auto part = parts[i];
       charge(bytes_per_type_part);
       if (part.isList()) parts.push_back(part.asList().getElementType());
@@ -101,7 +102,7 @@ class type_walk {
     }
   }
 
-  /// Appends the generic arguments of `type` to `parts`.
+  /// Queues a struct, enum or interface for validation, and appends its generic arguments to `parts`.
   void visit_named(capnp::Schema type, std::vector<capnp::Type>& parts) {
     discover(type);
     const auto proto = type.getProto();
@@ -110,11 +111,12 @@ class type_walk {
     for (const auto argument : type.getBrandArgumentsAtScope(proto.getId())) parts.push_back(argument);
   }
 
-  /// The loader only compares the kinds of a field and its default value. It does not follow pointers.
+  /// Rejects a field whose default value is malformed, by reading all of the value. `capnp::SchemaLoader`
+  /// checks only the kind of the value, and not the contents of a struct, list or string.
   void check_default(capnp::StructSchema::Field field) {
     if (!field.getProto().isSlot()) return;
     const auto value = field.getProto().getSlot().getDefaultValue();
-    const auto read = wire::catching_kj("has an invalid default value", [&] {
+    const auto outcome = wire::catch_kj_errors("has an invalid default value", [&] {
       if (value.isText()) (void)value.getText();
       if (value.isData()) (void)value.getData();
       if (value.isStruct() && !value.getStruct().isNull())
@@ -122,13 +124,13 @@ class type_walk {
       if (value.isList() && !value.getList().isNull())
         read_all(value.getList().getAs<capnp::DynamicList>(field.getType().asList()));
     });
-    if (!read)
+    if (!outcome)
       throw invalid_schema{wire::text_of(field.getContainingStruct().getProto().getDisplayName()) +
                            ": field " + wire::text_of(field.getProto().getName()) + " " +
-                           read.error().message};
+                           outcome.error().message};
   }
 
-  /// Throws kj::Exception if a part of the value does not match its type.
+  /// Throws `kj::Exception` if any part of the value does not match its type.
   void read_all(const capnp::DynamicValue::Reader& value) {
     constexpr std::size_t bytes_per_value = 8;
     charge(bytes_per_value);
@@ -145,13 +147,13 @@ class type_walk {
   std::vector<capnp::Schema> types_;
   std::unordered_set<capnp::Schema, schema_hash> seen_;
   std::vector<capnp::StructSchema> method_structs_;
-  std::size_t methods_ = 0;
+  std::size_t method_count_ = 0;
   std::size_t schema_bytes_ = 0;
   std::size_t description_bytes_ = 0;
 };
 
 }  // namespace
 
-void validate_loaded_types(capnp::InterfaceSchema interface) { type_walk().run(interface); }
+void validate_loaded_types(capnp::InterfaceSchema interface) { type_validator().run(interface); }
 
 }  // namespace troupe::reflection

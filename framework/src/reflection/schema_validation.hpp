@@ -15,25 +15,30 @@
 
 namespace troupe::reflection {
 
-/// The limit on all nodes of one service together. Each instantiation of a generic type counts separately.
-inline constexpr std::size_t schema_bytes_max = 4u << 20;
-/// The limit on structs, groups, enums and interfaces. Generic types are counted in the same way.
-inline constexpr std::size_t schema_types_max = 4096;
+/// The limit on the total size of a service's schema nodes. Each instantiation of a generic type counts
+/// separately.
+inline constexpr std::size_t max_schema_bytes = 4u << 20;
+/// The limit on the number of structs, groups, enums and interfaces, including each generic instantiation.
+inline constexpr std::size_t max_schema_types = 4096;
 /// The limit on the methods of all interfaces that a service inherits or refers to.
-inline constexpr std::size_t schema_methods_max = 2048;
+inline constexpr std::size_t max_schema_methods = 2048;
 
-/// Thrown by the checks below. They also throw kj::Exception if the message itself is malformed.
+/// Thrown by `node_validator` and `validate_loaded_types` for an invalid schema. They throw `kj::Exception`
+/// instead if the Cap'n Proto message that holds the schema is malformed.
 struct invalid_schema {
-  /// Names the type and the fault. Safe to print.
+  /// Names the invalid type and describes the problem. It is safe to print.
   std::string reason;
 };
 
-/// Checks nodes before they are passed to the loader. Not thread-safe.
+/// Checks schema nodes (Cap'n Proto's descriptions of single types) before they are passed to
+/// `capnp::SchemaLoader`. Not thread-safe.
 class node_validator {
  public:
-  /// Checks the size, names, types and annotations of one node. Its message must outlive this object.
+  /// Checks the size, names, types and annotations of one schema node. The Cap'n Proto message that contains
+  /// `node` must outlive this object.
   void add(capnp::schema::Node::Reader node);
-  /// Checks what involves several nodes: field layout, groups and inheritance. Call it after the last `add`.
+  /// Checks the properties that span several nodes: field layout, groups and inheritance. Call it after the
+  /// last `add`.
   void finish() const;
 
  private:
@@ -41,8 +46,8 @@ class node_validator {
   std::size_t bytes_ = 0;
 };
 
-/// Checks a loaded interface whose nodes have passed node_validator. Instantiates every type that the
-/// interface refers to, bounds the size of the result, and checks default values against their types.
+/// Checks a loaded interface whose schema nodes have passed `node_validator`. Expands every generic type that
+/// the interface refers to, limits the total expanded size, and checks default values against their types.
 void validate_loaded_types(capnp::InterfaceSchema interface);
 
 }  // namespace troupe::reflection

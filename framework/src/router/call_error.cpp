@@ -8,13 +8,14 @@ namespace troupe {
 
 namespace {
 
-std::string padded(std::string text, std::size_t width) {
+std::string pad_right(std::string text, std::size_t width) {
   text.resize(std::max(width, text.size()), ' ');
   return text;
 }
 
-// Below 0 stands for no score: a replica on trial goes before all.
-std::string score_text(double score) {
+// Formats a replica's load-balancing score. A negative score marks a trial call, which the router sent
+// regardless of the score in order to measure the replica.
+std::string format_score(double score) {
   std::array<char, 32> text{};
   std::snprintf(text.data(), text.size(), "score %.2f", score);
   return score < 0 ? "on trial  " : text.data();
@@ -23,14 +24,14 @@ std::string score_text(double score) {
 }  // namespace
 
 std::string call_error::explain() const {
-  std::string shown = target.empty() ? "" : target + " ";
-  shown += to_string(code);
+  std::string report = target.empty() ? "" : target + " ";
+  report += to_string(code);
   if (!attempts.empty())
-    shown += " after " + std::to_string(attempts.size()) + (attempts.size() == 1 ? " attempt" : " attempts");
+    report += " after " + std::to_string(attempts.size()) + (attempts.size() == 1 ? " attempt" : " attempts");
   if (timeout > duration::zero())
-    shown +=
+    report +=
         (attempts.empty() ? " after " : ", ") + format_duration(elapsed) + " of " + format_duration(timeout);
-  if (!message.empty()) shown += ": " + message;
+  if (!message.empty()) report += ": " + message;
   std::size_t node_width = 0;
   std::size_t address_width = 0;
   for (const auto& attempt : attempts) {
@@ -39,16 +40,16 @@ std::string call_error::explain() const {
   }
   for (std::size_t i = 0; i < attempts.size(); ++i) {
     const auto& attempt = attempts[i];
-    std::array<char, 32> lasted{};
-    std::snprintf(lasted.data(), lasted.size(), "%8s", format_duration(attempt.elapsed).c_str());
-    shown += "\n  " + std::to_string(i + 1) + "  " + padded(attempt.node, node_width) + "  " +
-             padded(attempt.address, address_width) + "  " + score_text(attempt.score) + "  " +
-             lasted.data() + "  " + attempt.outcome;
+    std::array<char, 32> elapsed_text{};
+    std::snprintf(elapsed_text.data(), elapsed_text.size(), "%8s", format_duration(attempt.elapsed).c_str());
+    report += "\n  " + std::to_string(i + 1) + "  " + pad_right(attempt.node, node_width) + "  " +
+              pad_right(attempt.address, address_width) + "  " + format_score(attempt.score) + "  " +
+              elapsed_text.data() + "  " + attempt.outcome;
   }
-  if (!call_id.empty()) shown += "\n  call: " + call_id;
-  if (!replica_summary.empty()) shown += "\n  known: " + replica_summary;
-  if (!hint.empty()) shown += "\n  hint: " + hint;
-  return shown;
+  if (!call_id.empty()) report += "\n  call: " + call_id;
+  if (!replica_summary.empty()) report += "\n  replicas: " + replica_summary;
+  if (!hint.empty()) report += "\n  hint: " + hint;
+  return report;
 }
 
 }  // namespace troupe

@@ -9,40 +9,42 @@ namespace troupe::router {
 
 namespace {
 
-// "No limit" as people write it, duration::max(), must not overflow when it is added to a time.
-duration bounded(duration wait) { return std::clamp<duration>(wait, duration::zero(), 24h); }
+// Limits `delay` to 24 hours. Users pass `duration::max()` to mean "no limit", which would overflow when
+// added to a time point.
+duration clamp_delay(duration delay) { return std::clamp<duration>(delay, duration::zero(), 24h); }
 
 }  // namespace
 
 void channel_impl::submit(call_ptr call) {
   call->started = runtime::now();
-  call->deadline = std::min(call->started + bounded(call->traits.timeout), call->not_after);
+  call->deadline = std::min(call->started + clamp_delay(call->traits.timeout), call->parent_deadline);
   intercept(*call);
   item wrapped = std::move(call);
   if (inbox_.put(wrapped)) return;
-  auto& refused = std::get<call_ptr>(wrapped);
-  refused->fail(stopped_failure(*refused));
-  // There is no event loop any more to run a continuation on; and run here, one that makes the next call
-  // whatever became of the last would never come back.
-  if (!refused->home) refused->done = nullptr;
-  outgoing_call::finish(std::move(refused));
+  auto& rejected_call = std::get<call_ptr>(wrapped);
+  rejected_call->fail(node_stopped_error(*rejected_call));
+  // The event loop has stopped, so drop a completion callback that would have run there. Running it inline
+  // could recurse forever, because the callback may start another call, which would fail here too.
+  if (!rejected_call->completion_queue) rejected_call->on_done = nullptr;
+  outgoing_call::finish(std::move(rejected_call));
 }
 
 void channel_impl::intercept(outgoing_call& call) const {
-  if (!before_) return;
-  if (const auto allowed = before_(call); !allowed)
-    call.fail(call.failure(allowed.error().code, allowed.error().message));
+  if (!before_call_hook_) return;
+  if (const auto hook_result = before_call_hook_(call); !hook_result)
+    call.fail(call.make_error(hook_result.error().code, hook_result.error().message));
 }
 
-void channel_impl::after(duration wait, std::shared_ptr<runtime::run_queue> home,
-                         std::function<void()> what) {
-  inbox_.post(later{runtime::now() + bounded(wait), std::move(home), std::move(what), true});
+void channel_impl::run_after(duration delay, std::shared_ptr<runtime::run_queue> queue,
+                             std::function<void()> callback) {
+  inbox_.post(
+      delayed_callback{runtime::now() + clamp_delay(delay), std::move(queue), std::move(callback), true});
 }
 
-void channel_impl::local_answer(wire::frame answer) { inbox_.post(std::move(answer)); }
+void channel_impl::post_local_response(wire::frame response) { inbox_.post(std::move(response)); }
 
-call_error stopped_failure(const outgoing_call& call) {
-  return call.failure(code::unavailable, "this node has stopped");
+call_error node_stopped_error(const outgoing_call& call) {
+  return call.make_error(code::unavailable, "this node has stopped");
 }
 
 }  // namespace troupe::router

@@ -1,5 +1,6 @@
-// Where stubs hand their calls over to the router's actor, from any thread. Outlives the router: then it
-// fails what is submitted.
+// The thread-safe implementation of `channel`: an inbox that stubs fill from any thread and that
+// `router_actor` drains on the event loop. It outlives the router, and fails any call submitted after the
+// router has stopped.
 #pragma once
 
 #include <functional>
@@ -13,54 +14,61 @@
 #include <troupe/detail/runtime/inbox.hpp>
 #include <troupe/wire/frame.hpp>
 
-#include "os/process_mark.hpp"
+#include "os/fork_detector.hpp"
 
 namespace troupe::router {
 
 class channel_impl final : public channel {
  public:
-  /// What runs at a time, in a turn of `home` (null: on the event loop's thread).
-  struct later {
+  /// A callback to run at time `due`, on the actor that owns `queue`, or on the event loop if `queue` is
+  /// null.
+  struct delayed_callback {
     time_point due;
-    std::shared_ptr<runtime::run_queue> home;
-    std::function<void()> what;
-    bool runs_user_code = false;  // if so, an exception is logged instead of ending the process
+    std::shared_ptr<runtime::run_queue> queue;
+    std::function<void()> callback;
+    bool runs_user_code = false;  // if true, an exception is logged instead of aborting the process
   };
-  struct withdrawal {
-    call_ptr of;
+  struct cancellation {
+    call_ptr call;
   };
-  using item = std::variant<call_ptr, later, wire::frame, stream_word, withdrawal>;
+  using item = std::variant<call_ptr, delayed_callback, wire::frame, stream_command, cancellation>;
 
   void submit(call_ptr call) override;
-  void withdraw(call_ptr call) override { inbox_.post(withdrawal{std::move(call)}); }
-  void after(duration wait, std::shared_ptr<runtime::run_queue> home, std::function<void()> what) override;
-  void tell(stream_word what) override { inbox_.post(std::move(what)); }
-  bool on_event_loop() const override { return std::this_thread::get_id() == loop_thread_; }
-  bool is_in_this_process() const override { return process_.is_here(); }
-  /// A reply to this node's own request.
-  void local_answer(wire::frame answer);
+  void cancel(call_ptr call) override { inbox_.post(cancellation{std::move(call)}); }
+  void run_after(duration delay, std::shared_ptr<runtime::run_queue> queue,
+                 std::function<void()> callback) override;
+  void post_stream_command(stream_command command) override { inbox_.post(std::move(command)); }
+  bool is_on_event_loop() const override { return std::this_thread::get_id() == loop_thread_; }
+  bool is_in_this_process() const override { return process_.is_same_process(); }
+  /// Delivers a response or stream frame from a service hosted on this node.
+  void post_local_response(wire::frame response);
 
-  // --- The router's side, on the event loop's thread ---------------------------------------------------
+  // --- Called by the router, on the event loop ---------------------------------------------------------
 
-  /// Before the node has calls: which thread that is, and what wakes the router.
-  void belongs_to(std::thread::id loop_thread) { loop_thread_ = loop_thread; }
+  /// `set_loop_thread` and `open` must be called before the first call is submitted. The channel calls `wake`
+  /// to tell the router that items are waiting.
+  void set_loop_thread(std::thread::id loop_thread) { loop_thread_ = loop_thread; }
   void open(std::function<void()> wake) { inbox_.open(std::move(wake)); }
-  /// Before the node has calls: what sees each of them before it is made; an error refuses it.
-  void ask_first(std::function<result<void>(outgoing_call&)> before) { before_ = std::move(before); }
-  /// Runs that function, and fails the call if it returns an error. From any thread.
+  /// Sets a hook that runs before each call and can reject it by returning an error. Must be called before
+  /// the first call is submitted.
+  void set_before_call_hook(std::function<result<void>(outgoing_call&)> hook) {
+    before_call_hook_ = std::move(hook);
+  }
+  /// Runs the hook set by `set_before_call_hook`, and fails `call` if the hook returns an error. Thread-safe.
   void intercept(outgoing_call& call) const;
-  void take(std::vector<item>& out) { inbox_.take(out); }
-  /// What was in comes out; what is submitted from now on fails at once.
+  void take(std::vector<item>& items) { inbox_.take(items); }
+  /// Closes the channel and returns the items that are still queued. Calls submitted afterwards fail
+  /// immediately.
   std::vector<item> close() { return inbox_.close(); }
 
  private:
   runtime::inbox<item> inbox_;
   std::thread::id loop_thread_;
-  std::function<result<void>(outgoing_call&)> before_;
+  std::function<result<void>(outgoing_call&)> before_call_hook_;
   os::process_mark process_;
 };
 
-/// How a call fails that this node's end leaves open.
-call_error stopped_failure(const outgoing_call& call);
+/// Returns the error for a call that cannot start because this node has stopped.
+call_error node_stopped_error(const outgoing_call& call);
 
 }  // namespace troupe::router

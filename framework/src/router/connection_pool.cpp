@@ -13,410 +13,447 @@ namespace troupe::router {
 namespace {
 
 using when_full = net::connection::when_full;
-using verdict = net::keep_alive::status;
+using keepalive_status = net::keep_alive::status;
 
-// How often links are looked at while there are any: bounds how late silence is noticed.
+// The interval between calls to `check` while any connection exists. It bounds how late a keepalive timeout
+// is detected.
 constexpr duration check_interval = 50ms;
-// A check this late means that this process itself did not run: then nobody else is blamed for the silence.
-constexpr duration own_stall = 200ms;
-constexpr duration connect_within = 2s;
+// If the periodic `check` is late by this much, assume that this process was paused. A lack of incoming
+// traffic then does not count as a keepalive timeout.
+constexpr duration local_stall_threshold = 200ms;
+constexpr duration connect_timeout = 2s;
 constexpr const char* certificate_expired =
-    "a certificate of the connection has expired; renew certificates before they expire";
+    "a certificate used by the connection has expired; renew certificates before they expire";
 
-/// The time until the first certificate of the link expires, on either side.
-duration validity_of(const net::connection& link) {
-  constexpr std::int64_t latest = duration::max() / 1s;  // a link without certificates reports INT64_MAX
-  return std::chrono::seconds(std::min(link.proof_ends(), latest)) - runtime::wall();
+/// Returns the time until the certificate of either side expires.
+duration remaining_validity(const net::connection& connection) {
+  constexpr std::int64_t max_expiry = duration::max() / 1s;  // the expiry is INT64_MAX without certificates
+  return std::chrono::seconds(std::min(connection.auth_expiry(), max_expiry)) - runtime::wall_time();
 }
 
-/// More than a correct sender ever has in progress on a link. It interrupts a reply only for one that is
-/// smaller than the remainder, so all partial replies together are smaller than one maximum-size message. In
-/// addition, it sends one stream item at a time.
-std::size_t partial_bytes_max(const wire::frame_limits& limits) {
-  return (1 + wire::chunked_items_max) * (limits.max_message_size + wire::whole_bytes_max);
+/// Returns the maximum total size, in bytes, of the partly received messages that a well-behaved peer can
+/// have on one connection. The peer interrupts a response only to send one that is smaller than the unsent
+/// remainder, so all partial responses add up to less than one maximum-size message. One stream item may be
+/// incomplete as well.
+std::size_t max_partial_bytes(const wire::frame_limits& limits) {
+  return (1 + wire::max_chunked_items) * (limits.max_message_size + wire::max_unchunked_bytes);
 }
 
-/// Frees the partial messages of attempts that have ended, even if the peer sends nothing more.
-void discard_abandoned_messages(net::connection& link, const connection_pool::attempt_owner& attempts) {
-  link.filter_partial_messages([&](std::span<const capnp::word> received, std::size_t) {
+/// Frees partly received messages whose attempts are no longer in flight, without waiting for more data from
+/// the peer.
+void discard_abandoned_messages(net::connection& connection, const connection_pool::attempt_owner& attempts) {
+  connection.filter_partial_messages([&](std::span<const capnp::word> received, std::size_t) {
     const auto attempt = wire::peek_attempt(received);
-    return !attempt || attempts.is_in_flight(*attempt, node_id{link.tag});
+    return !attempt || attempts.is_in_flight(*attempt, node_id{connection.tag});
   });
 }
 
 }  // namespace
 
-// --- Nodes ---------------------------------------------------------------------------------------------
+// --- Membership ----------------------------------------------------------------------------------------
 
-void connection_pool::learn(const node_change& what, time_point now) {
-  const auto id = what.view.self.node;
-  auto& to = peers_[id];
-  const auto moved = to.address != what.address;
-  const auto gone = what.view.status == router::node_status::gone;
-  // One that has drained ends its links itself. The news that it has left may overtake its last answers.
-  const auto leaves = to.view.status == router::node_status::draining;
-  to.id = id;
-  to.name = what.view.name;
-  to.address = what.address;
-  to.view = what.view;
-  // The router first: a link that closes to a node it still counts on would be dialled again at once.
-  listener_.on_node_change(what.view, now);
-  if (to.connection && (moved || (gone && !leaves)))
-    to.connection->close(gone ? "the node is gone" : "the node has moved");
-  if (gone && !to.connection) peers_.erase(id);
+void connection_pool::update_node(const node_change& change, time_point now) {
+  const auto id = change.view.self.node;
+  auto& remote = peers_[id];
+  const auto has_moved = remote.address != change.address;
+  const auto is_gone = change.view.status == router::node_status::gone;
+  // A draining node closes its connections itself, so do not close the connection here when such a node
+  // leaves. The membership update that reports the node's exit may arrive before the node's last responses.
+  const auto was_draining = remote.view.status == router::node_status::draining;
+  remote.id = id;
+  remote.name = change.view.name;
+  remote.address = change.address;
+  remote.view = change.view;
+  // Notify the router before closing. Otherwise it would still consider the node usable and redial at once.
+  listener_.on_node_change(change.view, now);
+  if (remote.connection && (has_moved || (is_gone && !was_draining)))
+    remote.connection->close(is_gone ? "the node is no longer a cluster member"
+                                     : "the node's address has changed");
+  if (is_gone && !remote.connection) peers_.erase(id);
 }
 
-connection_pool::label connection_pool::label_of(node_id node) const {
-  if (node == shared_.self.node()) return {shared_.name, "here"};
-  const auto known = peers_.find(node);
-  if (known == peers_.end()) return {to_hex(node.value), ""};
-  return {known->second.name, to_string(known->second.address)};
+connection_pool::node_label connection_pool::label_of(node_id node) const {
+  if (node == context_.self.node()) return {context_.name, "local"};
+  const auto found = peers_.find(node);
+  if (found == peers_.end()) return {to_hex(node.value), ""};
+  return {found->second.name, to_string(found->second.address)};
 }
 
-// --- Links come and go ---------------------------------------------------------------------------------
+// --- Opening and closing connections -------------------------------------------------------------------
 
-void connection_pool::dial(node_id to, time_point now) {
-  const auto found = peers_.find(to);
-  if (found == peers_.end()) return listener_.on_link_down(to, "its address is not known", now);
-  auto& other = found->second;
-  if (other.connection) {
-    if (other.welcomed) listener_.on_link_up(to, other.features, now);
+void connection_pool::dial(node_id node, time_point now) {
+  const auto found = peers_.find(node);
+  if (found == peers_.end()) return listener_.on_connection_down(node, "the node's address is unknown", now);
+  auto& remote = found->second;
+  if (remote.connection) {
+    if (remote.is_established) listener_.on_connection_up(node, remote.features, now);
     return;
   }
-  auto dialled = shared_.connector.dial(other.address, *this);
-  if (!dialled) return listener_.on_link_down(to, dialled.error().message, now);
-  other.connection = std::move(*dialled);
-  other.connection->tag = to.value;
-  other.welcomed = false;
-  other.dial_limit = now + connect_within;
-  other.connection->start();
+  auto dialed = context_.connector.dial(remote.address, *this);
+  if (!dialed) return listener_.on_connection_down(node, dialed.error().message, now);
+  remote.connection = std::move(*dialed);
+  remote.connection->tag = node.value;
+  remote.is_established = false;
+  remote.dial_deadline = now + connect_timeout;
+  remote.connection->start();
   next_check_ = std::min(next_check_, now + check_interval);
 }
 
-void connection_pool::hang_up(node_id to, const std::string& why) {
-  const auto found = peers_.find(to);
-  if (found != peers_.end() && found->second.connection) found->second.connection->close(why);
+void connection_pool::disconnect(node_id node, const std::string& reason) {
+  const auto found = peers_.find(node);
+  if (found != peers_.end() && found->second.connection) found->second.connection->close(reason);
 }
 
-std::optional<connection_pool::open_link> connection_pool::find(node_id to) {
-  const auto found = peers_.find(to);
-  if (found == peers_.end() || !found->second.welcomed || !found->second.connection) return std::nullopt;
-  return open_link{found->second.connection.get(), found->second.features};
+std::optional<connection_pool::established_connection> connection_pool::find(node_id node) {
+  const auto found = peers_.find(node);
+  if (found == peers_.end() || !found->second.is_established || !found->second.connection)
+    return std::nullopt;
+  return established_connection{found->second.connection.get(), found->second.features};
 }
 
-std::optional<connection_pool::open_link> connection_pool::assign(node_id to, attempt_id attempt) {
-  const auto found = peers_.find(to);
-  if (found == peers_.end() || !found->second.welcomed || !found->second.connection) return std::nullopt;
-  // The router reuses the id of an attempt that was rejected.
+std::optional<connection_pool::established_connection> connection_pool::assign(node_id node,
+                                                                               attempt_id attempt) {
+  const auto found = peers_.find(node);
+  if (found == peers_.end() || !found->second.is_established || !found->second.connection)
+    return std::nullopt;
+  // The router resends a rejected attempt under the same id, so remove the id from any old connection.
   for (auto& old : found->second.draining) old.attempts.erase(attempt);
-  return open_link{found->second.connection.get(), found->second.features};
+  return established_connection{found->second.connection.get(), found->second.features};
 }
 
-net::connection* connection_pool::link_of(node_id to, attempt_id attempt) {
-  const auto found = peers_.find(to);
-  if (found == peers_.end() || !found->second.welcomed) return nullptr;
+net::connection* connection_pool::connection_for(node_id node, attempt_id attempt) {
+  const auto found = peers_.find(node);
+  if (found == peers_.end() || !found->second.is_established) return nullptr;
   for (const auto& old : found->second.draining)
     if (old.attempts.contains(attempt)) return old.connection.get();
   return found->second.connection.get();
 }
 
-void connection_pool::close_all(const std::string& why) {
-  for (auto& [id, other] : peers_)
-    if (other.connection) other.connection->close(why);
+void connection_pool::close_all(const std::string& reason) {
+  for (auto& [id, remote] : peers_)
+    if (remote.connection) remote.connection->close(reason);
 }
 
-void connection_pool::on_open(net::connection& which) {
-  // That key opens the way to the new ring, which gossip takes.
-  if (which.proven() == net::proof::retired_key)
-    return which.close("it shares no key with this node but one that is retired");
-  (void)which.send(wire::control_frame_builder(shared_.introduction()), when_full::append);
+void connection_pool::on_open(net::connection& connection) {
+  // After a key rotation, the old (retired) cluster key is accepted only so that gossip can deliver the new
+  // keys. It must not be used for calls.
+  if (connection.authentication() == net::peer_auth::retired_key)
+    return connection.close(
+        "the only cluster key shared with the peer is retired, so it cannot be used for calls");
+  (void)connection.send(wire::control_frame_builder(context_.make_hello()), when_full::append);
 }
 
-void connection_pool::on_closed(net::connection& which, const std::string& why) {
-  auto& from = peers_.at(node_id{which.tag});
+void connection_pool::on_closed(net::connection& connection, const std::string& reason) {
+  auto& remote = peers_.at(node_id{connection.tag});
   const auto now = runtime::now();
-  if (&which != from.connection.get()) return drop(from, which, why, now);
-  if (from.next) from.next->close(why);
-  // Removed first, so that their attempts are reported once, by on_link_down.
-  for (auto& old : std::exchange(from.draining, {})) {
-    old.connection->close(why);
-    shared_.engine.loop().dispose(std::move(old.connection));
+  if (&connection != remote.connection.get()) return on_secondary_closed(remote, connection, reason, now);
+  if (remote.replacement) remote.replacement->close(reason);
+  // Take the old, draining connections out of `remote` before closing them, so that their attempts are
+  // reported as lost only once, by `on_connection_down`.
+  for (auto& old : std::exchange(remote.draining, {})) {
+    old.connection->close(reason);
+    context_.engine.loop().dispose(std::move(old.connection));
   }
-  shared_.log->debug("link to {} at {} closed: {}", from.name, to_string(from.address), why);
-  shared_.engine.loop().dispose(std::move(from.connection));
-  from.welcomed = false;
-  from.dial_limit = never;
-  if (which.refused() == net::refusal::of_this_key)
-    dial(from.id, now);
+  context_.log->debug("connection to {} at {} closed: {}", remote.name, to_string(remote.address), reason);
+  context_.engine.loop().dispose(std::move(remote.connection));
+  remote.is_established = false;
+  remote.dial_deadline = never;
+  // If the peer rejected only the credential that was offered, redial immediately. The next connection tries
+  // another cluster key, or none.
+  if (connection.rejection() == net::auth_rejection::this_credential)
+    dial(remote.id, now);
   else
-    listener_.on_link_down(from.id, why, now);
+    listener_.on_connection_down(remote.id, reason, now);
   listener_.on_batch_end(now);
 }
 
-void connection_pool::on_congestion(net::connection& which, congestion what) {
-  if (&which != peers_.at(node_id{which.tag}).connection.get()) return;
-  listener_.on_congestion(node_id{which.tag}, what, runtime::now());
+void connection_pool::on_congestion(net::connection& connection, congestion state) {
+  if (&connection != peers_.at(node_id{connection.tag}).connection.get()) return;
+  listener_.on_congestion(node_id{connection.tag}, state, runtime::now());
 }
 
 // --- Frames --------------------------------------------------------------------------------------------
 
-void connection_pool::on_frames(net::connection& which, std::vector<wire::frame>& frames) {
-  auto& from = peers_.at(node_id{which.tag});
+void connection_pool::on_frames(net::connection& connection, std::vector<wire::frame>& frames) {
+  auto& remote = peers_.at(node_id{connection.tag});
   const auto now = runtime::now();
-  if (&which == from.connection.get()) from.health.pulse.on_receive(now);
-  if (from.welcomed) listener_.on_heard(from.id, now);
+  if (&connection == remote.connection.get()) remote.health.keepalive.on_receive(now);
+  if (remote.is_established) listener_.on_activity(remote.id, now);
   for (auto& frame : frames) {
-    const auto read = &which == from.next.get() ? change_over(from, std::move(frame), now)
-                                                : read_frame(from, std::move(frame), now);
-    if (!read) {
-      ++bad_frames_;
-      which.close(read.error().message);
+    const auto handled = &connection == remote.replacement.get()
+                             ? switch_to_replacement(remote, std::move(frame), now)
+                             : read_frame(remote, std::move(frame), now);
+    if (!handled) {
+      ++malformed_frames_;
+      connection.close(handled.error().message);
     }
-    if (which.state() != net::connection::phase::open) break;
+    if (connection.state() != net::connection::phase::open) break;
   }
   listener_.on_batch_end(now);
 }
 
-void connection_pool::on_unfinished(net::connection& which, std::size_t partial_bytes) {
-  if (const auto limit = partial_bytes_max(shared_.links.frames); partial_bytes > limit) {
-    ++bad_frames_;
-    return which.close("the peer's incomplete messages exceed " + std::to_string(limit) +
-                       " bytes, which violates the wire format");
+void connection_pool::on_partial_input(net::connection& connection, std::size_t partial_bytes) {
+  if (const auto limit = max_partial_bytes(context_.connection_limits.frames); partial_bytes > limit) {
+    ++malformed_frames_;
+    return connection.close("the peer's incomplete messages exceed " + std::to_string(limit) +
+                            " bytes, which violates the wire format");
   }
-  const node_id from{which.tag};
+  const node_id node{connection.tag};
   const auto now = runtime::now();
-  which.filter_partial_messages([&](std::span<const capnp::word> received, std::size_t bytes) {
+  connection.filter_partial_messages([&](std::span<const capnp::word> received, std::size_t bytes) {
     const auto attempt = wire::peek_attempt(received);
-    return !attempt || listener_.on_partial_message(from, *attempt, bytes, now);
+    return !attempt || listener_.on_partial_message(node, *attempt, bytes, now);
   });
   listener_.on_batch_end(now);
 }
 
-result<void> connection_pool::read_frame(peer& from, wire::frame what, time_point now) {
-  auto opened = wire::open(std::move(what), shared_.links.frames);
+result<void> connection_pool::read_frame(peer& remote, wire::frame frame, time_point now) {
+  auto opened = wire::open(std::move(frame), context_.connection_limits.frames);
   if (!opened) return opened.error();
   const auto& message = **opened;
   const auto kind = message.kind();
-  if (kind == wire::frame_kind::reply && from.welcomed)
-    return listener_.on_reply(from.id, std::move(*opened), now);
-  if ((kind == wire::frame_kind::item || kind == wire::frame_kind::credit) && from.welcomed)
-    return listener_.on_stream(from.id, std::move(*opened));
-  if (kind == wire::frame_kind::pong) return {};  // hearing it was all
-  if (!from.welcomed) return read_welcome(from, message, now), result<void>{};
-  if (kind == wire::frame_kind::load_answer && from.features.has(wire::feature::load_queries))
-    return read_load_answer(from, message, now);
-  if (kind == wire::frame_kind::go_away) return read_go_away(from, message, now);
-  return error{code::invalid_argument, "a frame that only the calling side may send"};
+  if (kind == wire::frame_kind::reply && remote.is_established)
+    return listener_.on_response(remote.id, std::move(*opened), now);
+  if ((kind == wire::frame_kind::item || kind == wire::frame_kind::credit) && remote.is_established)
+    return listener_.on_stream_message(remote.id, std::move(*opened));
+  if (kind == wire::frame_kind::pong) return {};  // already counted as keepalive activity
+  if (!remote.is_established) return complete_handshake(remote, message, now), result<void>{};
+  if (kind == wire::frame_kind::load_response && remote.features.has(wire::feature::load_queries))
+    return read_load_response(remote, message, now);
+  if (kind == wire::frame_kind::go_away) return read_go_away(remote, message, now);
+  return error{code::invalid_argument,
+               "the peer sent a frame that only the client side of a connection may send"};
 }
 
-result<std::pair<wire::welcome, wire::feature_set>> connection_pool::agree(
-    const peer& to, const net::connection& on, const wire::message& answer) const {
-  auto said = wire::read_welcome(answer);
-  const auto agreed = said ? wire::agree(*said, shared_.introduction(), on.named()) : said.error();
-  if (!agreed) return error{agreed.error().code, "refused: " + agreed.error().message};
-  if (said->from.node != to.id)
+result<std::pair<wire::welcome, wire::feature_set>> connection_pool::validate_welcome(
+    const peer& remote, const net::connection& connection, const wire::message& message) const {
+  auto welcome = wire::read_welcome(message);
+  const auto negotiated = welcome
+                              ? wire::negotiate(*welcome, context_.make_hello(), connection.peer_identity())
+                              : welcome.error();
+  if (!negotiated) return error{negotiated.error().code, "handshake rejected: " + negotiated.error().message};
+  if (welcome->from.node != remote.id)
     return error{code::failed_precondition,
-                 "another node, " + said->name + ", answers at " + to_string(to.address)};
-  return std::pair(std::move(*said), *agreed);
+                 "a different node, " + welcome->name + ", is listening at " + to_string(remote.address)};
+  return std::pair(std::move(*welcome), *negotiated);
 }
 
-void connection_pool::read_welcome(peer& from, const wire::message& answer, time_point now) {
-  const auto agreed = agree(from, *from.connection, answer);
-  if (!agreed) return from.connection->close(agreed.error().message);
-  const auto& [said, features] = *agreed;
-  from.welcomed = true;
-  from.life = said.from;
-  from.features = features;
-  from.connection->introduced(features);
-  from.dial_limit = never;
-  from.renewal = router::link_renewal(shared_.links.max_connection_age, validity_of(*from.connection), now);
-  shared_.log->debug("link to {} at {} with {}", said.name, to_string(from.address), to_string(features));
-  from.health = {.pulse = net::keep_alive(shared_.keep_alive, now)};
-  listener_.on_link_up(from.id, from.features, now);
+void connection_pool::complete_handshake(peer& remote, const wire::message& message, time_point now) {
+  const auto negotiated = validate_welcome(remote, *remote.connection, message);
+  if (!negotiated) return remote.connection->close(negotiated.error().message);
+  const auto& [welcome, features] = *negotiated;
+  remote.is_established = true;
+  remote.instance = welcome.from;
+  remote.features = features;
+  remote.connection->complete_handshake(features);
+  remote.dial_deadline = never;
+  remote.renewal = router::link_renewal(context_.connection_limits.max_connection_age,
+                                        remaining_validity(*remote.connection), now);
+  context_.log->debug("connected to {} at {} with features {}", welcome.name, to_string(remote.address),
+                      to_string(features));
+  remote.health = {.keepalive = net::keep_alive(context_.keepalive, now)};
+  listener_.on_connection_up(remote.id, remote.features, now);
 }
 
-result<void> connection_pool::read_load_answer(const peer& from, const wire::message& message,
-                                               time_point now) {
-  const auto said = wire::read_load_answer(message);
-  if (!said) return said.error();
-  listener_.on_load(from.id, *said, now);
+result<void> connection_pool::read_load_response(const peer& remote, const wire::message& message,
+                                                 time_point now) {
+  const auto response = wire::read_load_response(message);
+  if (!response) return response.error();
+  listener_.on_load_response(remote.id, *response, now);
   return {};
 }
 
-result<void> connection_pool::read_go_away(peer& from, const wire::message& message, time_point now) {
-  const auto said = wire::read_go_away(message);
-  if (!said) return said.error();
-  if (from.view.status == router::node_status::gone) return {};  // newer news came first
-  shared_.log->info("node {} takes no more calls: {}", from.name, said->why);
-  from.view.status = router::node_status::draining;
-  listener_.on_node_change(from.view, now);
+result<void> connection_pool::read_go_away(peer& remote, const wire::message& message, time_point now) {
+  const auto go_away = wire::read_go_away(message);
+  if (!go_away) return go_away.error();
+  if (remote.view.status == router::node_status::gone) return {};  // a newer membership update arrived first
+  context_.log->info("node {} is draining and accepts no new calls: {}", remote.name, go_away->reason);
+  remote.view.status = router::node_status::draining;
+  listener_.on_node_change(remote.view, now);
   return {};
 }
 
-// --- Replacing a link ----------------------------------------------------------------------------------
+// --- Replacing a connection ----------------------------------------------------------------------------
 
-void connection_pool::check_replacement(peer& to, time_point now, closing_list& closing) {
-  if (to.next) {
-    if (now >= to.dial_limit) closing.emplace_back(to.next.get(), "it did not answer in time");
-  } else if (const auto validity = validity_of(*to.connection); to.renewal.is_due(validity, now)) {
-    to.renewal.dialled(validity, now);
-    dial_replacement(to, now);
+void connection_pool::check_replacement(peer& remote, time_point now, close_list& to_close) {
+  if (remote.replacement) {
+    if (now >= remote.dial_deadline)
+      to_close.emplace_back(remote.replacement.get(), "timed out while connecting to the node");
+  } else if (const auto validity = remaining_validity(*remote.connection);
+             remote.renewal.is_due(validity, now)) {
+    remote.renewal.on_dial(validity, now);
+    dial_replacement(remote, now);
   }
 }
 
-void connection_pool::dial_replacement(peer& to, time_point now) {
-  auto dialled = shared_.connector.dial(to.address, *this);
-  if (!dialled)
-    return shared_.log->debug("link to {} was not replaced: {}", to.name, dialled.error().message);
-  to.next = std::move(*dialled);
-  to.next->tag = to.id.value;
-  to.dial_limit = now + connect_within;
-  to.next->start();
+void connection_pool::dial_replacement(peer& remote, time_point now) {
+  auto dialed = context_.connector.dial(remote.address, *this);
+  if (!dialed)
+    return context_.log->debug("could not replace the connection to {}: {}", remote.name,
+                               dialed.error().message);
+  remote.replacement = std::move(*dialed);
+  remote.replacement->tag = remote.id.value;
+  remote.dial_deadline = now + connect_timeout;
+  remote.replacement->start();
 }
 
-result<void> connection_pool::change_over(peer& to, wire::frame welcome, time_point now) {
-  const auto opened = wire::open(std::move(welcome), shared_.links.frames);
+result<void> connection_pool::switch_to_replacement(peer& remote, wire::frame welcome, time_point now) {
+  const auto opened = wire::open(std::move(welcome), context_.connection_limits.frames);
   if (!opened) return opened.error();
-  const auto agreed = agree(to, *to.next, **opened);
-  if (!agreed) return to.next->close(agreed.error().message), result<void>{};
-  // The router keeps the features that it was told for the old link.
-  if (agreed->second != to.features) return to.next->close("its features have changed"), result<void>{};
-  if (!to.renewal.is_too_old(now) && to.next->proof_ends() <= to.connection->proof_ends())
-    return to.next->close("the certificate has not been renewed yet"), result<void>{};
-  to.next->introduced(to.features);
+  const auto negotiated = validate_welcome(remote, *remote.replacement, **opened);
+  if (!negotiated) return remote.replacement->close(negotiated.error().message), result<void>{};
+  // The router keeps using the protocol features of the old connection, so the new one must have the same.
+  if (negotiated->second != remote.features)
+    return remote.replacement->close(
+               "the peer's protocol features differ from those of the existing connection"),
+           result<void>{};
+  if (!remote.renewal.is_too_old(now) &&
+      remote.replacement->auth_expiry() <= remote.connection->auth_expiry())
+    return remote.replacement->close("the certificate has not been renewed yet"), result<void>{};
+  remote.replacement->complete_handshake(remote.features);
   std::set<attempt_id> attempts;
-  for (const auto attempt : attempts_.attempts_on(to.id))
-    if (link_of(to.id, attempt) == to.connection.get()) attempts.insert(attempt);
-  const bool was_congested = to.connection->congested();
-  const auto time_left = std::min(validity_of(*to.connection), shared_.links.max_connection_age);
-  to.draining.push_back({std::exchange(to.connection, std::move(to.next)), to.health, attempts});
-  to.life = agreed->first.from;
-  to.health = {.pulse = net::keep_alive(shared_.keep_alive, now)};
-  to.renewal = router::link_renewal(shared_.links.max_connection_age, validity_of(*to.connection), now);
-  attempts_.on_link_replaced(attempts, time_left, now);
-  if (was_congested) listener_.on_congestion(to.id, congestion::over, now);
+  for (const auto attempt : attempt_owner_.attempts_on(remote.id))
+    if (connection_for(remote.id, attempt) == remote.connection.get()) attempts.insert(attempt);
+  const bool was_congested = remote.connection->is_congested();
+  const auto time_left =
+      std::min(remaining_validity(*remote.connection), context_.connection_limits.max_connection_age);
+  remote.draining.push_back(
+      {std::exchange(remote.connection, std::move(remote.replacement)), remote.health, attempts});
+  remote.instance = negotiated->first.from;
+  remote.health = {.keepalive = net::keep_alive(context_.keepalive, now)};
+  remote.renewal = router::link_renewal(context_.connection_limits.max_connection_age,
+                                        remaining_validity(*remote.connection), now);
+  attempt_owner_.on_connection_replaced(attempts, time_left, now);
+  if (was_congested) listener_.on_congestion(remote.id, congestion::cleared, now);
   return {};
 }
 
-void connection_pool::check_draining(peer& to, bool stalled, time_point now, closing_list& closing) {
-  for (auto& [connection, health, attempts] : to.draining) {
-    while (!attempts.empty() && !attempts_.is_in_flight(*attempts.begin(), to.id))
+void connection_pool::check_draining(peer& remote, bool local_stall, time_point now, close_list& to_close) {
+  for (auto& [connection, health, attempts] : remote.draining) {
+    while (!attempts.empty() && !attempt_owner_.is_in_flight(*attempts.begin(), remote.id))
       attempts.erase(attempts.begin());
-    discard_abandoned_messages(*connection, attempts_);
-    health.update(*connection, stalled, now);
-    const auto state = health.pulse.check(now);
+    discard_abandoned_messages(*connection, attempt_owner_);
+    health.update(*connection, local_stall, now);
+    const auto status = health.keepalive.check(now);
     if (attempts.empty())
-      closing.emplace_back(connection.get(), "it was replaced");
-    else if (validity_of(*connection) <= 0s)
-      closing.emplace_back(connection.get(), certificate_expired);
-    else if (state == verdict::dead)
-      closing.emplace_back(connection.get(), "it has been silent for too long");
-    else if (state == verdict::send_ping)
+      to_close.emplace_back(connection.get(), "the connection was replaced");
+    else if (remaining_validity(*connection) <= 0s)
+      to_close.emplace_back(connection.get(), certificate_expired);
+    else if (status == keepalive_status::dead)
+      to_close.emplace_back(connection.get(),
+                            "the node was unresponsive for longer than keepalive.close_timeout");
+    else if (status == keepalive_status::send_ping)
       (void)connection->send(wire::control_frame_builder(wire::ping{}), when_full::append);
   }
 }
 
-void connection_pool::drop(peer& to, const net::connection& which, const std::string& why, time_point now) {
-  if (&which == to.next.get()) {
-    shared_.log->debug("link to {} was not replaced: {}", to.name, why);
-    return shared_.engine.loop().dispose(std::move(to.next));
+void connection_pool::on_secondary_closed(peer& remote, const net::connection& connection,
+                                          const std::string& reason, time_point now) {
+  if (&connection == remote.replacement.get()) {
+    context_.log->debug("could not replace the connection to {}: {}", remote.name, reason);
+    return context_.engine.loop().dispose(std::move(remote.replacement));
   }
-  const auto found = std::find_if(to.draining.begin(), to.draining.end(),
-                                  [&](const draining_link& old) { return old.connection.get() == &which; });
-  if (found == to.draining.end()) return;
+  const auto found =
+      std::find_if(remote.draining.begin(), remote.draining.end(),
+                   [&](const draining_connection& old) { return old.connection.get() == &connection; });
+  if (found == remote.draining.end()) return;
   auto closed = std::move(*found);
-  to.draining.erase(found);
-  // The peer may notice the expiry first, and it closes the link without a reason.
-  const std::string reason = validity_of(which) <= 0s
-                                 ? "the certificate of the connection expired while this call was still open"
-                                 : why;
-  shared_.engine.loop().dispose(std::move(closed.connection));
+  remote.draining.erase(found);
+  // If the peer notices an expired certificate first, it closes the connection without giving a reason.
+  const std::string loss_reason = remaining_validity(connection) <= 0s
+                                      ? "the connection's certificate expired while this call was in flight"
+                                      : reason;
+  context_.engine.loop().dispose(std::move(closed.connection));
   if (closed.attempts.empty()) return;
-  attempts_.on_attempts_lost(to.id, closed.attempts, reason, now);
+  attempt_owner_.on_attempts_lost(remote.id, closed.attempts, loss_reason, now);
   listener_.on_batch_end(now);
 }
 
-// --- Who still answers ---------------------------------------------------------------------------------
+// --- Periodic checks and keepalive ---------------------------------------------------------------------
 
 void connection_pool::check(time_point now) {
-  const auto stalled = now - last_check_ > check_interval + own_stall;
+  const auto local_stall = now - last_check_ > check_interval + local_stall_threshold;
   last_check_ = now;
   next_check_ = never;
-  std::erase_if(peers_, [](const auto& each) {
-    return each.second.view.status == router::node_status::gone && !each.second.connection;
+  std::erase_if(peers_, [](const auto& entry) {
+    return entry.second.view.status == router::node_status::gone && !entry.second.connection;
   });
-  closing_list dead;
-  std::vector<identity> heard;
-  for (auto& [id, other] : peers_) {
-    if (!other.connection) continue;
+  close_list to_close;
+  std::vector<identity> alive_peers;
+  for (auto& [id, remote] : peers_) {
+    if (!remote.connection) continue;
     next_check_ = now + check_interval;
-    if (validity_of(*other.connection) <= 0s) {
-      dead.emplace_back(other.connection.get(), certificate_expired);
+    if (remaining_validity(*remote.connection) <= 0s) {
+      to_close.emplace_back(remote.connection.get(), certificate_expired);
       continue;
     }
-    if (!other.welcomed) {
-      if (now >= other.dial_limit) dead.emplace_back(other.connection.get(), "it did not answer in time");
+    if (!remote.is_established) {
+      if (now >= remote.dial_deadline)
+        to_close.emplace_back(remote.connection.get(), "timed out while connecting to the node");
       continue;
     }
-    discard_abandoned_messages(*other.connection, attempts_);
-    check_replacement(other, now, dead);
-    check_draining(other, stalled, now, dead);
-    if (other.health.update(*other.connection, stalled, now)) heard.push_back(other.life);
-    if (const auto* why = check_pulse(other, now)) dead.emplace_back(other.connection.get(), why);
+    discard_abandoned_messages(*remote.connection, attempt_owner_);
+    check_replacement(remote, now, to_close);
+    check_draining(remote, local_stall, now, to_close);
+    if (remote.health.update(*remote.connection, local_stall, now)) alive_peers.push_back(remote.instance);
+    if (const auto* reason = check_keepalive(remote, now))
+      to_close.emplace_back(remote.connection.get(), reason);
   }
-  for (const auto& [connection, why] : dead) connection->close(why);
-  if (heard_ && !heard.empty()) heard_(std::move(heard));
+  for (const auto& [connection, reason] : to_close) connection->close(reason);
+  if (on_peers_alive_ && !alive_peers.empty()) on_peers_alive_(std::move(alive_peers));
 }
 
-bool connection_pool::liveness::update(const net::connection& link, bool stalled, time_point now) {
-  // A long message in the middle of its transfer, in either direction, is a sign of life as well. What the
-  // kernel takes at once is none: it would take it for a frozen peer too.
-  const auto received = link.received_bytes();
-  const auto sent = link.sent_bytes();
-  const auto uploading = link.queued_bytes() > 0 && sent != sent_bytes;
-  const auto spoke = received != received_bytes;
-  if (stalled || uploading || spoke) pulse.on_receive(now);
+bool connection_pool::liveness::update(const net::connection& connection, bool local_stall, time_point now) {
+  // Progress on a large message in either direction shows that the peer is alive. Sent bytes count only while
+  // more are queued, because the kernel accepts a short write even if the peer is frozen.
+  const auto received = connection.received_bytes();
+  const auto sent = connection.sent_bytes();
+  const auto is_uploading = connection.queued_bytes() > 0 && sent != sent_bytes;
+  const auto has_received = received != received_bytes;
+  if (local_stall || is_uploading || has_received) keepalive.on_receive(now);
   received_bytes = received;
   sent_bytes = sent;
-  return spoke && !stalled;
+  return has_received && !local_stall;
 }
 
-const char* connection_pool::check_pulse(peer& other, time_point now) {
-  switch (other.health.pulse.check(now)) {
-    case verdict::send_ping:
-      (void)other.connection->send(wire::control_frame_builder(wire::ping{to_micros(now.time_since_epoch())}),
-                                   when_full::append);
+const char* connection_pool::check_keepalive(peer& remote, time_point now) {
+  switch (remote.health.keepalive.check(now)) {
+    case keepalive_status::send_ping:
+      (void)remote.connection->send(
+          wire::control_frame_builder(wire::ping{to_micros(now.time_since_epoch())}), when_full::append);
       return nullptr;
-    case verdict::became_unresponsive:
+    case keepalive_status::became_unresponsive:
       ++keepalive_timeouts_;
-      shared_.log->warn("node {} at {} does not answer: calls go elsewhere", other.name,
-                        to_string(other.address));
-      listener_.on_silence(other.id, now);
+      context_.log->warn("node {} at {} is unresponsive; routing calls to other replicas", remote.name,
+                         to_string(remote.address));
+      listener_.on_unresponsive(remote.id, now);
       return nullptr;
-    case verdict::dead:
-      return "it has been silent for too long";
-    case verdict::ok:
-    case verdict::unresponsive:
+    case keepalive_status::dead:
+      return "the node was unresponsive for longer than keepalive.close_timeout";
+    case keepalive_status::ok:
+    case keepalive_status::unresponsive:
       return nullptr;
   }
   return nullptr;
 }
 
-// --- What is told of it --------------------------------------------------------------------------------
+// --- Statistics ----------------------------------------------------------------------------------------
 
-void connection_pool::collect_stats(std::vector<runtime::connection_stats>& links,
-                                    runtime::counters& counted) const {
-  for (const auto& [id, other] : peers_) {
-    if (!other.connection) continue;
-    const auto* state = !other.welcomed                        ? "connecting"
-                        : other.health.pulse.is_unresponsive() ? "unresponsive"
-                                                               : "open";
-    links.push_back(runtime::report_of(*other.connection, other.name, to_string(other.address), state));
-    for (const auto& old : other.draining)
-      links.push_back(runtime::report_of(*old.connection, other.name, to_string(other.address), "draining"));
+void connection_pool::collect_stats(std::vector<runtime::connection_stats>& connection_list,
+                                    runtime::counters& counters) const {
+  for (const auto& [id, remote] : peers_) {
+    if (!remote.connection) continue;
+    const auto* state = !remote.is_established                      ? "connecting"
+                        : remote.health.keepalive.is_unresponsive() ? "unresponsive"
+                                                                    : "open";
+    connection_list.push_back(
+        runtime::make_connection_stats(*remote.connection, remote.name, to_string(remote.address), state));
+    for (const auto& old : remote.draining)
+      connection_list.push_back(runtime::make_connection_stats(*old.connection, remote.name,
+                                                               to_string(remote.address), "draining"));
   }
-  counted.insert(counted.end(),
-                 {{"malformed_responses", bad_frames_}, {"keepalive_timeouts", keepalive_timeouts_}});
+  counters.insert(counters.end(),
+                  {{"malformed_responses", malformed_frames_}, {"keepalive_timeouts", keepalive_timeouts_}});
 }
 
 }  // namespace troupe::router

@@ -1,8 +1,9 @@
-// The links that this node has made to others, and what comes in on them: the counterpart of
-// server/ingress.hpp.
+// The pool of this node's outbound connections, with one current connection per peer.
 //
-// It knows where nodes listen, dials and says hello, reads frames, and watches who still answers. What that
-// means for calls is the router's. On the event loop's thread.
+// The pool tracks peer addresses, dials, performs the handshake, dispatches incoming frames and runs
+// keepalive checks. It also replaces a connection that reaches its maximum age or whose certificate is about
+// to expire. It reports events to the router, which decides how they affect calls. Used only on the event
+// loop.
 #pragma once
 
 #include <cstdint>
@@ -22,11 +23,11 @@
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
 #include <troupe/detail/wire/message.hpp>
-#include <troupe/net/keep_alive.hpp>
+#include <troupe/net/keepalive.hpp>
 #include <troupe/wire/features.hpp>
 
 #include "net/connection.hpp"
-#include "router/core/link_renewal.hpp"
+#include "router/core/connection_renewal.hpp"
 #include "router/node_change.hpp"
 #include "runtime/connection_stats.hpp"
 #include "runtime/node_context.hpp"
@@ -37,104 +38,119 @@ namespace troupe::router {
 
 class connection_pool final : public net::connection::owner {
  public:
-  /// Who is told. It may send, dial and hang up meanwhile, but for `on_silence`.
+  /// Receives connection events. Every callback except `on_unresponsive` may call back into the pool to send,
+  /// dial or disconnect.
   class listener {
    public:
     virtual ~listener() = default;
-    virtual void on_node_change(const router::node_view& now_known, time_point now) = 0;
-    /// The link is made, and the node has said welcome: it may be sent to.
-    virtual void on_link_up(node_id to, wire::feature_set agreed, time_point now) = 0;
-    /// The link is gone, or none could be made. `why` is a sentence.
-    virtual void on_link_down(node_id to, const std::string& why, time_point now) = 0;
-    virtual void on_congestion(node_id to, congestion what, time_point now) = 0;
-    /// Frames have come in on an established link; what they say is told next.
-    virtual void on_heard(node_id from, time_point now) = 0;
-    /// Errors: why the link must close.
-    virtual result<void> on_reply(node_id from, wire::message_ptr reply, time_point now) = 0;
-    /// Of a stream: an item, or credit. The same.
-    virtual result<void> on_stream(node_id from, wire::message_ptr what) = 0;
-    /// A part of a large reply or stream item has arrived; `bytes` is its full size. Called again as more of
-    /// it arrives. If this returns false, the message is discarded and never delivered.
-    virtual bool on_partial_message(node_id from, attempt_id attempt, std::size_t bytes, time_point now) = 0;
-    virtual void on_load(node_id from, const wire::load_answer& said, time_point now) = 0;
-    /// It does not answer any more, though its link is there: said once a silence, by `check`.
-    virtual void on_silence(node_id from, time_point now) = 0;
-    /// All that came at once has been told.
+    virtual void on_node_change(const router::node_view& view, time_point now) = 0;
+    /// The handshake has completed, and the connection is ready for requests.
+    virtual void on_connection_up(node_id node, wire::feature_set features, time_point now) = 0;
+    /// The connection was closed or could not be established. `reason` is human-readable.
+    virtual void on_connection_down(node_id node, const std::string& reason, time_point now) = 0;
+    virtual void on_congestion(node_id node, congestion state, time_point now) = 0;
+    /// Frames have arrived on an established connection. Called before the callbacks for the individual
+    /// frames.
+    virtual void on_activity(node_id node, time_point now) = 0;
+    /// A response has arrived. Returning an error closes the connection.
+    virtual result<void> on_response(node_id node, wire::message_ptr response, time_point now) = 0;
+    /// A stream item or a credit frame has arrived. Returning an error closes the connection.
+    virtual result<void> on_stream_message(node_id node, wire::message_ptr message) = 0;
+    /// Part of a large response or stream item has arrived, and `bytes` is its full size. Called again as
+    /// more of it arrives. If this returns false, the message is discarded and never delivered.
+    virtual bool on_partial_message(node_id node, attempt_id attempt, std::size_t bytes, time_point now) = 0;
+    virtual void on_load_response(node_id node, const wire::load_response& response, time_point now) = 0;
+    /// The keepalive timed out, but the connection is still open. `check` calls this once each time the node
+    /// becomes unresponsive.
+    virtual void on_unresponsive(node_id node, time_point now) = 0;
+    /// Called after a group of related callbacks, such as those for the frames of one read.
     virtual void on_batch_end(time_point now) = 0;
   };
 
-  /// Knows which attempts are in flight, so that a replaced link stays open exactly as long as it is needed.
+  /// Tells the pool which call attempts are in flight. After the pool replaces a connection, it keeps the old
+  /// one open until the attempts on it have completed.
   class attempt_owner {
    public:
     virtual ~attempt_owner() = default;
-    /// The attempts that are in flight on the node, open streams included.
+    /// Returns the attempts that are in flight on `node`, including open streams.
     virtual std::vector<attempt_id> attempts_on(node_id node) const = 0;
     virtual bool is_in_flight(attempt_id attempt, node_id node) const = 0;
-    /// A new link carries the node's new attempts from now on. `attempts` remain on the old link, which can
-    /// stay open for `time_left`.
-    virtual void on_link_replaced(const std::set<attempt_id>& attempts, duration time_left,
-                                  time_point now) = 0;
-    /// A replaced link has closed, and the node's current link is still open. Some `attempts` may have ended.
-    virtual void on_attempts_lost(node_id node, const std::set<attempt_id>& attempts, const std::string& why,
-                                  time_point now) = 0;
+    /// The pool has switched to a new connection. `attempts` remain on the old connection, which can stay
+    /// open for at most `time_left`.
+    virtual void on_connection_replaced(const std::set<attempt_id>& attempts, duration time_left,
+                                        time_point now) = 0;
+    /// An old, replaced connection has closed and `attempts` were lost with it, although the current
+    /// connection to `node` is still open. `attempts` may include some that have already completed.
+    virtual void on_attempts_lost(node_id node, const std::set<attempt_id>& attempts,
+                                  const std::string& reason, time_point now) = 0;
   };
 
-  /// `told` and `attempts` outlive this.
-  connection_pool(const runtime::node_context& shared, listener& told, attempt_owner& attempts)
-      : shared_(shared), listener_(told), attempts_(attempts) {}
+  /// All arguments must outlive the pool.
+  connection_pool(const runtime::node_context& context, listener& event_listener,
+                  attempt_owner& attempt_tracker)
+      : context_(context), listener_(event_listener), attempt_owner_(attempt_tracker) {}
   connection_pool(const connection_pool&) = delete;
   connection_pool& operator=(const connection_pool&) = delete;
 
-  /// What membership says of another node. A link to a node that has moved or gone is closed.
-  void learn(const node_change& what, time_point now);
-  struct label {
+  /// Applies a membership update for another node. Closes the connection if the node has changed its address,
+  /// or has left the cluster without draining first.
+  void update_node(const node_change& change, time_point now);
+  struct node_label {
     std::string name;
     std::string address;
   };
-  /// For people; an unknown node's name is its number.
-  label label_of(node_id node) const;
+  /// Returns the node's name and address for display. The name of an unknown node is its id in hexadecimal.
+  node_label label_of(node_id node) const;
 
-  /// Brings about `on_link_up` or `on_link_down`; the one that is there already is up at once.
-  void dial(node_id to, time_point now);
-  void hang_up(node_id to, const std::string& why);
-  struct open_link {
+  /// Connects to `node` and reports the result through `on_connection_up` or `on_connection_down`. If a
+  /// connection is already established, `on_connection_up` is called immediately.
+  void dial(node_id node, time_point now);
+  void disconnect(node_id node, const std::string& reason);
+  struct established_connection {
     net::connection* connection;
-    wire::feature_set features;  // agreed on it
+    wire::feature_set features;  // negotiated in the handshake
   };
-  /// None before the node's welcome.
-  std::optional<open_link> find(node_id to);
-  /// The same, for a new attempt that is about to be sent.
-  std::optional<open_link> assign(node_id to, attempt_id attempt);
-  /// The link that carries the attempt, which may be one that was replaced. Null if the node has no link.
-  net::connection* link_of(node_id to, attempt_id attempt);
+  /// Returns the current connection to `node`, or nullopt if its handshake has not completed.
+  std::optional<established_connection> find(node_id node);
+  /// Like `find`, but also records that `attempt` is about to be sent on the returned connection.
+  std::optional<established_connection> assign(node_id node, attempt_id attempt);
+  /// Returns the connection that carries `attempt`, which may be an old connection that is draining. Returns
+  /// null if there is no established connection to `node`.
+  net::connection* connection_for(node_id node, attempt_id attempt);
 
-  /// To be called at `next_check`: who is silent, and whom dialling took too long.
+  /// Runs the periodic checks: connect timeouts, keepalives, certificate expiry and connection replacement.
+  /// Must be called at `next_check()`.
   void check(time_point now);
   time_point next_check() const { return next_check_; }
-  /// Who was heard on a link is told to `heard`, a few times a second.
-  void report_life(std::function<void(std::vector<identity>)> heard) { heard_ = std::move(heard); }
+  /// Sets a callback that each `check` invokes with the peers that have sent data since the previous check.
+  void set_liveness_callback(std::function<void(std::vector<identity>)> on_peers_alive) {
+    on_peers_alive_ = std::move(on_peers_alive);
+  }
 
-  void close_all(const std::string& why);
-  void collect_stats(std::vector<runtime::connection_stats>& links, runtime::counters& counted) const;
+  void close_all(const std::string& reason);
+  void collect_stats(std::vector<runtime::connection_stats>& connection_list,
+                     runtime::counters& counters) const;
 
  private:
-  /// Whether the other end of one link still responds.
+  /// The keepalive state of one connection.
   struct liveness {
-    net::keep_alive pulse{{}, {}};
-    std::uint64_t received_bytes = 0;  // at the last check
+    net::keep_alive keepalive{{}, {}};
+    std::uint64_t received_bytes = 0;  // the connection's total at the previous keepalive check
     std::uint64_t sent_bytes = 0;
 
-    /// Whether bytes arrived since the last check. `stalled`: this process itself did not run.
-    bool update(const net::connection& link, bool stalled, time_point now);
+    /// Resets the keepalive timer if the connection's byte counters show progress, and returns true if bytes
+    /// arrived since the previous check. If this process was paused (`local_stall`), resets the timer and
+    /// returns false.
+    bool update(const net::connection& connection, bool local_stall, time_point now);
   };
-  /// A link that was replaced. It stays open until its attempts have ended or its certificate expires.
-  struct draining_link {
+  /// A connection that was replaced. It stays open until its attempts complete or its certificate expires.
+  struct draining_connection {
     std::unique_ptr<net::connection> connection;
     liveness health;
-    std::set<attempt_id> attempts;  // those that have ended are removed lazily
+    std::set<attempt_id> attempts;  // completed attempts are removed lazily
   };
-  /// Links to close once the check has finished, with the reasons.
-  using closing_list = std::vector<std::pair<net::connection*, const char*>>;
+  /// Connections to close at the end of `check`, each with its reason.
+  using close_list = std::vector<std::pair<net::connection*, const char*>>;
 
   struct peer {
     node_id id;
@@ -142,47 +158,51 @@ class connection_pool final : public net::connection::owner {
     endpoint address;
     router::node_view view;
     std::unique_ptr<net::connection> connection;
-    bool welcomed = false;
-    identity life;               // who said welcome
-    wire::feature_set features;  // agreed on this link
-    time_point dial_limit = never;
+    bool is_established = false;
+    identity instance;           // the process instance that completed the handshake
+    wire::feature_set features;  // negotiated in the handshake
+    time_point dial_deadline = never;
     liveness health;
     router::link_renewal renewal;
-    std::unique_ptr<net::connection> next;  // is being dialled to replace `connection`, until `dial_limit`
-    std::vector<draining_link> draining;
+    // The new connection that is being dialed to replace `connection`, or null.
+    std::unique_ptr<net::connection> replacement;
+    std::vector<draining_connection> draining;
   };
 
-  void on_open(net::connection& which) override;
-  void on_frames(net::connection& which, std::vector<wire::frame>& frames) override;
-  void on_unfinished(net::connection& which, std::size_t bytes) override;
-  void on_closed(net::connection& which, const std::string& why) override;
-  void on_congestion(net::connection& which, congestion what) override;
+  void on_open(net::connection& connection) override;
+  void on_frames(net::connection& connection, std::vector<wire::frame>& frames) override;
+  void on_partial_input(net::connection& connection, std::size_t bytes) override;
+  void on_closed(net::connection& connection, const std::string& reason) override;
+  void on_congestion(net::connection& connection, congestion state) override;
 
-  // Errors: why the link must close.
-  result<void> read_frame(peer& from, wire::frame what, time_point now);
-  void read_welcome(peer& from, const wire::message& answer, time_point now);
-  /// What answers a hello on a link to `to`. Errors: that link must close.
-  result<std::pair<wire::welcome, wire::feature_set>> agree(const peer& to, const net::connection& on,
-                                                            const wire::message& answer) const;
-  result<void> read_load_answer(const peer& from, const wire::message& message, time_point now);
-  result<void> read_go_away(peer& from, const wire::message& message, time_point now);
-  void dial_replacement(peer& to, time_point now);
-  result<void> change_over(peer& to, wire::frame welcome, time_point now);
-  void check_replacement(peer& to, time_point now, closing_list& closing);
-  void check_draining(peer& to, bool stalled, time_point now, closing_list& closing);
-  /// A link other than the peer's current one has closed.
-  void drop(peer& to, const net::connection& which, const std::string& why, time_point now);
-  /// Why its link must close; null: it stays.
-  const char* check_pulse(peer& other, time_point now);
+  // If one of the following functions returns an error, the connection must be closed.
+  result<void> read_frame(peer& remote, wire::frame frame, time_point now);
+  void complete_handshake(peer& remote, const wire::message& message, time_point now);
+  /// Parses and validates the peer's handshake response. Returns it together with the negotiated features.
+  result<std::pair<wire::welcome, wire::feature_set>> validate_welcome(const peer& remote,
+                                                                       const net::connection& connection,
+                                                                       const wire::message& message) const;
+  result<void> read_load_response(const peer& remote, const wire::message& message, time_point now);
+  result<void> read_go_away(peer& remote, const wire::message& message, time_point now);
+  void dial_replacement(peer& remote, time_point now);
+  result<void> switch_to_replacement(peer& remote, wire::frame welcome, time_point now);
+  void check_replacement(peer& remote, time_point now, close_list& to_close);
+  void check_draining(peer& remote, bool local_stall, time_point now, close_list& to_close);
+  /// Handles the closing of a replacement or draining connection, rather than the peer's current one.
+  void on_secondary_closed(peer& remote, const net::connection& connection, const std::string& reason,
+                           time_point now);
+  /// Sends a ping or reports an unresponsive peer if necessary. Returns the reason to close the connection,
+  /// or null to keep it open.
+  const char* check_keepalive(peer& remote, time_point now);
 
-  const runtime::node_context& shared_;
+  const runtime::node_context& context_;
   listener& listener_;
-  attempt_owner& attempts_;
+  attempt_owner& attempt_owner_;
   std::unordered_map<node_id, peer> peers_;
-  std::function<void(std::vector<identity>)> heard_;
+  std::function<void(std::vector<identity>)> on_peers_alive_;
   time_point next_check_ = never;
   time_point last_check_{};
-  std::uint64_t bad_frames_ = 0;
+  std::uint64_t malformed_frames_ = 0;
   std::uint64_t keepalive_timeouts_ = 0;
 };
 

@@ -6,57 +6,61 @@
 
 namespace troupe::router {
 
-std::uint32_t incoming_stream::first_credit(std::size_t others) {
-  if (std::exchange(is_asked_for_, true)) return first_credit_;
-  // A queued item of a few bytes takes several times its credit. The windows of 1,000 streams with limited
-  // memory add up to 12 MiB.
-  constexpr std::size_t shared = 2u << 20, smallest = 4u << 10;
-  first_credit_ = streaming::stream_window::beside(others);
+std::uint32_t incoming_stream::initial_credit(std::size_t other_streams) {
+  if (std::exchange(has_initial_credit_, true)) return initial_credit_;
+  // A stream whose memory is limited (`admit_` is set) gets a smaller flow-control window, because a small
+  // queued item occupies several times its wire size in memory. The windows of 1,000 such streams add up to
+  // 12 MiB.
+  constexpr std::size_t shared_budget = 2u << 20, min_window = 4u << 10;
+  initial_credit_ = streaming::stream_window::initial_size(other_streams);
   if (admit_)
-    first_credit_ =
-        std::min(first_credit_, static_cast<std::uint32_t>(std::max(shared / (others + 1), smallest)));
-  return first_credit_;
+    initial_credit_ =
+        std::min(initial_credit_,
+                 static_cast<std::uint32_t>(std::max(shared_budget / (other_streams + 1), min_window)));
+  return initial_credit_;
 }
 
-// Whichever of `begin` and `leave` comes later sees what the other one has noted.
-bool incoming_stream::begin(attempt_id from) {
-  from_ = from.value;
-  return !has_left_;
+// `begin` and `cancel` may run concurrently. `begin` writes `attempt_` and then reads `is_cancelled_`, and
+// `cancel` does the reverse, so at least one of them notices that the attempt must be cancelled.
+bool incoming_stream::begin(attempt_id attempt) {
+  attempt_ = attempt.value;
+  return !is_cancelled_;
 }
 
-void incoming_stream::end(std::unique_ptr<call_error> why) {
-  items_.end(std::move(why));
-  if (sends) sends->close();
+void incoming_stream::end(std::unique_ptr<call_error> stream_error) {
+  items_.end(std::move(stream_error));
+  if (writer) writer->close();
 }
 
 wire::message_ptr incoming_stream::take() {
-  give(std::exchange(deferred_credit_, 0));
+  grant_credit(std::exchange(deferred_credit_, 0));
   auto next = items_.take();
   if (!next) return nullptr;
-  // What was read of one sender is no credit for the next.
-  if (std::exchange(noted_, next->from) != next->from)
-    receive_window_ = streaming::receive_window(first_credit_);
-  const auto credit = receive_window_.read(wire::header_bytes + next->item->bytes());
+  // Each attempt has its own flow-control window. Start a new one if the stream was resumed, so that reading
+  // old items grants no credit to the new attempt.
+  if (std::exchange(window_attempt_, next->attempt) != next->attempt)
+    receive_window_ = streaming::receive_window(initial_credit_);
+  const auto credit = receive_window_.on_read(wire::header_bytes + next->item->bytes());
   if (admit_)
     deferred_credit_ = credit;
   else
-    give(credit);
+    grant_credit(credit);
   return std::move(next->item);
 }
 
-void incoming_stream::give(std::size_t credit) {
-  if (credit > 0) channel_->tell({.of = noted_, .credit = credit});
+void incoming_stream::grant_credit(std::size_t credit) {
+  if (credit > 0) channel_->post_stream_command({.attempt = window_attempt_, .credit = credit});
 }
 
-void incoming_stream::when_ready(std::function<void()> ready) {
-  if (!admit_) give(receive_window_.waits());
-  items_.when_ready(std::move(ready));
+void incoming_stream::when_ready(std::function<void()> on_ready) {
+  if (!admit_) grant_credit(receive_window_.on_drained());
+  items_.when_ready(std::move(on_ready));
 }
 
-void incoming_stream::leave() {
-  has_left_ = true;
-  const attempt_id from{from_};
-  if (items_.leave() && from) channel_->tell({.of = from});
+void incoming_stream::cancel() {
+  is_cancelled_ = true;
+  const attempt_id attempt{attempt_};
+  if (items_.stop_reading() && attempt) channel_->post_stream_command({.attempt = attempt});
 }
 
 }  // namespace troupe::router

@@ -1,4 +1,4 @@
-// What the router is told of a node: who it is, and where it listens.
+// A membership update for the router: a node's current state and the address that it listens on.
 #pragma once
 
 #include <troupe/base/endpoint.hpp>

@@ -9,7 +9,7 @@ namespace troupe::router {
 
 namespace {
 
-std::string items_of(std::uint64_t count) {
+std::string format_item_count(std::uint64_t count) {
   return std::to_string(count) + (count == 1 ? " item" : " items");
 }
 
@@ -17,57 +17,57 @@ std::string items_of(std::uint64_t count) {
 
 // --- Items ---------------------------------------------------------------------------------------------
 
-void open_streams::open(const call_ptr& call, attempt_id attempt, node_id from, std::size_t credit) {
-  if (!call->items) return others_.withdraw(attempt, from);
-  auto moved = moving_.extract(call->items.get());
-  auto now = moved.empty() ? stream() : std::move(moved.mapped().what);
-  if (!moved.empty() && moved.mapped().is_rebalancing) call->only = {};
-  if (!call->items->begin(attempt)) return others_.withdraw(attempt, from);
-  now.from = from;
-  now.call = call;
-  now.window = streaming::stream_window(call->items->first_credit(count()));
-  now.policy.on_open({.has_position = static_cast<bool>(call->items->resume),
-                      .is_repeatable = call->traits.idempotency != rpc::idempotency::none,
-                      .idle_timeout = call->traits.stream_idle_timeout});
-  may_be_quiet_ |= now.policy.has_idle_timeout();
-  const auto sends = call->items->sends;
-  if (sends) begin_sending(now, *sends, attempt, credit);
-  streams_.insert_or_assign(attempt.value, std::move(now));
+void open_streams::open(const call_ptr& call, attempt_id attempt, node_id node, std::size_t credit) {
+  if (!call->response_stream) return hooks_.cancel_attempt(attempt, node);
+  auto resuming = resuming_.extract(call->response_stream.get());
+  auto entry = resuming.empty() ? stream() : std::move(resuming.mapped().state);
+  if (!resuming.empty() && resuming.mapped().is_rebalancing) call->pinned_node = {};
+  if (!call->response_stream->begin(attempt)) return hooks_.cancel_attempt(attempt, node);
+  entry.node = node;
+  entry.call = call;
+  entry.window = streaming::stream_window(call->response_stream->initial_credit(count()));
+  entry.policy.on_open({.has_position = static_cast<bool>(call->response_stream->set_resume_position),
+                        .is_idempotent = call->traits.idempotency != rpc::idempotency::none,
+                        .idle_timeout = call->traits.stream_idle_timeout});
+  has_idle_timeouts_ |= entry.policy.has_idle_timeout();
+  const auto writer = call->response_stream->writer;
+  if (writer) begin_sending(entry, *writer, attempt, credit);
+  streams_.insert_or_assign(attempt.value, std::move(entry));
 }
 
-void open_streams::begin_sending(stream& which, client_stream_writer& by, attempt_id attempt,
+void open_streams::begin_sending(stream& entry, client_stream_writer& writer, attempt_id attempt,
                                  std::size_t credit) {
-  if (!which.sent) {
-    which.sent = std::make_unique<streaming::replay_buffer>();
-    if (which.call->traits.idempotency == rpc::idempotency::none) which.sent->forget();
+  if (!entry.replay_buffer) {
+    entry.replay_buffer = std::make_unique<streaming::replay_buffer>();
+    if (entry.call->traits.idempotency == rpc::idempotency::none) entry.replay_buffer->discard_retained();
   }
-  if (which.sent->is_whole()) {
-    const auto sender = sender_of(which, attempt);
-    for (auto& frame : wire::readdressed(which.sent->take_for_replay(), attempt))
-      which.sent->add(std::move(frame), sender);
-    which.sent->flush(sender);
+  if (entry.replay_buffer->is_replayable()) {
+    const auto sender = make_sender(entry, attempt);
+    for (auto& frame : wire::readdress_items(entry.replay_buffer->take_for_replay(), attempt))
+      entry.replay_buffer->add(std::move(frame), sender);
+    entry.replay_buffer->flush(sender);
   }
-  by.begin(attempt, credit);
+  writer.begin(attempt, credit);
 }
 
-result<void> open_streams::take(node_id from, wire::message_ptr what) {
-  if (what->kind() == wire::frame_kind::credit) return credited(from, *what);
-  const auto said = wire::read_item(*what);
-  if (!said) return said.error();
-  const auto found = streams_.find(said->of.value);
-  if (found == streams_.end() || found->second.from != from) return {};
-  auto& of = found->second;
-  if (!of.window.is_open())
-    return error{code::invalid_argument, "it sends more of a stream than its reader has room for"};
-  if (const auto admitted = of.call->items->admit(what->bytes()); !admitted) {
-    cancel(said->of, admitted.error());
+result<void> open_streams::on_message(node_id node, wire::message_ptr message) {
+  if (message->kind() == wire::frame_kind::credit) return on_credit(node, *message);
+  const auto item = wire::read_item(*message);
+  if (!item) return item.error();
+  const auto found = streams_.find(item->attempt.value);
+  if (found == streams_.end() || found->second.node != node) return {};
+  auto& entry = found->second;
+  if (!entry.window.has_credit())
+    return error{code::invalid_argument, "the peer sent stream items beyond its flow-control window"};
+  if (const auto admitted = entry.call->response_stream->admit(message->bytes()); !admitted) {
+    cancel(item->attempt, admitted.error());
     return {};
   }
-  of.window.sent(wire::header_bytes + what->bytes());
-  of.policy.on_item();
-  const auto& reader = of.call->items;
-  if (reader->resume) of.last = what->whole();
-  reader->add(said->of, std::move(what));
+  entry.window.consume(wire::header_bytes + message->bytes());
+  entry.policy.on_item();
+  const auto& reader = entry.call->response_stream;
+  if (reader->set_resume_position) entry.last_item = message->source_frame();
+  reader->add(item->attempt, std::move(message));
   return {};
 }
 
@@ -78,231 +78,253 @@ bool open_streams::admit_partial(attempt_id attempt, std::size_t bytes) {
 }
 
 void open_streams::cancel(attempt_id attempt, const error& reason) {
-  const auto ended = std::move(streams_.extract(attempt.value).mapped());
-  break_off(ended, reason.code, reason.message);
-  others_.withdraw(attempt, ended.from);
+  const auto entry = std::move(streams_.extract(attempt.value).mapped());
+  fail_stream(entry, reason.code, reason.message);
+  hooks_.cancel_attempt(attempt, entry.node);
 }
 
-result<void> open_streams::credited(node_id from, const wire::message& message) {
-  const auto said = wire::read_credit(message);
-  if (!said) return said.error();
-  const auto found = streams_.find(said->of.value);
-  if (found != streams_.end() && found->second.from == from)
-    if (const auto& sends = found->second.call->items->sends) sends->credited(said->bytes);
+result<void> open_streams::on_credit(node_id node, const wire::message& message) {
+  const auto credit = wire::read_credit(message);
+  if (!credit) return credit.error();
+  const auto found = streams_.find(credit->attempt.value);
+  if (found != streams_.end() && found->second.node == node)
+    if (const auto& writer = found->second.call->response_stream->writer) writer->add_credit(credit->bytes);
   return {};
 }
 
-void open_streams::send(const client_stream_writer& by, attempt_id of, std::vector<std::byte> frame) {
-  if (const auto found = streams_.find(of.value); found != streams_.end()) {
-    if (unflushed_.empty() || unflushed_.back() != of) unflushed_.push_back(of);
-    return found->second.sent->add(std::move(frame), sender_of(found->second, of));
+void open_streams::send(const client_stream_writer& writer, attempt_id attempt,
+                        std::vector<std::byte> frame) {
+  if (const auto found = streams_.find(attempt.value); found != streams_.end()) {
+    if (unflushed_.empty() || unflushed_.back() != attempt) unflushed_.push_back(attempt);
+    return found->second.replay_buffer->add(std::move(frame), make_sender(found->second, attempt));
   }
-  // Its reader was lost, but not this: it is for the next one, which may be there already.
-  const auto is_of = [&by](const stream& one) { return one.call->items->sends.get() == &by; };
-  for (const auto& [reader, waiting] : moving_)
-    if (is_of(waiting.what)) return waiting.what.sent->keep(frame);
-  const auto is_its = [&is_of](const auto& each) { return is_of(each.second); };
-  const auto now = std::find_if(streams_.begin(), streams_.end(), is_its);
-  if (now == streams_.end()) return;
-  const attempt_id reader{now->first};
-  for (auto& each : wire::readdressed(frame, reader)) send(by, reader, std::move(each));
+  // The frame is addressed to an attempt that is no longer open. If the stream is waiting to be resumed,
+  // buffer the frame for the next attempt. If the stream has already been resumed, rewrite the frame's
+  // attempt id to that of the new attempt, and send the frame.
+  const auto uses_writer = [&writer](const stream& entry) {
+    return entry.call->response_stream->writer.get() == &writer;
+  };
+  for (const auto& [reader, resuming] : resuming_)
+    if (uses_writer(resuming.state)) return resuming.state.replay_buffer->retain(frame);
+  const auto matches_writer = [&uses_writer](const auto& element) { return uses_writer(element.second); };
+  const auto reopened = std::find_if(streams_.begin(), streams_.end(), matches_writer);
+  if (reopened == streams_.end()) return;
+  const attempt_id new_attempt{reopened->first};
+  for (auto& readdressed_frame : wire::readdress_items(frame, new_attempt))
+    send(writer, new_attempt, std::move(readdressed_frame));
 }
 
 void open_streams::flush() {
-  for (const auto of : unflushed_)
-    if (const auto found = streams_.find(of.value); found != streams_.end())
-      found->second.sent->flush(sender_of(found->second, of));
+  for (const auto attempt : unflushed_)
+    if (const auto found = streams_.find(attempt.value); found != streams_.end())
+      found->second.replay_buffer->flush(make_sender(found->second, attempt));
   unflushed_.clear();
 }
 
-void open_streams::hear(stream_word said) {
-  if (said.by) return send(*said.by, said.of, std::move(said.frame));
-  const auto found = streams_.find(said.of.value);
+void open_streams::handle_command(stream_command command) {
+  if (command.writer) return send(*command.writer, command.attempt, std::move(command.frame));
+  const auto found = streams_.find(command.attempt.value);
   if (found == streams_.end()) return;
-  const auto from = found->second.from;
-  if (said.credit > 0) {
-    found->second.window.credited(said.credit);
-    others_.credit({said.of, static_cast<std::uint32_t>(said.credit)}, from);
+  const auto node = found->second.node;
+  if (command.credit > 0) {
+    found->second.window.add_credit(command.credit);
+    hooks_.send_credit({command.attempt, static_cast<std::uint32_t>(command.credit)}, node);
   } else {
     streams_.erase(found);
-    others_.withdraw(said.of, from);
+    hooks_.cancel_attempt(command.attempt, node);
   }
 }
 
-bool open_streams::is_any_from(node_id node) const {
+bool open_streams::has_streams_on(node_id node) const {
   return std::any_of(streams_.begin(), streams_.end(),
-                     [node](const auto& each) { return each.second.from == node; });
+                     [node](const auto& element) { return element.second.node == node; });
 }
 
-bool open_streams::is_open(attempt_id attempt, node_id from) const {
+bool open_streams::is_open(attempt_id attempt, node_id node) const {
   const auto found = streams_.find(attempt.value);
-  return found != streams_.end() && found->second.from == from;
+  return found != streams_.end() && found->second.node == node;
 }
 
-void open_streams::list_attempts(node_id from, std::vector<attempt_id>& attempts) const {
-  for (const auto& [attempt, each] : streams_)
-    if (each.from == from) attempts.push_back({attempt});
+void open_streams::list_attempts(node_id node, std::vector<attempt_id>& attempts) const {
+  for (const auto& [attempt, entry] : streams_)
+    if (entry.node == node) attempts.push_back({attempt});
 }
 
-// --- Ends, and who goes on -----------------------------------------------------------------------------
+// --- Ending and resuming streams -----------------------------------------------------------------------
 
-bool open_streams::end(node_id from, const wire::reply& last, wire::message_ptr& whole, time_point now) {
+bool open_streams::on_final_response(node_id node, const wire::reply& response, wire::message_ptr& message,
+                                     time_point now) {
   if (streams_.empty()) return false;
-  const auto found = streams_.find(last.attempt.value);
-  if (found == streams_.end() || found->second.from != from) return false;
-  auto ended = std::move(found->second);
+  const auto found = streams_.find(response.attempt.value);
+  if (found == streams_.end() || found->second.node != node) return false;
+  auto entry = std::move(found->second);
   streams_.erase(found);
-  if (!last.failed) {
-    if (!last.results.isNull()) ended.call->items->add(last.attempt, std::move(whole));
-    ended.call->items->end();
-  } else if (last.failed->how == wire::ending::abandoned) {
-    lose(last.attempt, std::move(ended), last.failed->code, std::string(last.failed->text), now);
+  if (!response.failed) {
+    if (!response.results.isNull()) entry.call->response_stream->add(response.attempt, std::move(message));
+    entry.call->response_stream->end();
+  } else if (response.failed->status == wire::execution_status::abandoned) {
+    resume_or_fail(response.attempt, std::move(entry), response.failed->code,
+                   std::string(response.failed->message), now);
   } else {
-    break_off(ended, last.failed->code, std::string(last.failed->text));
+    fail_stream(entry, response.failed->code, std::string(response.failed->message));
   }
   return true;
 }
 
-bool open_streams::try_again(const outgoing_call& failed, code why, time_point now) {
-  const auto found = moving_.find(failed.items.get());
-  if (found == moving_.end()) return false;
+bool open_streams::retry_resumption(const outgoing_call& call, code status, time_point now) {
+  const auto found = resuming_.find(call.response_stream.get());
+  if (found == resuming_.end()) return false;
   const bool was_rebalancing = std::exchange(found->second.is_rebalancing, false);
-  const auto wait = found->second.what.policy.on_resume_failed(why, was_rebalancing, now);
-  if (!wait) return false;
-  auto next = failed.again();
-  if (was_rebalancing) next->only = {};
-  others_.call(std::move(next), *wait);
+  const auto delay = found->second.state.policy.on_resume_failed(status, was_rebalancing, now);
+  if (!delay) return false;
+  auto next_call = call.clone_for_resumption();
+  if (was_rebalancing) next_call->pinned_node = {};
+  hooks_.start_call(std::move(next_call), *delay);
   return true;
 }
 
 std::string_view open_streams::resume_reason(const outgoing_call& call) const {
-  if (!call.items || moving_.empty()) return {};
-  const auto found = moving_.find(call.items.get());
-  return found != moving_.end() ? std::string_view(found->second.story) : std::string_view();
+  if (!call.response_stream || resuming_.empty()) return {};
+  const auto found = resuming_.find(call.response_stream.get());
+  return found != resuming_.end() ? std::string_view(found->second.description) : std::string_view();
 }
 
-template <class Which>
-std::unordered_map<std::uint64_t, open_streams::stream> open_streams::extract(node_id from, Which which) {
-  std::unordered_map<std::uint64_t, stream> found;
-  for (auto each = streams_.begin(); each != streams_.end();) {
-    const auto next = std::next(each);
-    if (each->second.from == from && which(each->second)) found.insert(streams_.extract(each));
-    each = next;
+template <class Predicate>
+std::unordered_map<std::uint64_t, open_streams::stream> open_streams::extract(node_id node,
+                                                                              Predicate predicate) {
+  std::unordered_map<std::uint64_t, stream> extracted;
+  for (auto it = streams_.begin(); it != streams_.end();) {
+    const auto next = std::next(it);
+    if (it->second.node == node && predicate(it->second)) extracted.insert(streams_.extract(it));
+    it = next;
   }
-  return found;
+  return extracted;
 }
 
-void open_streams::lose(node_id from, const std::string& why, time_point now) {
-  for (auto& [attempt, each] : extract(from, [](const stream&) { return true; }))
-    lose({attempt}, std::move(each), code::unavailable, "its link was lost: " + why, now);
+void open_streams::on_connection_lost(node_id node, const std::string& reason, time_point now) {
+  for (auto& [attempt, entry] : extract(node, [](const stream&) { return true; }))
+    resume_or_fail({attempt}, std::move(entry), code::unavailable, "the connection was lost: " + reason, now);
 }
 
-void open_streams::lose(attempt_id attempt, node_id from, const std::string& why, time_point now) {
-  if (!is_open(attempt, from)) return;
-  lose(attempt, std::move(streams_.extract(attempt.value).mapped()), code::unavailable,
-       "its link was lost: " + why, now);
+void open_streams::on_attempt_lost(attempt_id attempt, node_id node, const std::string& reason,
+                                   time_point now) {
+  if (!is_open(attempt, node)) return;
+  resume_or_fail(attempt, std::move(streams_.extract(attempt.value).mapped()), code::unavailable,
+                 "the connection was lost: " + reason, now);
 }
 
 void open_streams::migrate(attempt_id attempt, duration window, time_point now) {
   if (streams_.contains(attempt.value)) rebalancer_.on_connection_replaced(attempt, window, now);
 }
 
-void open_streams::spread(std::string_view service, identity to, std::uint32_t replicas, time_point now) {
-  for (const auto& [attempt, each] : streams_) {
-    const auto& call = *each.call;
-    const bool is_free = call.items->resume && !each.sent && !call.only && !call.affinity;
-    if (!is_free || call.service != service || each.from == to.node) continue;
-    rebalancer_.on_replica_added({attempt}, to, replicas, now);
+void open_streams::on_replica_added(std::string_view service, identity replica, std::uint32_t replica_count,
+                                    time_point now) {
+  for (const auto& [attempt, entry] : streams_) {
+    const auto& call = *entry.call;
+    const bool is_movable = call.response_stream->set_resume_position && !entry.replay_buffer &&
+                            !call.pinned_node && !call.affinity;
+    if (!is_movable || call.service != service || entry.node == replica.node) continue;
+    rebalancer_.on_replica_added({attempt}, replica, replica_count, now);
   }
 }
 
 time_point open_streams::next_check() const {
   constexpr duration interval = 50ms;
-  return may_be_quiet_ || rebalancer_.has_moves() ? last_check_ + interval : never;
+  return has_idle_timeouts_ || rebalancer_.has_moves() ? last_check_ + interval : never;
 }
 
 void open_streams::check(time_point now) {
   last_check_ = now;
-  if (may_be_quiet_) lose_quiet(now);
-  if (rebalancer_.has_moves()) move_planned(now);
+  if (has_idle_timeouts_) expire_idle_streams(now);
+  if (rebalancer_.has_moves()) run_planned_moves(now);
 }
 
-void open_streams::move_planned(time_point now) {
-  for (const auto& [attempt, to, due] : rebalancer_.take_due(now)) {
+void open_streams::run_planned_moves(time_point now) {
+  for (const auto& [attempt, target, due] : rebalancer_.take_due(now)) {
     const auto found = streams_.find(attempt.value);
     if (found == streams_.end() || !found->second.can_resume()) continue;
-    if (to && !others_.is_served_by(*to, found->second.call->service)) continue;
-    auto which = std::move(streams_.extract(found).mapped());
-    others_.withdraw(attempt, which.from);
-    move(attempt, std::move(which), to ? "a replica was added" : "its link was replaced", duration{0},
-         to ? to->node : node_id{});
+    if (target && !hooks_.is_served_by(*target, found->second.call->service)) continue;
+    auto entry = std::move(streams_.extract(found).mapped());
+    hooks_.cancel_attempt(attempt, entry.node);
+    resume(attempt, std::move(entry),
+           target ? "the stream was moved to a newly added replica" : "the connection was replaced",
+           duration{0}, target ? target->node : node_id{});
   }
 }
 
-void open_streams::lose_quiet(time_point now) {
-  std::vector<attempt_id> quiet;
-  may_be_quiet_ = false;
-  for (auto& [attempt, each] : streams_) {
-    may_be_quiet_ |= each.policy.has_idle_timeout();
-    if (each.policy.check_idle(each.window.is_open(), now)) quiet.push_back({attempt});
+void open_streams::expire_idle_streams(time_point now) {
+  std::vector<attempt_id> idle_attempts;
+  has_idle_timeouts_ = false;
+  for (auto& [attempt, entry] : streams_) {
+    has_idle_timeouts_ |= entry.policy.has_idle_timeout();
+    if (entry.policy.check_idle(entry.window.has_credit(), now)) idle_attempts.push_back({attempt});
   }
-  for (const auto attempt : quiet) {
-    auto which = std::move(streams_.extract(attempt.value).mapped());
-    others_.withdraw(attempt, which.from);
-    const auto why = "no item came for " + format_duration(which.call->traits.stream_idle_timeout);
-    lose(attempt, std::move(which), code::deadline_exceeded, why, now);
+  for (const auto attempt : idle_attempts) {
+    auto entry = std::move(streams_.extract(attempt.value).mapped());
+    hooks_.cancel_attempt(attempt, entry.node);
+    const auto reason =
+        "the stream received no item for " + format_duration(entry.call->traits.stream_idle_timeout);
+    resume_or_fail(attempt, std::move(entry), code::deadline_exceeded, reason, now);
   }
 }
 
-void open_streams::avoid(node_id node) {
-  const auto may_go = [&](const stream& each) {
-    return each.can_resume() && others_.is_served_beside(node, each.call->service);
+void open_streams::move_away_from(node_id node) {
+  const auto can_move = [&](const stream& entry) {
+    return entry.can_resume() && hooks_.has_other_replica(node, entry.call->service);
   };
-  for (auto& [attempt, each] : extract(node, may_go)) {
-    others_.withdraw({attempt}, node);
-    move({attempt}, std::move(each), "it leaves, or says nothing", duration{0});
+  for (auto& [attempt, entry] : extract(node, can_move)) {
+    hooks_.cancel_attempt({attempt}, node);
+    resume({attempt}, std::move(entry), "the node is draining or unresponsive", duration{0});
   }
 }
 
-void open_streams::end_all(const std::string& why) {
-  for (const auto& [attempt, each] : std::exchange(streams_, {})) break_off(each, code::unavailable, why);
-  for (const auto& [reader, each] : std::exchange(moving_, {})) break_off(each.what, code::unavailable, why);
+void open_streams::fail_all(const std::string& reason) {
+  for (const auto& [attempt, entry] : std::exchange(streams_, {}))
+    fail_stream(entry, code::unavailable, reason);
+  for (const auto& [reader, resuming] : std::exchange(resuming_, {}))
+    fail_stream(resuming.state, code::unavailable, reason);
 }
 
 streaming::upload_state open_streams::stream::upload() const {
-  if (!sent || !sent->is_any()) return streaming::upload_state::empty;
-  return sent->is_whole() ? streaming::upload_state::buffered : streaming::upload_state::discarded;
+  if (!replay_buffer || !replay_buffer->has_frames()) return streaming::upload_state::empty;
+  return replay_buffer->is_replayable() ? streaming::upload_state::buffered
+                                        : streaming::upload_state::discarded;
 }
 
-void open_streams::lose(attempt_id from, stream which, code code, const std::string& why, time_point now) {
-  const auto [delay, explanation] = which.policy.on_lost(which.upload(), now);
-  if (delay) return move(from, std::move(which), why, *delay);
-  break_off(which, code, explanation.empty() ? why : why + "; " + std::string(explanation));
+void open_streams::resume_or_fail(attempt_id attempt, stream entry, code code, const std::string& reason,
+                                  time_point now) {
+  const auto [delay, explanation] = entry.policy.on_lost(entry.upload(), now);
+  if (delay) return resume(attempt, std::move(entry), reason, *delay);
+  fail_stream(entry, code, explanation.empty() ? reason : reason + "; " + std::string(explanation));
 }
 
-void open_streams::move(attempt_id from, stream which, const std::string& why, duration wait, node_id to) {
-  auto story = others_.name_of(from, which.from) + ", behind " + items_of(which.policy.items()) + ": " + why;
-  const auto next = which.call->again();
-  if (!which.last.words.empty()) {
-    const auto asked = wire::catching_kj("an item that cannot be read", [&] {
-      const wire::message item(which.last, {});
-      next->items->resume(next->params(), wire::read_item(item).value().content);
+void open_streams::resume(attempt_id attempt, stream entry, const std::string& reason, duration delay,
+                          node_id target) {
+  auto description = hooks_.describe_attempt(attempt, entry.node) + ", after " +
+                     format_item_count(entry.policy.items()) + ": " + reason;
+  const auto next_call = entry.call->clone_for_resumption();
+  if (!entry.last_item.words.empty()) {
+    const auto updated = wire::catch_kj_errors("cannot read the last stream item", [&] {
+      const wire::message item(entry.last_item, {});
+      next_call->response_stream->set_resume_position(next_call->params(),
+                                                      wire::read_item(item).value().content);
     });
-    if (!asked) return break_off(which, asked.error().code, asked.error().message);
+    if (!updated) return fail_stream(entry, updated.error().code, updated.error().message);
   }
-  which.last = {};  // the call says it now
-  if (to) next->only = to;
-  if (next->items->sends) next->items->sends->pause();
-  moving_.insert_or_assign(next->items.get(),
-                           moving_stream{std::move(which), std::move(story), static_cast<bool>(to)});
-  others_.call(next, wait);
+  entry.last_item = {};  // the resume position is now in the new call's parameters
+  if (target) next_call->pinned_node = target;
+  if (next_call->response_stream->writer) next_call->response_stream->writer->pause();
+  resuming_.insert_or_assign(
+      next_call->response_stream.get(),
+      resuming_stream{std::move(entry), std::move(description), static_cast<bool>(target)});
+  hooks_.start_call(next_call, delay);
 }
 
-void open_streams::break_off(const stream& which, code code, const std::string& why) {
-  auto problem = std::make_unique<call_error>(which.call->failure(code, why));
-  const auto items = which.policy.items();
-  if (!which.sent || items > 0) problem->message += " (after " + items_of(items) + ")";
-  which.call->items->end(std::move(problem));
+void open_streams::fail_stream(const stream& entry, code code, const std::string& reason) {
+  auto failure = std::make_unique<call_error>(entry.call->make_error(code, reason));
+  const auto items = entry.policy.items();
+  if (!entry.replay_buffer || items > 0) failure->message += " (after " + format_item_count(items) + ")";
+  entry.call->response_stream->end(std::move(failure));
 }
 
 }  // namespace troupe::router

@@ -1,11 +1,12 @@
-// The streams of this node's calls: who is at the other end of each of them, how far its reader is behind,
-// and who goes on with it where that end is lost. On the event loop's thread.
+// The table of this node's open outgoing streams. It tracks the replica and the flow-control window of each
+// stream, and resumes a stream on another replica if its replica is lost. Used only on the event loop.
 //
-// A stream of results goes on elsewhere by the same call made anew, which asks for what follows the last item
-// that came. Items of the one before are told by their attempt, and dropped. A stream of parameters is sent
-// anew from its beginning, as long as all of it is here.
+// A server stream is resumed by a new call that requests the items after the last one received. Late items
+// from the previous attempt are recognized by their attempt id and dropped. A client stream is replayed from
+// the beginning, provided that all of it is still buffered.
 //
-// The decisions are made in the module `streaming`. This class holds the calls and frames, and acts on them.
+// The `streaming` module decides when to resume or move a stream. This class holds the calls and frames, and
+// carries those decisions out.
 #pragma once
 
 #include <cstdint>
@@ -37,118 +38,130 @@ namespace troupe::router {
 
 class open_streams {
  public:
-  /// What it needs of the router: `call` makes a call after a while; what the sender at a node is to hear.
-  struct collaborators {
-    std::function<void(call_ptr what, duration wait)> call;
-    std::function<void(wire::credit what, node_id at)> credit;
-    std::function<void(attempt_id to, std::vector<std::byte> frames, node_id at)> send;
-    std::function<void(attempt_id which, node_id at)> withdraw;
-    std::function<bool(node_id than, std::string_view service)> is_served_beside;
+  /// Callbacks through which this class uses the router. `start_call` starts `call` after `delay`.
+  struct router_hooks {
+    std::function<void(call_ptr call, duration delay)> start_call;
+    std::function<void(wire::credit credit, node_id node)> send_credit;
+    std::function<void(attempt_id attempt, std::vector<std::byte> frames, node_id node)> send_frames;
+    std::function<void(attempt_id attempt, node_id node)> cancel_attempt;
+    std::function<bool(node_id excluded, std::string_view service)> has_other_replica;
     std::function<bool(identity node, std::string_view service)> is_served_by;
-    std::function<std::string(attempt_id which, node_id at)> name_of;  // for people
+    std::function<std::string(attempt_id attempt, node_id node)> describe_attempt;  // for display
   };
-  /// `rebalance`: as router::options::stream_rebalance_window.
-  explicit open_streams(collaborators others, duration rebalance = 30s, std::uint64_t seed = 1)
-      : others_(std::move(others)), rebalancer_(rebalance, seed) {}
+  /// `rebalance_window` is the period over which streams move to a newly added replica (the option
+  /// `routing.stream_rebalance_window`). `seed` seeds the random choices of those moves.
+  explicit open_streams(router_hooks hooks, duration rebalance_window = 30s, std::uint64_t seed = 1)
+      : hooks_(std::move(hooks)), rebalancer_(rebalance_window, seed) {}
 
-  /// The head of a call's stream has come, of an attempt at that node. Whoever has no `items` wants the head
-  /// alone. `credit`: for what its caller sends.
-  void open(const call_ptr& call, attempt_id attempt, node_id from,
-            std::size_t credit = streaming::stream_window::first);
+  /// Registers the stream that `node` has opened for `attempt`. If the call has no reader, or the reader has
+  /// cancelled, the stream is cancelled instead. `credit` is the initial window, in bytes, for items that the
+  /// caller sends.
+  void open(const call_ptr& call, attempt_id attempt, node_id node,
+            std::size_t credit = streaming::stream_window::default_initial_size);
   std::size_t count() const { return streams_.size(); }
-  /// An item, or credit. Errors: why the link that it came by must close. Of a stream that is over it is
-  /// dropped.
-  result<void> take(node_id from, wire::message_ptr what);
-  /// Whether a partly received message of `bytes` may be kept (outgoing_call::admit_partial). If not, the
-  /// stream ends with that error. REQUIRES: the stream is open.
+  /// Handles a stream item or a credit frame. Messages for streams that have ended are dropped. If this
+  /// returns an error, the connection must be closed.
+  result<void> on_message(node_id node, wire::message_ptr message);
+  /// Checks whether the call's memory limit allows receiving a large message of size `bytes`. If not, fails
+  /// the stream and returns false. REQUIRES: the stream is open.
   bool admit_partial(attempt_id attempt, std::size_t bytes);
-  /// False: it is not the last reply of a stream of that node. `whole`: which `last` was read from; taken
-  /// where it has results.
-  bool end(node_id from, const wire::reply& last, wire::message_ptr& whole, time_point now);
-  /// A call that was to go on with a stream has failed. False: it is not made once more, and the stream ends
-  /// by it.
-  bool try_again(const outgoing_call& failed, code why, time_point now);
-  /// What a call that is made for a stream goes on with, and why, until it has ended; else empty.
+  /// Handles the response that ends a stream. If the replica reports that it abandoned the stream, tries to
+  /// resume it instead. Returns false if `response` is not for an open stream on `node`. `message` is the
+  /// buffer behind `response`, and is moved from if the response has results.
+  bool on_final_response(node_id node, const wire::reply& response, wire::message_ptr& message,
+                         time_point now);
+  /// Handles the failure of a call that was meant to resume a stream. Returns true if another call will be
+  /// made, and false if the stream must fail with this call's error.
+  bool retry_resumption(const outgoing_call& call, code status, time_point now);
+  /// If `call` resumes a stream, returns a description of the previous attempt and why it ended. Otherwise
+  /// returns an empty string. The view is valid until the stream reopens or the call completes.
   std::string_view resume_reason(const outgoing_call& call) const;
-  /// It has ended, one way or the other.
-  void forget(const outgoing_call& failed) { moving_.erase(failed.items.get()); }
+  /// Discards any resumption state of a call that has succeeded or failed.
+  void on_call_completed(const outgoing_call& call) { resuming_.erase(call.response_stream.get()); }
 
-  /// The link to that node is gone.
-  void lose(node_id from, const std::string& why, time_point now);
-  /// The link of this one stream is gone. Does nothing if it is not an open stream from that node.
-  void lose(attempt_id attempt, node_id from, const std::string& why, time_point now);
-  /// The stream's link was replaced. If the stream can be resumed, that happens at a random time within
-  /// `window`, so that the streams of a link do not all start again at once. Otherwise it stays on the old
-  /// link.
+  /// Resumes or fails every stream on `node`.
+  void on_connection_lost(node_id node, const std::string& reason, time_point now);
+  /// Resumes or fails a single stream whose connection has closed. Does nothing if `attempt` is not an open
+  /// stream on `node`.
+  void on_attempt_lost(attempt_id attempt, node_id node, const std::string& reason, time_point now);
+  /// Schedules a stream on an old, replaced connection to be resumed on a current one. The move happens at a
+  /// random time within `window`, so that the streams of one connection do not all restart at once. A stream
+  /// that cannot be resumed stays on the old connection.
   void migrate(attempt_id attempt, duration window, time_point now);
-  /// That node will stop, or says nothing any more: what can go on elsewhere does. What cannot stays.
-  void avoid(node_id node);
-  /// That node serves it now, too, as one of so many: its share of the streams goes there in time.
-  void spread(std::string_view service, identity to, std::uint32_t replicas, time_point now);
-  void end_all(const std::string& why);
+  /// Moves streams off a node that is draining or unresponsive. A stream stays if it cannot be resumed or if
+  /// its service has no other replica.
+  void move_away_from(node_id node);
+  /// Schedules a fair share of the service's streams to move to a new replica. `replica_count` includes the
+  /// new replica.
+  void on_replica_added(std::string_view service, identity replica, std::uint32_t replica_count,
+                        time_point now);
+  void fail_all(const std::string& reason);
 
-  /// A few times a second: those that have said nothing for longer than they may are lost, and those that are
-  /// to go elsewhere do.
+  /// Enforces idle timeouts, and moves streams to another replica if their scheduled time to move has come.
+  /// Must be called at `next_check()`.
   void check(time_point now);
-  /// When to call `check` next; `never` if no stream has an idle timeout or a planned move.
+  /// Returns the time at which `check` must run next, or `never` if no stream has an idle timeout or a
+  /// scheduled migration.
   time_point next_check() const;
-  /// Its caller says something. Nothing, where it has ended.
-  void hear(stream_word said);
-  /// Has all leave that callers have sent since the last time.
+  /// Handles an item, a credit grant or a cancellation from the caller. Does nothing if the stream has ended.
+  void handle_command(stream_command command);
+  /// Sends the client stream items that were batched since the previous flush.
   void flush();
 
-  bool is_any_from(node_id node) const;
-  bool is_open(attempt_id attempt, node_id from) const;
-  /// Appends the attempts of the open streams from that node.
-  void list_attempts(node_id from, std::vector<attempt_id>& attempts) const;
+  bool has_streams_on(node_id node) const;
+  bool is_open(attempt_id attempt, node_id node) const;
+  /// Appends the attempt ids of the open streams on `node` to `attempts`.
+  void list_attempts(node_id node, std::vector<attempt_id>& attempts) const;
 
  private:
   struct stream {
-    node_id from;
-    call_ptr call;  // that it is the answer to
+    node_id node;
+    call_ptr call;  // the call that opened the stream
     streaming::stream_window window;
-    wire::frame last;                                // the last item, if the method has a resume position
-    std::unique_ptr<streaming::replay_buffer> sent;  // null where the caller sends none
+    wire::frame last_item;  // the last item received, if the stream can resume after it
+    std::unique_ptr<streaming::replay_buffer> replay_buffer;  // null unless the caller sends a stream
     streaming::resumption_policy policy;
 
     streaming::upload_state upload() const;
     bool can_resume() const { return policy.can_resume(upload()); }
   };
-  /// One that waits for another head.
-  struct moving_stream {
-    stream what;
-    std::string story;            // whom it had, behind how many items, and why no more
-    bool is_rebalancing = false;  // the call is for one new replica; if it fails, any replica will do
+  /// A stream that is waiting for a new attempt to reopen it.
+  struct resuming_stream {
+    stream state;
+    std::string description;      // for display: the previous attempt and why it ended
+    bool is_rebalancing = false;  // true if the stream is moving to a newly added replica
   };
-  /// For what a stream's caller sends.
-  auto sender_of(const stream& which, attempt_id attempt) const {
-    return [this, attempt, at = which.from](std::vector<std::byte> frames) {
-      others_.send(attempt, std::move(frames), at);
+  /// Returns a function that sends the frames of a client stream to its replica.
+  auto make_sender(const stream& entry, attempt_id attempt) const {
+    return [this, attempt, node = entry.node](std::vector<std::byte> frames) {
+      hooks_.send_frames(attempt, std::move(frames), node);
     };
   }
 
-  void send(const client_stream_writer& by, attempt_id of, std::vector<std::byte> frame);
-  result<void> credited(node_id from, const wire::message& message);
-  void begin_sending(stream& which, client_stream_writer& by, attempt_id attempt, std::size_t credit);
-  void lose_quiet(time_point now);
-  void move_planned(time_point now);
-  /// `to`: none in particular where it is null.
-  void move(attempt_id from, stream which, const std::string& why, duration wait, node_id to = {});
-  void lose(attempt_id from, stream which, code code, const std::string& why, time_point now);
-  /// Ends an open stream with this error, and cancels it at its sender.
+  void send(const client_stream_writer& writer, attempt_id attempt, std::vector<std::byte> frame);
+  result<void> on_credit(node_id node, const wire::message& message);
+  void begin_sending(stream& entry, client_stream_writer& writer, attempt_id attempt, std::size_t credit);
+  void expire_idle_streams(time_point now);
+  void run_planned_moves(time_point now);
+  /// Starts a new call that continues the stream after `delay`. If `target` is set, the call is pinned to
+  /// that node.
+  void resume(attempt_id attempt, stream entry, const std::string& reason, duration delay,
+              node_id target = {});
+  void resume_or_fail(attempt_id attempt, stream entry, code code, const std::string& reason, time_point now);
+  /// Fails an open stream with `reason` and cancels it at its replica.
   void cancel(attempt_id attempt, const error& reason);
-  static void break_off(const stream& which, code code, const std::string& why);
-  /// Takes out those of a node.
-  template <class Which>
-  std::unordered_map<std::uint64_t, stream> extract(node_id from, Which which);
+  static void fail_stream(const stream& entry, code code, const std::string& reason);
+  /// Removes and returns the streams on `node` that satisfy `predicate`.
+  template <class Predicate>
+  std::unordered_map<std::uint64_t, stream> extract(node_id node, Predicate predicate);
 
-  collaborators others_;
+  router_hooks hooks_;
   streaming::rebalancer rebalancer_;
-  std::unordered_map<std::uint64_t, stream> streams_;  // by their attempts
-  std::unordered_map<const incoming_stream*, moving_stream> moving_;
+  std::unordered_map<std::uint64_t, stream> streams_;  // keyed by attempt id
+  std::unordered_map<const incoming_stream*, resuming_stream> resuming_;
   time_point last_check_{};
-  bool may_be_quiet_ = false;          // there was one that may be quiet for so long only, at the last look
-  std::vector<attempt_id> unflushed_;  // whose callers have just sent something
+  bool has_idle_timeouts_ = false;     // true if any open stream may have an idle timeout
+  std::vector<attempt_id> unflushed_;  // streams with batched items that await `flush`
 };
 
 }  // namespace troupe::router

@@ -7,101 +7,103 @@
 
 namespace troupe::router {
 
-// As make_shared allocates it, with two counts before it: see request_envelope.
+// For fast allocation, a call and its `shared_ptr` control block must fit into 1032 bytes, the largest block
+// in glibc's per-thread malloc cache.
 static_assert(sizeof(outgoing_call) + 2 * sizeof(void*) <= 1032);
 
-void set_metadata(metadata& in, std::string key, std::string value) {
-  const auto said = std::find_if(in.begin(), in.end(), [&](const auto& one) { return one.first == key; });
-  if (said != in.end())
-    said->second = std::move(value);
+void set_metadata(metadata& entries, std::string key, std::string value) {
+  const auto found =
+      std::find_if(entries.begin(), entries.end(), [&](const auto& entry) { return entry.first == key; });
+  if (found != entries.end())
+    found->second = std::move(value);
   else
-    in.emplace_back(std::move(key), std::move(value));
+    entries.emplace_back(std::move(key), std::move(value));
 }
 
-void outgoing_call::init(const wire::method_address& to, std::string_view method_name) {
-  service = to.service;
+void outgoing_call::init(const wire::method_address& address, std::string_view method_name) {
+  service = address.service;
   method = method_name;
-  numbers = {to.interface_id, to.ordinal};
-  envelope_.begin(to);
+  method_ids = {address.interface_id, address.ordinal};
+  envelope_.begin(address);
 }
 
 namespace {
 
-bool is_default(capnp::AnyPointer::Reader what) {
-  if (what.isNull()) return true;
-  if (!what.isStruct()) return false;
-  const auto all = what.getAs<capnp::AnyStruct>();
-  const auto data = all.getDataSection();
-  for (const auto pointer : all.getPointerSection())
+bool is_default_value(capnp::AnyPointer::Reader pointer_reader) {
+  if (pointer_reader.isNull()) return true;
+  if (!pointer_reader.isStruct()) return false;
+  const auto fields = pointer_reader.getAs<capnp::AnyStruct>();
+  const auto data = fields.getDataSection();
+  for (const auto pointer : fields.getPointerSection())
     if (!pointer.isNull()) return false;
-  return std::all_of(data.begin(), data.end(), [](kj::byte each) { return each == 0; });
+  return std::all_of(data.begin(), data.end(), [](kj::byte byte) { return byte == 0; });
 }
 
 }  // namespace
 
-void outgoing_call::succeed(wire::message_ptr reply, capnp::AnyPointer::Reader results) {
-  // The head of most streams: it reads the same without its message, which would be kept as long as they
-  // last.
-  if (items && is_default(results)) return;
-  answer_.message = std::move(reply);
-  answer_.results = results;
+void outgoing_call::succeed(wire::message_ptr message, capnp::AnyPointer::Reader results) {
+  // The response that opens a stream usually has only default results, and an empty reader returns the same
+  // defaults. In that case, free the message instead of keeping it for the lifetime of the stream.
+  if (response_stream && is_default_value(results)) return;
+  outcome_.message = std::move(message);
+  outcome_.results = results;
 }
 
-call_error outgoing_call::failure(code code, std::string text) const {
-  call_error problem;
-  problem.code = code;
-  problem.message = std::move(text);
-  problem.may_have_executed = has_stream_started() || static_cast<bool>(id);
-  problem.target = std::string(service) + "." + std::string(method);
-  return problem;
+call_error outgoing_call::make_error(code code, std::string message) const {
+  call_error new_error;
+  new_error.code = code;
+  new_error.message = std::move(message);
+  new_error.may_have_executed = has_stream_started() || static_cast<bool>(id);
+  new_error.target = std::string(service) + "." + std::string(method);
+  return new_error;
 }
 
-void outgoing_call::fail(call_error problem) {
-  answer_.problem = std::make_unique<call_error>(std::move(problem));
-  if (items) items->end(std::make_unique<call_error>(*answer_.problem));
+void outgoing_call::fail(call_error reason) {
+  outcome_.failure = std::make_unique<call_error>(std::move(reason));
+  if (response_stream) response_stream->end(std::make_unique<call_error>(*outcome_.failure));
 }
 
-call_ptr outgoing_call::again() const {
-  auto made = make();
-  made->envelope_.begin_as(envelope_);
-  made->metadata = metadata;
-  made->service = service;
-  made->method = method;
-  made->numbers = numbers;
-  made->policy = policy;
-  made->traits = traits;
-  made->comes_back = comes_back;
-  made->affinity = affinity;
-  made->only = only;
-  made->trace = trace;
-  made->names = names;
-  made->items = items;
-  if (admission) made->admission = std::make_unique<const partial_admission>(*admission);
-  made->done = [](const call_ptr&) {};
-  return made;
+call_ptr outgoing_call::clone_for_resumption() const {
+  auto copy = make();
+  copy->envelope_.begin_copy(envelope_);
+  copy->metadata = metadata;
+  copy->service = service;
+  copy->method = method;
+  copy->method_ids = method_ids;
+  copy->policy = policy;
+  copy->traits = traits;
+  copy->is_reentrant = is_reentrant;
+  copy->affinity = affinity;
+  copy->pinned_node = pinned_node;
+  copy->trace = trace;
+  copy->name_storage = name_storage;
+  copy->response_stream = response_stream;
+  if (admission) copy->admission = std::make_unique<const partial_admission>(*admission);
+  copy->on_done = [](const call_ptr&) {};
+  return copy;
 }
 
-bool outgoing_call::has_stream_started() const { return items && items->has_begun(); }
+bool outgoing_call::has_stream_started() const { return response_stream && response_stream->has_begun(); }
 
 void outgoing_call::finish(call_ptr call) {
   auto& self = *call;
-  if (const auto home = self.home) {
+  if (const auto queue = self.completion_queue) {
     runtime::run_queue::item item = std::move(call);
-    (void)home->put(item);  // closed: the actor that waited is gone, and with it the need
+    (void)queue->put(item);  // fails only if the waiting actor has stopped
     return;
   }
-  if (auto resume = std::exchange(self.done, nullptr)) return resume(std::move(call));
+  if (auto callback = std::exchange(self.on_done, nullptr)) return callback(std::move(call));
   self.finished_.store(true, std::memory_order_release);
   self.finished_.notify_all();
 }
 
-void outgoing_call::resume(std::shared_ptr<runtime::returned_call> self) {
-  if (auto resumed = std::exchange(done, nullptr))
-    resumed(std::static_pointer_cast<outgoing_call>(std::move(self)));
+void outgoing_call::resume(std::shared_ptr<runtime::completed_call> self) {
+  if (auto callback = std::exchange(on_done, nullptr))
+    callback(std::static_pointer_cast<outgoing_call>(std::move(self)));
 }
 
 void outgoing_call::wait() const {
-  net::os_interface::here().before_blocking([this] { return finished_.load(); });
+  net::os_interface::current().before_blocking([this] { return finished_.load(); });
   finished_.wait(false, std::memory_order_acquire);
 }
 

@@ -18,69 +18,70 @@ namespace troupe::router {
 
 namespace {
 
-std::string outcome_of(std::span<const router::attempt_record> history, std::size_t attempt,
-                       rpc::idempotency declared) {
-  const auto& it = history[attempt];
+std::string summarize_attempt(std::span<const router::attempt_record> history, std::size_t attempt,
+                              rpc::idempotency idempotency) {
+  const auto& record = history[attempt];
   const auto* next = attempt + 1 < history.size() ? &history[attempt + 1] : nullptr;
-  auto text = router::outcome_text(it);
-  if (it.outcome != retry::attempt_outcome::responded)
-    text += " -> " + router::sequel_text(it, next, declared);
+  auto text = router::describe_outcome(record);
+  if (record.outcome != retry::attempt_outcome::responded)
+    text += " -> " + router::describe_next_step(record, next, idempotency);
   return text;
 }
 
-duration age_of(const outgoing_call& call, time_point now) {
-  return now - (call.chain_began != time_point{} ? call.chain_began : call.started);
+duration chain_age_of(const outgoing_call& call, time_point now) {
+  return now - (call.chain_started != time_point{} ? call.chain_started : call.started);
 }
 
 }  // namespace
 
-// --- The actor -------------------------------------------------------------------------------------
+// --- Setup and new calls ---------------------------------------------------------------------------
 
-router_actor::router_actor(caf::actor_config& config, caf::execution_unit* where,
-                           const runtime::node_context& shared, const router::options& options,
-                           std::shared_ptr<channel_impl> port)
-    : runtime::pinned_actor(config, where, "router"),
-      shared_(shared),
-      loop_(shared.engine.loop()),
-      channel_(std::move(port)),
-      error_log_(shared.log, "calls"),
-      core_(options, shared.self.node(), shared.zone,
-            mix(shared.self.node().value ^ shared.self.epoch().value), runtime::now()),
-      connections_(shared, *this, *this),
+router_actor::router_actor(caf::actor_config& config, caf::execution_unit* executor,
+                           const runtime::node_context& context, const router::options& options,
+                           std::shared_ptr<channel_impl> call_channel)
+    : runtime::pinned_actor(config, executor, "router"),
+      node_context_(context),
+      loop_(context.engine.loop()),
+      channel_(std::move(call_channel)),
+      error_log_(context.log, "calls"),
+      core_(options, context.self.node(), context.zone,
+            mix(context.self.node().value ^ context.self.epoch().value), runtime::now()),
+      connections_(context, *this, *this),
       streams_(
-          {.call = [this](call_ptr what, duration wait) { resume_stream(std::move(what), wait); },
-           .credit =
-               [this](wire::credit what, node_id at) {
-                 wire::control_frame_builder credit(what);
-                 send_control_frame(at, what.of, credit);
+          {.start_call = [this](call_ptr call, duration delay) { resume_stream(std::move(call), delay); },
+           .send_credit =
+               [this](wire::credit grant, node_id node) {
+                 wire::control_frame_builder credit(grant);
+                 send_control_frame(node, grant.attempt, credit);
                },
-           .send =
-               [this](attempt_id to, std::vector<std::byte> frames, node_id at) {
-                 if (at != shared_.self.node()) {
-                   if (auto* const link = connections_.link_of(at, to))
-                     (void)link->send_in_turn(to.value, std::move(frames));
+           .send_frames =
+               [this](attempt_id attempt, std::vector<std::byte> frames, node_id node) {
+                 if (node != node_context_.self.node()) {
+                   if (auto* const connection = connections_.connection_for(node, attempt))
+                     (void)connection->send_stream_frames(attempt.value, std::move(frames));
                  } else if (local_requests_) {
                    for (auto& frame : wire::frames_in(frames)) (void)local_requests_->put(frame);
                  }
                },
-           .withdraw =
-               [this](attempt_id which, node_id at) {
-                 if (auto* const link = connections_.link_of(at, which)) link->drop_stream(which.value);
-                 perform(router::cancel_attempt{which, at});
+           .cancel_attempt =
+               [this](attempt_id attempt, node_id node) {
+                 if (auto* const connection = connections_.connection_for(node, attempt))
+                   connection->drop_stream(attempt.value);
+                 perform(router::cancel_attempt{attempt, node});
                },
-           .is_served_beside =
-               [this](node_id than, std::string_view service) {
-                 return core_.is_served_beside(than, service);
+           .has_other_replica =
+               [this](node_id excluded, std::string_view service) {
+                 return core_.is_served_by_other(excluded, service);
                },
            .is_served_by = [this](identity node,
                                   std::string_view service) { return core_.is_served_by(node, service); },
-           .name_of =
-               [this](attempt_id which, node_id at) {
-                 return "call " + call_name(shared_.self, router::router_core::call_of(which)) + " from " +
-                        connections_.label_of(at).name;
+           .describe_attempt =
+               [this](attempt_id attempt, node_id node) {
+                 return "call " + call_name(node_context_.self, router::router_core::call_of(attempt)) +
+                        " from " + connections_.label_of(node).name;
                }},
-          options.stream_rebalance_window, mix(shared.self.epoch().value ^ shared.self.node().value)) {
-  channel_->belongs_to(loop_.backend().thread_id());
+          options.stream_rebalance_window, mix(context.self.epoch().value ^ context.self.node().value)) {
+  channel_->set_loop_thread(loop_.backend().thread_id());
   timer_ = std::make_unique<net::timer>(loop_, [this] { on_timer(); });
 }
 
@@ -88,269 +89,288 @@ router_actor::~router_actor() = default;
 
 void router_actor::begin() {
   timer_->start();
-  channel_->open(waker());
+  channel_->open(make_waker());
 }
 
 void router_actor::turn() {
-  channel_->take(taken_);
+  channel_->take(inbox_batch_);
   const auto now = runtime::now();
-  for (auto& item : taken_) {
+  for (auto& item : inbox_batch_) {
     if (auto* call = std::get_if<call_ptr>(&item))
-      begin_call(std::move(*call), now);
-    else if (auto* answer = std::get_if<wire::frame>(&item))
-      read_local(std::move(*answer), now);
-    else if (auto* said = std::get_if<stream_word>(&item))
-      streams_.hear(std::move(*said));
-    else if (const auto* left = std::get_if<channel_impl::withdrawal>(&item))
-      left->of->withdrawn = true, core_.cancel(left->of->id, now, actions_), run_actions();
+      start_call(std::move(*call), now);
+    else if (auto* frame = std::get_if<wire::frame>(&item))
+      on_local_frame(std::move(*frame), now);
+    else if (auto* command = std::get_if<stream_command>(&item))
+      streams_.handle_command(std::move(*command));
+    else if (const auto* cancellation = std::get_if<channel_impl::cancellation>(&item))
+      cancellation->call->is_cancelled = true, core_.cancel(cancellation->call->id, now, actions_),
+      run_actions();
     else
-      later_.add(std::move(std::get<channel_impl::later>(item)));
+      delayed_callbacks_.add(std::move(std::get<channel_impl::delayed_callback>(item)));
   }
-  taken_.clear();
+  inbox_batch_.clear();
   streams_.flush();
-  arm();
+  arm_timer();
   loop_.flush();
 }
 
-void router_actor::begin_call(call_ptr call, time_point now) {
-  auto& spec = *call;
-  if (spec.withdrawn) spec.fail(spec.failure(code::cancelled, "it was withdrawn before it was made"));
-  if (spec.problem()) return complete_call(std::move(call));  // it was refused before it came here
-  if (!spec.metadata.empty()) spec.envelope().set_metadata(spec.metadata);
-  // No replica would read it: each would close the link, with everybody's calls on it.
-  const auto words = wire::message_words(spec.envelope().message());
-  if (words > shared_.links.frames.max_message_words()) {
-    spec.fail(spec.failure(code::resource_exhausted,
-                           "the parameters take " + wire::describe_oversize(words, shared_.links.frames)));
+void router_actor::start_call(call_ptr call, time_point now) {
+  auto& request = *call;
+  if (request.is_cancelled)
+    request.fail(request.make_error(code::cancelled, "the call was cancelled before it started"));
+  if (request.failure()) return complete_call(std::move(call));  // cancelled, or rejected before submission
+  if (!request.metadata.empty()) request.envelope().set_metadata(request.metadata);
+  // Fail an oversized request locally. If it were sent, the replica would close the connection, which would
+  // fail all other calls on it.
+  const auto words = wire::message_words(request.envelope().message());
+  if (words > node_context_.connection_limits.frames.max_message_words()) {
+    request.fail(request.make_error(
+        code::resource_exhausted,
+        "the request size is " + wire::describe_oversize(words, node_context_.connection_limits.frames)));
     return complete_call(std::move(call));
   }
-  if (!spec.trace)
-    spec.trace = {.high = mix(shared_.self.node().value ^ shared_.self.epoch().value), .low = mix(++traces_)};
-  auto& envelope = spec.envelope();
+  if (!request.trace)
+    request.trace = {.high = mix(node_context_.self.node().value ^ node_context_.self.epoch().value),
+                     .low = mix(++random_counter_)};
+  auto& envelope = request.envelope();
   if (envelope.is_forwarded())
-    envelope.set_level(rpc::assigned_level::draw(mix(shared_.self.epoch().value ^ mix(++traces_))));
-  router::call_spec asked{
-      .service = core_.intern(spec.service),
-      .method = spec.numbers,
-      .traits = spec.traits,
-      .trace = spec.trace,
-      .shedding_priority = rpc::shedding_level(envelope.level(), spec.trace, runtime::wall_seconds()),
-      .deadline = spec.deadline,
-      .affinity = spec.affinity,
-      .pinned_node = spec.only,
-      .method_name = spec.method,
-      .bytes = words * sizeof(capnp::word),
-      .resumption = streams_.resume_reason(spec),
-      .chain_age = age_of(spec, now),
-      .origin = envelope.origin_hash()};
-  if (!spec.policy.empty()) core_.declare_policy(asked.service, spec.policy);
-  const auto before = actions_.size();
-  const auto id = core_.begin(asked, now, actions_);
+    envelope.set_shedding_priority(
+        rpc::assigned_priority::draw(mix(node_context_.self.epoch().value ^ mix(++random_counter_))));
+  router::call_spec spec{.service = core_.intern(request.service),
+                         .method = request.method_ids,
+                         .traits = request.traits,
+                         .trace = request.trace,
+                         .shedding_priority = rpc::effective_shedding_priority(
+                             envelope.shedding_priority(), request.trace, runtime::wall_seconds()),
+                         .deadline = request.deadline,
+                         .affinity = request.affinity,
+                         .pinned_node = request.pinned_node,
+                         .method_name = request.method,
+                         .bytes = words * sizeof(capnp::word),
+                         .resumption = streams_.resume_reason(request),
+                         .chain_age = chain_age_of(request, now),
+                         .origin = envelope.origin_hash()};
+  if (!request.policy.empty()) core_.declare_policy(spec.service, request.policy);
+  const auto previous_action_count = actions_.size();
+  const auto id = core_.begin(spec, now, actions_);
   const auto slot = router::router_core::slot_of(id);
   if (slot >= calls_.size()) calls_.resize(slot + 1);
   call->id = id;
-  // Slot 0 is shared by calls that the core turned away: each is finished before the next begins.
+  // All calls that `core_` rejects immediately get index 0. That is safe because each of them completes
+  // before the next call starts.
   calls_[slot] = std::move(call);
-  if (actions_.size() > before) run_actions();
+  if (actions_.size() > previous_action_count) run_actions();
 }
 
-// --- What the core wants done ----------------------------------------------------------------------
+// --- Performing the core's actions -----------------------------------------------------------------
 
 void router_actor::run_actions() {
   if (running_actions_) return;
   running_actions_ = true;
-  while (finished_ < actions_.size() || performed_ < actions_.size()) {
-    // A call's history is readable only until the core is called again: finished ones go first.
-    if (finished_ < actions_.size()) {
-      auto& next = actions_[finished_++];
-      if (auto* what = std::get_if<router::finish>(&next)) {
-        auto ended = std::move(*what);
-        perform(ended, core_.now());
+  while (next_finish_ < actions_.size() || next_action_ < actions_.size()) {
+    // Perform `finish` actions first. They read the finished call's attempt history, which the next call into
+    // `core_` may overwrite.
+    if (next_finish_ < actions_.size()) {
+      auto& next = actions_[next_finish_++];
+      if (auto* finish_ptr = std::get_if<router::finish>(&next)) {
+        auto finish_action = std::move(*finish_ptr);
+        perform(finish_action, core_.now());
       }
       continue;
     }
-    const auto& next = actions_[performed_++];
-    if (const auto* sent = std::get_if<router::send_attempt>(&next))
-      perform(*sent, core_.now());
-    else if (const auto* withdrawn = std::get_if<router::cancel_attempt>(&next))
-      perform(*withdrawn);
-    else if (const auto* dialled = std::get_if<router::dial>(&next))
-      connections_.dial(dialled->to, core_.now());
-    else if (const auto* let_go = std::get_if<router::disconnect>(&next)) {
-      if (!streams_.is_any_from(let_go->to)) connections_.hang_up(let_go->to, "not needed now");
-    } else if (const auto* probed = std::get_if<router::probe>(&next))
-      perform(*probed);
+    const auto& next = actions_[next_action_++];
+    if (const auto* send_action = std::get_if<router::send_attempt>(&next))
+      perform(*send_action, core_.now());
+    else if (const auto* cancellation = std::get_if<router::cancel_attempt>(&next))
+      perform(*cancellation);
+    else if (const auto* dial_action = std::get_if<router::dial>(&next))
+      connections_.dial(dial_action->to, core_.now());
+    else if (const auto* disconnect_action = std::get_if<router::disconnect>(&next)) {
+      if (!streams_.has_streams_on(disconnect_action->to))
+        connections_.disconnect(disconnect_action->to, "the connection is no longer needed");
+    } else if (const auto* probe_action = std::get_if<router::probe>(&next))
+      perform(*probe_action);
   }
   actions_.clear();
-  performed_ = finished_ = 0;
+  next_action_ = next_finish_ = 0;
   running_actions_ = false;
 }
 
-void router_actor::perform(router::send_attempt what, time_point now) {
-  const auto& held = calls_[router::router_core::slot_of(what.call)];
-  // A link that broke while an earlier action was performed may have ended this call already.
-  if (!held) return;
-  auto& call = *held;
-  if (what.to == shared_.self.node()) {
-    stamp(call, what, shared_.features, now);
+void router_actor::perform(router::send_attempt command, time_point now) {
+  const auto& owned_call = calls_[router::router_core::slot_of(command.call)];
+  // The call may already have completed, if a connection broke while an earlier action was performed.
+  if (!owned_call) return;
+  auto& call = *owned_call;
+  if (command.to == node_context_.self.node()) {
+    stamp_request(call, command, node_context_.features, now);
     auto frame = wire::copy_to_frame(call.envelope().message());
     if (!local_requests_ || !local_requests_->put(frame))
-      core_.unsent(what.attempt, "this node is stopping", now, actions_);
+      core_.on_send_failed(command.attempt, "this node is stopping", now, actions_);
     return;
   }
-  const auto to = connections_.assign(what.to, what.attempt);
-  if (!to) return core_.unsent(what.attempt, "no link", now, actions_);
-  if (!to->features.has(wire::feature::impersonation) && call.envelope().is_forwarded())
-    return core_.unsent(what.attempt, "its release cannot authorize a gateway's callers; upgrade it", now,
-                        actions_);
-  stamp(call, what, to->features, now);
+  const auto target = connections_.assign(command.to, command.attempt);
+  if (!target) return core_.on_send_failed(command.attempt, "not connected", now, actions_);
+  if (!target->features.has(wire::feature::impersonation) && call.envelope().is_forwarded())
+    return core_.on_send_failed(
+        command.attempt, "the node's version cannot authorize calls forwarded by a gateway; upgrade the node",
+        now, actions_);
+  stamp_request(call, command, target->features, now);
   auto& message = call.envelope().message();
-  switch (to->connection->needs_chunking(wire::message_words(message))
-              ? to->connection->send_long(message, held, what.attempt.value)
-              : to->connection->send(message, net::connection::when_full::refuse)) {
-    case net::connection::sent::yes:
+  switch (target->connection->needs_chunking(wire::message_words(message))
+              ? target->connection->send_chunked(message, owned_call, command.attempt.value)
+              : target->connection->send(message, net::connection::when_full::reject)) {
+    case net::connection::send_result::queued:
       return;
-    case net::connection::sent::full:
-      return core_.unsent(what.attempt, "its link is full", now, actions_);
-    case net::connection::sent::closed:
-      return core_.unsent(what.attempt, "the link has just closed", now, actions_);
+    case net::connection::send_result::full:
+      return core_.on_send_failed(command.attempt, "the connection's send buffer is full", now, actions_);
+    case net::connection::send_result::closed:
+      return core_.on_send_failed(command.attempt, "the connection has just closed", now, actions_);
   }
 }
 
-void router_actor::stamp(outgoing_call& call, const router::send_attempt& what, wire::feature_set spoken,
-                         time_point now) const {
-  call.trace.span = rpc::span_of(what.attempt, shared_.self);
-  call.envelope().stamp({.attempt = what.attempt,
-                         .call = what.call,
-                         .number = what.number,
-                         .criticality = call.traits.criticality_or_normal(),
-                         .bounce_at = spoken.has(wire::feature::redirects) ? what.redirect_threshold : 0,
-                         .remaining = what.remaining,
-                         .stream_credit = call.items ? call.items->first_credit(streams_.count()) : 0,
-                         .sent = static_cast<std::uint32_t>(to_micros(now.time_since_epoch())),
-                         .age = age_of(call, now),
-                         .comes_back = call.comes_back},
-                        call.trace);
+void router_actor::stamp_request(outgoing_call& call, const router::send_attempt& command,
+                                 wire::feature_set features, time_point now) const {
+  call.trace.span = rpc::span_of(command.attempt, node_context_.self);
+  call.envelope().stamp(
+      {.attempt = command.attempt,
+       .call = command.call,
+       .number = command.number,
+       .criticality = call.traits.criticality_or_normal(),
+       .redirect_threshold = features.has(wire::feature::redirects) ? command.redirect_threshold : 0,
+       .remaining = command.remaining,
+       .stream_credit = call.response_stream ? call.response_stream->initial_credit(streams_.count()) : 0,
+       .sent_micros = static_cast<std::uint32_t>(to_micros(now.time_since_epoch())),
+       .chain_age = chain_age_of(call, now),
+       .admit_cycle = call.is_reentrant},
+      call.trace);
 }
 
-void router_actor::perform(router::cancel_attempt what) {
-  // A long request of which a part is still here has not arrived, and never will.
-  auto* const link = connections_.link_of(what.to, what.attempt);
-  if (link != nullptr && link->withdraw(what.attempt.value)) return;
-  wire::control_frame_builder cancel(wire::cancel{what.attempt});
-  send_control_frame(what.to, what.attempt, cancel);
+void router_actor::perform(router::cancel_attempt command) {
+  // If a large request has been sent only in part, discard the rest instead of sending a cancel frame. The
+  // replica never executes an incomplete request.
+  auto* const connection = connections_.connection_for(command.to, command.attempt);
+  if (connection != nullptr && connection->cancel_chunked(command.attempt.value)) return;
+  wire::control_frame_builder cancel(wire::cancel{command.attempt});
+  send_control_frame(command.to, command.attempt, cancel);
 }
 
-void router_actor::send_control_frame(node_id to, attempt_id attempt, capnp::MessageBuilder& what) {
-  if (to == shared_.self.node()) {
-    auto frame = wire::copy_to_frame(what);
+void router_actor::send_control_frame(node_id node, attempt_id attempt, capnp::MessageBuilder& message) {
+  if (node == node_context_.self.node()) {
+    auto frame = wire::copy_to_frame(message);
     if (local_requests_) (void)local_requests_->put(frame);
-  } else if (auto* const link = connections_.link_of(to, attempt)) {
-    (void)link->send(what, net::connection::when_full::append);
+  } else if (auto* const connection = connections_.connection_for(node, attempt)) {
+    (void)connection->send(message, net::connection::when_full::append);
   }
 }
 
-// Nobody waits for its answer: where it cannot be sent now, there will be another one.
-void router_actor::perform(router::probe what) {
-  if (const auto to = connections_.find(what.to))
-    (void)to->connection->send(wire::control_frame_builder(wire::load_query{core_.name_of(what.service)}),
-                               net::connection::when_full::refuse);
+// Load probes are best effort. A probe that cannot be sent now is dropped, because another one will follow.
+void router_actor::perform(router::probe command) {
+  if (const auto target = connections_.find(command.to))
+    (void)target->connection->send(
+        wire::control_frame_builder(wire::load_query{core_.name_of(command.service)}),
+        net::connection::when_full::reject);
 }
 
 // --- Streams ---------------------------------------------------------------------------------------
 
-void router_actor::resume_stream(call_ptr call, duration wait) {
+void router_actor::resume_stream(call_ptr call, duration delay) {
   const auto now = runtime::now();
-  const auto begin = [this, call = std::move(call)] {
+  const auto start = [this, call = std::move(call)] {
     call->started = runtime::now();
-    call->deadline = call->started + std::min<duration>(call->traits.timeout, wire::time_allowed_max);
+    call->deadline = call->started + std::min<duration>(call->traits.timeout, wire::max_timeout);
     try {
       channel_->intercept(*call);
-    } catch (const std::exception& problem) {
-      call->fail(call->failure(code::internal,
-                               std::string("an interceptor's before_call threw: ") + problem.what()));
+    } catch (const std::exception& exception) {
+      call->fail(call->make_error(
+          code::internal,
+          std::string("an interceptor's before_call threw an exception: ") + exception.what()));
     } catch (...) {
-      call->fail(
-          call->failure(code::internal, "an interceptor's before_call threw a non-standard exception"));
+      call->fail(call->make_error(
+          code::internal,
+          "an interceptor's before_call threw an exception that does not derive from std::exception"));
     }
-    begin_call(call, call->started);
+    start_call(call, call->started);
   };
-  // Not while another call ends: what the core knows of that is still being told.
-  if (wait == duration::zero() && !running_actions_) return begin();
-  later_.add({now + wait, nullptr, begin});
+  // Do not start the call from inside `run_actions`. That could overwrite the attempt history of a call that
+  // is still being completed.
+  if (delay == duration::zero() && !running_actions_) return start();
+  delayed_callbacks_.add({now + delay, nullptr, start});
 }
 
-// --- How calls end ---------------------------------------------------------------------------------
+// --- Completing calls ------------------------------------------------------------------------------
 
-void router_actor::perform(router::finish& what, time_point now) {
-  auto call = std::move(calls_[router::router_core::slot_of(what.call)]);
-  if (what.winner) call->replica = answer_.from;
-  // An answer wins also where it is the handler's error: to the core it is the application's own business.
-  const bool declined = what.winner && answer_.problem;
-  if (declined) {
-    what.failure = *std::exchange(answer_.problem, std::nullopt);
-    what.advice = answer_.advice;
+void router_actor::perform(router::finish& command, time_point now) {
+  auto call = std::move(calls_[router::router_core::slot_of(command.call)]);
+  if (command.winner) call->replica = current_response_.node;
+  // `command.winner` is the attempt whose response completed the call. It is set even if that response is an
+  // error returned by the handler, so check for such an error here.
+  const bool is_handler_error = command.winner && current_response_.handler_error;
+  if (is_handler_error) {
+    command.failure = *std::exchange(current_response_.handler_error, std::nullopt);
+    command.advice = current_response_.advice;
   }
-  if (what.winner && !declined) {
-    if (answer_.opens != 0)
-      streams_.open(call, what.winner, answer_.from, answer_.opens);
-    else if (call->items)
-      call->items->end();
-    call->succeed(std::move(answer_.message), answer_.results);
+  if (command.winner && !is_handler_error) {
+    if (current_response_.stream_credit != 0)
+      streams_.open(call, command.winner, current_response_.node, current_response_.stream_credit);
+    else if (call->response_stream)
+      call->response_stream->end();
+    call->succeed(std::move(current_response_.message), current_response_.results);
   } else {
-    auto problem = failure_of(*call, what, now);
-    // Then the stream is the next call's.
-    if (call->items && streams_.try_again(*call, problem.code, now)) call->items = nullptr;
-    call->fail(std::move(problem));
+    auto failure = build_call_error(*call, command, now);
+    // If another call will try to resume the stream, detach the stream so that this failure does not end it.
+    if (call->response_stream && streams_.retry_resumption(*call, failure.code, now))
+      call->response_stream = nullptr;
+    call->fail(std::move(failure));
   }
   complete_call(std::move(call));
 }
 
-call_error router_actor::failure_of(outgoing_call& call, router::finish& what, time_point now) {
-  auto problem = call.failure(what.failure.code, std::move(what.failure.message));
-  problem.elapsed = now - call.started;
-  problem.timeout = call.deadline - call.started;
-  problem.advice = what.advice;
-  if (what.call) problem.call_id = call_name(shared_.self, what.call);
+call_error router_actor::build_call_error(outgoing_call& call, router::finish& command, time_point now) {
+  auto failure = call.make_error(command.failure.code, std::move(command.failure.message));
+  failure.elapsed = now - call.started;
+  failure.timeout = call.deadline - call.started;
+  failure.advice = command.advice;
+  if (command.call) failure.call_id = call_name(node_context_.self, command.call);
   const auto history = core_.history(call.id);
-  problem.may_have_executed = call.has_stream_started() || router::may_have_executed(history);
-  router::note_unknown_outcome(problem.message, history, call.traits.idempotency);
+  failure.may_have_executed = call.has_stream_started() || router::may_have_executed(history);
+  router::append_unknown_outcome_warning(failure.message, history, call.traits.idempotency);
   for (std::size_t i = 0; i < history.size(); ++i) {
     const auto& attempt = history[i];
-    if (!what.winner) call.replica = attempt.node;
+    if (!command.winner) call.replica = attempt.node;
     auto [name, address] = connections_.label_of(attempt.node);
-    call_attempt shown;
-    shown.node = std::move(name);
-    shown.address = std::move(address);
-    shown.score = attempt.score;
-    shown.elapsed = (attempt.ended == attempt.started ? now : attempt.ended) - attempt.started;
-    shown.outcome = outcome_of(history, i, call.traits.idempotency);
-    problem.attempts.push_back(std::move(shown));
+    call_attempt summary;
+    summary.node = std::move(name);
+    summary.address = std::move(address);
+    summary.score = attempt.score;
+    summary.elapsed = (attempt.ended == attempt.started ? now : attempt.ended) - attempt.started;
+    summary.outcome = summarize_attempt(history, i, call.traits.idempotency);
+    failure.attempts.push_back(std::move(summary));
   }
-  return problem;
+  return failure;
 }
 
 void router_actor::complete_call(call_ptr call) {
-  if (call->items) streams_.forget(*call);
-  // What users have written must not end the node's router.
+  if (call->response_stream) streams_.on_call_completed(*call);
+  // An exception from user code must not stop the router.
   try {
-    if (after_) after_(*call);
+    if (after_call_hook_) after_call_hook_(*call);
   } catch (...) {
-    error_log_("an interceptor's after_call threw, of " + call->failure(code::internal, "").target);
+    error_log_("an interceptor's after_call threw an exception for a call to " +
+               call->make_error(code::internal, "").target);
   }
   const auto service = call->service;
   const auto method = call->method;
-  const auto names = call->names;
-  const auto told = [&](const std::string& what) {
-    error_log_("the continuation of a call to " + std::string(service) + "." + std::string(method) +
-               " threw " + what);
+  const auto name_storage = call->name_storage;
+  const auto log_exception = [&](const std::string& description) {
+    error_log_("the completion callback of a call to " + std::string(service) + "." + std::string(method) +
+               " threw " + description);
   };
   try {
     outgoing_call::finish(std::move(call));
-  } catch (const std::exception& problem) {
-    told(std::string("an exception: ") + problem.what());
+  } catch (const std::exception& exception) {
+    log_exception(std::string("an exception: ") + exception.what());
   } catch (...) {
-    told("something that is no exception");
+    log_exception("an exception that does not derive from std::exception");
   }
 }
 
@@ -360,23 +380,25 @@ void router_actor::serve_locally(std::shared_ptr<runtime::inbox<wire::frame>> re
   post([this, requests = std::move(requests)] { local_requests_ = requests; });
 }
 
-void router_actor::report_life(std::function<void(std::vector<identity>)> heard) {
-  post([this, heard = std::move(heard)] { connections_.report_life(heard); });
+void router_actor::set_liveness_callback(std::function<void(std::vector<identity>)> on_peers_alive) {
+  post([this, on_peers_alive = std::move(on_peers_alive)] {
+    connections_.set_liveness_callback(on_peers_alive);
+  });
 }
 
-void router_actor::nodes_changed(std::vector<node_change> changes) {
+void router_actor::update_nodes(std::vector<node_change> changes) {
   post([this, changes = std::move(changes)] {
     const auto now = runtime::now();
-    for (const auto& what : changes)
-      if (what.view.self.node == shared_.self.node())
-        on_node_change(what.view, now);
+    for (const auto& change : changes)
+      if (change.view.self.node == node_context_.self.node())
+        on_node_change(change.view, now);
       else
-        connections_.learn(what, now);
+        connections_.update_node(change, now);
   });
-  ++times_changed_;
+  ++membership_version_;
 }
 
-// --- Time and the end ------------------------------------------------------------------------------
+// --- Timers and shutdown ---------------------------------------------------------------------------
 
 void router_actor::on_timer() {
   const auto now = runtime::now();
@@ -385,42 +407,42 @@ void router_actor::on_timer() {
   if (now >= connections_.next_check()) {
     connections_.check(now);
     run_actions();
-    for (const auto node : std::exchange(silent_, {})) streams_.avoid(node);
+    for (const auto node : std::exchange(unresponsive_nodes_, {})) streams_.move_away_from(node);
   }
   if (now >= streams_.next_check()) streams_.check(now);
-  later_.run_due(now, error_log_);
-  arm();
+  delayed_callbacks_.run_due(now, error_log_);
+  arm_timer();
 }
 
-void router_actor::arm() {
+void router_actor::arm_timer() {
   if (!timer_) return;
-  timer_->ring_by(
-      std::min({core_.next_deadline(), connections_.next_check(), streams_.next_check(), later_.next()}));
+  timer_->fire_by(std::min(
+      {core_.next_deadline(), connections_.next_check(), streams_.next_check(), delayed_callbacks_.next()}));
 }
 
-void router_actor::stop(std::function<void()> ended) {
-  post([this, ended = std::move(ended)] {
+void router_actor::stop(std::function<void()> on_stopped) {
+  post([this, on_stopped = std::move(on_stopped)] {
     const auto now = runtime::now();
     turn();
-    // Answers of the core to what happens from here on are of no use to anybody.
+    // Make `run_actions` do nothing from now on, because all calls are about to fail.
     running_actions_ = true;
     for (auto& call : calls_) {
       if (!call) continue;
-      router::finish what{{}, {}, {code::cancelled, "this node is stopping"}};
-      call->fail(failure_of(*call, what, now));
+      router::finish command{{}, {}, {code::cancelled, "this node is stopping"}};
+      call->fail(build_call_error(*call, command, now));
       complete_call(std::exchange(call, nullptr));
     }
-    for (auto& left : channel_->close()) {
-      auto* call = std::get_if<call_ptr>(&left);
+    for (auto& pending : channel_->close()) {
+      auto* call = std::get_if<call_ptr>(&pending);
       if (call == nullptr) continue;
-      (*call)->fail(stopped_failure(**call));
+      (*call)->fail(node_stopped_error(**call));
       complete_call(std::move(*call));
     }
-    streams_.end_all("this node is stopping");
+    streams_.fail_all("this node is stopping");
     connections_.close_all("the node is stopping");
     timer_->stop();
     loop_.dispose(std::move(timer_));
-    ended();
+    on_stopped();
     quit(caf::exit_reason::user_shutdown);
   });
 }

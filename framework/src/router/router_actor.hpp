@@ -1,8 +1,9 @@
-// The router: every remote call of a node goes through it. The routing core decides; this actor translates.
+// The router actor, through which every outgoing call of a node passes. `router_core` makes the routing
+// decisions without doing any I/O; this actor feeds it events and performs the resulting actions.
 //
-// It lives on the event loop and owns the outgoing links (connection_pool.hpp), so choosing a replica,
-// writing the request, reading the answer and scoring it are one thread and no hop. Calls come in batches
-// through its port, and leave in batches: one write a link.
+// The actor runs on the event loop and owns the outbound connections. Picking a replica, writing the request,
+// reading the response and updating the statistics therefore all happen on one thread. Calls arrive in
+// batches through the channel, and each batch is sent with one write per connection.
 #pragma once
 
 #include <atomic>
@@ -35,60 +36,66 @@ class router_actor final : public runtime::pinned_actor,
                            private connection_pool::listener,
                            private connection_pool::attempt_owner {
  public:
-  router_actor(caf::actor_config& config, caf::execution_unit* where, const runtime::node_context& shared,
-               const router::options& options, std::shared_ptr<channel_impl> port);
+  router_actor(caf::actor_config& config, caf::execution_unit* executor, const runtime::node_context& context,
+               const router::options& options, std::shared_ptr<channel_impl> call_channel);
   ~router_actor() override;
 
-  // From any thread: each happens in a later turn.
+  // The public functions are thread-safe unless noted otherwise. They take effect asynchronously, and their
+  // callbacks run on the event loop.
 
-  /// Where requests to this very node go. Once, before the first call.
+  /// Sets the inbox through which calls to this node's own services bypass the network. Must be called once,
+  /// before the first call is submitted.
   void serve_locally(std::shared_ptr<runtime::inbox<wire::frame>> requests);
-  void nodes_changed(std::vector<node_change> changes);
-  /// How often that was said. Told at once.
-  std::uint64_t times_changed() const { return times_changed_; }
-  /// Who was heard on a link is told to `heard`, a few times a second, on the event loop's thread. Once.
-  void report_life(std::function<void(std::vector<identity>)> heard);
+  void update_nodes(std::vector<node_change> changes);
+  /// The number of calls to `update_nodes` so far, including those that have not yet taken effect.
+  std::uint64_t membership_version() const { return membership_version_; }
+  /// Sets a callback that periodically receives the peers that have recently sent data. Must be called at
+  /// most once.
+  void set_liveness_callback(std::function<void(std::vector<identity>)> on_peers_alive);
 
-  // Seeing and steering (router_steering.cpp).
+  // Inspection and runtime configuration (router_admin.cpp).
 
   struct service_view {
     balancing::explanation replicas;
-    method_id method;  // that the replicas are explained for
-    std::vector<router::router_core::method_times> times;
+    method_id method;  // the method for which `replicas` was computed
+    std::vector<router::router_core::method_latency> times;
   };
-  /// Without `method`: for the first one that was measured. `key`: of its parameters. Errors: not_found.
+  /// Explains how the next call to `service` would be routed. `method` defaults to the first method with
+  /// latency measurements, and `key` is the call's affinity key. Fails with `not_found` if the service is
+  /// unknown.
   void explain(std::string service, std::optional<method_id> method, std::optional<std::uint64_t> key,
-               std::string declared, std::function<void(result<service_view>)> take);
-  /// A call of this node's, by its name (troupe/base/ids.hpp). Errors: invalid_argument; not_found, also for
-  /// one that was not kept.
-  void find_call(std::string name, std::function<void(result<router::recent_call>)> take);
-  /// Copies of those calls that `choose` finds, on the event loop's thread.
-  using choice_of_calls = std::function<std::vector<const router::recent_call*>(const router::recent_calls&)>;
-  void recall(choice_of_calls choose, std::function<void(std::vector<router::recent_call>)> take);
-  /// As recent_calls::open.
-  void open_tap(router::tap wanted);
-  /// What to do about a service that nobody has spoken of yet. Whoever may make up names is refused, as each
-  /// stays for good.
-  enum class unknown : bool { refused, taken };
-  void set_options(std::string service, router::service_options how, unknown names,
-                   std::function<void(result<void>)> applied);
-  /// Before the node has calls: what sees each of them when it has ended, on the event loop's thread.
-  void tell_after(std::function<void(outgoing_call&)> after) { after_ = std::move(after); }
-  /// Takes back what was ordered for it. Errors: not_found.
-  void restore(std::string service, std::function<void(result<void>)> applied);
-  /// The policy lives, and ends, on the event loop's thread.
-  void use_policy(std::string service, std::unique_ptr<balancing::policy> own,
-                  std::function<void(result<void>)> applied);
+               std::string declared_policy, std::function<void(result<service_view>)> on_result);
+  /// Looks up a recent call of this node by the call id shown in errors. Fails with `invalid_argument` if
+  /// `name` is malformed, and with `not_found` if another node made the call or the call was not recorded.
+  void find_call(std::string name, std::function<void(result<router::recent_call>)> on_result);
+  /// Selects the recent calls that `list_calls` copies. Runs on the event loop.
+  using call_selector = std::function<std::vector<const router::recent_call*>(const router::recent_calls&)>;
+  void list_calls(call_selector selector, std::function<void(std::vector<router::recent_call>)> on_result);
+  /// Starts recording the calls that match the filter `tap_config`, for inspection with `list_calls`.
+  void open_tap(router::tap tap_config);
+  /// Whether `set_options` accepts a service name that the router has never seen. Remote admin requests use
+  /// `reject`, because each new name permanently allocates memory.
+  enum class unknown_service_mode : bool { reject, accept };
+  void set_options(std::string service, router::service_options overrides, unknown_service_mode unknown_mode,
+                   std::function<void(result<void>)> on_applied);
+  /// Sets a hook that runs on the event loop after each call completes. Not thread-safe; must be called
+  /// before the first call.
+  void set_after_call_hook(std::function<void(outgoing_call&)> hook) { after_call_hook_ = std::move(hook); }
+  /// Removes the runtime overrides of `service`. Fails with `not_found` if the service is unknown.
+  void clear_overrides(std::string service, std::function<void(result<void>)> on_applied);
+  /// Installs a custom load-balancing policy, which is used and destroyed on the event loop.
+  void set_policy(std::string service, std::unique_ptr<balancing::policy> custom_policy,
+                  std::function<void(result<void>)> on_applied);
 
-  struct report {
-    std::vector<runtime::connection_stats> links;
-    runtime::counters counted;
+  struct stats_snapshot {
+    std::vector<runtime::connection_stats> connections;
+    runtime::counters counters;
   };
-  void inspect(std::function<void(report)> take);
-  /// What became of the calls of each service since the start.
-  void account(std::function<void(std::vector<router::service_account>)> take);
-  /// Fails every call, closes every link, and ends this actor.
-  void stop(std::function<void()> ended);
+  void collect_stats(std::function<void(stats_snapshot)> on_result);
+  /// Reports the cumulative call metrics of each service.
+  void collect_service_metrics(std::function<void(std::vector<router::service_snapshot>)> on_result);
+  /// Fails all calls, closes all connections and stops the actor.
+  void stop(std::function<void()> on_stopped);
 
  protected:
   void begin() override;
@@ -96,48 +103,49 @@ class router_actor final : public runtime::pinned_actor,
 
  private:
   // Called by the connection pool (router_events.cpp).
-  void on_node_change(const router::node_view& now_known, time_point now) override;
-  void on_link_up(node_id to, wire::feature_set agreed, time_point now) override;
-  void on_link_down(node_id to, const std::string& why, time_point now) override;
-  void on_congestion(node_id to, net::connection::owner::congestion what, time_point now) override;
-  void on_heard(node_id from, time_point now) override { core_.heard_from(from, now); }
-  result<void> on_reply(node_id from, wire::message_ptr reply, time_point now) override;
-  result<void> on_stream(node_id from, wire::message_ptr what) override {
-    return streams_.take(from, std::move(what));
+  void on_node_change(const router::node_view& view, time_point now) override;
+  void on_connection_up(node_id node, wire::feature_set features, time_point now) override;
+  void on_connection_down(node_id node, const std::string& reason, time_point now) override;
+  void on_congestion(node_id node, net::connection::owner::congestion state, time_point now) override;
+  void on_activity(node_id node, time_point now) override { core_.on_frame_received(node, now); }
+  result<void> on_response(node_id node, wire::message_ptr response, time_point now) override;
+  result<void> on_stream_message(node_id node, wire::message_ptr message) override {
+    return streams_.on_message(node, std::move(message));
   }
-  bool on_partial_message(node_id from, attempt_id attempt, std::size_t bytes, time_point now) override;
-  void on_load(node_id from, const wire::load_answer& said, time_point now) override;
-  void on_silence(node_id from, time_point now) override {
-    core_.fell_silent(from, now, actions_);
-    silent_.push_back(from);
+  bool on_partial_message(node_id node, attempt_id attempt, std::size_t bytes, time_point now) override;
+  void on_load_response(node_id node, const wire::load_response& response, time_point now) override;
+  void on_unresponsive(node_id node, time_point now) override {
+    core_.on_keepalive_timeout(node, now, actions_);
+    unresponsive_nodes_.push_back(node);
   }
-  void on_batch_end(time_point) override { arm(); }
+  void on_batch_end(time_point) override { arm_timer(); }
   std::vector<attempt_id> attempts_on(node_id node) const override;
   bool is_in_flight(attempt_id attempt, node_id node) const override;
-  void on_link_replaced(const std::set<attempt_id>& attempts, duration time_left, time_point now) override;
-  void on_attempts_lost(node_id node, const std::set<attempt_id>& attempts, const std::string& why,
+  void on_connection_replaced(const std::set<attempt_id>& attempts, duration time_left,
+                              time_point now) override;
+  void on_attempts_lost(node_id node, const std::set<attempt_id>& attempts, const std::string& reason,
                         time_point now) override;
 
-  void begin_call(call_ptr call, time_point now);
-  void read_local(wire::frame answer, time_point now);
+  void start_call(call_ptr call, time_point now);
+  void on_local_frame(wire::frame frame, time_point now);
   void run_actions();
-  // What they are to do by value: the list of it may grow meanwhile.
-  void perform(router::send_attempt what, time_point now);
-  void stamp(outgoing_call& call, const router::send_attempt& what, wire::feature_set spoken,
-             time_point now) const;
-  void perform(router::cancel_attempt what);
-  void perform(router::probe what);
-  /// A short frame, which nobody misses where there is no link.
-  void send_control_frame(node_id to, attempt_id attempt, capnp::MessageBuilder& what);
-  /// A call that goes on with a stream.
-  void resume_stream(call_ptr call, duration wait);
-  void perform(router::finish& what, time_point now);
+  // Actions are passed by value, because performing one can append to `actions_` and invalidate references.
+  void perform(router::send_attempt command, time_point now);
+  void stamp_request(outgoing_call& call, const router::send_attempt& command, wire::feature_set features,
+                     time_point now) const;
+  void perform(router::cancel_attempt command);
+  void perform(router::probe command);
+  /// Sends a small frame on the connection that carries `attempt`. Drops the frame if there is no connection.
+  void send_control_frame(node_id node, attempt_id attempt, capnp::MessageBuilder& message);
+  /// Starts a call that resumes a stream, after `delay`.
+  void resume_stream(call_ptr call, duration delay);
+  void perform(router::finish& command, time_point now);
   void complete_call(call_ptr call);
-  call_error failure_of(outgoing_call& call, router::finish& what, time_point now);
+  call_error build_call_error(outgoing_call& call, router::finish& command, time_point now);
   void on_timer();
-  void arm();
+  void arm_timer();
 
-  const runtime::node_context& shared_;
+  const runtime::node_context& node_context_;
   net::event_loop& loop_;
   std::shared_ptr<channel_impl> channel_;
   runtime::rate_limited_logger error_log_;
@@ -146,28 +154,29 @@ class router_actor final : public runtime::pinned_actor,
   std::shared_ptr<runtime::inbox<wire::frame>> local_requests_;
   connection_pool connections_;
   open_streams streams_;
-  std::vector<node_id> silent_;  // since when is known, but not to their streams yet
+  std::vector<node_id> unresponsive_nodes_;  // nodes whose streams have yet to be moved elsewhere
 
-  std::vector<call_ptr> calls_;  // by the core's slot
+  std::vector<call_ptr> calls_;  // the calls in flight, indexed by `router_core::slot_of(id)`
   router::actions actions_;
-  std::size_t performed_ = 0;
-  std::size_t finished_ = 0;
-  std::atomic<std::uint64_t> times_changed_{0};
-  std::uint64_t traces_ = 0;  // that calls have begun here
+  std::size_t next_action_ = 0;
+  std::size_t next_finish_ = 0;
+  std::atomic<std::uint64_t> membership_version_{0};
+  std::uint64_t random_counter_ = 0;  // hashed to generate trace ids and random load-shedding priorities
   bool running_actions_ = false;
-  /// Being read: the winner's, if it wins.
-  struct reply_at_hand {
+  /// The response that is being processed. It becomes the call's result if `core_` decides that this response
+  /// completes the call.
+  struct response_state {
     wire::message_ptr message;
-    capnp::AnyPointer::Reader results;  // in it
-    std::optional<error> problem;       // what it says, where its handler failed
+    capnp::AnyPointer::Reader results;   // points into `message`
+    std::optional<error> handler_error;  // set if the handler returned an error
     rpc::retry_advice advice = rpc::retry_advice::may_retry;
-    node_id from;
-    std::uint32_t opens = 0;  // a stream, with so much credit
+    node_id node;
+    std::uint32_t stream_credit = 0;  // nonzero if the response opens a stream
   };
-  reply_at_hand answer_;
-  std::vector<channel_impl::item> taken_;
-  timer_queue later_;
-  std::function<void(outgoing_call&)> after_;
+  response_state current_response_;
+  std::vector<channel_impl::item> inbox_batch_;
+  timer_queue delayed_callbacks_;
+  std::function<void(outgoing_call&)> after_call_hook_;
 };
 
 }  // namespace troupe::router

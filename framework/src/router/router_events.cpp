@@ -1,4 +1,4 @@
-// The router's handlers for its connection pool: node and connection changes, and incoming messages.
+// The router's handlers for connection pool events: node changes, connection changes and incoming messages.
 #include <algorithm>
 #include <string>
 #include <string_view>
@@ -15,15 +15,15 @@ namespace troupe::router {
 
 namespace {
 
-retry::attempt_outcome fate_of(wire::ending how) {
-  switch (how) {
-    case wire::ending::refused:
+retry::attempt_outcome to_attempt_outcome(wire::execution_status ending) {
+  switch (ending) {
+    case wire::execution_status::rejected:
       return retry::attempt_outcome::rejected;
-    case wire::ending::bounced:
+    case wire::execution_status::redirected:
       return retry::attempt_outcome::redirected;
-    case wire::ending::executed:
+    case wire::execution_status::executed:
       return retry::attempt_outcome::responded;
-    case wire::ending::abandoned:
+    case wire::execution_status::abandoned:
       return retry::attempt_outcome::lost;
   }
   return retry::attempt_outcome::responded;
@@ -31,91 +31,99 @@ retry::attempt_outcome fate_of(wire::ending how) {
 
 }  // namespace
 
-void router_actor::on_node_change(const router::node_view& now_known, time_point now) {
-  std::vector<std::string_view> added;
-  for (const auto& service : now_known.services)
-    if (!core_.is_served_by(now_known.self, service.name)) added.push_back(service.name);
-  core_.node_changed(now_known, now, actions_);
+void router_actor::on_node_change(const router::node_view& view, time_point now) {
+  std::vector<std::string_view> added_services;
+  for (const auto& service : view.services)
+    if (!core_.is_served_by(view.self, service.name)) added_services.push_back(service.name);
+  core_.on_node_changed(view, now, actions_);
   run_actions();
-  for (const auto service : added)
-    if (core_.is_served_by(now_known.self, service))
-      streams_.spread(service, now_known.self, core_.replicas_of(service), now);
-  if (now_known.status == router::node_status::draining) streams_.avoid(now_known.self.node);
+  for (const auto service : added_services)
+    if (core_.is_served_by(view.self, service))
+      streams_.on_replica_added(service, view.self, core_.replica_count(service), now);
+  if (view.status == router::node_status::draining) streams_.move_away_from(view.self.node);
 }
 
-void router_actor::on_link_up(node_id to, wire::feature_set agreed, time_point now) {
-  const bool answers = agreed.has(wire::feature::load_queries);
-  core_.link_up(to, now, actions_, answers ? router::probes::answered : router::probes::ignored);
-  run_actions();
-}
-
-void router_actor::on_link_down(node_id to, const std::string& why, time_point now) {
-  core_.link_down(to, why, now, actions_);
-  run_actions();
-  streams_.lose(to, why, now);  // only now does the router look elsewhere
-}
-
-void router_actor::on_congestion(node_id to, net::connection::owner::congestion what, time_point now) {
-  const auto begins = what == net::connection::owner::congestion::begins;
-  core_.link_congested(to, begins ? router::router_core::congested::yes : router::router_core::congested::no,
-                       now, actions_);
+void router_actor::on_connection_up(node_id node, wire::feature_set features, time_point now) {
+  const bool supports_probes = features.has(wire::feature::load_queries);
+  core_.on_link_up(node, now, actions_,
+                   supports_probes ? router::probe_support::supported : router::probe_support::unsupported);
   run_actions();
 }
 
-result<void> router_actor::on_reply(node_id from, wire::message_ptr reply, time_point now) {
-  const auto said = wire::read_reply(*reply);
-  if (!said) return said.error();
-  if (streams_.end(from, *said, reply, now)) return {};
-  router::attempt_response what;
-  what.load = &said->load;
-  what.from = from;
-  if (const auto& failed = said->failed) {
-    what.outcome = fate_of(failed->how);
-    what.code = failed->code;
-    what.message = failed->text;
-    what.owner = failed->owner;
-    what.advice = answer_.advice = failed->advice;
-    if (what.outcome == retry::attempt_outcome::responded)
-      answer_.problem = error{what.code, std::string(what.message)};
+void router_actor::on_connection_down(node_id node, const std::string& reason, time_point now) {
+  core_.on_link_down(node, reason, now, actions_);
+  run_actions();
+  // Resume streams only after `core_` knows about the loss, so that it routes them to other nodes.
+  streams_.on_connection_lost(node, reason, now);
+}
+
+void router_actor::on_congestion(node_id node, net::connection::owner::congestion state, time_point now) {
+  const auto is_congested = state == net::connection::owner::congestion::started;
+  core_.on_link_congested(
+      node, is_congested ? router::router_core::congested::yes : router::router_core::congested::no, now,
+      actions_);
+  run_actions();
+}
+
+result<void> router_actor::on_response(node_id node, wire::message_ptr response, time_point now) {
+  const auto parsed = wire::read_reply(*response);
+  if (!parsed) return parsed.error();
+  if (streams_.on_final_response(node, *parsed, response, now)) return {};
+  router::attempt_response attempt_result;
+  attempt_result.load = &parsed->load;
+  attempt_result.from = node;
+  if (const auto& failed = parsed->failed) {
+    attempt_result.outcome = to_attempt_outcome(failed->status);
+    attempt_result.code = failed->code;
+    attempt_result.message = failed->message;
+    attempt_result.owner = failed->owner;
+    attempt_result.advice = current_response_.advice = failed->advice;
+    if (attempt_result.outcome == retry::attempt_outcome::responded)
+      current_response_.handler_error = error{attempt_result.code, std::string(attempt_result.message)};
   }
-  answer_.message = std::move(reply);
-  answer_.results = said->results;
-  answer_.from = from;
-  answer_.opens = said->opens ? said->stream_credit : 0;
-  core_.answered(said->attempt, what, now, actions_);
+  current_response_.message = std::move(response);
+  current_response_.results = parsed->results;
+  current_response_.node = node;
+  current_response_.stream_credit = parsed->opens_stream ? parsed->stream_credit : 0;
+  core_.on_response(parsed->attempt, attempt_result, now, actions_);
   run_actions();
-  answer_.message.reset();
-  answer_.problem.reset();
+  current_response_.message.reset();
+  current_response_.handler_error.reset();
   return {};
 }
 
-void router_actor::read_local(wire::frame answer, time_point now) {
-  auto opened = wire::open(std::move(answer), shared_.links.frames);
-  const auto self = shared_.self.node();
-  const auto read = !opened                                        ? opened.error()
-                    : (*opened)->kind() == wire::frame_kind::reply ? on_reply(self, std::move(*opened), now)
-                                                                   : on_stream(self, std::move(*opened));
-  if (!read) shared_.log->error("a local answer: {}", read.error().message);
+void router_actor::on_local_frame(wire::frame frame, time_point now) {
+  auto opened = wire::open(std::move(frame), node_context_.connection_limits.frames);
+  const auto self = node_context_.self.node();
+  const auto handled = !opened ? opened.error()
+                       : (*opened)->kind() == wire::frame_kind::reply
+                           ? on_response(self, std::move(*opened), now)
+                           : on_stream_message(self, std::move(*opened));
+  if (!handled)
+    node_context_.log->error("cannot process a response from a local service: {}", handled.error().message);
 }
 
-void router_actor::on_load(node_id from, const wire::load_answer& said, time_point now) {
-  if (const auto service = core_.find_service(said.service)) core_.load_told(from, *service, said.load, now);
+void router_actor::on_load_response(node_id node, const wire::load_response& response, time_point now) {
+  if (const auto service = core_.find_service(response.service))
+    core_.on_probe_response(node, *service, response.load, now);
 }
 
-// Decides whether a large reply or stream item is received, as soon as its first chunks have arrived. It is
-// discarded if its attempt has ended, or if its call has no memory for it. The link is never paused, so other
-// calls and the keep-alive are not affected.
-bool router_actor::on_partial_message(node_id from, attempt_id attempt, std::size_t bytes, time_point now) {
-  if (streams_.is_open(attempt, from)) return streams_.admit_partial(attempt, bytes);
-  if (!core_.is_in_flight(attempt, from)) return false;
+// Called when a large response or stream item starts to arrive. Returns false, which discards the message, if
+// its attempt has completed or if it exceeds the call's memory limit. Discarding it instead of pausing the
+// connection leaves other calls and the keepalive unaffected.
+bool router_actor::on_partial_message(node_id node, attempt_id attempt, std::size_t bytes, time_point now) {
+  if (streams_.is_open(attempt, node)) return streams_.admit_partial(attempt, bytes);
+  if (!core_.is_in_flight(attempt, node)) return false;
   const auto id = router::router_core::call_of(attempt);
   const auto admitted = calls_[router::router_core::slot_of(id)]->admit_partial(bytes);
   if (admitted) return true;
-  // The replica did nothing wrong, so its statistics see a cancellation. The caller gets the real reason.
+  // End the call as a cancellation, so that it does not count as a failure of the replica. Then replace
+  // CANCELLED with the memory limit's error, which the caller receives.
   core_.cancel(id, now, actions_);
   for (auto& pending : actions_)
-    if (auto* const ended = std::get_if<router::finish>(&pending); ended != nullptr && ended->call == id)
-      ended->failure = admitted.error();
+    if (auto* const finish_action = std::get_if<router::finish>(&pending);
+        finish_action != nullptr && finish_action->call == id)
+      finish_action->failure = admitted.error();
   run_actions();
   return false;
 }
@@ -132,17 +140,17 @@ bool router_actor::is_in_flight(attempt_id attempt, node_id node) const {
   return core_.is_in_flight(attempt, node) || streams_.is_open(attempt, node);
 }
 
-void router_actor::on_link_replaced(const std::set<attempt_id>& attempts, duration time_left,
-                                    time_point now) {
-  constexpr duration window_max = 30s;
-  for (const auto attempt : attempts) streams_.migrate(attempt, std::min(time_left / 2, window_max), now);
+void router_actor::on_connection_replaced(const std::set<attempt_id>& attempts, duration time_left,
+                                          time_point now) {
+  constexpr duration max_window = 30s;
+  for (const auto attempt : attempts) streams_.migrate(attempt, std::min(time_left / 2, max_window), now);
 }
 
 void router_actor::on_attempts_lost(node_id node, const std::set<attempt_id>& attempts,
-                                    const std::string& why, time_point now) {
-  for (const auto attempt : attempts) core_.lose_attempt(attempt, node, why, now, actions_);
+                                    const std::string& reason, time_point now) {
+  for (const auto attempt : attempts) core_.lose_attempt(attempt, node, reason, now, actions_);
   run_actions();
-  for (const auto attempt : attempts) streams_.lose(attempt, node, why, now);
+  for (const auto attempt : attempts) streams_.on_attempt_lost(attempt, node, reason, now);
 }
 
 }  // namespace troupe::router

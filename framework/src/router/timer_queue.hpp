@@ -1,4 +1,5 @@
-// What the router is to run later, for handlers that sleep and for itself.
+// A min-heap of delayed callbacks, driven by the router's timer. It implements `context::sleep` and delayed
+// router work, such as resuming a stream after a backoff.
 #pragma once
 
 #include <exception>
@@ -17,19 +18,19 @@ namespace troupe::router {
 
 class timer_queue {
  public:
-  void add(channel_impl::later what) { later_.push(std::move(what)); }
-  /// `never` where there is nothing.
-  time_point next() const { return later_.empty() ? never : later_.top().due; }
+  void add(channel_impl::delayed_callback entry) { heap_.push(std::move(entry)); }
+  /// Returns the earliest due time, or `never` if the queue is empty.
+  time_point next() const { return heap_.empty() ? never : heap_.top().due; }
   void run_due(time_point now, runtime::rate_limited_logger& log_error) {
     while (next() <= now) {
-      auto due = later_.top();
-      later_.pop();
-      if (due.home)
-        due.home->post(std::move(due.what));
-      else if (due.runs_user_code)
-        run_callback(due.what, log_error);
+      auto entry = heap_.top();
+      heap_.pop();
+      if (entry.queue)
+        entry.queue->post(std::move(entry.callback));
+      else if (entry.runs_user_code)
+        run_callback(entry.callback, log_error);
       else
-        due.what();
+        entry.callback();
     }
   }
 
@@ -44,12 +45,15 @@ class timer_queue {
     }
   }
 
-  struct comes_later {
-    bool operator()(const channel_impl::later& a, const channel_impl::later& b) const {
-      return a.due > b.due;
+  struct is_due_later {
+    bool operator()(const channel_impl::delayed_callback& left,
+                    const channel_impl::delayed_callback& right) const {
+      return left.due > right.due;
     }
   };
-  std::priority_queue<channel_impl::later, std::vector<channel_impl::later>, comes_later> later_;
+  std::priority_queue<channel_impl::delayed_callback, std::vector<channel_impl::delayed_callback>,
+                      is_due_later>
+      heap_;
 };
 
 }  // namespace troupe::router

@@ -1,5 +1,5 @@
-// The annotations that declare a method's traits, one entry each: how it is read, shown, and spelled in C++.
-// One table for the schema compiler's plugin, for calls by reflection, and for `troupe describe`.
+// The table of IDL annotations that set `method_traits`. Each entry knows how to parse its annotation,
+// display it, and emit it as C++. The code generator, reflection and `troupe describe` all use this table.
 #pragma once
 
 #include <cstdint>
@@ -13,25 +13,29 @@
 
 namespace troupe::rpc {
 
-/// What an annotation says: a Bool, an integer or the number of an enumerant, a Text.
+/// The value of an annotation: a Bool, an integer or enumerant number, or a Text.
 using annotation_value = std::variant<bool, std::int64_t, std::string_view>;
 
-/// Of the one that means nothing without a stream.
-inline constexpr std::uint64_t idle_annotation = 0xa95e30c1f7d8b264;
+/// The id of `$Troupe.streamIdleTimeout`, which is valid only on streaming methods.
+inline constexpr std::uint64_t stream_idle_timeout_annotation = 0xa95e30c1f7d8b264;
 
 struct declared_trait {
-  std::string_view name;     // of the annotation: "hedgeOnStall"
-  std::string_view member;   // of method_traits: "hedge_on_stall"
-  std::uint64_t annotation;  // its id in idl/troupe/annotations.capnp
-  /// Errors: invalid_argument, and then `into` is as it was.
-  result<void> (*read)(const annotation_value& said, method_traits& into);
-  /// For people: "readOnly", "300 ms"; "-" where nothing is said and there is no default.
-  std::string (*text)(const method_traits& of);
-  /// As generated code says it: "::troupe::rpc::idempotency::read_only".
-  std::string (*expression)(const method_traits& of);
+  std::string_view name;     // the annotation's name, such as "hedgeOnStall"
+  std::string_view member;   // the member of `method_traits`, such as "hedge_on_stall"
+  std::uint64_t annotation;  // the annotation's id in idl/troupe/annotations.capnp
+  /// Stores `value` in `traits`. If the value is invalid, returns `invalid_argument` and leaves `traits`
+  /// unchanged.
+  result<void> (*read)(const annotation_value& value, method_traits& traits);
+  /// Formats this annotation's value in `traits` for display, such as "readOnly" or "300 ms". Returns "-" if
+  /// the value is unset and has no default.
+  std::string (*format)(const method_traits& traits);
+  /// Returns this annotation's value in `traits` as a C++ expression for generated code, such as
+  /// "::troupe::rpc::idempotency::read_only".
+  std::string (*expression)(const method_traits& traits);
 };
 
-/// All traits, in the order in which `troupe describe` shows them.
+/// Returns all method settings (traits) that IDL annotations can declare, in the order in which `troupe
+/// describe` shows them.
 std::span<const declared_trait> declared_traits();
 
 }  // namespace troupe::rpc

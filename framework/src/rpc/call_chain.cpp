@@ -19,9 +19,9 @@ bool is_in_chain(std::string_view service, std::string_view chain) {
   return false;
 }
 
-std::string chain_text(std::string_view chain) {
+std::string format_chain(std::string_view chain) {
   std::string text;
-  for (const char each : chain) each == ' ' ? void(text += " -> ") : text.push_back(each);
+  for (const char c : chain) c == ' ' ? void(text += " -> ") : text.push_back(c);
   return text;
 }
 

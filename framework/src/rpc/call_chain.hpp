@@ -1,5 +1,6 @@
-// The services whose handlers wait for a call, which its request names: the outermost first, with blanks
-// between, as no service has one in its name. "shop.Front shop.Cart"
+// Call chains, which are used to detect call cycles. Each request lists the upstream services whose handlers
+// are waiting for it, outermost first and separated by spaces: "shop.Front shop.Cart". Service names cannot
+// contain spaces.
 #pragma once
 
 #include <cstddef>
@@ -8,14 +9,15 @@
 
 namespace troupe::rpc {
 
-/// A call for which more handlers would wait goes in circles.
-inline constexpr std::size_t chain_length_max = 32;
+/// A call with a longer chain is assumed to be part of a cycle and fails.
+inline constexpr std::size_t max_chain_length = 32;
 
 std::size_t chain_length(std::string_view chain);
-/// Whose handler makes the call; empty: none does.
+/// Returns the service whose handler made the call, or an empty string if the call did not come from a
+/// handler.
 std::string_view last_in_chain(std::string_view chain);
 bool is_in_chain(std::string_view service, std::string_view chain);
-/// For people: "shop.Front -> shop.Cart".
-std::string chain_text(std::string_view chain);
+/// Formats a chain for display: "shop.Front -> shop.Cart".
+std::string format_chain(std::string_view chain);
 
 }  // namespace troupe::rpc

@@ -1,5 +1,5 @@
-// Whom a line of a log is from. It is said in the name of the line's logger, which every sink gets: the node,
-// and behind it, where a handler writes, the call that it answers and that call's place in its trace.
+// The origin of a log line: the node and, for lines written by a handler, the call id and trace context.
+// These fields are encoded in the logger's name, because spdlog passes that name to every sink.
 #pragma once
 
 #include <string>
@@ -11,15 +11,15 @@ namespace troupe::rpc {
 
 struct log_context {
   std::string_view node;
-  std::string_view call{};  // as `call_name` has it; empty: of no call
-  trace_context trace{};    // with the span of the attempt that the handler answers
+  std::string_view call{};  // the call id as formatted by `call_name`; empty outside a handler
+  trace_context trace{};    // the trace context of the request being handled
 
-  /// "cart-1 0f3c91d2a7b4e865-1000001 00-4bf9...-01".
-  std::string text() const;
-  /// What `text` said; it refers to `name`.
+  /// Encodes the fields as a logger name: "cart-1 0f3c91d2a7b4e865-1000001 00-4bf9...-01".
+  std::string logger_name() const;
+  /// Parses the output of `logger_name`. The returned views point into `name`.
   static log_context parse(std::string_view name);
-  /// Without the trace: what people read.
-  std::string shown() const;
+  /// Returns the node and the call id, without the trace context, for human-readable logs.
+  std::string display_name() const;
 };
 
 }  // namespace troupe::rpc

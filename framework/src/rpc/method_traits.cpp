@@ -2,16 +2,15 @@
 
 namespace troupe::rpc {
 
-result<void> validate(const method_traits& declared) {
-  if (declared.hedge == hedging::on && declared.idempotency == idempotency::none)
-    return error{
-        code::invalid_argument,
-        "$Troupe.hedge would execute a non-idempotent method twice; declare it idempotent or readOnly with "
-        "$Troupe.idempotency, or say $Troupe.hedge(false)"};
-  if (declared.hedge == hedging::on && declared.hedge_on_stall == stall_hedging::off)
-    return error{
-        code::invalid_argument,
-        "$Troupe.hedge starts the second attempt that $Troupe.hedgeOnStall(false) forbids; say one of them"};
+result<void> validate(const method_traits& traits) {
+  if (traits.hedge == hedging::on && traits.idempotency == idempotency::none)
+    return error{code::invalid_argument,
+                 "$Troupe.hedge would execute a non-idempotent method twice; declare it idempotent or "
+                 "readOnly with $Troupe.idempotency, or set $Troupe.hedge(false)"};
+  if (traits.hedge == hedging::on && traits.hedge_on_stall == stall_hedging::off)
+    return error{code::invalid_argument,
+                 "$Troupe.hedge conflicts with $Troupe.hedgeOnStall(false), which forbids a second attempt; "
+                 "remove one of them"};
   return {};
 }
 

@@ -17,28 +17,29 @@ std::string trace_context::traceparent() const {
 }
 
 std::optional<trace_context> trace_context::parse_id(std::string_view id) {
-  auto said = parse("00-" + std::string(id) + "-0000000000000001-00");
-  if (said) said->span = 0;
-  return said;
+  auto parsed = parse("00-" + std::string(id) + "-0000000000000001-00");
+  if (parsed) parsed->span = 0;
+  return parsed;
 }
 
 std::optional<trace_context> trace_context::parse(std::string_view traceparent) {
-  // Later versions may have more behind the flags.
-  constexpr std::size_t shortest = 55;
-  if (traceparent.size() < shortest || traceparent[2] != '-' || traceparent[35] != '-' ||
-      traceparent[52] != '-' || (traceparent.size() > shortest && traceparent[shortest] != '-'))
+  // Later versions of the format may append fields after the flags.
+  constexpr std::size_t min_length = 55;
+  if (traceparent.size() < min_length || traceparent[2] != '-' || traceparent[35] != '-' ||
+      traceparent[52] != '-' || (traceparent.size() > min_length && traceparent[min_length] != '-'))
     return std::nullopt;
-  const auto read = [&](std::size_t at, std::size_t digits, auto& into) {
-    const auto* const begin = traceparent.data() + at;
-    const auto [end, failure] = std::from_chars(begin, begin + digits, into, 16);
+  const auto read_hex = [&](std::size_t offset, std::size_t digits, auto& field) {
+    const auto* const begin = traceparent.data() + offset;
+    const auto [end, failure] = std::from_chars(begin, begin + digits, field, 16);
     return failure == std::errc{} && end == begin + digits;
   };
   std::uint8_t version = 0;
-  trace_context said;
-  if (!read(0, 2, version) || version == 255 || !read(3, 16, said.high) || !read(19, 16, said.low) ||
-      !read(36, 16, said.span) || !read(53, 2, said.flags) || !said || said.span == 0)
+  trace_context parsed;
+  if (!read_hex(0, 2, version) || version == 255 || !read_hex(3, 16, parsed.high) ||
+      !read_hex(19, 16, parsed.low) || !read_hex(36, 16, parsed.span) || !read_hex(53, 2, parsed.flags) ||
+      !parsed || parsed.span == 0)
     return std::nullopt;
-  return said;
+  return parsed;
 }
 
 std::uint64_t span_of(attempt_id attempt, const identity& caller) {

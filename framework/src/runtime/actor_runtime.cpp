@@ -18,33 +18,36 @@ namespace troupe::runtime {
 
 namespace {
 
-// A thread's own objects go before static ones, and CAF has one for each thread. Where a static engine ends
-// after those, CAF lets go of its logger twice.
-thread_local bool has_no_locals = false;
-struct last_local {
-  ~last_local() { has_no_locals = true; }
-  void keep() {}
+// True once this thread's thread-local objects have been destroyed, which at exit happens before static
+// objects are destroyed. CAF keeps its logger in a thread-local, so `~actor_runtime` must then shut CAF down
+// on another thread to avoid releasing the logger twice.
+thread_local bool thread_locals_destroyed = false;
+struct thread_exit_sentinel {
+  ~thread_exit_sentinel() { thread_locals_destroyed = true; }
+  void ensure_constructed() {}
 };
-thread_local last_local watched;
+thread_local thread_exit_sentinel exit_sentinel;
 
 }  // namespace
 
-actor_runtime::actor_runtime(std::size_t pool_threads, os::thread_pool::options blocking)
-    : blocking_pool_(std::make_unique<os::thread_pool>(std::move(blocking))) {
-  auto* const lent = net::os_interface::here().lend_loop();
-  loop_ = std::make_unique<net::event_loop>(lent != nullptr ? *lent : start_system(pool_threads));
-  workers_ = std::make_unique<scheduler_lag_monitor>(system());
-  let_go();
+actor_runtime::actor_runtime(std::size_t pool_threads, os::thread_pool::options blocking_options)
+    : blocking_pool_(std::make_unique<os::thread_pool>(std::move(blocking_options))) {
+  auto* const simulated_loop = net::os_interface::current().simulated_loop();
+  loop_ = std::make_unique<net::event_loop>(simulated_loop != nullptr ? *simulated_loop
+                                                                      : start_system(pool_threads));
+  lag_monitor_ = std::make_unique<scheduler_lag_monitor>(system());
+  detach_current_thread();
 }
 
 net::loop_backend& actor_runtime::start_system(std::size_t pool_threads) {
-  watched.keep();
+  exit_sentinel.ensure_constructed();
   config_ = std::make_unique<caf::actor_system_config>();
   config_->load<caf::io::middleman, net::loop_backend>();
-  // Stealing polls: 60 to 130 us for a round trip between actors, against 8 to 9 us with sharing.
+  // Use CAF's work-sharing scheduler, with which a round trip between actors takes 8 to 9 us. With the
+  // work-stealing scheduler it takes 60 to 130 us, because idle threads only poll for work.
   config_->set("scheduler.policy", caf::atom("sharing"));
   config_->set("scheduler.max-threads", pool_threads);
-  // CAF's own remote actors are not used: no threads for them.
+  // Troupe does not use CAF's remote actors, so it starts no threads for them.
   config_->set("middleman.workers", std::size_t{0});
   config_->set("middleman.attach-utility-actors", true);
   system_ = std::make_unique<caf::actor_system>(*config_);
@@ -53,18 +56,19 @@ net::loop_backend& actor_runtime::start_system(std::size_t pool_threads) {
   return *backend;
 }
 
-void actor_runtime::let_go() { caf::logger::set_current_actor_system(nullptr); }
+void actor_runtime::detach_current_thread() { caf::logger::set_current_actor_system(nullptr); }
 
-void actor_runtime::wait_for_end(const std::vector<caf::actor>& actors) {
+void actor_runtime::wait_for_exit(const std::vector<caf::actor>& actors) {
   if (has_threads()) {
     caf::scoped_actor(*system_)->wait_for(actors);
   } else {
-    // They have ended by their last turns, but what they have left to the loop still needs it.
+    // In a simulation the actors have already exited, but the cleanup that they posted to the loop must still
+    // run.
     std::promise<void> idle;
     loop_->post([&idle] { idle.set_value(); });
     block_on(idle.get_future());
   }
-  let_go();
+  detach_current_thread();
 }
 
 void actor_runtime::run_on_pool(std::function<void()> work) {
@@ -79,7 +83,7 @@ result<void> actor_runtime::run_blocking(std::function<void()> work) {
 
 actor_runtime::~actor_runtime() {
   blocking_pool_.reset();
-  if (has_no_locals)
+  if (thread_locals_destroyed)
     os::start_thread("cleanup thread", [this] { system_.reset(); }).join();
   else
     system_.reset();

@@ -1,4 +1,4 @@
-// One CAF actor system, configured as this framework needs it, and its event loop.
+// The runtime of a node: a CAF actor system, its event loop, and a thread pool for blocking work.
 #pragma once
 
 #include <cstddef>
@@ -17,30 +17,33 @@ namespace troupe::runtime {
 
 class actor_runtime {
  public:
-  /// `pool_threads`: CAF's scheduler, for services placed on the pool. 1 to 256.
-  /// `blocking`: the pool of `run_blocking`.
-  explicit actor_runtime(std::size_t pool_threads, os::thread_pool::options blocking = {});
-  /// Blocks until every actor and every running job has ended: end the actors first.
+  /// `pool_threads` is the size of CAF's worker pool, from 1 to 256. `blocking_options` configures the
+  /// separate pool that `run_blocking` uses.
+  explicit actor_runtime(std::size_t pool_threads, os::thread_pool::options blocking_options = {});
+  /// Blocks until all actors have exited and all running jobs have finished. Stop the actors first.
   ~actor_runtime();
 
-  /// To be called by a thread that has spawned actors and lives on. Each such thread holds CAF's logger, and
-  /// the end of an engine in another one would wait for it for ever.
-  static void let_go();
+  /// Releases the current thread's reference to CAF's logger, which a thread acquires by spawning an actor. A
+  /// thread that has spawned actors and keeps running must call this, or else destroying the runtime on
+  /// another thread blocks forever.
+  static void detach_current_thread();
 
-  /// Blocks until these actors have ended. Not from an actor.
-  void wait_for_end(const std::vector<caf::actor>& actors);
+  /// Blocks until `actors` have exited. Must not be called from an actor.
+  void wait_for_exit(const std::vector<caf::actor>& actors);
 
-  /// Runs it on one of the pool's threads. It must not block. An exception aborts the process.
+  /// Runs `work` on CAF's worker pool. `work` must not block. An exception aborts the process.
   void run_on_pool(std::function<void()> work);
-  /// Runs `work`, which may block, as os::thread_pool::submit does. A simulation runs it on the event loop.
+  /// Runs `work`, which may block, on the blocking pool; see `os::thread_pool::submit` for errors. In a
+  /// simulation, `work` runs on the event loop instead.
   result<void> run_blocking(std::function<void()> work);
 
-  /// False in a simulation, where all of a node runs on its event loop.
+  /// Returns true if the runtime has worker threads. It has none in a simulation, where the whole node runs
+  /// on its event loop.
   bool has_threads() const { return system_ != nullptr; }
   caf::actor_system& system() { return loop_->backend().system(); }
   net::event_loop& loop() { return *loop_; }
   caf::execution_unit* loop_unit() { return &loop_->backend(); }
-  scheduler_lag_monitor& workers() { return *workers_; }
+  scheduler_lag_monitor& lag_monitor() { return *lag_monitor_; }
 
  private:
   net::loop_backend& start_system(std::size_t pool_threads);
@@ -48,7 +51,7 @@ class actor_runtime {
   std::unique_ptr<caf::actor_system_config> config_;
   std::unique_ptr<caf::actor_system> system_;
   std::unique_ptr<net::event_loop> loop_;
-  std::unique_ptr<scheduler_lag_monitor> workers_;
+  std::unique_ptr<scheduler_lag_monitor> lag_monitor_;
   std::unique_ptr<os::thread_pool> blocking_pool_;
 };
 

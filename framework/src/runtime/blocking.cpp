@@ -5,15 +5,15 @@
 namespace troupe::runtime {
 
 void before_blocking(const std::function<bool()>& is_ready) {
-  net::os_interface::here().before_blocking(is_ready);
+  net::os_interface::current().before_blocking(is_ready);
 }
 
-void sleep_for(duration time) { net::os_interface::here().sleep(time); }
+void sleep_for(duration time) { net::os_interface::current().sleep(time); }
 
 bool poll_until(const std::function<bool()>& condition, duration timeout, duration interval) {
-  auto& system = net::os_interface::here();
-  for (const auto began = system.now(); !condition(); system.sleep(interval))
-    if (system.now() - began >= timeout) return false;
+  auto& system = net::os_interface::current();
+  for (const auto start = system.now(); !condition(); system.sleep(interval))
+    if (system.now() - start >= timeout) return false;
   return true;
 }
 

@@ -1,4 +1,5 @@
-// What time it is: the monotonic clock, and the wall clock, which is read here alone.
+// Access to the monotonic clock and the wall clock. Other code reads the wall clock only through these
+// functions.
 #pragma once
 
 #include <algorithm>
@@ -12,23 +13,27 @@ namespace troupe::runtime {
 
 using net::now;
 
-/// Since 1970.
-inline duration wall(net::os_interface::reading how = net::os_interface::reading::exact) {
-  return net::os_interface::here().wall(how);
+/// Returns the time since the Unix epoch.
+inline duration wall_time(
+    net::os_interface::clock_precision precision = net::os_interface::clock_precision::exact) {
+  return net::os_interface::current().wall_time(precision);
 }
 
-/// The wall clock in whole seconds since 1970: only for what outlives the process, or several have in common.
+/// Returns whole seconds since the Unix epoch. Use the wall clock only for values that outlive the process or
+/// are shared between processes.
 inline std::uint64_t wall_seconds() {
-  return static_cast<std::uint64_t>(wall(net::os_interface::reading::coarse) / 1s);  // every call asks
+  /// Use the coarse clock, which is cheaper, because every RPC calls this function.
+  return static_cast<std::uint64_t>(wall_time(net::os_interface::clock_precision::coarse) / 1s);
 }
 
-/// The same in microseconds: what tells one life of a node from the next.
-inline std::uint64_t wall_micros() { return to_micros(wall()); }
+/// Returns microseconds since the Unix epoch. Used to distinguish successive process instances of a node.
+inline std::uint64_t wall_micros() { return to_micros(wall_time()); }
 
-/// How long ago it was `at`, a time since 1970. 0 where that is 0, or still to come: that clock may be set.
-inline duration wall_age(duration at) {
-  if (at == duration{0}) return at;
-  return std::max(duration{0}, wall() - at);
+/// Returns the time elapsed since `timestamp`, which is relative to the Unix epoch. Returns 0 if `timestamp`
+/// is 0 or lies in the future, which can happen if the clock was adjusted.
+inline duration wall_age(duration timestamp) {
+  if (timestamp == duration{0}) return timestamp;
+  return std::max(duration{0}, wall_time() - timestamp);
 }
 
 }  // namespace troupe::runtime

@@ -1,4 +1,4 @@
-// What the outside sees of one link, whoever made it: a line of `troupe links`.
+// Statistics of one inbound or outbound connection, as listed by the admin service.
 #pragma once
 
 #include <cstdint>
@@ -12,29 +12,34 @@
 namespace troupe::runtime {
 
 struct connection_stats {
-  std::string node;  // empty where it has not said yet
+  std::string node;  // empty until the peer has identified itself
   std::string address;
-  std::string state;  // a word or two
+  std::string state;  // such as "connecting", "open" or "draining"
   std::uint64_t queued_bytes = 0, sent_bytes = 0, received_bytes = 0;
-  std::string proof;  // what the peer has shown: "key", "spiffe://shop/node/cart-1"
+  std::string authentication;  // how the peer authenticated, such as "key" or "spiffe://shop/node/cart-1"
 };
 
-inline std::string proof_of(const net::connection& which) {
-  if (const auto* const named = which.named()) return to_string(*named);
-  switch (which.proven()) {
-    case net::proof::key:
+inline std::string describe_authentication(const net::connection& connection) {
+  if (const auto* const peer_principal = connection.peer_identity()) return to_string(*peer_principal);
+  switch (connection.authentication()) {
+    case net::peer_auth::key:
       return "key";
-    case net::proof::retired_key:
+    case net::peer_auth::retired_key:
       return "retired key";
     default:
       return "none";
   }
 }
 
-inline connection_stats report_of(const net::connection& which, std::string node, std::string address,
-                                  std::string state) {
-  return {std::move(node),    std::move(address),     std::move(state), which.queued_bytes(),
-          which.sent_bytes(), which.received_bytes(), proof_of(which)};
+inline connection_stats make_connection_stats(const net::connection& connection, std::string node,
+                                              std::string address, std::string state) {
+  return {std::move(node),
+          std::move(address),
+          std::move(state),
+          connection.queued_bytes(),
+          connection.sent_bytes(),
+          connection.received_bytes(),
+          describe_authentication(connection)};
 }
 
 }  // namespace troupe::runtime

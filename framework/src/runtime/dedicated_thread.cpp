@@ -6,42 +6,44 @@
 
 namespace troupe::runtime {
 
-dedicated_thread::dedicated_thread(caf::actor_system& system, scheduler_lag_monitor& watch)
-    : execution_unit(&system), watch_(watch), thread_(os::start_thread("service thread", [this] { run(); })) {
-  watch_.add(this);
+dedicated_thread::dedicated_thread(caf::actor_system& system, scheduler_lag_monitor& lag_monitor)
+    : execution_unit(&system),
+      lag_monitor_(lag_monitor),
+      thread_(os::start_thread("service thread", [this] { run(); })) {
+  lag_monitor_.add(this);
 }
 
 dedicated_thread::~dedicated_thread() {
-  watch_.remove(this);
+  lag_monitor_.remove(this);
   {
     const std::lock_guard lock(mutex_);
     stopping_ = true;
   }
-  there_is_work_.notify_one();
+  work_available_.notify_one();
   thread_.join();
-  for (auto* left : queue_) caf::intrusive_ptr_release(left);
+  for (auto* job : queue_) caf::intrusive_ptr_release(job);
 }
 
-void dedicated_thread::exec_later(caf::resumable* what) {
+void dedicated_thread::exec_later(caf::resumable* job) {
   {
     const std::lock_guard lock(mutex_);
-    queue_.push_back(what);
+    queue_.push_back(job);
   }
-  there_is_work_.notify_one();
+  work_available_.notify_one();
 }
 
 void dedicated_thread::run() {
   std::unique_lock lock(mutex_);
   while (true) {
-    there_is_work_.wait(lock, [this] { return stopping_ || !queue_.empty(); });
+    work_available_.wait(lock, [this] { return stopping_ || !queue_.empty(); });
     if (queue_.empty()) return;
-    auto* next = queue_.front();
+    auto* job = queue_.front();
     queue_.pop_front();
     lock.unlock();
-    if (next->resume(this, 1) == caf::resumable::resume_later)
-      exec_later(next);
+    if (job->resume(this, 1) == caf::resumable::resume_later)
+      exec_later(job);
     else
-      caf::intrusive_ptr_release(next);
+      caf::intrusive_ptr_release(job);
     lock.lock();
   }
 }

@@ -1,7 +1,7 @@
-// A thread of an actor's own, for services whose handlers block.
+// A thread dedicated to one actor, for services whose handlers block.
 //
-// CAF's own detached actors can hang at shutdown (issues 1110 and 1196 of its tracker), so this is a plain
-// thread that CAF sees as one more execution unit.
+// CAF's detached actors can hang at shutdown (CAF issues 1110 and 1196), so this class uses a plain thread
+// and presents it to CAF as an execution unit.
 #pragma once
 
 #include <condition_variable>
@@ -18,19 +18,19 @@ namespace troupe::runtime {
 
 class dedicated_thread final : public caf::execution_unit {
  public:
-  /// Throws os::thread_error.
-  dedicated_thread(caf::actor_system& system, scheduler_lag_monitor& watch);
-  /// Ends the thread. Its actors must have ended before.
+  /// Throws `os::thread_error` if the thread cannot be created.
+  dedicated_thread(caf::actor_system& system, scheduler_lag_monitor& lag_monitor);
+  /// Stops and joins the thread. Its actors must have exited already.
   ~dedicated_thread() override;
 
-  void exec_later(caf::resumable* what) override;
+  void exec_later(caf::resumable* job) override;
 
  private:
   void run();
 
-  scheduler_lag_monitor& watch_;
+  scheduler_lag_monitor& lag_monitor_;
   std::mutex mutex_;
-  std::condition_variable there_is_work_;
+  std::condition_variable work_available_;
   std::deque<caf::resumable*> queue_;
   bool stopping_ = false;
   std::thread thread_;

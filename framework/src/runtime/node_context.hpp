@@ -1,4 +1,4 @@
-// What all actors of one node share. The node owns it and outlives them.
+// The state and configuration that all actors of a node share. The node owns it, and it outlives the actors.
 #pragma once
 
 #include <atomic>
@@ -14,7 +14,7 @@
 #include <troupe/base/principal.hpp>
 #include <troupe/detail/runtime/logger.hpp>
 #include <troupe/net/connection_limits.hpp>
-#include <troupe/net/keep_alive.hpp>
+#include <troupe/net/keepalive.hpp>
 
 #include "base/event_counts.hpp"
 #include "net/connector.hpp"
@@ -23,18 +23,19 @@
 
 namespace troupe::runtime {
 
-/// Who this process is. Its epoch rises when it turns out that the node has lived before by a clock that was
-/// ahead. From any thread.
-class own_identity {
+/// The node id and epoch (start time) of this process. Each restart must have a higher epoch, so the epoch is
+/// raised if a previous run of this node turns out to have used a later one because its clock was ahead.
+/// Thread-safe.
+class local_identity {
  public:
-  own_identity(const identity& first) : node_(first.node), epoch_(first.epoch.value) {}
-  own_identity(const own_identity& other) : own_identity(identity(other)) {}
-  own_identity& operator=(const own_identity&) = delete;
+  local_identity(const identity& initial) : node_(initial.node), epoch_(initial.epoch.value) {}
+  local_identity(const local_identity& other) : local_identity(identity(other)) {}
+  local_identity& operator=(const local_identity&) = delete;
 
   operator identity() const { return {node_, epoch()}; }
   node_id node() const { return node_; }
   troupe::epoch epoch() const { return {epoch_.load(std::memory_order_relaxed)}; }
-  void renew(troupe::epoch later) { epoch_.store(later.value, std::memory_order_relaxed); }
+  void set_epoch(troupe::epoch new_epoch) { epoch_.store(new_epoch.value, std::memory_order_relaxed); }
 
  private:
   node_id node_;
@@ -47,17 +48,17 @@ struct node_context {
   std::string cluster;
   std::string name;
   std::string zone;
-  own_identity self;
-  endpoint address;  // what others dial
-  net::connection_limits links;
-  net::connector connector;  // of all its links
-  net::keepalive_options keep_alive;
-  wire::feature_set features = wire::feature_set::all();  // that this node speaks
-  bool is_private = false;             // its links are for those who show a key of the cluster
-  std::optional<principal> certified;  // the principal in its certificate, if it has one
+  local_identity self;
+  endpoint address;  // the address that other nodes dial
+  net::connection_limits connection_limits;
+  net::connector connector;  // used for all connections of this node
+  net::keepalive_options keepalive;
+  wire::feature_set features = wire::feature_set::all();  // the protocol features that this node supports
+  bool is_encrypted = false;                              // peers must present a cluster key or a certificate
+  std::optional<principal> certificate_principal;         // set if this node has a certificate
 
-  /// How it introduces itself on a link.
-  wire::hello introduction() const {
+  /// Returns the message with which this node starts a handshake.
+  wire::hello make_hello() const {
     return {.cluster = cluster, .from = self, .name = name, .features = features};
   }
 };

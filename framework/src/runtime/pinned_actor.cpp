@@ -12,77 +12,82 @@
 
 namespace troupe::runtime {
 
-pinned_actor::pinned_actor(caf::actor_config& config, caf::execution_unit* where, const char* part)
-    : event_based_actor(config), where_(where), commands_(std::make_shared<command_inbox>()) {
-  // Messages that no behaviour matches are a bug of ours and harmless: dropped, not printed.
+pinned_actor::pinned_actor(caf::actor_config& config, caf::execution_unit* executor,
+                           const char* critical_component)
+    : event_based_actor(config), executor_(executor), commands_(std::make_shared<command_inbox>()) {
+  // An unexpected message would be a harmless framework bug, so drop it instead of printing it.
   set_default_handler(caf::drop);
   set_error_handler([](caf::scheduled_actor*, caf::error&) {});
   set_down_handler([](caf::scheduled_actor*, caf::down_msg&) {});
-  set_exception_handler([part](caf::scheduled_actor*, std::exception_ptr& thrown) -> caf::error {
-    if (part != nullptr) os::abort_with(part, thrown);
-    const auto end_by = [](const char* problem) {
-      return caf::make_error(caf::sec::runtime_error, std::string(problem));
-    };
-    try {
-      std::rethrow_exception(thrown);
-    } catch (const std::exception& problem) {
-      return end_by(problem.what());
-    } catch (...) {
-      return end_by("something that is no exception");
-    }
-  });
+  set_exception_handler(
+      [critical_component](caf::scheduled_actor*, std::exception_ptr& thrown) -> caf::error {
+        if (critical_component != nullptr) os::abort_with(critical_component, thrown);
+        const auto make_exit_reason = [](const char* message) {
+          return caf::make_error(caf::sec::runtime_error, std::string(message));
+        };
+        try {
+          std::rethrow_exception(thrown);
+        } catch (const std::exception& exception) {
+          return make_exit_reason(exception.what());
+        } catch (...) {
+          return make_exit_reason("an exception that does not derive from std::exception");
+        }
+      });
 }
 
-void pinned_actor::enqueue(caf::mailbox_element_ptr what, caf::execution_unit*) {
-  scheduled_actor::enqueue(std::move(what), where_);
+void pinned_actor::enqueue(caf::mailbox_element_ptr message, caf::execution_unit*) {
+  scheduled_actor::enqueue(std::move(message), executor_);
 }
 
-void pinned_actor::launch(caf::execution_unit* from, bool, bool hide) {
+void pinned_actor::launch(caf::execution_unit* current_unit, bool, bool hide) {
   if (!hide) register_at_system();
   caf::intrusive_ptr_add_ref(ctrl());
-  if (where_ != nullptr)
-    where_->exec_later(this);
+  if (executor_ != nullptr)
+    executor_->exec_later(this);
   else
-    from->exec_later(this);
+    current_unit->exec_later(this);
 }
 
 caf::resumable::subtype_t pinned_actor::subtype() const {
-  // CAF's event loop keeps only what it takes for an I/O actor, and passes the rest on to the scheduler.
-  return where_ != nullptr ? caf::resumable::io_actor : caf::resumable::scheduled_actor;
+  // CAF's event loop runs only actors that claim to be I/O actors, and forwards all others to the scheduler.
+  return executor_ != nullptr ? caf::resumable::io_actor : caf::resumable::scheduled_actor;
 }
 
-// CAF starts the threads of its pool itself, so this is the outermost place that sees their exceptions.
-caf::resumable::resume_result pinned_actor::resume(caf::execution_unit* on, std::size_t) {
-  return os::abort_on_exception("actor scheduler", [&] { return run_time_slice(on); });
+// Troupe cannot wrap the main function of CAF's pool threads, so uncaught exceptions are reported here.
+caf::resumable::resume_result pinned_actor::resume(caf::execution_unit* current_unit, std::size_t) {
+  return os::abort_on_exception("actor scheduler", [&] { return run_time_slice(current_unit); });
 }
 
-// By time, whatever CAF allows in messages: each may be a whole request, and whoever waits for the same
-// thread (other services, the sockets, the worker watch) would wait for dozens of them.
-caf::resumable::resume_result pinned_actor::run_time_slice(caf::execution_unit* on) {
-  constexpr std::size_t at_once = 2;  // with one CAF would not look whether there is another
-  auto result = event_based_actor::resume(on, at_once);
+// Processes messages until the mailbox is empty or the time slice ends. CAF's own limit counts messages, but
+// one message can run a whole request, so other work on this thread could wait behind dozens of requests.
+caf::resumable::resume_result pinned_actor::run_time_slice(caf::execution_unit* current_unit) {
+  constexpr std::size_t messages_per_resume = 2;  // with 1, CAF would not check whether more are queued
+  auto result = event_based_actor::resume(current_unit, messages_per_resume);
   if (result == resume_later) {
-    // From the pool another of its threads takes the actor next, and that one has to wake up first.
-    const auto until = troupe::runtime::now() + (where_ != nullptr ? 1ms : 10ms);
-    while (result == resume_later && troupe::runtime::now() < until)
-      result = event_based_actor::resume(on, at_once);
+    // Use a longer time slice on CAF's thread pool, where yielding is expensive: the actor moves to another
+    // thread, which must first wake up.
+    const auto slice_end = troupe::runtime::now() + (executor_ != nullptr ? 1ms : 10ms);
+    while (result == resume_later && troupe::runtime::now() < slice_end)
+      result = event_based_actor::resume(current_unit, messages_per_resume);
   }
-  // From here on another thread may have resumed it already. The message is not sent in the turn itself: the
-  // actor would go on with it at once.
-  if (again_.load(std::memory_order_relaxed) && again_.exchange(false, std::memory_order_relaxed))
+  // If the actor called `request_turn` to be run again, send its wake-up message only now. If the message
+  // were sent earlier, the actor would process it immediately instead of yielding its thread. The flag is
+  // atomic because another thread may already be running the actor again.
+  if (turn_requested_.load(std::memory_order_relaxed) &&
+      turn_requested_.exchange(false, std::memory_order_relaxed))
     caf::anon_send(caf::actor_cast<caf::actor>(this), wake_up{});
   return result;
 }
 
-std::function<void()> pinned_actor::waker() {
+std::function<void()> pinned_actor::make_waker() {
   return [self = caf::actor_cast<caf::actor_addr>(this)] {
-    if (const auto alive = caf::actor_cast<caf::actor>(self)) caf::anon_send(alive, wake_up{});
+    if (const auto handle = caf::actor_cast<caf::actor>(self)) caf::anon_send(handle, wake_up{});
   };
 }
 
 caf::behavior pinned_actor::make_behavior() {
   begin();
-  commands_->open(waker());
+  commands_->open(make_waker());
   return {[this](const wake_up&) {
     run_commands();
     turn();
@@ -90,12 +95,12 @@ caf::behavior pinned_actor::make_behavior() {
 }
 
 void pinned_actor::run_commands() {
-  commands_->take(taken_);
-  for (auto& command : taken_) command();
-  taken_.clear();
+  commands_->take(command_batch_);
+  for (auto& command : command_batch_) command();
+  command_batch_.clear();
 }
 
-std::string reason_text(const caf::error& reason) {
+std::string describe_exit_reason(const caf::error& reason) {
   const auto& context = reason.context();
   if (reason.category() == caf::atom("system") && context.size() == 1 &&
       context.match_element<std::string>(0))

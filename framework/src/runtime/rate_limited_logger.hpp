@@ -1,5 +1,5 @@
-// What others can make go wrong as often as they like, told to the log: a line a second at most, and how many
-// there were.
+// A rate-limited error logger, for errors that peers or user code can trigger at any rate. It writes at most
+// one line per second and reports how many lines it suppressed.
 #pragma once
 
 #include <cstdint>
@@ -14,32 +14,32 @@
 
 namespace troupe::runtime {
 
-/// Of one actor, whose turns come one after the other.
+/// Logs at most one error per second. Not thread-safe: each instance belongs to one actor.
 class rate_limited_logger {
  public:
-  /// `about` begins each line: a service's name.
-  rate_limited_logger(std::shared_ptr<spdlog::logger> log, std::string about)
-      : log_(std::move(log)), about_(std::move(about)) {}
+  /// `prefix`, such as a service name, starts each line.
+  rate_limited_logger(std::shared_ptr<spdlog::logger> log, std::string prefix)
+      : log_(std::move(log)), prefix_(std::move(prefix)) {}
 
-  void operator()(const std::string& problem, time_point now = runtime::now()) {
-    (*this)(problem, *log_, now);
+  void operator()(const std::string& message, time_point now = runtime::now()) {
+    (*this)(message, *log_, now);
   }
-  /// The same to another log: of the call that it is about.
-  void operator()(const std::string& problem, spdlog::logger& to, time_point now = runtime::now()) {
-    if (now < quiet_until_) return static_cast<void>(++left_out_);
-    quiet_until_ = now + std::chrono::seconds(1);
-    const auto others = std::exchange(left_out_, 0);
-    if (others == 0)
-      to.error("{}: {}", about_, problem);
+  /// Writes to `logger`, such as the logger of a particular call, under the same rate limit.
+  void operator()(const std::string& message, spdlog::logger& logger, time_point now = runtime::now()) {
+    if (now < suppress_until_) return static_cast<void>(++suppressed_count_);
+    suppress_until_ = now + std::chrono::seconds(1);
+    const auto suppressed = std::exchange(suppressed_count_, 0);
+    if (suppressed == 0)
+      logger.error("{}: {}", prefix_, message);
     else
-      to.error("{}: {} ({} more since the last of these lines)", about_, problem, others);
+      logger.error("{}: {} ({} earlier errors suppressed)", prefix_, message, suppressed);
   }
 
  private:
   std::shared_ptr<spdlog::logger> log_;
-  std::string about_;
-  time_point quiet_until_{};
-  std::uint64_t left_out_ = 0;
+  std::string prefix_;
+  time_point suppress_until_{};
+  std::uint64_t suppressed_count_ = 0;
 };
 
 }  // namespace troupe::runtime

@@ -8,15 +8,15 @@ namespace troupe::runtime {
 
 namespace {
 
-// Per thread, not per process: which actor's turn this is, as CAF itself keeps it for logging.
-thread_local std::shared_ptr<run_queue> running;
+// The queue of the actor that is running on this thread, if any.
+thread_local std::shared_ptr<run_queue> current_queue;
 
 }  // namespace
 
-const std::shared_ptr<run_queue>& run_queue::current() { return running; }
+const std::shared_ptr<run_queue>& run_queue::current() { return current_queue; }
 
 const std::shared_ptr<run_queue>& run_queue::require_current(const char* operation) {
-  if (running) return running;
+  if (current_queue) return current_queue;
   throw std::logic_error(std::string(operation) + " was used outside of a service; use it in a handler");
 }
 
@@ -26,8 +26,9 @@ result<void> run_queue::run_blocking(std::function<void()> work) const {
   return {};
 }
 
-run_queue::scope::scope(std::shared_ptr<run_queue> self) : outer_(std::exchange(running, std::move(self))) {}
+run_queue::scope::scope(std::shared_ptr<run_queue> self)
+    : previous_(std::exchange(current_queue, std::move(self))) {}
 
-run_queue::scope::~scope() { running = std::move(outer_); }
+run_queue::scope::~scope() { current_queue = std::move(previous_); }
 
 }  // namespace troupe::runtime

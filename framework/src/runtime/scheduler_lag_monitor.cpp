@@ -9,54 +9,55 @@
 
 namespace troupe::runtime {
 
-bool errand::begin(time_point now) {
-  if (sent_.load(std::memory_order_acquire) != 0) return false;
-  sent_.store(now.time_since_epoch().count(), std::memory_order_release);
+bool lag_probe::try_start(time_point now) {
+  if (queued_at_.load(std::memory_order_acquire) != 0) return false;
+  queued_at_.store(now.time_since_epoch().count(), std::memory_order_release);
   return true;
 }
 
-duration errand::waited(time_point now) const {
-  const auto sent = sent_.load(std::memory_order_acquire);
-  if (sent == 0) return duration(waited_.load(std::memory_order_acquire));
-  return std::max<duration>(now - time_point(duration(sent)), duration::zero());
+duration lag_probe::lag(time_point now) const {
+  const auto queued_at = queued_at_.load(std::memory_order_acquire);
+  if (queued_at == 0) return duration(last_lag_.load(std::memory_order_acquire));
+  return std::max<duration>(now - time_point(duration(queued_at)), duration::zero());
 }
 
-caf::resumable::resume_result errand::resume(caf::execution_unit*, std::size_t) {
-  const auto sent = time_point(duration(sent_.load(std::memory_order_acquire)));
-  waited_.store((now() - sent).count(), std::memory_order_release);
-  sent_.store(0, std::memory_order_release);
+caf::resumable::resume_result lag_probe::resume(caf::execution_unit*, std::size_t) {
+  const auto queued_at = time_point(duration(queued_at_.load(std::memory_order_acquire)));
+  last_lag_.store((now() - queued_at).count(), std::memory_order_release);
+  queued_at_.store(0, std::memory_order_release);
   return done;
 }
 
 scheduler_lag_monitor::scheduler_lag_monitor(caf::actor_system& system)
-    : system_(system), on_pool_(caf::make_counted<errand>()) {}
+    : system_(system), pool_probe_(caf::make_counted<lag_probe>()) {}
 
 void scheduler_lag_monitor::add(caf::execution_unit* thread) {
   const std::lock_guard lock(mutex_);
-  on_threads_.emplace(thread, caf::make_counted<errand>());
+  thread_probes_.emplace(thread, caf::make_counted<lag_probe>());
 }
 
 void scheduler_lag_monitor::remove(caf::execution_unit* thread) {
   const std::lock_guard lock(mutex_);
-  on_threads_.erase(thread);
+  thread_probes_.erase(thread);
 }
 
-// Whoever runs a job releases it afterwards: each is sent with a reference of its own.
-duration scheduler_lag_monitor::look(time_point now) {
-  const auto pool = on_pool_->waited(now);
-  if (on_pool_->begin(now)) {
-    on_pool_->ref();
-    system_.scheduler().enqueue(on_pool_.get());
+// Returns how long jobs currently wait for a thread, and submits new probe jobs to measure that. The executor
+// releases a reference after it runs a job, so each probe is submitted with an extra reference.
+duration scheduler_lag_monitor::sample(time_point now) {
+  const auto pool_lag = pool_probe_->lag(now);
+  if (pool_probe_->try_start(now)) {
+    pool_probe_->ref();
+    system_.scheduler().enqueue(pool_probe_.get());
   }
   const std::lock_guard lock(mutex_);
-  auto threads = on_threads_.empty() ? duration::zero() : duration::max();
-  for (const auto& [thread, job] : on_threads_) {
-    threads = std::min(threads, job->waited(now));
-    if (!job->begin(now)) continue;
-    job->ref();
-    thread->exec_later(job.get());
+  auto thread_lag = thread_probes_.empty() ? duration::zero() : duration::max();
+  for (const auto& [thread, probe] : thread_probes_) {
+    thread_lag = std::min(thread_lag, probe->lag(now));
+    if (!probe->try_start(now)) continue;
+    probe->ref();
+    thread->exec_later(probe.get());
   }
-  return std::max(pool, threads);
+  return std::max(pool_lag, thread_lag);
 }
 
 }  // namespace troupe::runtime

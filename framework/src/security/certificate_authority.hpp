@@ -1,6 +1,7 @@
-// A cluster's own certificate authority, in one file: for development, and for who has no other one.
+// A minimal certificate authority (CA) whose state is a single PEM file. It is meant for development, and for
+// deployments that have no other CA.
 //
-// ECDSA with P-256. What it gives out serves both ends of a link.
+// Keys are ECDSA P-256. Issued certificates are valid for both client and server authentication (mTLS).
 #pragma once
 
 #include <cstdint>
@@ -13,16 +14,19 @@
 
 namespace troupe::security {
 
-/// A new root: its private key and its certificate, in PEM. `now`: seconds since 1970. REQUIRES: the name is
-/// one.
-std::string make_authority(std::string_view cluster, duration valid, std::int64_t now);
+/// Creates a CA for `cluster`, and returns its private key and self-signed certificate in PEM. `now` is Unix
+/// time in seconds. REQUIRES: `cluster` is a valid cluster name.
+std::string create_ca(std::string_view cluster, duration validity, std::int64_t now);
 
-/// What `who` shows, as credentials.hpp has it: a new private key, the certificate, and the root. It does not
-/// outlast the root. Errors: invalid_argument where `authority` is none; failed_precondition where it has
-/// ended.
-result<std::string> issue(std::string_view authority, const principal& who, duration valid, std::int64_t now);
+/// Issues credentials for `subject`. Returns a new private key, its certificate and the CA certificate in
+/// PEM, as `parse_credentials` expects them. The certificate expires no later than the CA. Errors:
+/// invalid_argument if `ca_pem` lacks a CA certificate with its private key; failed_precondition if the CA
+/// has expired.
+result<std::string> issue_certificate(std::string_view ca_pem, const principal& subject, duration validity,
+                                      std::int64_t now);
 
-/// The roots in a text, without any private key: to be believed as well, add them to what a node shows.
-std::string roots_in(std::string_view pem);
+/// Returns only the self-signed certificates in `pem`, without private keys. Append the result to a node's
+/// credentials to make the node trust those CAs too.
+std::string extract_roots(std::string_view pem);
 
 }  // namespace troupe::security

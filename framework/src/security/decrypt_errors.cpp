@@ -6,44 +6,49 @@ namespace troupe::security {
 
 namespace {
 
-std::string id_in(bytes_view sealed) { return to_string(key_id{get<std::uint32_t>(sealed.data() + 4)}); }
+std::string key_id_string(bytes_view message) {
+  return to_string(key_id{load_le<std::uint32_t>(message.data() + 4)});
+}
 
 }  // namespace
 
-std::string refusal_text(decrypt_status why, bytes_view what) {
-  switch (why) {
-    case decrypt_status::unsealed:
-      return "it is not sealed, and this node has a key: give the same key to its sender";
+std::string describe_decrypt_error(decrypt_status status, bytes_view message) {
+  switch (status) {
+    case decrypt_status::plaintext:
+      return "the message is not encrypted, but this node requires encryption; give the sender the cluster "
+             "key";
     case decrypt_status::malformed:
-      return "it is no sealed message of this version";
+      return "the encrypted message is malformed or uses an unsupported format version";
     case decrypt_status::unknown_key:
-      return "it is sealed with key " + id_in(what) +
-             ", which this node does not have: give its sender a key of this cluster by hand, see troupe "
-             "keyring";
+      return "the message is encrypted with key " + key_id_string(message) +
+             ", which this node does not have; give the sender a key of this cluster manually (see 'troupe "
+             "keyring')";
     case decrypt_status::forgotten_key:
-      return "it is sealed with key " + id_in(what) +
-             ", which was retired for good: give its sender the key of today by hand, see troupe keyring";
+      return "the message is encrypted with key " + key_id_string(message) +
+             ", which was retired and erased; give the sender the current key manually (see 'troupe "
+             "keyring')";
     case decrypt_status::misdirected:
-      return "it is for another process";
+      return "the message is addressed to another process";
     case decrypt_status::replayed:
-      return "it was heard before, or is too old to know";
+      return "the message is a replay, or is older than the replay window";
     case decrypt_status::forged:
-      return "its seal is broken: it was altered on the way, or is of another cluster with the same key";
+      return "the message failed authentication; it was modified in transit, or belongs to another cluster "
+             "that uses the same key";
     case decrypt_status::accepted:
       break;
   }
   TROUPE_INVARIANT(false);
 }
 
-void decrypt_errors::count(event_counts& into) const {
-  const auto refused = [&](decrypt_status why) { return times_[static_cast<std::size_t>(why)]; };
-  into.insert(into.end(), {{"gossip_plaintext_rejected", refused(decrypt_status::unsealed)},
-                           {"gossip_malformed_ciphertexts", refused(decrypt_status::malformed)},
-                           {"gossip_unknown_keys", refused(decrypt_status::unknown_key)},
-                           {"gossip_forgotten_keys", refused(decrypt_status::forgotten_key)},
-                           {"gossip_misdirected", refused(decrypt_status::misdirected)},
-                           {"gossip_replayed", refused(decrypt_status::replayed)},
-                           {"gossip_forged", refused(decrypt_status::forged)}});
+void decrypt_errors::append_counters(event_counts& counts) const {
+  const auto count_of = [&](decrypt_status status) { return counts_[static_cast<std::size_t>(status)]; };
+  counts.insert(counts.end(), {{"gossip_plaintext_rejected", count_of(decrypt_status::plaintext)},
+                               {"gossip_malformed_ciphertexts", count_of(decrypt_status::malformed)},
+                               {"gossip_unknown_keys", count_of(decrypt_status::unknown_key)},
+                               {"gossip_forgotten_keys", count_of(decrypt_status::forgotten_key)},
+                               {"gossip_misdirected", count_of(decrypt_status::misdirected)},
+                               {"gossip_replayed", count_of(decrypt_status::replayed)},
+                               {"gossip_forged", count_of(decrypt_status::forged)}});
 }
 
 }  // namespace troupe::security

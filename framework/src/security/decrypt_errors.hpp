@@ -1,4 +1,4 @@
-// Sealed messages that were refused: why, in words, and how often.
+// Error messages and counters for gossip messages that failed to decrypt.
 #pragma once
 
 #include <array>
@@ -11,18 +11,18 @@
 
 namespace troupe::security {
 
-/// What is wrong with the message `what`, and what to do about it: "it is sealed with key 3f9a01bc, which
-/// ..". REQUIRES: `why` is not `accepted`.
-std::string refusal_text(decrypt_status why, bytes_view what);
+/// Explains why `message` was rejected and, if possible, how to fix the cause. REQUIRES: `status` is not
+/// `accepted`.
+std::string describe_decrypt_error(decrypt_status status, bytes_view message);
 
 class decrypt_errors {
  public:
-  /// True the first time for each reason.
-  bool note(decrypt_status why) { return ++times_[static_cast<std::size_t>(why)] == 1; }
-  void count(event_counts& into) const;
+  /// Counts a failure. Returns true if it is the first one with this status.
+  bool record(decrypt_status status) { return ++counts_[static_cast<std::size_t>(status)] == 1; }
+  void append_counters(event_counts& counts) const;
 
  private:
-  std::array<std::uint64_t, 8> times_{};  // by verdict
+  std::array<std::uint64_t, 8> counts_{};  // Indexed by `decrypt_status`.
 };
 
 }  // namespace troupe::security

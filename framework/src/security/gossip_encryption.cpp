@@ -11,241 +11,268 @@ namespace troupe::security {
 
 namespace {
 
-/// Rings told, a second: enough for a change to spread as fast as gossip does, and too few to be of use to
-/// whoever repeats old packets.
-constexpr std::uint32_t tells_max = 20;
-constexpr duration tells_period = std::chrono::seconds(1);
-/// One packet under an unknown key is looked into in so much time.
-constexpr duration strangers_period = std::chrono::milliseconds(100);
-/// Peers that gave no answer, remembered for the choice of a key.
-constexpr std::size_t unanswered_max = 256;
-/// Before a ring's text, in its message: who tells it.
-constexpr std::size_t teller_bytes = 16;
+/// This node sends its keyring to peers at most this many times per `keyring_update_window`. That is enough
+/// for a key change to spread at gossip speed, but too few for an attacker to amplify traffic by replaying
+/// old packets.
+constexpr std::uint32_t max_keyring_updates = 20;
+constexpr duration keyring_update_window = std::chrono::seconds(1);
+/// Minimum interval between reports of a sender that uses an unknown key.
+constexpr duration unknown_key_report_interval = std::chrono::milliseconds(100);
+/// Maximum number of peers for which this node counts unanswered encrypted streams. The count determines
+/// which key it tries next with that peer.
+constexpr std::size_t max_tracked_peers = 256;
+/// Size of the sender's identity (node id and start timestamp), which precedes the keyring in a keyring
+/// update packet.
+constexpr std::size_t sender_id_bytes = 16;
 
-bytes_view view(std::string_view text) {
+bytes_view to_bytes(std::string_view text) {
   return {reinterpret_cast<const std::byte*>(text.data()), text.size()};
 }
 
-std::string_view text_of(bytes_view bytes) {
+std::string_view to_string_view(bytes_view bytes) {
   return {reinterpret_cast<const char*>(bytes.data()), bytes.size()};
 }
 
 }  // namespace
 
-gossip_encryption::gossip_encryption(const identity& self, std::string node, const std::string& cluster,
-                                     keyring keys, std::size_t max_members, owner& told)
+gossip_encryption::gossip_encryption(const identity& self, std::string node_name, const std::string& cluster,
+                                     keyring keys, std::size_t max_members, owner& listener)
     : self_(self),
-      node_(std::move(node)),
-      owner_(told),
-      ring_(std::move(keys)),
-      packets_(cluster, draw_salt(), 2 * max_members),
-      streams_(cluster, draw_salt(), 2 * max_members) {}
+      node_name_(std::move(node_name)),
+      owner_(listener),
+      keyring_(std::move(keys)),
+      packet_aead_(cluster, generate_salt(), 2 * max_members),
+      stream_aead_(cluster, generate_salt(), 2 * max_members) {}
 
 // --- Packets ---------------------------------------------------------------------------------------
 
-std::vector<std::byte> gossip_encryption::seal(std::vector<std::byte> packet, const identity& receiver) {
-  if (!on()) return packet;
-  const auto* const with = ring_.primary();
-  if (with == nullptr || !receiver.node) {
-    ++unaddressed_;
+std::vector<std::byte> gossip_encryption::encrypt(std::vector<std::byte> packet, const identity& receiver) {
+  if (!is_enabled()) return packet;
+  const auto* const entry = keyring_.primary();
+  if (entry == nullptr || !receiver.node) {
+    ++unencryptable_messages_;
     return {};
   }
-  return packets_.seal(*with, content::packet, recipient::of(receiver), ring_.digest(), packet);
+  return packet_aead_.seal(*entry, content_type::packet, recipient::for_node(receiver), keyring_.digest(),
+                           packet);
 }
 
-std::optional<gossip_encryption::arrival> gossip_encryption::open(bytes_view packet, const endpoint& from,
-                                                                  time_point now) {
-  if ((!on() || takes_plain_) && !looks_sealed(packet)) {
-    plaintext_packets_ += on() ? 1 : 0;
-    return arrival{{packet.begin(), packet.end()}};
+std::optional<gossip_encryption::decrypted_packet> gossip_encryption::decrypt(bytes_view packet,
+                                                                              const endpoint& source,
+                                                                              time_point now) {
+  if ((!is_enabled() || allows_plaintext_) && !looks_sealed(packet)) {
+    plaintext_packets_ += is_enabled() ? 1 : 0;
+    return decrypted_packet{{packet.begin(), packet.end()}};
   }
-  opened got;
-  auto how = packets_.open(packet, ring_, self(), got);
-  if (how == decrypt_status::accepted && got.what != content::packet && got.what != content::ring)
-    how = decrypt_status::malformed;
-  if (how != decrypt_status::accepted) {
-    refuse(how, to_string(from), packet);
-    const bool foreign_key = how == decrypt_status::unknown_key || how == decrypt_status::forgotten_key;
-    if (foreign_key && now >= next_stranger_) {
-      stranger_ = from;
-      next_stranger_ = now + strangers_period;
+  opened_message opened;
+  auto status = packet_aead_.open(packet, keyring_, self(), opened);
+  if (status == decrypt_status::accepted && opened.type != content_type::packet &&
+      opened.type != content_type::keyring)
+    status = decrypt_status::malformed;
+  if (status != decrypt_status::accepted) {
+    record_rejection(status, to_string(source), packet);
+    const bool lacks_key = status == decrypt_status::unknown_key || status == decrypt_status::forgotten_key;
+    if (lacks_key && now >= next_unknown_key_report_) {
+      unknown_key_sender_ = source;
+      next_unknown_key_report_ = now + unknown_key_report_interval;
     }
     return std::nullopt;
   }
-  const auto* const key = ring_.find(got.with);
-  const bool retired = key == nullptr || key->standing != key_state::held;
-  if (got.what == content::packet)
-    return arrival{std::move(got.message), got.whom, got.with, got.ring_digest != ring_.digest(), retired};
-  if (got.message.size() < teller_bytes || got.whom == meant_for::earlier_life) return std::nullopt;
-  const identity teller{{get<std::uint64_t>(got.message.data())},
-                        {get<std::uint64_t>(got.message.data() + 8)}};
+  const auto* const entry = keyring_.find(opened.used_key);
+  const bool is_retired = entry == nullptr || entry->state != key_state::held;
+  if (opened.type == content_type::packet)
+    return decrypted_packet{std::move(opened.payload), opened.target, opened.used_key,
+                            opened.keyring_digest != keyring_.digest(), is_retired};
+  if (opened.payload.size() < sender_id_bytes || opened.target == target_epoch::earlier) return std::nullopt;
+  const identity sender{{load_le<std::uint64_t>(opened.payload.data())},
+                        {load_le<std::uint64_t>(opened.payload.data() + 8)}};
   ++keyring_updates_received_;
-  if (take_ring(text_of(bytes_view(got.message).subspan(teller_bytes))) && ring_.digest() != got.ring_digest)
-    tell_ring(teller, from, got.with, now);
+  if (merge_keyring(to_string_view(bytes_view(opened.payload).subspan(sender_id_bytes))) &&
+      keyring_.digest() != opened.keyring_digest)
+    send_keyring(sender, source, opened.used_key, now);
   return std::nullopt;
 }
 
-bool gossip_encryption::settle_rings(const arrival& with, const identity& sender, const endpoint& at,
+bool gossip_encryption::reconcile_keyring(const decrypted_packet& received, const identity& sender,
+                                          const endpoint& address, time_point now) {
+  if (received.used_retired_key) ++retired_key_messages_;
+  // Do not send the keyring in response to a packet addressed to an earlier run of this node. The packet may
+  // be a replay, and replays could exhaust the rate limit on sending the keyring.
+  if (received.target == target_epoch::current && (received.keyring_differs || received.used_retired_key))
+    send_keyring(sender, address, received.used_key, now);
+  return received.used_retired_key;
+}
+
+void gossip_encryption::send_keyring(const identity& peer, const endpoint& address, key_id shared_key,
                                      time_point now) {
-  if (with.under_retired) ++retired_key_messages_;
-  // Not for a packet to an earlier life: who repeats old packets would use up what may be told.
-  if (with.whom == meant_for::this_life && (with.other_ring || with.under_retired))
-    tell_ring(sender, at, with.with, now);
-  return with.under_retired;
-}
-
-void gossip_encryption::tell_ring(const identity& who, const endpoint& at, key_id under, time_point now) {
-  if (now - tells_period >= tells_since_) {
-    tells_since_ = now;
-    tells_left_ = tells_max;
+  if (now - keyring_update_window >= budget_window_start_) {
+    budget_window_start_ = now;
+    keyring_update_budget_ = max_keyring_updates;
   }
-  // With the key that it has for certain; merging may have forgotten it meanwhile.
-  const auto* const with = ring_.find(under);
-  if (tells_left_ == 0 || with == nullptr || !with->secret) return void(++keyring_updates_withheld_);
-  --tells_left_;
+  // The update is encrypted with `shared_key`, which the peer is known to have. Send nothing if merging the
+  // peer's keyring has just erased that key's secret.
+  const auto* const entry = keyring_.find(shared_key);
+  if (keyring_update_budget_ == 0 || entry == nullptr || !entry->secret)
+    return void(++keyring_updates_withheld_);
+  --keyring_update_budget_;
   ++keyring_updates_sent_;
-  std::vector<std::byte> message(teller_bytes);
-  put(message.data(), self_.node.value);
-  put(message.data() + 8, self_.epoch.value);
-  const auto text = to_text(ring_);
-  message.insert(message.end(), view(text).begin(), view(text).end());
-  outgoing_.push_back({at, packets_.seal(*with, content::ring, recipient::of(who), ring_.digest(), message)});
+  std::vector<std::byte> message(sender_id_bytes);
+  store_le(message.data(), self_.node.value);
+  store_le(message.data() + 8, self_.epoch.value);
+  const auto text = to_text(keyring_);
+  message.insert(message.end(), to_bytes(text).begin(), to_bytes(text).end());
+  outgoing_.push_back({address, packet_aead_.seal(*entry, content_type::keyring, recipient::for_node(peer),
+                                                  keyring_.digest(), message)});
 }
 
-/// False: it was no ring.
-bool gossip_encryption::take_ring(std::string_view text) {
-  const auto told = parse_ring(text);
-  if (!told) {
-    owner_.on_notice(owner::severity::error,
-                     "ignored a ring of gossip keys from a node that has a key: " + told.error().message);
+/// Merges a peer's serialized keyring. Returns false if `text` cannot be parsed.
+bool gossip_encryption::merge_keyring(std::string_view text) {
+  const auto peer_keyring = parse_keyring(text);
+  if (!peer_keyring) {
+    owner_.on_notice(owner::severity::error, "ignored a malformed keyring from an authenticated peer: " +
+                                                 peer_keyring.error().message);
     return false;
   }
-  if (ring_.merge(*told)) owner_.on_ring_changed(ring_);
+  if (keyring_.merge(*peer_keyring)) owner_.on_keyring_changed(keyring_);
   return true;
 }
 
-void gossip_encryption::refuse(decrypt_status why, const std::string& from, bytes_view what) {
-  // Once for each reason: somebody who sends rubbish should not fill the log as well.
-  if (!refused_.note(why) || why == decrypt_status::replayed) return;
+void gossip_encryption::record_rejection(decrypt_status status, const std::string& source,
+                                         bytes_view message) {
+  // Log each reason only once, so that a flood of invalid messages cannot fill the log.
+  if (!decrypt_errors_.record(status) || status == decrypt_status::replayed) return;
   owner_.on_notice(owner::severity::warning,
-                   on() ? "ignored a message from " + from + ": " + refusal_text(why, what)
-                        : "ignored a sealed message from " + from +
-                              ": this node has no key. Give it one of that cluster's");
+                   is_enabled()
+                       ? "ignored a message from " + source + ": " + describe_decrypt_error(status, message)
+                       : "ignored an encrypted message from " + source +
+                             ": this node has no cluster key; set its 'keyring' option to join that cluster");
 }
 
 // --- Streams ---------------------------------------------------------------------------------------
 
-gossip_encryption::stream gossip_encryption::dial(const identity& peer) const {
-  stream made{peer, {}, {}, {}};
-  std::vector<key_id> usable;
-  for (const auto& one : ring_.entries())
-    if (one.secret) usable.push_back(one.id);
-  const auto failed = unanswered_.find(peer.node);
-  const auto turn = failed == unanswered_.end() ? 0 : failed->second;
-  if (!usable.empty()) made.with = usable[turn % usable.size()];
-  return made;
+gossip_encryption::stream_state gossip_encryption::make_outbound_stream(const identity& peer) const {
+  stream_state stream{peer, {}, {}, {}};
+  std::vector<key_id> usable_keys;
+  for (const auto& entry : keyring_.entries())
+    if (entry.secret) usable_keys.push_back(entry.id);
+  const auto failures = failed_streams_.find(peer.node);
+  const auto attempt = failures == failed_streams_.end() ? 0 : failures->second;
+  if (!usable_keys.empty()) stream.used_key = usable_keys[attempt % usable_keys.size()];
+  return stream;
 }
 
-std::vector<std::byte> gossip_encryption::seal(stream& on_it, std::vector<std::byte> message) {
-  if (!on() || on_it.is_plain) return message;
-  const auto* const with = on_it.with ? ring_.find(*on_it.with) : nullptr;
-  if (with == nullptr || !with->secret) {
-    ++unaddressed_;
+std::vector<std::byte> gossip_encryption::encrypt(stream_state& stream, std::vector<std::byte> message) {
+  if (!is_enabled() || stream.is_plaintext) return message;
+  const auto* const entry = stream.used_key ? keyring_.find(*stream.used_key) : nullptr;
+  if (entry == nullptr || !entry->secret) {
+    ++unencryptable_messages_;
     return {};
   }
-  const auto to = on_it.heard ? recipient::of_answer_to(*on_it.heard) : recipient::of(on_it.peer);
-  auto sealed = streams_.seal(*with, content::exchange, to, ring_.digest(), message);
-  on_it.sent = name_of(sealed);
-  return sealed;
+  const auto receiver = stream.last_received ? recipient::for_response_to(*stream.last_received)
+                                             : recipient::for_node(stream.peer);
+  auto ciphertext = stream_aead_.seal(*entry, content_type::sync, receiver, keyring_.digest(), message);
+  stream.last_sent = message_id_of(ciphertext);
+  return ciphertext;
 }
 
-result<std::vector<std::byte>> gossip_encryption::open(stream& on_it, bytes_view message,
-                                                       std::vector<std::byte>& last_words) {
-  if ((!on() || takes_plain_ || on_it.may_be_plain) && !looks_sealed(message)) {
-    on_it.is_plain = true;
+result<std::vector<std::byte>> gossip_encryption::decrypt(stream_state& stream, bytes_view message,
+                                                          std::vector<std::byte>& final_message) {
+  if ((!is_enabled() || allows_plaintext_ || stream.allows_plaintext) && !looks_sealed(message)) {
+    stream.is_plaintext = true;
     return std::vector<std::byte>(message.begin(), message.end());
   }
-  const bool answering = !on_it.sent;
-  opened got;
-  auto how = streams_.open(message, ring_, answering ? self() : recipient::of_answer_to(*on_it.sent), got);
-  if (how == decrypt_status::accepted && got.whom == meant_for::earlier_life)
-    how = decrypt_status::misdirected;
-  if (how == decrypt_status::accepted && got.what != content::exchange &&
-      (got.what != content::ring || answering))
-    how = decrypt_status::malformed;
-  if (how != decrypt_status::accepted) {
-    refuse(how, "a stream", message);
-    return error{code::unauthenticated, on() ? "a message was refused: " + refusal_text(how, message)
-                                             : "a sealed message, and this node has no key"};
+  const bool is_first_message = !stream.last_sent;
+  opened_message opened;
+  auto status = stream_aead_.open(
+      message, keyring_, is_first_message ? self() : recipient::for_response_to(*stream.last_sent), opened);
+  if (status == decrypt_status::accepted && opened.target == target_epoch::earlier)
+    status = decrypt_status::misdirected;
+  if (status == decrypt_status::accepted && opened.type != content_type::sync &&
+      (opened.type != content_type::keyring || is_first_message))
+    status = decrypt_status::malformed;
+  if (status != decrypt_status::accepted) {
+    record_rejection(status, "a stream", message);
+    return error{code::unauthenticated,
+                 is_enabled()
+                     ? "rejected a membership sync message: " + describe_decrypt_error(status, message)
+                     : "received an encrypted message, but this node has no cluster key"};
   }
-  on_it.heard = got.name;
-  on_it.with = got.with;
-  if (got.what == content::ring) {
+  stream.last_received = opened.id;
+  stream.used_key = opened.used_key;
+  if (opened.type == content_type::keyring) {
     ++keyring_updates_received_;
-    const auto before = ring_.digest();
-    on_it.learned = take_ring(text_of(got.message)) && ring_.digest() != before;
-    return error{code::unauthenticated, "this node's keys were of yesterday: it was told those of today"};
+    const auto old_digest = keyring_.digest();
+    stream.keyring_updated = merge_keyring(to_string_view(opened.payload)) && keyring_.digest() != old_digest;
+    return error{code::unauthenticated,
+                 "this node used a retired key, so the peer replied only with the current keyring"};
   }
-  const auto* const key = ring_.find(got.with);
-  if (answering && key != nullptr && key->standing != key_state::held) {
+  const auto* const entry = keyring_.find(opened.used_key);
+  if (is_first_message && entry != nullptr && entry->state != key_state::held) {
     ++retired_key_messages_;
-    const auto text = to_text(ring_);
-    last_words =
-        streams_.seal(*key, content::ring, recipient::of_answer_to(got.name), ring_.digest(), view(text));
-    return error{code::unauthenticated, "its key is retired: it was told those of today"};
+    const auto text = to_text(keyring_);
+    final_message = stream_aead_.seal(*entry, content_type::keyring, recipient::for_response_to(opened.id),
+                                      keyring_.digest(), to_bytes(text));
+    return error{
+        code::unauthenticated,
+        "the sender used a retired key, so this node rejected its message and sent it the current keyring"};
   }
-  return std::move(got.message);
+  return std::move(opened.payload);
 }
 
-bool gossip_encryption::ended(const stream& which) {
-  if (which.heard) unanswered_.erase(which.peer.node);
-  if (which.heard || !which.sent) return which.learned;
-  if (unanswered_.size() >= unanswered_max && !unanswered_.contains(which.peer.node)) return false;
-  const auto turn = ++unanswered_[which.peer.node];
-  const auto& all = ring_.entries();
-  const auto keys =
-      std::count_if(all.begin(), all.end(), [](const auto& one) { return one.secret.has_value(); });
-  return keys > 0 && turn % static_cast<std::size_t>(keys) != 0;
+bool gossip_encryption::finish_stream(const stream_state& stream) {
+  if (stream.last_received) failed_streams_.erase(stream.peer.node);
+  if (stream.last_received || !stream.last_sent) return stream.keyring_updated;
+  if (failed_streams_.size() >= max_tracked_peers && !failed_streams_.contains(stream.peer.node))
+    return false;
+  const auto attempt = ++failed_streams_[stream.peer.node];
+  const auto& entries = keyring_.entries();
+  const auto key_count = std::count_if(entries.begin(), entries.end(),
+                                       [](const auto& entry) { return entry.secret.has_value(); });
+  return key_count > 0 && attempt % static_cast<std::size_t>(key_count) != 0;
 }
 
 // --- Keys ------------------------------------------------------------------------------------------
 
-result<std::string> gossip_encryption::obey(bytes_view order, std::uint64_t today) {
-  if (!on())
-    return error{code::failed_precondition,
-                 "node " + node_ + " has no gossip key: start it with the option keyring"};
-  opened got;
-  auto how = streams_.open(order, ring_, self(), got);
-  if (how == decrypt_status::accepted && (got.what != content::order || got.whom == meant_for::earlier_life))
-    how = decrypt_status::misdirected;
-  const auto* const key = how == decrypt_status::accepted ? ring_.find(got.with) : nullptr;
-  if (how != decrypt_status::accepted || key == nullptr || key->standing != key_state::held) {
-    if (how != decrypt_status::accepted) refuse(how, "an order about keys", order);
+result<std::string> gossip_encryption::run_command(bytes_view command, std::uint64_t now) {
+  if (!is_enabled())
+    return error{
+        code::failed_precondition,
+        "node " + node_name_ + " has no cluster key; start it with the option 'keyring' set to a key file"};
+  opened_message opened;
+  auto status = stream_aead_.open(command, keyring_, self(), opened);
+  if (status == decrypt_status::accepted &&
+      (opened.type != content_type::command || opened.target == target_epoch::earlier))
+    status = decrypt_status::misdirected;
+  const auto* const entry = status == decrypt_status::accepted ? keyring_.find(opened.used_key) : nullptr;
+  if (status != decrypt_status::accepted || entry == nullptr || entry->state != key_state::held) {
+    if (status != decrypt_status::accepted) record_rejection(status, "a keyring command", command);
     return error{code::unauthenticated,
-                 "node " + node_ + " refuses the order: " +
-                     (how == decrypt_status::accepted ? "its key is retired" : refusal_text(how, order))};
+                 "node " + node_name_ + " rejected the keyring command: " +
+                     (status == decrypt_status::accepted ? "the command is encrypted with a retired key"
+                                                         : describe_decrypt_error(status, command))};
   }
-  auto wanted = ring_;
-  auto done = apply_keyring_command(text_of(got.message), today, wanted);
-  if (!done || wanted == ring_) return done;
-  ring_ = std::move(wanted);
-  owner_.on_ring_changed(ring_);
-  return done;
+  auto updated = keyring_;
+  auto outcome = apply_keyring_command(to_string_view(opened.payload), now, updated);
+  if (!outcome || updated == keyring_) return outcome;
+  keyring_ = std::move(updated);
+  owner_.on_keyring_changed(keyring_);
+  return outcome;
 }
 
-void gossip_encryption::look_at_age(std::uint64_t today) {
-  if (ring_.forget_the_old(today)) owner_.on_ring_changed(ring_);
+void gossip_encryption::expire_keys(std::uint64_t now) {
+  if (keyring_.forget_expired(now)) owner_.on_keyring_changed(keyring_);
 }
 
-void gossip_encryption::count(event_counts& into) const {
-  refused_.count(into);
-  into.insert(into.end(), {{"gossip_plaintext_accepted", plaintext_packets_},
-                           {"gossip_retired_key_messages", retired_key_messages_},
-                           {"gossip_unencryptable_messages", unaddressed_},
-                           {"keyring_updates_sent", keyring_updates_sent_},
-                           {"keyring_updates_withheld", keyring_updates_withheld_},
-                           {"keyring_updates_received", keyring_updates_received_},
-                           {"gossip_replay_windows_evicted", packets_.evicted() + streams_.evicted()}});
+void gossip_encryption::append_counters(event_counts& counts) const {
+  decrypt_errors_.append_counters(counts);
+  counts.insert(counts.end(),
+                {{"gossip_plaintext_accepted", plaintext_packets_},
+                 {"gossip_retired_key_messages", retired_key_messages_},
+                 {"gossip_unencryptable_messages", unencryptable_messages_},
+                 {"keyring_updates_sent", keyring_updates_sent_},
+                 {"keyring_updates_withheld", keyring_updates_withheld_},
+                 {"keyring_updates_received", keyring_updates_received_},
+                 {"gossip_replay_windows_evicted", packet_aead_.evicted() + stream_aead_.evicted()}});
 }
 
 }  // namespace troupe::security

@@ -1,15 +1,15 @@
-// The step between gossip's bytes and the network: everything that leaves is sealed here, everything that
-// arrives is opened here, and the ring of keys is told and changed here. Without keys it lets all pass. No
-// clock, no threads, no log: whoever owns it hears what is worth telling (membership/keyring_manager.hpp).
+// Gossip encryption and online key rotation. All gossip is encrypted here before it is sent and decrypted
+// here when it arrives. Without keys, messages pass through unchanged. The class has no clock, threads or
+// logger; it reports events to its `owner` (see membership/keyring_manager.hpp). It is not thread-safe.
 //
-// How a change of keys gets around: every sealed message says the digest of its sender's ring. Who finds
-// another one than its own tells the sender its ring, and takes the sender's in return when that has more. So
-// a change reaches everybody whom gossip reaches, after about as many periods as a rumour takes, and a node
-// that was away finds out with its first packet.
+// Keyring changes spread by gossip. Every encrypted message carries a digest of the sender's keyring. A node
+// that sees a digest different from its own sends its keyring to the sender, which merges it and sends the
+// result back if the two still differ. A change therefore spreads about as fast as any other update, and a
+// node that was offline catches up with its first packet.
 //
-// A message under a retired key is answered with the ring, and has no other effect. A node that gets no
-// answer to the streams that it opens tries its other keys in turn: after a split in which both parts changed
-// keys, that is how they meet.
+// A message that uses a retired key only causes the current keyring to be sent back. If a peer does not
+// respond on an outbound stream, the node tries its other keys in turn. This lets the two sides of a
+// partition find a shared key after both have rotated keys.
 #pragma once
 
 #include <array>
@@ -40,111 +40,133 @@ class gossip_encryption {
    public:
     virtual ~owner() = default;
     enum class severity : std::uint8_t { info, warning, error };
-    virtual void on_notice(severity how, const std::string& text) = 0;
-    virtual void on_ring_changed(const keyring& now) = 0;
+    virtual void on_notice(severity notice_severity, const std::string& text) = 0;
+    virtual void on_keyring_changed(const keyring& keys) = 0;
   };
 
-  /// `self`: this process; `node`: its name, for errors. `max_members`: how many there may be in the cluster
-  /// `cluster`. `told` outlives this, and is not called before the constructor has returned.
-  gossip_encryption(const identity& self, std::string node, const std::string& cluster, keyring keys,
-                    std::size_t max_members, owner& told);
+  /// `self` identifies this process, and `node_name` is used in errors. `max_members` sizes the replay
+  /// protection tables. `listener` must outlive this object, and is not called from the constructor.
+  gossip_encryption(const identity& self, std::string node_name, const std::string& cluster, keyring keys,
+                    std::size_t max_members, owner& listener);
 
-  /// Whether there is a key. Never again false once true.
-  bool on() const { return !ring_.empty(); }
-  const keyring& keys() const { return ring_; }
+  /// Returns true if the keyring is not empty. Once enabled, encryption is never disabled.
+  bool is_enabled() const { return !keyring_.empty(); }
+  const keyring& keys() const { return keyring_; }
 
-  /// Of a node that did not know its cluster's name at first.
-  void name_cluster(const std::string& cluster) {
-    packets_.name_cluster(cluster);
-    streams_.name_cluster(cluster);
+  /// Sets the cluster name on a node that started without knowing it.
+  void set_cluster_name(const std::string& cluster) {
+    packet_aead_.set_cluster_name(cluster);
+    stream_aead_.set_cluster_name(cluster);
   }
-  /// Also what is not sealed is taken from now on, and answered in kind.
-  void take_plain() { takes_plain_ = true; }
-  /// This process has another epoch from now on.
-  void renew(const identity& self) { self_ = self; }
+  /// Accepts plaintext messages from now on, in addition to encrypted ones. A plaintext stream gets plaintext
+  /// responses.
+  void allow_plaintext() { allows_plaintext_ = true; }
+  /// Updates this process's identity after its epoch (the number that tells the runs of a node apart) has
+  /// changed.
+  void set_identity(const identity& self) { self_ = self; }
 
   // --- Packets ---
 
-  /// `packet`, for the network. Empty: it cannot leave, as it names no receiver or no key is left; counted.
-  std::vector<std::byte> seal(std::vector<std::byte> packet, const identity& receiver);
+  /// Encrypts `packet` for `receiver`. Returns an empty vector, and counts the failure, if `receiver` is
+  /// unset or no usable key remains.
+  std::vector<std::byte> encrypt(std::vector<std::byte> packet, const identity& receiver);
 
-  struct arrival {
+  struct decrypted_packet {
     std::vector<std::byte> packet;
-    meant_for whom = meant_for::this_life;
-    key_id with;
-    bool other_ring = false;     // the sender's ring is another one
-    bool under_retired = false;  // it says nothing but that its sender was away
+    target_epoch target = target_epoch::current;
+    key_id used_key;
+    bool keyring_differs = false;  // The sender's keyring differs from this node's.
+    // True if the sender used a cluster key that has been rotated out. The payload must then be ignored.
+    bool used_retired_key = false;
   };
-  /// Nothing: it was refused and counted, or it was a ring and is dealt with; see `take_outgoing`.
-  std::optional<arrival> open(bytes_view packet, const endpoint& from, time_point now);
-  /// Tells a sender about the ring, where it wants to know. True: it has nothing else to say.
-  bool settle_rings(const arrival& with, const identity& sender, const endpoint& at, time_point now);
+  /// Decrypts a packet. Returns nullopt if the packet was rejected, or if it was a keyring update, which is
+  /// handled internally. Call `take_outgoing` afterwards to collect any response.
+  std::optional<decrypted_packet> decrypt(bytes_view packet, const endpoint& source, time_point now);
+  /// Queues a packet that sends this node's keyring to `sender`, if `received` shows that their keyrings
+  /// differ. Returns true if `received` was encrypted with a retired key, in which case the caller must
+  /// ignore its payload.
+  bool reconcile_keyring(const decrypted_packet& received, const identity& sender, const endpoint& address,
+                         time_point now);
 
-  struct outgoing {
-    endpoint to;
+  struct outgoing_packet {
+    endpoint destination;
     std::vector<std::byte> packet;
   };
-  std::vector<outgoing> take_outgoing() { return std::exchange(outgoing_, {}); }
-  /// Who sent a packet under a key that this node does not have, a few a second. If a member has that
-  /// address, a stream to it finds out which key both have.
-  std::optional<endpoint> take_stranger() { return std::exchange(stranger_, std::nullopt); }
+  /// Returns and clears the keyring updates that are waiting to be sent.
+  std::vector<outgoing_packet> take_outgoing() { return std::exchange(outgoing_, {}); }
+  /// Returns and clears the address of a peer that used a key that this node does not have. At most one
+  /// address is recorded every 100 ms. If it belongs to a member, the caller should open a stream to it,
+  /// because streams try each key in turn and may find a shared one.
+  std::optional<endpoint> take_unknown_key_sender() {
+    return std::exchange(unknown_key_sender_, std::nullopt);
+  }
 
   // --- Streams ---
 
-  /// One stream's messages. They answer each other in turn, and each opens as the answer to the one before.
-  struct stream {
-    identity peer;  // the dialling side's; nobody on the other
-    std::optional<key_id> with;
-    std::optional<message_name> sent;  // the last ones
-    std::optional<message_name> heard;
-    bool learned = false;       // a key, and nothing else
-    bool is_plain = false;      // the other side seals nothing
-    bool may_be_plain = false;  // it has shown a certificate, and may have no key
+  /// The encryption state of one stream. The two sides take turns, and each message is authenticated as the
+  /// response to the previous one.
+  struct stream_state {
+    identity peer;  // Set only on outbound streams.
+    std::optional<key_id> used_key;
+    std::optional<message_id> last_sent;
+    std::optional<message_id> last_received;
+    // The peer sent its keyring instead of a response, and that changed this node's keyring.
+    bool keyring_updated = false;
+    bool is_plaintext = false;      // The peer does not encrypt.
+    bool allows_plaintext = false;  // The peer presented a certificate, so it does not need the cluster key.
   };
-  /// `peer`: who the other side says it is.
-  stream dial(const identity& peer) const;
-  stream serve() const { return {}; }
-  /// Empty: no key is left.
-  std::vector<std::byte> seal(stream& on, std::vector<std::byte> message);
-  /// Errors: unauthenticated, saying why the message is refused. `last_words`, where not empty, is to be sent
-  /// before the stream is closed.
-  result<std::vector<std::byte>> open(stream& on, bytes_view message, std::vector<std::byte>& last_words);
-  /// Once for each that was dialled. True: it failed for lack of the right key, and there is another one to
-  /// try at once. Never more often in a row than there are keys.
-  bool ended(const stream& which);
+  /// Chooses a key for a new outbound stream. `peer` is the identity that the other side claimed in the
+  /// handshake.
+  stream_state make_outbound_stream(const identity& peer) const;
+  stream_state make_inbound_stream() const { return {}; }
+  /// Encrypts the next message of `stream`. Returns an empty vector if the stream's key is no longer
+  /// available.
+  std::vector<std::byte> encrypt(stream_state& stream, std::vector<std::byte> message);
+  /// Decrypts the next message of `stream`. Returns unauthenticated, with the reason, if the message is
+  /// rejected. If `final_message` is then not empty, the caller must send it before closing the stream.
+  result<std::vector<std::byte>> decrypt(stream_state& stream, bytes_view message,
+                                         std::vector<std::byte>& final_message);
+  /// Handles the close of an outbound stream; call it once per stream. Returns true if the stream may have
+  /// failed because of its encryption key and should be retried immediately with another key. Consecutive
+  /// attempts are limited to the number of keys.
+  bool finish_stream(const stream_state& stream);
 
   // --- Keys ---
 
-  /// An order that was sealed by somebody with a held key: see keyring_command.hpp. `today`: seconds since
-  /// 1970. Gives what was done. Errors: unauthenticated; those of ring.
-  result<std::string> obey(bytes_view order, std::uint64_t today);
-  /// Forgets keys when it is time: to be called now and then. `today`: seconds since 1970.
-  void look_at_age(std::uint64_t today);
-  void count(event_counts& into) const;
+  /// Decrypts and runs a keyring command (see keyring_command.hpp), and returns a description of the result.
+  /// `now` is Unix time in seconds. Errors: failed_precondition if encryption is disabled; unauthenticated
+  /// unless the command is encrypted with a key that is in the keyring and not retired; any error from
+  /// `apply_keyring_command`.
+  result<std::string> run_command(bytes_view command, std::uint64_t now);
+  /// Erases retired keys whose grace period has ended. Call this periodically. `now` is Unix time in seconds.
+  void expire_keys(std::uint64_t now);
+  void append_counters(event_counts& counts) const;
 
  private:
-  recipient self() const { return recipient::of(self_); }
-  void refuse(decrypt_status why, const std::string& from, bytes_view what);
-  bool take_ring(std::string_view text);
-  void tell_ring(const identity& who, const endpoint& at, key_id under, time_point now);
+  recipient self() const { return recipient::for_node(self_); }
+  void record_rejection(decrypt_status status, const std::string& source, bytes_view message);
+  bool merge_keyring(std::string_view text);
+  void send_keyring(const identity& peer, const endpoint& address, key_id shared_key, time_point now);
 
   identity self_;
-  std::string node_;
+  std::string node_name_;
   owner& owner_;
-  keyring ring_;
-  bool takes_plain_ = false;
-  packet_aead packets_;
-  packet_aead streams_;
-  std::vector<outgoing> outgoing_;
-  std::optional<endpoint> stranger_;
-  time_point next_stranger_ = time_point::min();
+  keyring keyring_;
+  bool allows_plaintext_ = false;
+  packet_aead packet_aead_;
+  packet_aead stream_aead_;
+  std::vector<outgoing_packet> outgoing_;
+  std::optional<endpoint> unknown_key_sender_;
+  time_point next_unknown_key_report_ = time_point::min();
 
-  std::map<node_id, std::size_t> unanswered_;  // streams in a row that were dialled to it
-  std::uint32_t tells_left_ = 0;
-  time_point tells_since_ = time_point::min();
+  /// For each peer, how many consecutive outbound streams got no response. The count selects the next key to
+  /// try.
+  std::map<node_id, std::size_t> failed_streams_;
+  std::uint32_t keyring_update_budget_ = 0;
+  time_point budget_window_start_ = time_point::min();
 
-  decrypt_errors refused_;
-  std::uint64_t plaintext_packets_ = 0, unaddressed_ = 0, keyring_updates_sent_ = 0,
+  decrypt_errors decrypt_errors_;
+  std::uint64_t plaintext_packets_ = 0, unencryptable_messages_ = 0, keyring_updates_sent_ = 0,
                 keyring_updates_withheld_ = 0, keyring_updates_received_ = 0, retired_key_messages_ = 0;
 };
 

@@ -1,6 +1,7 @@
-// One secret of a cluster: 256 random bits, written as base64, named by an id that follows from it.
+// A cluster key: a shared secret of 256 random bits, written as base64.
 //
-// The id is made of the key, so nobody has to agree on numbers, and nothing about the key follows from it.
+// A key's id is a truncated SHA-256 hash of the key. Nodes therefore agree on ids without coordination, and
+// an id is safe to log.
 #pragma once
 
 #include <array>
@@ -15,12 +16,12 @@
 
 namespace troupe::security {
 
-/// 32 bits: enough to tell the few keys of a ring apart, which is all that it is for.
+/// Identifies a key within a keyring. 32 bits suffice, because a keyring holds only a few keys.
 struct key_id {
   std::uint32_t value = 0;
   friend constexpr auto operator<=>(const key_id&, const key_id&) = default;
 };
-/// Eight hexadecimal digits.
+/// Formats `id` as eight hexadecimal digits.
 std::string to_string(key_id id);
 std::optional<key_id> parse_key_id(std::string_view text);
 
@@ -31,12 +32,12 @@ class key {
   explicit key(const std::array<std::uint8_t, bytes>& secret) : secret_(secret) {}
   key(const key&) = default;
   key& operator=(const key&) = default;
-  /// Wipes it from memory.
+  /// Wipes the secret from memory.
   ~key();
 
-  /// From the system's random source.
+  /// Generates a key with the cryptographically secure random number generator.
   static key generate();
-  /// 44 characters of base64. Errors: invalid_argument, which does not repeat the text.
+  /// Parses 44 characters of base64. Returns invalid_argument on failure; the error never includes `text`.
   static result<key> parse(std::string_view text);
 
   std::string to_text() const;
@@ -49,7 +50,7 @@ class key {
   std::array<std::uint8_t, bytes> secret_;
 };
 
-/// From the system's random source; the process ends where there is none.
-void fill_randomly(std::uint8_t* first, std::size_t count);
+/// Fills `buffer` with cryptographically secure random bytes. Aborts the process if the generator fails.
+void fill_random_bytes(std::uint8_t* buffer, std::size_t size);
 
 }  // namespace troupe::security

@@ -11,18 +11,19 @@ namespace troupe::security {
 
 namespace {
 
-error no_key(key_id id) {
-  return {code::not_found, "the ring has no key " + to_string(id) + ": troupe keyring shows what there is"};
+error key_not_found(key_id id) {
+  return {code::not_found,
+          "the keyring has no key " + to_string(id) + "; run 'troupe keyring' to list the keys"};
 }
 
-/// The greater of each. `into` and `from` are about one key.
-void merge_into(ring_entry& into, const ring_entry& from) {
-  into.use = std::max(into.use, from.use);
-  // The same order may have reached two nodes: the first moment holds.
-  if (into.retired_at == 0 || (from.retired_at != 0 && from.retired_at < into.retired_at))
-    into.retired_at = from.retired_at;
-  into.standing = std::max(into.standing, from.standing);
-  if (!into.secret) into.secret = from.secret;
+/// Merges two entries for the same key.
+void merge_into(keyring_entry& target, const keyring_entry& source) {
+  target.use_sequence = std::max(target.use_sequence, source.use_sequence);
+  // Two nodes may have run the same retire command. Keep the earlier time.
+  if (target.retired_at == 0 || (source.retired_at != 0 && source.retired_at < target.retired_at))
+    target.retired_at = source.retired_at;
+  target.state = std::max(target.state, source.state);
+  if (!target.secret) target.secret = source.secret;
 }
 
 }  // namespace
@@ -39,136 +40,135 @@ std::string_view to_string(key_state value) {
   TROUPE_INVARIANT(false);
 }
 
-// --- Orders ----------------------------------------------------------------------------------------
+// --- Commands --------------------------------------------------------------------------------------
 
-result<key_id> keyring::install(const key& fresh) {
-  const auto id = fresh.id();
-  if (const auto* known = find(id))
+result<key_id> keyring::install(const key& new_key) {
+  const auto id = new_key.id();
+  if (const auto* existing = find(id))
     return error{code::already_exists,
-                 known->standing == key_state::held
-                     ? "the ring has key " + to_string(id) + " already"
-                     : "key " + to_string(id) + " was retired, and cannot come back: install a new one"};
-  const auto kept = std::count_if(entries_.begin(), entries_.end(),
-                                  [](const auto& one) { return one.standing != key_state::forgotten; });
-  if (static_cast<std::size_t>(kept) >= keys_max)
-    return error{
-        code::resource_exhausted,
-        "the ring is full with " + std::to_string(keys_max) +
-            " keys, of which the retired ones let nodes come back that were away: retire one that is "
-            "held, wait until one is forgotten, or forget it at once (troupe keyring retire ID "
-            "--compromised)"};
-  entries_.push_back({id, key_state::held, entries_.empty() ? std::uint64_t{1} : 0, 0, fresh});
-  settle();
+                 existing->state == key_state::held
+                     ? "key " + to_string(id) + " is already installed"
+                     : "key " + to_string(id) + " was retired and cannot be reinstalled; install a new key"};
+  const auto key_count = std::count_if(entries_.begin(), entries_.end(),
+                                       [](const auto& entry) { return entry.state != key_state::forgotten; });
+  if (static_cast<std::size_t>(key_count) >= max_keys)
+    return error{code::resource_exhausted,
+                 "the keyring is full (" + std::to_string(max_keys) +
+                     " keys, including retired ones); wait for a retired key to expire, or erase one now "
+                     "with 'troupe keyring retire ID --compromised'"};
+  entries_.push_back({id, key_state::held, entries_.empty() ? std::uint64_t{1} : 0, 0, new_key});
+  normalize();
   return id;
 }
 
 result<void> keyring::use(key_id id) {
-  auto* const wanted = edit(id);
-  if (wanted == nullptr) return no_key(id);
-  if (wanted->standing != key_state::held)
-    return error{code::failed_precondition,
-                 "key " + to_string(id) + " was retired, and cannot be used again"};
-  if (wanted == primary()) return {};
-  for (const auto& one : entries_) wanted->use = std::max(wanted->use, one.use + 1);
-  settle();
+  auto* const target = find_mutable(id);
+  if (target == nullptr) return key_not_found(id);
+  if (target->state != key_state::held)
+    return error{code::failed_precondition, "key " + to_string(id) + " was retired and cannot be used again"};
+  if (target == primary()) return {};
+  for (const auto& entry : entries_)
+    target->use_sequence = std::max(target->use_sequence, entry.use_sequence + 1);
+  normalize();
   return {};
 }
 
-result<void> keyring::retire(key_id id, retirement how, wall_seconds now) {
-  auto* const wanted = edit(id);
-  if (wanted == nullptr) return no_key(id);
-  if (wanted == primary())
-    return error{
-        code::failed_precondition,
-        "key " + to_string(id) + " is the primary one: let another be used first (troupe keyring use ID)"};
-  if (wanted->retired_at == 0) wanted->retired_at = std::max(now, wall_seconds{1});
-  wanted->standing =
-      std::max(wanted->standing, how == retirement::compromised ? key_state::forgotten : key_state::retired);
-  settle();
+result<void> keyring::retire(key_id id, retirement reason, wall_seconds now) {
+  auto* const target = find_mutable(id);
+  if (target == nullptr) return key_not_found(id);
+  if (target == primary())
+    return error{code::failed_precondition, "key " + to_string(id) +
+                                                " is the primary key, so it cannot be retired; first switch "
+                                                "to another key with 'troupe keyring use ID'"};
+  if (target->retired_at == 0) target->retired_at = std::max(now, wall_seconds{1});
+  target->state =
+      std::max(target->state, reason == retirement::compromised ? key_state::forgotten : key_state::retired);
+  normalize();
   return {};
 }
 
-// --- Agreement -------------------------------------------------------------------------------------
+// --- Merging ---------------------------------------------------------------------------------------
 
 bool keyring::merge(const keyring& other) {
-  const auto before = entries_;
-  for (const auto& from : other.entries_) {
-    if (auto* const known = edit(from.id))
-      merge_into(*known, from);
+  const auto old_entries = entries_;
+  for (const auto& incoming : other.entries_) {
+    if (auto* const existing = find_mutable(incoming.id))
+      merge_into(*existing, incoming);
     else
-      entries_.push_back(from);
+      entries_.push_back(incoming);
   }
-  settle();
-  return entries_ != before;
+  normalize();
+  return entries_ != old_entries;
 }
 
-bool keyring::forget_the_old(wall_seconds now) {
+bool keyring::forget_expired(wall_seconds now) {
   bool changed = false;
-  for (auto& one : entries_) {
-    if (one.standing != key_state::retired || now < one.retired_at + remembered_for) continue;
-    one.standing = key_state::forgotten;
+  for (auto& entry : entries_) {
+    if (entry.state != key_state::retired || now < entry.retired_at + grace_period) continue;
+    entry.state = key_state::forgotten;
     changed = true;
   }
-  if (changed) settle();
+  if (changed) normalize();
   return changed;
 }
 
-/// Restores the order, the wiping and the bounds. What the bounds cut off is the end of the same order
-/// everywhere, so rings that know the same keep the same. A retired key that is cut off becomes a forgotten
-/// one.
-void keyring::settle() {
+/// Sorts the entries, erases the secrets of keys in the state `forgotten`, and enforces the size limits. The
+/// sort order is deterministic, so nodes with the same entries drop the same ones. A retired key that is not
+/// among the first `max_keys` entries becomes `forgotten`.
+void keyring::normalize() {
   const auto sort = [this] {
-    std::sort(entries_.begin(), entries_.end(), [](const ring_entry& a, const ring_entry& b) {
-      // Later uses and later retirements first.
-      return std::tuple(a.standing, b.standing == key_state::held ? b.use : b.retired_at, a.id) <
-             std::tuple(b.standing, a.standing == key_state::held ? a.use : a.retired_at, b.id);
+    std::sort(entries_.begin(), entries_.end(), [](const keyring_entry& a, const keyring_entry& b) {
+      // Sort by key state. Among keys in the same state, the most recently used or retired key comes first.
+      return std::tuple(a.state, b.state == key_state::held ? b.use_sequence : b.retired_at, a.id) <
+             std::tuple(b.state, a.state == key_state::held ? a.use_sequence : a.retired_at, b.id);
     });
   };
   sort();
   for (std::size_t i = 0; i < entries_.size(); ++i) {
-    auto& one = entries_[i];
-    if (one.standing == key_state::retired && i >= keys_max) one.standing = key_state::forgotten;
-    if (one.standing == key_state::forgotten) one.secret.reset();
+    auto& entry = entries_[i];
+    if (entry.state == key_state::retired && i >= max_keys) entry.state = key_state::forgotten;
+    if (entry.state == key_state::forgotten) entry.secret.reset();
   }
   sort();
   std::size_t held = 0;
   std::size_t forgotten = 0;
-  std::erase_if(entries_, [&](const ring_entry& one) {
-    return one.standing == key_state::held        ? ++held > keys_max
-           : one.standing == key_state::forgotten ? ++forgotten > forgotten_max
-                                                  : false;
+  std::erase_if(entries_, [&](const keyring_entry& entry) {
+    return entry.state == key_state::held        ? ++held > max_keys
+           : entry.state == key_state::forgotten ? ++forgotten > max_forgotten_keys
+                                                 : false;
   });
 }
 
-const ring_entry* keyring::primary() const {
+const keyring_entry* keyring::primary() const {
   return entries_.empty() || !entries_.front().secret ? nullptr : &entries_.front();
 }
 
-const ring_entry* keyring::find(key_id id) const {
+const keyring_entry* keyring::find(key_id id) const {
   const auto found =
-      std::find_if(entries_.begin(), entries_.end(), [&](const auto& one) { return one.id == id; });
+      std::find_if(entries_.begin(), entries_.end(), [&](const auto& entry) { return entry.id == id; });
   return found == entries_.end() ? nullptr : &*found;
 }
 
-ring_entry* keyring::edit(key_id id) { return const_cast<ring_entry*>(find(id)); }
+keyring_entry* keyring::find_mutable(key_id id) { return const_cast<keyring_entry*>(find(id)); }
 
 std::uint32_t keyring::digest() const {
   std::uint64_t sum = 0;
-  for (const auto& one : entries_)
-    sum = mix(sum ^ mix(one.id.value ^
-                        mix(one.use ^ mix(one.retired_at ^ static_cast<std::uint64_t>(one.standing)))));
+  for (const auto& entry : entries_)
+    sum =
+        mix(sum ^ mix(entry.id.value ^ mix(entry.use_sequence ^
+                                           mix(entry.retired_at ^ static_cast<std::uint64_t>(entry.state)))));
   return static_cast<std::uint32_t>(sum);
 }
 
-// --- Text ------------------------------------------------------------------------------------------
+// --- Text format -----------------------------------------------------------------------------------
 
-std::string to_text(const keyring& what) {
-  std::string text = "# Gossip keys of a Troupe cluster: secret. `troupe keyring` changes them.\n";
-  for (const auto& one : what.entries()) {
-    text += "key " + to_string(one.id) + " " + std::string(to_string(one.standing)) +
-            " use=" + std::to_string(one.use);
-    if (one.retired_at != 0) text += " at=" + std::to_string(one.retired_at);
-    if (one.secret) text += " " + one.secret->to_text();
+std::string to_text(const keyring& keys) {
+  std::string text = "# Troupe cluster keys. Keep secret. Change them with `troupe keyring`.\n";
+  for (const auto& entry : keys.entries()) {
+    text += "key " + to_string(entry.id) + " " + std::string(to_string(entry.state)) +
+            " use=" + std::to_string(entry.use_sequence);
+    if (entry.retired_at != 0) text += " at=" + std::to_string(entry.retired_at);
+    if (entry.secret) text += " " + entry.secret->to_text();
     text += "\n";
   }
   return text;
@@ -185,80 +185,87 @@ std::string_view next_word(std::string_view& line) {
   return word;
 }
 
-error bad(std::string what) { return {code::invalid_argument, std::move(what)}; }
+error parse_error(std::string message) { return {code::invalid_argument, std::move(message)}; }
 
-constexpr std::uint64_t use_max = std::uint64_t{1} << 48;
-constexpr wall_seconds wall_max = wall_seconds{1} << 40;
+constexpr std::uint64_t max_use_sequence = std::uint64_t{1} << 48;
+constexpr wall_seconds max_wall_seconds = wall_seconds{1} << 40;
 
-bool read_number(std::string_view word, std::string_view name, std::uint64_t max, std::uint64_t& into) {
-  if (!word.starts_with(name)) return false;
+bool read_number(std::string_view word, std::string_view prefix, std::uint64_t max, std::uint64_t& value) {
+  if (!word.starts_with(prefix)) return false;
   const auto* const end = word.data() + word.size();
-  const auto [rest, failure] = std::from_chars(word.data() + name.size(), end, into);
-  return failure == std::errc{} && rest == end && into <= max;
+  const auto [rest, failure] = std::from_chars(word.data() + prefix.size(), end, value);
+  return failure == std::errc{} && rest == end && value <= max;
 }
 
-std::optional<key_state> parse_standing(std::string_view word) {
-  for (const auto one : {key_state::held, key_state::retired, key_state::forgotten})
-    if (word == to_string(one)) return one;
+std::optional<key_state> parse_key_state(std::string_view word) {
+  for (const auto state : {key_state::held, key_state::retired, key_state::forgotten})
+    if (word == to_string(state)) return state;
   return std::nullopt;
 }
 
-/// What follows the word `key`.
-result<ring_entry> parse_entry(std::string_view line) {
-  ring_entry read;
+/// Parses the rest of a line that starts with the word "key".
+result<keyring_entry> parse_entry(std::string_view line) {
+  keyring_entry entry;
   const auto id = parse_key_id(next_word(line));
-  const auto stands = parse_standing(next_word(line));
-  if (!id || !stands || !read_number(next_word(line), "use=", use_max, read.use))
-    return bad("a line is 'key ID held|retired|forgotten use=NUMBER [at=SECONDS] [KEY]', or a key alone");
-  read.id = *id;
-  read.standing = *stands;
+  const auto state = parse_key_state(next_word(line));
+  if (!id || !state || !read_number(next_word(line), "use=", max_use_sequence, entry.use_sequence))
+    return parse_error(
+        "expected 'key ID held|retired|forgotten use=NUMBER [at=SECONDS] [KEY]', or a base64 key alone");
+  entry.id = *id;
+  entry.state = *state;
   auto word = next_word(line);
-  if (read_number(word, "at=", wall_max, read.retired_at)) word = next_word(line);
-  if ((read.retired_at != 0) != (read.standing != key_state::held))
-    return bad(
-        "a key that is retired or forgotten says at=SECONDS since when, and one that is held does not");
-  if (word.empty() != (read.standing == key_state::forgotten))
-    return bad(
-        "a key that is held or retired ends with its 44 characters, and one that is forgotten does not");
-  if (!next_word(line).empty()) return bad("there is more on the line than a key");
-  if (word.empty()) return read;
+  if (read_number(word, "at=", max_wall_seconds, entry.retired_at)) word = next_word(line);
+  if ((entry.retired_at != 0) != (entry.state != key_state::held))
+    return parse_error(
+        "at=SECONDS is required if the key's state is 'retired' or 'forgotten', and not allowed if it is "
+        "'held'");
+  if (word.empty() != (entry.state == key_state::forgotten))
+    return parse_error(
+        "the base64 secret is required if the key's state is 'held' or 'retired', and not allowed if it is "
+        "'forgotten'");
+  if (!next_word(line).empty()) return parse_error("unexpected text after the key");
+  if (word.empty()) return entry;
   const auto secret = key::parse(word);
   if (!secret) return secret.error();
   if (secret->id() != *id)
-    return bad("the key's id is " + to_string(secret->id()) + ", and the line says " + to_string(*id));
-  read.secret = *secret;
-  return read;
+    return parse_error("the secret has id " + to_string(secret->id()) + ", but the line gives the id " +
+                       to_string(*id));
+  entry.secret = *secret;
+  return entry;
 }
 
 }  // namespace
 
-result<keyring> parse_ring(std::string_view text) {
-  keyring read;
-  std::uint64_t bare = 0;
-  for (std::size_t number = 1; !text.empty(); ++number) {
+result<keyring> parse_keyring(std::string_view text) {
+  keyring keys;
+  std::uint64_t bare_key_count = 0;
+  for (std::size_t line_number = 1; !text.empty(); ++line_number) {
     const auto end = std::min(text.find('\n'), text.size());
     auto line = text.substr(0, end);
     text.remove_prefix(std::min(end + 1, text.size()));
     auto rest = line;
-    const auto first = next_word(rest);
-    if (first.empty() || first.front() == '#') continue;
-    auto entry = first == "key" ? parse_entry(rest) : [&]() -> result<ring_entry> {
-      const auto alone = key::parse(first);
-      if (!alone) return alone.error();
-      if (!next_word(rest).empty()) return bad("there is more on the line than a key");
-      return ring_entry{alone->id(), key_state::held, ++bare == 1 ? std::uint64_t{1} : 0, 0, *alone};
+    const auto first_word = next_word(rest);
+    if (first_word.empty() || first_word.front() == '#') continue;
+    auto entry = first_word == "key" ? parse_entry(rest) : [&]() -> result<keyring_entry> {
+      const auto bare_key = key::parse(first_word);
+      if (!bare_key) return bare_key.error();
+      if (!next_word(rest).empty()) return parse_error("unexpected text after the key");
+      return keyring_entry{bare_key->id(), key_state::held, ++bare_key_count == 1 ? std::uint64_t{1} : 0, 0,
+                           *bare_key};
     }();
-    if (!entry) return bad("line " + std::to_string(number) + ": " + entry.error().message);
-    if (read.find(entry->id) != nullptr)
-      return bad("line " + std::to_string(number) + ": key " + to_string(entry->id) + " is there twice");
-    read.entries_.push_back(std::move(*entry));
-    if (read.entries_.size() > keyring::keys_max + keyring::forgotten_max)
-      return bad("line " + std::to_string(number) + ": a ring has at most " +
-                 std::to_string(keyring::keys_max) + " keys, and the ids of " +
-                 std::to_string(keyring::forgotten_max) + " forgotten ones");
+    if (!entry) return parse_error("line " + std::to_string(line_number) + ": " + entry.error().message);
+    if (keys.find(entry->id) != nullptr)
+      return parse_error("line " + std::to_string(line_number) + ": key " + to_string(entry->id) +
+                         " is listed twice");
+    keys.entries_.push_back(std::move(*entry));
+    if (keys.entries_.size() > keyring::max_keys + keyring::max_forgotten_keys)
+      return parse_error("line " + std::to_string(line_number) +
+                         ": too many entries; a keyring holds at most " + std::to_string(keyring::max_keys) +
+                         " keys and the ids of " + std::to_string(keyring::max_forgotten_keys) +
+                         " forgotten keys");
   }
-  read.settle();
-  return read;
+  keys.normalize();
+  return keys;
 }
 
 }  // namespace troupe::security

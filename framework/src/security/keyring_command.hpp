@@ -1,9 +1,9 @@
-// What a person may have done to a ring of keys, in words: the orders that `troupe keyring` seals and sends.
+// Key rotation commands, which `troupe keyring` encrypts and sends to a node as text:
 //
-//   install KEY             one more key, held and not yet used
-//   use ID                  what is sealed from now on is sealed with it
-//   retire ID               still opens what nodes that were away send, until it is old
-//   retire ID compromised   opens nothing any more, anywhere
+//   install KEY             adds a key for decryption, without making it primary
+//   use ID                  makes an installed key the primary key, which encrypts
+//   retire ID               retires a key; offline nodes can still rejoin with it during the grace period
+//   retire ID compromised   erases a key immediately, so that no node accepts it any more
 #pragma once
 
 #include <cstdint>
@@ -16,8 +16,9 @@
 
 namespace troupe::security {
 
-/// Does to `to` what `order` says, and gives a sentence that says what was done. `today`: seconds since 1970.
-/// Errors: invalid_argument for what is no order; those of ring. Then `to` is as it was.
-result<std::string> apply_keyring_command(std::string_view order, std::uint64_t today, keyring& to);
+/// Applies `command` to `keys` and returns a description of the result. `now` is Unix time in seconds.
+/// Returns invalid_argument if the command is malformed, or the error from the `keyring` method. On error,
+/// `keys` is unchanged.
+result<std::string> apply_keyring_command(std::string_view command, std::uint64_t now, keyring& keys);
 
 }  // namespace troupe::security

@@ -5,28 +5,30 @@
 
 namespace troupe::security {
 
-result<keyring> read_ring_file(const std::string& path) {
+result<keyring> read_keyring_file(const std::string& path) {
   auto text = read_private_file("the keyring", path);
   if (!text && text.error().code == code::not_found)
-    return error{code::not_found, "there is no keyring " + redact(path) + ": troupe keyring new " +
-                                      (may_contain_secret(path) ? "FILE" : path) + " makes one"};
+    return error{code::not_found, "the keyring " + redact(path) +
+                                      " does not exist; create it with 'troupe keyring new " +
+                                      (may_contain_secret(path) ? "FILE" : path) + "'"};
   if (!text) return text.error();
-  auto read = parse_ring(*text);
+  auto keys = parse_keyring(*text);
   wipe(*text);
-  if (!read) return error{read.error().code, "the keyring " + path + ", " + read.error().message};
-  if (read->primary() == nullptr)
-    return error{code::invalid_argument,
-                 "the keyring " + path +
-                     " has no key: put a cluster's key in, or make a new one elsewhere with "
-                     "troupe keyring new"};
-  return read;
+  if (!keys)
+    return error{keys.error().code, "cannot parse the keyring " + path + ", " + keys.error().message};
+  if (keys->primary() == nullptr)
+    return error{
+        code::invalid_argument,
+        "the keyring " + path +
+            " has no usable key; add the cluster key to it, or create a new file with 'troupe keyring new'"};
+  return keys;
 }
 
-result<void> write_ring_file(const std::string& path, const keyring& what) {
-  auto text = to_text(what);
-  auto written = write_private_file("the keyring", path, text);
+result<void> write_keyring_file(const std::string& path, const keyring& keys) {
+  auto text = to_text(keys);
+  auto status = write_private_file("the keyring", path, text);
   wipe(text);
-  return written;
+  return status;
 }
 
 }  // namespace troupe::security

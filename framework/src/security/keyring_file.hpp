@@ -1,4 +1,5 @@
-// The ring on disk: a text (see keyring.hpp) that only its owner may read, replaced as a whole.
+// Reads and writes the keyring file. It uses the text format in keyring.hpp, is readable only by its owner,
+// and is replaced atomically.
 #pragma once
 
 #include <string>
@@ -9,11 +10,11 @@
 
 namespace troupe::security {
 
-/// Errors, all naming the file: not_found; permission_denied where it cannot be read, or where others can;
-/// invalid_argument for what is no ring, with the line, and for an empty one.
-result<keyring> read_ring_file(const std::string& path);
+/// Reads a keyring. All errors name the file: not_found; permission_denied if the file is unreadable or other
+/// users have access to it; invalid_argument if it is malformed or has no usable key.
+result<keyring> read_keyring_file(const std::string& path);
 
-/// As write_private_file does.
-result<void> write_ring_file(const std::string& path, const keyring& what);
+/// Replaces the file atomically. See `write_private_file`.
+result<void> write_keyring_file(const std::string& path, const keyring& keys);
 
 }  // namespace troupe::security

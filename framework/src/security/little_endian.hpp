@@ -1,20 +1,20 @@
-// Numbers in sealed messages: the lowest byte first.
+// Little-endian encoding of the integers in encrypted messages.
 #pragma once
 
 #include <cstddef>
 
 namespace troupe::security {
 
-/// To the first `sizeof value` bytes at `to`.
+/// Writes `value` to the first `sizeof value` bytes of `output`.
 template <class Number>
-void put(std::byte* to, Number value) {
-  for (std::size_t i = 0; i < sizeof value; ++i) to[i] = static_cast<std::byte>(value >> 8 * i);
+void store_le(std::byte* output, Number value) {
+  for (std::size_t i = 0; i < sizeof value; ++i) output[i] = static_cast<std::byte>(value >> 8 * i);
 }
 
 template <class Number>
-Number get(const std::byte* from) {
+Number load_le(const std::byte* input) {
   Number value = 0;
-  for (std::size_t i = 0; i < sizeof value; ++i) value |= std::to_integer<Number>(from[i]) << 8 * i;
+  for (std::size_t i = 0; i < sizeof value; ++i) value |= std::to_integer<Number>(input[i]) << 8 * i;
   return value;
 }
 

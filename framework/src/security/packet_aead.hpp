@@ -1,43 +1,49 @@
-// Sealed messages: encrypted, authenticated, for one receiver, and heard once.
+// The AEAD message format for gossip. A sealed message is encrypted, authenticated, bound to one recipient,
+// and protected against replay.
 //
-//   bytes   0  1  2        3  4       8         16            32       40                             -16
-//           ++--+--------+--+-------+---------+-------------+--------+------------------------------+-----+
-//           |e5|01|content|00|key id | whose   | life's salt | number | sealed: digest, 0, message   | tag |
-//           +--+--+-------+--+-------+---------+-------------+--------+------------------------------+-----+
+//   offset  size  field
+//        0     1  magic byte 0xe5
+//        1     1  format version, 1
+//        2     1  `content_type`
+//        3     1  zero
+//        4     4  key id
+//        8     8  `recipient::instance`
+//       16    16  the sender's salt
+//       32     8  sequence number
+//       40     4  digest of the sender's keyring (encrypted)
+//       44     4  zero (encrypted)
+//       48     n  payload (encrypted)
+//     48+n    16  authentication tag
 //
-// All numbers are little-endian. `content` says what the message is. `whose` says whom it is for, see
-// `recipient`. `digest` is the ring's: whoever finds another one than its own in a message tells its ring, so
-// that a change of keys gets everywhere that gossip gets.
+// Integers are little-endian. The digest lets a receiver detect that the keyrings differ, which is how key
+// changes spread (see gossip_encryption.hpp).
 //
-// Nonces. Each process draws 128 random bits at its start, the life's salt, and seals with a key that it
-// derives from the ring's key and the salt (HKDF-SHA256), counting from 0. So no nonce comes twice under a
-// key, whatever happens to disks and clocks: nothing is remembered between two lives, and two that draw the
-// same salt are less likely than a broken cipher. The number is the nonce. After 2^32 messages a new salt is
-// drawn. What this cannot see is a machine that is copied while it runs: of two copies of one memory, both go
-// on with the same salt and number. Restart the processes after restoring a snapshot of a running machine.
+// Nonces. Each process generates a random 128-bit salt at startup, and derives its own key from the cluster
+// key and the salt (HKDF-SHA256). The nonce is a sequence number that starts at 0, and a new salt is
+// generated after 2^32 messages. Nonce uniqueness therefore depends on neither disks nor clocks, and a salt
+// collision is negligibly unlikely. The exception is a cloned running machine, whose copies share a salt and
+// a sequence number. Restart the processes after restoring a memory snapshot.
 //
-// Associated data: the header, the receiver's name and the cluster's name. A message for somebody else, or of
-// another cluster under the same key, does not open.
+// Associated data. The header, the recipient's id and the cluster name are authenticated. A message for
+// another node, or from another cluster that uses the same key, fails to open.
 //
-// Replays. Of each life that has been heard, a window of numbers is kept (replay_window.hpp). The receiver's
-// own identity in the associated data does the rest: a message that was recorded cannot be played to another
-// node, nor to this one after a restart, when its windows are gone. The table of windows is bounded; the life
-// that has been silent longest makes room, after which its old messages could be heard once more
-// (membership's order makes old facts harmless). Only a message that opened enters the table, so that an
-// outsider cannot push anybody out. A message to an earlier life of this node opens, and says so: its sender
-// does not know of the restart, and should be told; nothing else may follow from it, as it may be a replay.
+// Replay protection. The receiver keeps a window of sequence numbers for each sending process
+// (replay_window.hpp). Because the recipient's identity is authenticated, a recorded message cannot be
+// replayed to another node, or to this node after a restart has cleared its windows. The table of windows is
+// bounded and evicts the least recently seen sender, whose old messages could then be accepted once more.
+// That is harmless, because the membership protocol ignores outdated updates. Only authenticated messages add
+// entries, so an outsider cannot force evictions. A message for an earlier epoch of this node opens but is
+// flagged. It may be a replay, so the only permitted reaction is to notify the sender of the restart.
 //
-// What this keeps, against whom:
-//
-// - An outsider, who sees, drops, delays, repeats, alters and invents packets, but has no key of the ring. It
-//   sees sizes, times, addresses, key ids, salts, numbers, and when the receiver of a packet was started. It
-//   cannot read, change or invent a message, nor have one heard twice. Dropping and delaying looks like a bad
-//   network, and is dealt with as one. Forged packets cost a node 2.5 us each, real ones 0.5 us
-//   (tools/benchmarks/encryption_bench.cpp).
-// - An insider, who has a key of the ring: it is a member, and can say anything about anybody. Nothing tells
-//   members apart. Who has the old key and recorded a change of keys has the new one, too, as it travelled
-//   under the old one: after a theft, give out a new key by hand.
-// - A later thief: recorded traffic opens with a key that is stolen later. There is no forward secrecy.
+// Threat model:
+// - An outsider has no cluster key, but can observe, drop, delay, replay, modify and inject packets. It sees
+//   sizes, timing, addresses, key ids, salts, sequence numbers and the start time of the receiver. It cannot
+//   read, modify, forge or replay a message. Drops and delays are handled like any other network problem. A
+//   forged packet costs a node 2.5 us, and a valid one 0.5 us (tools/benchmarks/encryption_bench.cpp).
+// - An insider has a cluster key. It is indistinguishable from any other member, and can forge updates about
+//   any node. A new key is distributed under the old one, so an attacker who has the old key and recorded the
+//   rotation has the new key too. After a key is stolen, distribute the new key manually.
+// - There is no forward secrecy. A key that is stolen later decrypts recorded traffic.
 #pragma once
 
 #include <array>
@@ -57,107 +63,117 @@
 
 namespace troupe::security {
 
-/// How much longer a message is when it is sealed.
+/// The number of bytes that encryption adds to a message.
 inline constexpr std::size_t sealed_overhead_bytes = 64;
 
 using salt = std::array<std::byte, 16>;
-salt draw_salt();
+salt generate_salt();
 
-/// What a sealed message is. `packet` and `ring` travel by UDP, the others on streams.
-enum class content : std::uint8_t { packet = 1, ring = 2, exchange = 3, order = 4 };
+/// The type of an encrypted payload. A gossip `packet` is sent over UDP. A state exchange (`sync`) and a key
+/// rotation `command` are sent over streams. A `keyring` can be sent either way.
+enum class content_type : std::uint8_t { packet = 1, keyring = 2, sync = 3, command = 4 };
 
-/// One message, of all that were ever sealed.
-struct message_name {
+/// Uniquely identifies an encrypted message.
+struct message_id {
   security::salt salt{};
-  std::uint64_t number = 0;
+  std::uint64_t sequence = 0;
 };
 
-/// Whom a message is for: one life of one node; or whoever sent the message that it answers.
+/// The addressee of a message: either one process instance (epoch) of a node, or the sender of the message
+/// being responded to.
 struct recipient {
   enum class kind : std::uint8_t { node, sender };
-  static recipient of(const identity& who);
-  static recipient of_answer_to(const message_name& asked);
+  static recipient for_node(const identity& node_identity);
+  static recipient for_response_to(const message_id& request);
 
   recipient::kind kind = kind::node;
-  std::array<std::byte, 16> name{};
-  std::uint64_t whose = 0;  // the epoch; the number of the message that is answered
+  std::array<std::byte, 16> id{};  // The node id or, for a response, the `message_id::salt` of the request.
+  /// Identifies the node's process (its `epoch`), or is the sequence number of the request.
+  std::uint64_t instance = 0;
 };
 
-/// What became of the bytes that arrived.
+/// The result of decrypting a message.
 enum class decrypt_status : std::uint8_t {
   accepted,
-  unsealed,       // not sealed at all
-  malformed,      // too short, or of another version
-  unknown_key,    // the ring does not have it
-  forgotten_key,  // the ring had it
-  misdirected,    // for somebody else
-  replayed,       // heard before, or older than what the window remembers
-  forged,         // altered, invented, or of another cluster
+  plaintext,      // The message is plaintext.
+  malformed,      // The message is too short, or its header is invalid.
+  unknown_key,    // The key is not in the keyring.
+  forgotten_key,  // The key was rotated out, and its secret has been erased.
+  misdirected,    // The message is addressed to another recipient.
+  replayed,       // The message was seen before, or is older than the replay window.
+  forged,         // Authentication failed: the message was modified, forged, or sent by another cluster.
 };
 
-enum class meant_for : std::uint8_t { this_life, earlier_life };
+/// Whether a message is addressed to this process or to an earlier instance of the same node.
+enum class target_epoch : std::uint8_t { current, earlier };
 
-struct opened {
-  content what = content::packet;
-  meant_for whom = meant_for::this_life;
-  key_id with;
-  std::uint32_t ring_digest = 0;  // the sender's
-  message_name name;
-  std::vector<std::byte> message;
+struct opened_message {
+  content_type type = content_type::packet;
+  target_epoch target = target_epoch::current;
+  key_id used_key;
+  std::uint32_t keyring_digest = 0;  // The digest of the sender's keyring.
+  message_id id;
+  std::vector<std::byte> payload;
 };
 
-/// True for bytes that claim to be sealed: no unsealed message begins like one.
+/// Returns true if `bytes` start with the magic byte of an encrypted message. No plaintext message starts
+/// with it.
 bool looks_sealed(bytes_view bytes);
-/// Of a message that `packet_aead::seal` gave.
-message_name name_of(bytes_view sealed);
+/// Returns the id of a message. REQUIRES: `sealed` was returned by `packet_aead::seal`.
+message_id message_id_of(bytes_view sealed);
 
+/// Encrypts (seals) outgoing messages and decrypts (opens) incoming ones. Not thread-safe.
 class packet_aead {
  public:
-  /// `fresh` was drawn for this object and nothing else. `lives_max`: of how many lives windows are kept.
-  packet_aead(std::string cluster, const salt& fresh, std::size_t lives_max);
+  /// `initial_salt` must be newly generated and used for nothing else. `max_senders` limits the number of
+  /// senders that are tracked for replay protection.
+  packet_aead(std::string cluster, const salt& initial_salt, std::size_t max_senders);
 
-  /// Of whoever did not know its name at first.
-  void name_cluster(std::string cluster) { cluster_ = std::move(cluster); }
+  /// Sets the cluster name on a node that started without knowing it.
+  void set_cluster_name(std::string cluster) { cluster_ = std::move(cluster); }
 
-  /// `with` has its bytes.
-  std::vector<std::byte> seal(const ring_entry& with, content what, const recipient& to,
-                              std::uint32_t ring_digest, bytes_view message);
+  /// Encrypts `payload` for `receiver`. REQUIRES: `entry` has a secret.
+  std::vector<std::byte> seal(const keyring_entry& entry, content_type type, const recipient& receiver,
+                              std::uint32_t keyring_digest, bytes_view payload);
 
-  /// Opens what is for `self` under any key that the ring still has the bytes of. `into` is written only
-  /// where the verdict is `accepted`, but for its message's bytes, which are lost in any case.
-  decrypt_status open(bytes_view sealed, const keyring& keys, const recipient& self, opened& into);
+  /// Decrypts a message addressed to `self`, using any key in `keys` that still has its secret. `output` is
+  /// valid only if the result is `accepted`. On failure, `output.payload` may have been cleared.
+  decrypt_status open(bytes_view sealed, const keyring& keys, const recipient& self, opened_message& output);
 
-  std::size_t lives() const { return lives_.size(); }
+  std::size_t sender_count() const { return senders_.size(); }
   std::uint64_t evicted() const { return evicted_; }
 
  private:
-  /// Somebody who seals: one process, from its start to its end.
-  struct life {
+  /// The cached key and replay window of one sending process, which is identified by its salt.
+  struct sender_state {
     security::salt salt;
-    key_id with;
-    key derived;
+    key_id used_key;
+    key derived_key;
     replay_window window;
   };
   struct salt_hash {
-    std::size_t operator()(const salt& of) const noexcept;
+    std::size_t operator()(const salt& sender_salt) const noexcept;
   };
-  using life_list = std::list<life>;
+  using sender_list = std::list<sender_state>;
 
-  key derive(const ring_entry& from, const salt& of);
-  bytes_view associate(bytes_view header, const recipient& to);
-  void note(std::optional<life_list::iterator> known, life heard, std::uint64_t number);
+  key derive(const keyring_entry& entry, const salt& sender_salt);
+  bytes_view build_associated_data(bytes_view encoded_header, const recipient& receiver);
+  void record_message(std::optional<sender_list::iterator> existing, sender_state sender,
+                      std::uint64_t sequence);
 
   std::string cluster_;
-  std::size_t lives_max_;
+  std::size_t max_senders_;
   cipher cipher_;
-  std::vector<std::byte> associated_;
+  std::vector<std::byte> associated_data_;
 
   salt salt_;
-  std::uint64_t next_number_ = 0;
-  std::optional<std::pair<key_id, key>> own_;  // derived of the key that was sealed with last
+  std::uint64_t next_sequence_ = 0;
+  /// The id of the keyring key that `seal` last used, and the encryption key derived from it, cached for
+  /// reuse.
+  std::optional<std::pair<key_id, key>> sealing_key_;
 
-  life_list lives_;  // the one heard last in front
-  std::unordered_map<salt, life_list::iterator, salt_hash> by_salt_;
+  sender_list senders_;  // In LRU order, most recently seen first.
+  std::unordered_map<salt, sender_list::iterator, salt_hash> senders_by_salt_;
   std::uint64_t evicted_ = 0;
 };
 

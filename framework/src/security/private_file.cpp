@@ -16,7 +16,7 @@ namespace troupe::security {
 
 namespace {
 
-constexpr std::size_t file_bytes_max = 1 << 20;
+constexpr std::size_t max_file_bytes = 1 << 20;
 
 class open_file {
  public:
@@ -33,11 +33,11 @@ class open_file {
   int fd_;
 };
 
-std::string system_says() { return std::strerror(errno); }
+std::string errno_message() { return std::strerror(errno); }
 
-/// `which`: "the keyring FILE".
-error cannot(const std::string& act, const std::string& which) {
-  return {code::unavailable, "cannot " + act + " " + which + ": " + system_says()};
+/// Builds an error from `errno`. `file_label` has the form "the keyring FILE".
+error io_error(const std::string& action, const std::string& file_label) {
+  return {code::unavailable, "cannot " + action + " " + file_label + ": " + errno_message()};
 }
 
 bool write_all(int fd, std::string_view text) {
@@ -50,60 +50,64 @@ bool write_all(int fd, std::string_view text) {
   return true;
 }
 
-std::string folder_of(const std::string& path) {
+std::string parent_directory(const std::string& path) {
   const auto slash = path.rfind('/');
   return slash == std::string::npos ? "." : slash == 0 ? "/" : path.substr(0, slash);
 }
 
-result<std::string> read_all(int fd, const std::string& which) {
+result<std::string> read_all(int fd, const std::string& file_label) {
   std::string text;
-  std::array<char, 4096> piece;
+  std::array<char, 4096> buffer;
   for (;;) {
-    const auto count = ::read(fd, piece.data(), piece.size());
+    const auto count = ::read(fd, buffer.data(), buffer.size());
     if (count < 0 && errno == EINTR) continue;
-    if (count < 0) return cannot("read", which);
+    if (count < 0) return io_error("read", file_label);
     if (count == 0) break;
-    text.append(piece.data(), static_cast<std::size_t>(count));
-    if (text.size() > file_bytes_max)
-      return error{code::invalid_argument, which + " is longer than any: is it another file?"};
+    text.append(buffer.data(), static_cast<std::size_t>(count));
+    if (text.size() > max_file_bytes)
+      return error{code::invalid_argument,
+                   file_label + " exceeds the size limit of 1 MiB; check that the path is correct"};
   }
-  OPENSSL_cleanse(piece.data(), piece.size());
+  OPENSSL_cleanse(buffer.data(), buffer.size());
   return text;
 }
 
 enum class secrecy : bool { always, if_private_key };
 
-error wrong_mode(const std::string& which, const file_access& file, const std::string& problem) {
+error permission_error(const std::string& file_label, const file_access& file, const std::string& problem) {
   std::array<char, 16> mode{};
   std::snprintf(mode.data(), mode.size(), "%04o", file.mode);
-  return {code::permission_denied, which + " has mode " + mode.data() + ", so " + problem};
+  return {code::permission_denied, file_label + " has mode " + mode.data() + ", so " + problem};
 }
 
-result<std::string> read_checked(const std::string& what, const std::string& path, secrecy secret) {
-  const open_file file(path, O_RDONLY | O_NONBLOCK);  // a pipe would wait for whoever writes into it
+result<std::string> read_checked(const std::string& description, const std::string& path,
+                                 secrecy requirement) {
+  const open_file file(path, O_RDONLY | O_NONBLOCK);  // Opening a FIFO would otherwise block.
   if (!file) {
-    // A path that cannot be opened may be the secret itself, given in place of its file.
+    // Redact the path, because the user may have passed the secret itself instead of a file name.
     const auto reason = errno;
     return error{reason == ENOENT ? code::not_found : code::permission_denied,
-                 "cannot read " + what + " " + redact(path) + ": " + std::strerror(reason) +
+                 "cannot read " + description + " " + redact(path) + ": " + std::strerror(reason) +
                      (reason == EACCES ? "; for a Kubernetes Secret, set the pod's fsGroup" : "")};
   }
-  const auto which = what + " " + path;
-  struct stat facts {};
-  if (::fstat(file.fd(), &facts) != 0) return cannot("look at", which);
-  if (!S_ISREG(facts.st_mode)) return error{code::invalid_argument, which + " is no file"};
-  auto text = read_all(file.fd(), which);
+  const auto file_label = description + " " + path;
+  struct stat file_stat {};
+  if (::fstat(file.fd(), &file_stat) != 0) return io_error("stat", file_label);
+  if (!S_ISREG(file_stat.st_mode))
+    return error{code::invalid_argument, file_label + " is not a regular file"};
+  auto text = read_all(file.fd(), file_label);
   if (!text) return text;
-  const file_access access{facts.st_uid, facts.st_gid, facts.st_mode & 0777};
-  const bool is_secret = secret == secrecy::always || text->find("PRIVATE KEY-----") != std::string::npos;
+  const file_access access{file_stat.st_uid, file_stat.st_gid, file_stat.st_mode & 0777};
+  const bool is_secret =
+      requirement == secrecy::always || text->find("PRIVATE KEY-----") != std::string::npos;
   if (is_secret && !is_private(access, ::geteuid())) {
     wipe(*text);
-    return wrong_mode(which, access,
-                      "other users have access to its secret: run chmod 600 " + path +
-                          ", or for a Kubernetes Secret set defaultMode: 0440 and the pod's fsGroup");
+    return permission_error(file_label, access,
+                            "other users have access to its secret: run chmod 600 " + path +
+                                ", or for a Kubernetes Secret set defaultMode: 0440 and the pod's fsGroup");
   }
   if ((access.mode & S_IWOTH) != 0)
-    return wrong_mode(which, access, "any user can change it: run chmod o-w " + path);
+    return permission_error(file_label, access, "any user can change it: run chmod o-w " + path);
   return text;
 }
 
@@ -117,43 +121,44 @@ bool is_private(const file_access& file, std::uint32_t user) {
   return (file.mode & ~allowed) == 0;
 }
 
-result<std::string> read_private_file(const std::string& what, const std::string& path) {
-  return read_checked(what, path, secrecy::always);
+result<std::string> read_private_file(const std::string& description, const std::string& path) {
+  return read_checked(description, path, secrecy::always);
 }
 
-result<std::string> read_trusted_file(const std::string& what, const std::string& path) {
-  return read_checked(what, path, secrecy::if_private_key);
+result<std::string> read_trusted_file(const std::string& description, const std::string& path) {
+  return read_checked(description, path, secrecy::if_private_key);
 }
 
 std::string file_version(const std::string& path) {
-  struct stat facts {};
-  if (::stat(path.c_str(), &facts) != 0) return {};
-  // Unlike the modification time, the change time cannot be preserved by a copy.
-  return std::to_string(facts.st_ino) + " " + std::to_string(facts.st_size) + " " +
-         std::to_string(facts.st_ctim.tv_sec) + "." + std::to_string(facts.st_ctim.tv_nsec);
+  struct stat file_stat {};
+  if (::stat(path.c_str(), &file_stat) != 0) return {};
+  // Use ctime rather than mtime, because a copy can preserve the mtime.
+  return std::to_string(file_stat.st_ino) + " " + std::to_string(file_stat.st_size) + " " +
+         std::to_string(file_stat.st_ctim.tv_sec) + "." + std::to_string(file_stat.st_ctim.tv_nsec);
 }
 
-bool is_own(const std::string& path) {
-  struct stat facts {};
-  return ::stat(path.c_str(), &facts) == 0 && facts.st_uid == ::geteuid();
+bool is_owned_by_current_user(const std::string& path) {
+  struct stat file_stat {};
+  return ::stat(path.c_str(), &file_stat) == 0 && file_stat.st_uid == ::geteuid();
 }
 
-result<void> write_private_file(const std::string& what, const std::string& path, std::string_view text) {
-  const auto which = what + " " + path;
-  const auto beside = path + ".new";
-  // What a crash left of an earlier attempt is not trusted to have the right mode.
-  ::unlink(beside.c_str());
+result<void> write_private_file(const std::string& description, const std::string& path,
+                                std::string_view text) {
+  const auto file_label = description + " " + path;
+  const auto temp_path = path + ".new";
+  // Remove any file left by a crashed attempt, because its permissions cannot be trusted.
+  ::unlink(temp_path.c_str());
   {
-    const open_file file(beside, O_WRONLY | O_CREAT | O_EXCL);
+    const open_file file(temp_path, O_WRONLY | O_CREAT | O_EXCL);
     if (!file || !write_all(file.fd(), text) || ::fsync(file.fd()) != 0) {
-      const auto problem = cannot("write", which);
-      ::unlink(beside.c_str());
+      const auto problem = io_error("write", file_label);
+      ::unlink(temp_path.c_str());
       return problem;
     }
   }
-  if (::rename(beside.c_str(), path.c_str()) != 0) return cannot("replace", which);
-  const open_file folder(folder_of(path), O_RDONLY | O_DIRECTORY);
-  if (!folder || ::fsync(folder.fd()) != 0) return cannot("sync the folder of", which);
+  if (::rename(temp_path.c_str(), path.c_str()) != 0) return io_error("replace", file_label);
+  const open_file directory(parent_directory(path), O_RDONLY | O_DIRECTORY);
+  if (!directory || ::fsync(directory.fd()) != 0) return io_error("sync the directory of", file_label);
   return {};
 }
 

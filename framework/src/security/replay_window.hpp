@@ -1,7 +1,7 @@
-// Which numbers of one sender have been seen: a sliding window, as IPsec has (RFC 6479).
+// A sliding anti-replay window over the sequence numbers of one sender, as in IPsec (RFC 6479).
 //
-// Packets overtake each other, so a number below the highest may be new. The window remembers the last
-// `width` numbers one by one; what is older is taken for a repetition.
+// Packets can be reordered, so a number below the highest one seen may still be new. The window tracks the
+// last `width` numbers individually, and treats anything older as a replay.
 #pragma once
 
 #include <array>
@@ -12,33 +12,36 @@ namespace troupe::security {
 
 class replay_window {
  public:
-  /// A sender counts all that it sends, to whomever: at 1,000 packets a second this bears one second of
-  /// reordering.
+  /// How many recent sequence numbers are tracked. A sender numbers its packets to all recipients in one
+  /// sequence, so at 1,000 packets per second this tolerates one second of reordering.
   static constexpr std::uint64_t width = 1024;
 
-  bool seen(std::uint64_t number) const {
-    if (number >= end_) return false;
-    return end_ - number > width || (bits_[word(number)] & bit(number)) != 0;
+  bool is_replay(std::uint64_t sequence) const {
+    if (sequence >= end_) return false;
+    return end_ - sequence > width || (bits_[word_index(sequence)] & bit_mask(sequence)) != 0;
   }
 
-  void note(std::uint64_t number) {
-    if (number >= end_) {
-      if (number - end_ >= width)
+  void record(std::uint64_t sequence) {
+    if (sequence >= end_) {
+      if (sequence - end_ >= width)
         bits_.fill(0);
       else
-        for (auto skipped = end_; skipped < number; ++skipped) bits_[word(skipped)] &= ~bit(skipped);
-      end_ = number + 1;
+        for (auto skipped = end_; skipped < sequence; ++skipped)
+          bits_[word_index(skipped)] &= ~bit_mask(skipped);
+      end_ = sequence + 1;
     }
-    bits_[word(number)] |= bit(number);
+    bits_[word_index(sequence)] |= bit_mask(sequence);
   }
 
  private:
-  static constexpr std::size_t word(std::uint64_t number) {
-    return static_cast<std::size_t>(number % width / 64);
+  static constexpr std::size_t word_index(std::uint64_t sequence) {
+    return static_cast<std::size_t>(sequence % width / 64);
   }
-  static constexpr std::uint64_t bit(std::uint64_t number) { return std::uint64_t{1} << (number % 64); }
+  static constexpr std::uint64_t bit_mask(std::uint64_t sequence) {
+    return std::uint64_t{1} << (sequence % 64);
+  }
 
-  std::uint64_t end_ = 0;  // one above the highest seen
+  std::uint64_t end_ = 0;  // One past the highest sequence number seen.
   std::array<std::uint64_t, width / 64> bits_{};
 };
 

@@ -1,13 +1,17 @@
-// When the requests of one link reached this machine: a busy event loop, or a process that was stopped, reads
-// many at once, and late.
+// Estimates when each request on a connection reached this machine.
 //
-// The kernel tells when the last of the bytes came. Those before it came as far apart as they were sent,
-// which their sender's clock says: its time when the last request of an earlier look came is known, and the
-// rest follows from the difference. So a queue in front of the server is seen as what it is, and what has
-// become too old in it is not served before what has just come.
+// A busy event loop, or a process that was suspended, reads many requests late and in one batch. If the read
+// time counted as the arrival time, the wait in the socket buffer would be invisible to overload control, and
+// stale requests would be served ahead of fresh ones.
 //
-// Where both are on one machine the sender's clock is this one, and says when each was sent, which is when it
-// came.
+// The kernel reports when the last bytes of a batch arrived. Earlier requests are assumed to have arrived at
+// the intervals at which they were sent, and each request carries its send time. The last request of an
+// earlier batch is the reference:
+//
+//   arrival = reference.arrived + (sent - reference.sent)
+//
+// If both processes are on the same machine, they share a clock and the send time is used as the arrival
+// time.
 #pragma once
 
 #include <algorithm>
@@ -20,45 +24,51 @@ namespace troupe::server {
 
 class arrival_times {
  public:
-  enum class clocks : bool { apart, shared };
-  /// So many frames were read at `now`, and their last bytes came `age` ago. Not before the look that came
-  /// before.
-  void read(std::size_t frames, time_point now, duration age, clocks how = clocks::apart) {
-    clocks_ = how;
-    left_ = frames;
-    known_ = next_;
+  enum class clocks : bool { separate, shared };
+  /// Starts estimating the arrival times of a batch of frames that were read from the socket at `now`.
+  /// `frames` is their number, and `age` is how long before `now` their last bytes arrived. No estimated
+  /// arrival time is earlier than the previous read.
+  void begin_batch(std::size_t frames, time_point now, duration age, clocks clock_mode = clocks::separate) {
+    clock_mode_ = clock_mode;
+    frames_left_ = frames;
+    reference_ = next_reference_;
     earliest_ = read_at_;
     latest_ = std::max(now - age, earliest_);
     read_at_ = now;
   }
-  /// The next one of them is looked at.
-  void next() { --left_; }
-  /// It is a request. `sent`: us by its sender's clock, modulo 2^32; 0: it does not tell.
-  time_point of(std::uint32_t sent) {
+  /// Advances to the next frame of the batch. Call it before processing each frame, even a non-request frame.
+  void next_frame() { --frames_left_; }
+  /// Estimates when the current frame, which must be a request, reached this machine. `sent` is its send time
+  /// on the sender's clock, in microseconds modulo 2^32, or 0 if unknown.
+  time_point estimate(std::uint32_t sent) {
     if (sent == 0) return latest_;
-    if (clocks_ == clocks::shared) {
-      const auto ago = static_cast<std::uint32_t>(to_micros(read_at_.time_since_epoch())) - sent;
-      return std::clamp(read_at_ - std::chrono::microseconds(ago), earliest_, latest_);
+    if (clock_mode_ == clocks::shared) {
+      const auto age_micros = static_cast<std::uint32_t>(to_micros(read_at_.time_since_epoch())) - sent;
+      return std::clamp(read_at_ - std::chrono::microseconds(age_micros), earliest_, latest_);
     }
-    next_ = {sent, latest_};
-    // Modulo 2^32, too. Over a longer time clocks that go differently say nothing.
-    const auto later = std::chrono::microseconds(static_cast<std::uint32_t>(sent - known_.sent));
-    if (left_ == 0 || known_.sent == 0 || later > trusted_for) return latest_;
-    return std::clamp(known_.arrived + later, earliest_, latest_);
+    next_reference_ = {sent, latest_};
+    // Extrapolate from `reference_`, an earlier request with known send and arrival times. Do not use it if
+    // it was sent more than `max_extrapolation` earlier, because the sender's clock and this node's clock
+    // drift apart. The subtraction of the send times is modulo 2^32.
+    const auto offset = std::chrono::microseconds(static_cast<std::uint32_t>(sent - reference_.sent));
+    if (frames_left_ == 0 || reference_.sent == 0 || offset > max_extrapolation) return latest_;
+    return std::clamp(reference_.arrived + offset, earliest_, latest_);
   }
 
  private:
-  static constexpr duration trusted_for = std::chrono::seconds(1);
+  static constexpr duration max_extrapolation = std::chrono::seconds(1);
 
-  struct request {
+  struct timestamps {
     std::uint32_t sent = 0;
     time_point arrived{};
   };
 
-  clocks clocks_ = clocks::apart;
-  std::size_t left_ = 0;  // of the frames, after this one
+  clocks clock_mode_ = clocks::separate;
+  std::size_t frames_left_ = 0;  // Frames from the same read that follow the current frame.
   time_point read_at_{}, earliest_{}, latest_{};
-  request known_, next_;  // the last one of the look before, and of this one
+  /// The send and arrival times of the last request from an earlier socket read, from which arrival times are
+  /// extrapolated, and the same for the current read.
+  timestamps reference_, next_reference_;
 };
 
 }  // namespace troupe::server

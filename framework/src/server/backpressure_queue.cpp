@@ -30,7 +30,7 @@ void backpressure_queue::poll(time_point now) {
     if (peer.budget->may_read())
       for (auto& reader : std::exchange(peer.readers, {})) resumed.push_back(std::move(reader));
     if (peer.budget->is_backlogged()) continue;
-    for (std::size_t i = 0; i < producers_per_poll && !peer.producers.empty(); ++i)
+    for (std::size_t i = 0; i < max_producers_per_poll && !peer.producers.empty(); ++i)
       resumed.push_back(std::move(peer.producers.extract(peer.producers.begin()).mapped()));
   }
   std::erase_if(peers_, [](const waiters& peer) { return peer.producers.empty() && peer.readers.empty(); });

@@ -1,7 +1,10 @@
-// The work that waits until a peer's memory budget allows it (peer_budget.hpp).
+// Holds the work that backpressure has paused, until the peer's memory budget (peer_budget.hpp) allows it to
+// continue. The waiters are producers (requests and streams that would generate more output for the peer) and
+// readers (connections that are not being read).
 //
-// Any thread can free memory, so the queue polls the budgets, and only while something waits. It resumes a
-// few producers at a time, because the first ones may fill the budget again. Sans-IO; not thread-safe.
+// Any thread can free memory, so the queue polls the budgets, but only while it has waiters. Each poll
+// resumes a limited number of producers, because the first ones may exhaust the budget again. Performs no I/O
+// and is not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -21,18 +24,22 @@ class backpressure_queue {
   using callback = std::function<void()>;
 
   static constexpr duration poll_interval = std::chrono::milliseconds(2);
-  /// For each peer.
-  static constexpr std::size_t producers_per_poll = 64;
+  /// The maximum number of deferred requests and stalled streams that one poll resumes for each peer.
+  static constexpr std::size_t max_producers_per_poll = 64;
 
-  /// A handler or a stream. It is resumed when the peer is not backlogged, the earliest `since` first.
+  /// Adds a request or stream that is paused because the peer has too many unread responses (see
+  /// `peer_budget::is_backlogged`). `resume` runs once the peer has read enough of them. Entries with the
+  /// earliest `since` resume first.
   void add_producer(const std::shared_ptr<peer_budget>& budget, time_point since, callback resume,
                     time_point now);
-  /// A paused link. It is resumed when the peer may be read.
+  /// Adds a connection whose reading is paused. `resume` runs once the peer's memory budget allows reading
+  /// again.
   void add_reader(const std::shared_ptr<peer_budget>& budget, callback resume, time_point now);
 
-  /// `never` if nothing waits.
+  /// Returns the time at which `poll` should next be called, or `never` if the queue is empty.
   time_point next_poll() const { return next_poll_; }
-  /// Runs the callbacks that may resume. They may add to the queue. Does nothing before `next_poll`.
+  /// Runs the waiting callbacks of each peer whose memory budget has room again. The callbacks may add to the
+  /// queue. Does nothing if `now` is before `next_poll()`.
   void poll(time_point now);
 
  private:
@@ -44,7 +51,9 @@ class backpressure_queue {
 
   waiters& waiters_of(const std::shared_ptr<peer_budget>& budget, time_point now);
 
-  std::vector<waiters> peers_;  // few; not ordered by address, so that simulations are deterministic
+  /// The paused work of each peer. This is a short vector rather than a map keyed by the pointer to the
+  /// peer's budget, because such a map's order would vary between runs and make simulations nondeterministic.
+  std::vector<waiters> peers_;
   time_point next_poll_ = never;
 };
 

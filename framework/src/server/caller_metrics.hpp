@@ -1,4 +1,4 @@
-// Which services' handlers ask a service, how often, and how long that takes, since the start.
+// Cumulative request metrics of one service, broken down by calling service. Not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -14,34 +14,37 @@
 namespace troupe::server {
 
 struct caller_metrics {
-  std::string service;  // empty: whoever is no service's handler
-  std::uint64_t ended = 0, failed = 0;
-  duration took{0};  // of those that were executed, from their arrival on
+  std::string service;  // Empty for calls that were not made by a service's handler.
+  std::uint64_t completed = 0, failed = 0;
+  duration total_duration{0};  // From arrival to completion, summed over executed requests.
 };
 
-class askers {
+class caller_metrics_table {
  public:
-  /// Callers can make up names. Those beyond this many, and invalid ones, are counted under `other`.
-  static constexpr std::size_t most = 64;
-  static constexpr std::string_view other = "(other)";
+  /// The maximum number of distinct caller names in the metrics. A limit is needed because a client can claim
+  /// any service name. Further names and invalid names are counted under `other_label`.
+  static constexpr std::size_t max_callers = 64;
+  static constexpr std::string_view other_label = "(other)";
 
-  /// O(1) for the one that was counted last.
-  caller_metrics& of(std::string_view service) {
-    if (last_ < all_.size() && all_[last_].service == service) return all_[last_];
-    last_ = 0;
-    while (last_ < all_.size() && all_[last_].service != service) ++last_;
-    if (last_ == all_.size()) {
-      const bool is_valid = service.empty() || is_name(service, service_name_bytes_max);
-      if (service != other && (!is_valid || last_ >= most)) return of(other);
-      all_.push_back({.service = std::string(service)});
+  /// Returns the entry for `service`, creating it if necessary. Takes O(1) if the previous lookup was for the
+  /// same service, and O(n) otherwise.
+  caller_metrics& get_or_add(std::string_view service) {
+    if (last_index_ < entries_.size() && entries_[last_index_].service == service)
+      return entries_[last_index_];
+    last_index_ = 0;
+    while (last_index_ < entries_.size() && entries_[last_index_].service != service) ++last_index_;
+    if (last_index_ == entries_.size()) {
+      const bool is_valid = service.empty() || is_valid_name(service, max_service_name_bytes);
+      if (service != other_label && (!is_valid || last_index_ >= max_callers)) return get_or_add(other_label);
+      entries_.push_back({.service = std::string(service)});
     }
-    return all_[last_];
+    return entries_[last_index_];
   }
-  const std::vector<caller_metrics>& all() const { return all_; }
+  const std::vector<caller_metrics>& entries() const { return entries_; }
 
  private:
-  std::vector<caller_metrics> all_;
-  std::size_t last_ = 0;
+  std::vector<caller_metrics> entries_;
+  std::size_t last_index_ = 0;
 };
 
 }  // namespace troupe::server

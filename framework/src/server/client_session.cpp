@@ -3,42 +3,43 @@
 namespace troupe::server {
 
 std::uint32_t& client_session::in_flight_of(const hosted_service* service) {
-  for (auto& each : shares_)
-    if (each.of == service) return each.in_flight;
-  return shares_.emplace_back(share{.of = service}).in_flight;
+  for (auto& counter : counters_)
+    if (counter.service == service) return counter.in_flight;
+  return counters_.emplace_back(service_counter{.service = service}).in_flight;
 }
 
-void client_session::credit(const wire::credit& what) const {
-  const auto found = streams.find(what.of.value);
-  if (found != streams.end()) found->second.handler->was_credited(what.bytes);
+void client_session::add_credit(const wire::credit& credit) const {
+  const auto found = streams.find(credit.attempt.value);
+  if (found != streams.end()) found->second.stream->on_credit(credit.bytes);
 }
 
-result<void> client_session::send(attempt_id of, wire::message_ptr item) const {
-  const auto found = streams.find(of.value);
-  auto* const params = found != streams.end() ? found->second.handler->params() : nullptr;
-  return params != nullptr ? params->add(std::move(item)) : result<void>{};  // it may have ended meanwhile
+result<void> client_session::add_item(attempt_id attempt, wire::message_ptr item) const {
+  const auto found = streams.find(attempt.value);
+  auto* const params = found != streams.end() ? found->second.stream->params() : nullptr;
+  // The stream may have ended already.
+  return params != nullptr ? params->add(std::move(item)) : result<void>{};
 }
 
 void client_session::cancel(attempt_id attempt) const {
-  if (auto* const request = under_way.find(attempt)) request->cancel();
+  if (auto* const request = requests.find(attempt)) request->cancel();
 }
 
-bool client_session::leave(attempt_id stream, request_list& orphans) {
-  const auto found = streams.extract(stream.value);
+bool client_session::detach_stream(attempt_id attempt, request_list& orphans) {
+  const auto found = streams.extract(attempt.value);
   if (found.empty()) return false;
   auto& request = *found.mapped().request;
   request.cancel();
-  request.notes.from = nullptr;
+  request.dispatch.session = nullptr;
   orphans.add(request);
-  found.mapped().handler->was_cut();
+  found.mapped().stream->on_reader_gone();
   return true;
 }
 
-void client_session::cut(request_list& orphans) {
-  while (!streams.empty()) leave({streams.begin()->first}, orphans);
-  while (auto* const request = under_way.take_one()) {
+void client_session::detach_all(request_list& orphans) {
+  while (!streams.empty()) detach_stream({streams.begin()->first}, orphans);
+  while (auto* const request = requests.pop_front()) {
     request->cancel();
-    request->notes.from = nullptr;
+    request->dispatch.session = nullptr;
     orphans.add(*request);
   }
 }

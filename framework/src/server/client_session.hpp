@@ -1,4 +1,5 @@
-// Who sends requests by one link, or from this very process, and what of its requests is under way.
+// The server-side state of one client: its identity, its requests in flight and its open streams. There is
+// one session for each inbound connection, and one for callers in this process. Used only on the event loop.
 #pragma once
 
 #include <cstdint>
@@ -22,37 +23,40 @@ namespace troupe::server {
 struct hosted_service;
 
 struct client_session {
-  std::shared_ptr<const sender> node;     // null until its hello
-  wire::feature_set features;             // agreed with it
-  net::connection* connection = nullptr;  // null: this very process
-  request_list under_way;
+  std::shared_ptr<const sender> caller;   // Null until the handshake completes.
+  wire::feature_set features;             // Negotiated in the handshake.
+  net::connection* connection = nullptr;  // Null for callers in this process.
+  request_list requests;
   struct open_stream {
     incoming_request* request;
-    std::shared_ptr<result_stream> handler;
+    std::shared_ptr<result_stream> stream;
   };
-  // Not a hash table, because the peer chooses the keys.
-  std::map<std::uint64_t, open_stream> streams;  // that it reads, by their attempts
+  // Open streams by attempt id. The peer chooses the ids, so a hash table would be open to hash flooding.
+  std::map<std::uint64_t, open_stream> streams;
 
-  /// Of its requests to this service, how many are in flight.
+  /// Returns the counter of this session's requests that are in flight at `service`.
   std::uint32_t& in_flight_of(const hosted_service* service);
-  /// It gives credit for a stream.
-  void credit(const wire::credit& what) const;
-  /// It sends an item of one. Errors: why its link must close.
-  result<void> send(attempt_id of, wire::message_ptr item) const;
-  /// Nobody waits for the answer of this attempt any more.
+  /// Passes flow-control credit from the client to its stream. Does nothing if the stream has ended.
+  void add_credit(const wire::credit& credit) const;
+  /// Passes an uploaded item to the handler of its stream. Returns an error if the client violated the
+  /// protocol; the connection must then be closed.
+  result<void> add_item(attempt_id attempt, wire::message_ptr item) const;
+  /// Cancels the request with this attempt id, if it is still in flight.
   void cancel(attempt_id attempt) const;
-  /// Nor reads its stream: that is nobody's now, and goes to `orphans`. False: it is none.
-  bool leave(attempt_id stream, request_list& orphans);
-  /// Nor for any: its link is gone, and so will be this record. What is under way goes to `orphans`.
-  void cut(request_list& orphans);
+  /// Cancels the stream with this attempt id, and moves its request to the list `orphans`, which keeps it
+  /// until its handler finishes. Returns false if there is no such stream.
+  bool detach_stream(attempt_id attempt, request_list& orphans);
+  /// Cancels all requests and streams and moves them to `orphans`. Call it when the connection has closed,
+  /// before the session is destroyed.
+  void detach_all(request_list& orphans);
 
  private:
-  struct share {
-    const hosted_service* of;
+  struct service_counter {
+    const hosted_service* service;
     std::uint32_t in_flight = 0;
   };
 
-  std::vector<share> shares_;  // few
+  std::vector<service_counter> counters_;  // Short enough for a linear search.
 };
 
 }  // namespace troupe::server

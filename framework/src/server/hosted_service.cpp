@@ -5,55 +5,55 @@
 
 namespace troupe::server {
 
-hosted_service::hosted_service(service_spec what)
-    : spec(std::move(what)),
-      core(spec.how.admission_options()),
-      gauges(spec.how.instances, spec.how.runs_on),
-      instances(spec.how.instances) {}
+hosted_service::hosted_service(service_spec specification)
+    : spec(std::move(specification)),
+      admission(spec.config.admission_options()),
+      shared_state(spec.config.instances, spec.config.runs_on),
+      instances(spec.config.instances) {}
 
-service_instance& hosted_service::idlest() {
+service_instance& hosted_service::least_loaded_instance() {
   auto* best = &instances.front();
-  for (auto& each : instances)
-    if (each.actor &&
-        (!best->actor || std::pair(each.stuck, each.in_flight) < std::pair(best->stuck, best->in_flight)))
-      best = &each;
+  for (auto& instance : instances)
+    if (instance.actor && (!best->actor || std::pair(instance.stuck, instance.in_flight) <
+                                               std::pair(best->stuck, best->in_flight)))
+      best = &instance;
   return *best;
 }
 
-const admission::service_time_estimator::reading& hosted_service::served(time_point now) {
-  constexpr duration just_now = 20us;
-  if (!looked_ || now - *looked_ >= just_now) {
-    served_ = gauges.times.read(now);
-    looked_ = now;
+const admission::service_time_estimator::snapshot& hosted_service::time_estimates(time_point now) {
+  constexpr duration max_cache_age = 20us;
+  if (!cached_at_ || now - *cached_at_ >= max_cache_age) {
+    cached_estimates_ = shared_state.estimator.read(now);
+    cached_at_ = now;
   }
-  return served_;
+  return cached_estimates_;
 }
 
-hosted_service* find_service(const service_table& in, std::string_view name) {
-  const auto found = in.find(name);
-  return found == in.end() ? nullptr : found->second.get();
+hosted_service* find_service(const service_table& services, std::string_view name) {
+  const auto found = services.find(name);
+  return found == services.end() ? nullptr : found->second.get();
 }
 
-service_report report_of(const hosted_service& service, time_point now) {
-  const auto served = service.gauges.times.read(now);
-  const auto unfinished = service.core.in_flight() + service.core.overdue();
+service_report make_report(const hosted_service& service, time_point now) {
+  const auto estimates = service.shared_state.estimator.read(now);
+  const auto unfinished = service.admission.in_flight() + service.admission.overdue();
   std::uint32_t restarts = 0;
-  for (const auto& one : service.instances) restarts += one.life.restarts();
+  for (const auto& instance : service.instances) restarts += instance.lifecycle.restarts();
   return {.name = service.spec.name,
           .interface_id = service.spec.interface_id,
-          .runs_on = service.spec.how.runs_on,
-          .in_flight = service.core.in_flight(),
-          .overdue = service.core.overdue(),
+          .runs_on = service.spec.config.runs_on,
+          .in_flight = service.admission.in_flight(),
+          .overdue = service.admission.overdue(),
           .streams = service.streams,
-          .limit = service.spec.how.max_in_flight,
-          .queued = unfinished - std::min(unfinished, service.gauges.times.under_way().serving),
-          .congested = now <= service.gauges.congested_until.load(std::memory_order_relaxed),
-          .counted = service.core.counters(),
+          .limit = service.spec.config.max_in_flight,
+          .queued = unfinished - std::min(unfinished, service.shared_state.estimator.in_progress().total),
+          .congested = now <= service.shared_state.congested_until.load(std::memory_order_relaxed),
+          .counters = service.admission.counters(),
           .restarts = restarts,
-          .queue_delay = served.queue_delay,
-          .service_time = served.service_time,
-          .methods = service.totals.methods(),
-          .askers = service.askers.all()};
+          .queue_delay = estimates.queue_delay,
+          .service_time = estimates.service_time,
+          .methods = service.method_stats.methods(),
+          .callers = service.callers.entries()};
 }
 
 }  // namespace troupe::server

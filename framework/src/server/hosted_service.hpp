@@ -1,5 +1,5 @@
-// The server's record of one service: what it is, whom it lets in, and where its actor is. On the event
-// loop's thread only, but for the gauges.
+// The server actor's record of one hosted service: its specification, admission state, instances and metrics.
+// Used only on the event loop, except for `shared_state`, which the service's actors also access.
 #pragma once
 
 #include <cstdint>
@@ -29,73 +29,75 @@
 
 namespace troupe::server {
 
+/// The description from which the server starts a service.
 struct service_spec {
   std::string name;
   std::uint64_t interface_id = 0;
-  service_config how;
-  request_handler_factory make;
-  security::authorizer authorizer;  // lists the methods; requests for any other are rejected
+  service_config config;
+  request_handler_factory make_handler;
+  security::authorizer authorizer;  // Knows the service's methods; requests for others are rejected.
 };
 
-/// One of the objects that execute its requests.
+/// One instance of a service: an actor that runs the service's handlers, never more than one at a time.
 struct service_instance {
-  std::unique_ptr<runtime::dedicated_thread> thread;  // placement::thread only
-  caf::actor actor;                                   // null while it is down
-  std::shared_ptr<runtime::run_queue> queue;          // of the actor's present life
-  admission::lifecycle life;
-  std::uint32_t in_flight = 0;  // requests that were given to it and are not back
+  std::unique_ptr<runtime::dedicated_thread> thread;  // Set only for `placement::thread`.
+  caf::actor actor;                                   // Null while the instance is down.
+  std::shared_ptr<runtime::run_queue> queue;          // The actor's pending work. Replaced on every restart.
+  admission::service_lifecycle lifecycle;
+  std::uint32_t in_flight = 0;  // Requests delivered to this instance and not yet completed.
   admission::stuck_detector progress;
   bool stuck = false;
 };
 
 struct hosted_service {
-  explicit hosted_service(service_spec what);
-  /// Who gets the next request: of those that live, the one with the fewest; a stuck one only as a last
-  /// resort.
-  service_instance& idlest();
-  /// What its meter says, or has said within 20 us: its actor needs that lock, too. On the event loop's
-  /// thread.
-  const admission::service_time_estimator::reading& served(time_point now);
+  explicit hosted_service(service_spec specification);
+  /// Returns the running instance with the fewest requests in flight. An instance that is stuck (not making
+  /// progress) is chosen only if all running instances are stuck. If none is running, returns the first one.
+  service_instance& least_loaded_instance();
+  /// Returns the current service time and queue delay estimates. They are cached for 20 microseconds to avoid
+  /// contending with the service's actors for the estimator's lock.
+  const admission::service_time_estimator::snapshot& time_estimates(time_point now);
 
   service_spec spec;
-  admission::service_admission core;
-  service_shared_state gauges;
+  admission::service_admission admission;
+  service_shared_state shared_state;
 
-  std::vector<service_instance> instances;  // at least one
-  std::uint32_t streams = 0;                // that its handlers write
-  method_metrics totals;                    // by incoming_request::method_number
-  server::askers askers;
-  bool stuck = false;                       // all of its live instances are
-  std::function<void(result<void>)> ready;  // until its first life has begun, or failed to
+  std::vector<service_instance> instances;  // Never empty.
+  std::uint32_t streams = 0;                // The number of open streams.
+  method_metrics method_stats;              // Keyed by `incoming_request::method_number`.
+  server::caller_metrics_table callers;
+  bool stuck = false;  // True if no running instance of the service is making progress.
+  std::function<void(result<void>)> on_ready;  // Set until the first instance has started or failed to start.
 
  private:
-  admission::service_time_estimator::reading served_;
-  std::optional<time_point> looked_;
+  admission::service_time_estimator::snapshot cached_estimates_;
+  std::optional<time_point> cached_at_;
 };
 
 using service_table = std::map<std::string, std::unique_ptr<hosted_service>, std::less<>>;
 
-/// Null where it is not hosted here.
-hosted_service* find_service(const service_table& in, std::string_view name);
+/// Returns null if no service with this name is hosted.
+hosted_service* find_service(const service_table& services, std::string_view name);
 
-/// What the outside sees of it.
+/// A snapshot of a service's state, for the admin service and the metrics exporter.
 struct service_report {
   std::string name;
   std::uint64_t interface_id = 0;
   placement runs_on = placement::pool;
   std::uint32_t in_flight = 0;
-  std::uint32_t overdue = 0;  // beside these: executed beyond their deadline
-  std::uint32_t streams = 0;  // the same: answered by a stream, which has not ended
+  std::uint32_t overdue = 0;  // Requests still running after their deadline. Not in `in_flight`.
+  std::uint32_t streams = 0;  // Open streams. Not included in `in_flight`.
   std::uint32_t limit = 0;
-  std::uint32_t queued = 0;  // in flight, but not started
+  std::uint32_t queued = 0;  // Admitted, but not yet started.
   bool congested = false;
-  admission::admission_counters counted;
+  admission::admission_counters counters;
   std::uint32_t restarts = 0;
   duration queue_delay{0};
   duration service_time{0};
-  std::vector<method_totals> methods;  // by incoming_request::method_number; 0: those that it does not have
-  std::vector<caller_metrics> askers;
+  /// Totals per method, identified by method number. Calls of unimplemented methods count under number 0.
+  std::vector<method_totals> methods;
+  std::vector<caller_metrics> callers;
 };
-service_report report_of(const hosted_service& service, time_point now);
+service_report make_report(const hosted_service& service, time_point now);
 
 }  // namespace troupe::server

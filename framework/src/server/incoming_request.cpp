@@ -11,55 +11,58 @@
 
 namespace troupe::server {
 
-incoming_request::incoming_request(wire::frame what, const wire::frame_limits& limits, time_point now)
-    : message_(std::move(what), limits), arrived_(now) {
+incoming_request::incoming_request(wire::frame frame, const wire::frame_limits& limits, time_point now)
+    : message_(std::move(frame), limits), arrived_(now) {
   if (message_.kind() != wire::frame_kind::request) return;
-  head_ = wire::head_of(message_);
-  reply_.answers(attempt());
+  head_ = wire::read_request_head(message_);
+  reply_.set_attempt_id(attempt());
 }
 
 incoming_request::~incoming_request() { delete listener_.load(); }
 
-void incoming_request::came_from(std::shared_ptr<const sender> who) {
-  sender_ = std::move(who);
-  if (sender_ == nullptr) return;  // it has not said hello, and is not let in
+void incoming_request::set_sender(std::shared_ptr<const sender> source) {
+  sender_ = std::move(source);
+  if (sender_ == nullptr) return;  // The handshake is incomplete, so the request will not be admitted.
   if (memory_.budget == nullptr) memory_.budget = sender_->budget;
 }
 
 admission::flow_id incoming_request::flow() const {
-  if (head_.origin != 0) return head_.origin;
-  // All callers of a gateway share its node id, so they are distinguished by their principals.
+  if (head_.origin_hash != 0) return head_.origin_hash;
+  // Identify the original caller. All calls that a gateway forwards carry the gateway's node id, so for those
+  // calls the caller's name is hashed in too.
   const auto origin = mix(caller().node.value ^ (forwarded_by().empty() ? 0 : hash_of(caller_name())));
-  // Nested calls carry the result, where 0 would mean that they start a chain.
-  constexpr std::uint64_t not_zero = 0x8000;
+  // Keep the returned id nonzero. Calls made by this request's handler carry the id in `origin_hash`, where 0
+  // denotes a top-level call.
+  constexpr std::uint64_t nonzero_bit = 0x8000;
   return static_cast<admission::flow_id>(mix(origin ^ mix(mix(method().interface_id) + method().ordinal)) |
-                                         not_zero);
+                                         nonzero_bit);
 }
 
 admission::queued_request incoming_request::as_queued(std::uint32_t id) const {
   return {.id = id,
           .method = method_number(),
           .criticality = criticality(),
-          .is_reentrant = head_.attempt.comes_back,
+          .is_reentrant = head_.attempt.admit_cycle,
           .flow = flow(),
-          .level = static_cast<float>(rpc::shedding_level(head_.level, trace(), runtime::wall_seconds())),
+          .shedding_priority = static_cast<float>(
+              rpc::effective_shedding_priority(head_.shedding_priority, trace(), runtime::wall_seconds())),
           .arrived = arrived_ + injected_delay_,
-          .age = head_.attempt.age + injected_delay_,
+          .chain_age = head_.attempt.chain_age + injected_delay_,
           .deadline = deadline()};
 }
 
-void incoming_request::reset_priority(rpc::criticality declared, rpc::assigned_level level) {
+void incoming_request::reset_priority(rpc::criticality declared, rpc::assigned_priority priority) {
   head_.attempt.criticality = std::min(head_.attempt.criticality, declared);
-  head_.attempt.comes_back = false;
-  head_.attempt.age = duration::zero();
+  head_.attempt.admit_cycle = false;
+  head_.attempt.chain_age = duration::zero();
   head_.chain = {};
-  head_.origin = 0;
-  head_.level = level;
+  head_.origin_hash = 0;
+  head_.shedding_priority = priority;
 }
 
-void incoming_request::admit(service_shared_state& gauges, std::shared_ptr<outbox> home) {
-  shared_state_ = &gauges;
-  home_ = std::move(home);
+void incoming_request::admit(service_shared_state& shared_state, std::shared_ptr<outbox> destination) {
+  shared_state_ = &shared_state;
+  outbox_ = std::move(destination);
 }
 
 void incoming_request::cancel() {
@@ -67,28 +70,28 @@ void incoming_request::cancel() {
   if (auto* const listener = listener_.load()) listener->on_cancelled(*this);
 }
 
-bool incoming_request::take_turn(admission::request_queue* queue, time_point now) {
+bool incoming_request::try_start(admission::request_queue* queue, time_point now) {
   if (now >= deadline()) return expire(), false;
   if (cancelled()) {
-    if (is_callers_time_up(now)) return expire(), false;
-    return fail(code::cancelled, "nobody waits for it any more", executed::no), false;
+    if (has_caller_timed_out(now)) return expire(), false;
+    return fail(code::cancelled, "the caller cancelled the request before it started", executed::no), false;
   }
   if (budget() != nullptr && budget()->is_backlogged()) {
     outcome_ = outcome::deferred;
     return false;
   }
-  execution_began_ = now;
+  execution_start_ = now;
   queue_ = queue;
-  if (shared_state_ != nullptr) shared_state_->times.began(now - arrived_, now);
+  if (shared_state_ != nullptr) shared_state_->estimator.on_start(now - arrived_, now);
   return true;
 }
 
-void incoming_request::arrive_again(time_point now) {
-  outcome_ = outcome::open;
+void incoming_request::reset_arrival(time_point now) {
+  outcome_ = outcome::pending;
   injected_delay_ = duration::zero();
   const auto waited = now - std::exchange(arrived_, now);
   head_.attempt.remaining -= waited;
-  head_.attempt.age += waited;
+  head_.attempt.chain_age += waited;
 }
 
 void incoming_request::charge_response() {
@@ -100,7 +103,7 @@ void incoming_request::charge_response() {
 }
 
 void incoming_request::expire() {
-  fail(code::deadline_exceeded, "its deadline passed before it could start", executed::no);
+  fail(code::deadline_exceeded, "the deadline passed before the request could start", executed::no);
 }
 
 void incoming_request::reject(const admission::rejection& rejected) {
@@ -114,48 +117,51 @@ void incoming_request::record_execution(time_point now) const {
   if (queue_ == nullptr) return;
   queue_->record_execution({.method = method_number(),
                             .arrived = arrived_ + injected_delay_,
-                            .age = head_.attempt.age + injected_delay_,
+                            .chain_age = head_.attempt.chain_age + injected_delay_,
                             .deadline = deadline()},
-                           execution_began_, suspended_.value_or(now), now);
+                           execution_start_, first_suspension_.value_or(now), now);
 }
 
-void incoming_request::bounce() {
-  reply_.fail(
-      {.code = code::unavailable, .how = wire::ending::bounced, .text = "fuller than its caller thought"});
+void incoming_request::redirect_for_load() {
+  reply_.fail({.code = code::unavailable,
+               .status = wire::execution_status::redirected,
+               .message = "the replica has more requests in flight than the caller expected"});
   outcome_ = outcome::failed;
 }
 
-void incoming_request::fail(code code, std::string_view text, executed was, rpc::retry_advice advice) {
-  const auto how = was == executed::yes ? wire::ending::executed : wire::ending::refused;
-  reply_.fail({.code = code, .how = how, .advice = advice, .text = text});
-  // What the server learns of a request with a stream is how its head came about.
+void incoming_request::fail(code code, std::string_view message, executed was_executed,
+                            rpc::retry_advice advice) {
+  const auto status =
+      was_executed == executed::yes ? wire::execution_status::executed : wire::execution_status::rejected;
+  reply_.fail({.code = code, .status = status, .advice = advice, .message = message});
+  // For a stream, `outcome_` describes the initial response only, so record the failure separately.
   if (has_stream()) return void(stream_ = stream::failed);
   outcome_ = outcome::failed;
-  executed_ = was;
+  executed_ = was_executed;
 }
 
-void incoming_request::redirect(node_id owner, std::string_view why) {
-  const auto how = owner ? wire::ending::bounced : wire::ending::refused;
-  reply_.fail({.code = code::unavailable, .how = how, .text = why, .owner = owner});
+void incoming_request::redirect_to_owner(node_id owner, std::string_view reason) {
+  const auto status = owner ? wire::execution_status::redirected : wire::execution_status::rejected;
+  reply_.fail({.code = code::unavailable, .status = status, .message = reason, .owner = owner});
   outcome_ = outcome::failed;
 }
 
-void incoming_request::abandon(std::string_view why) {
-  reply_.fail({.code = code::unavailable, .how = wire::ending::abandoned, .text = why});
+void incoming_request::abandon(std::string_view reason) {
+  reply_.fail({.code = code::unavailable, .status = wire::execution_status::abandoned, .message = reason});
   outcome_ = outcome::failed;
   executed_ = executed::yes;
 }
 
 void incoming_request::suspend(time_point now) {
-  const auto worked = now - execution_began_;
-  suspended_ = now;
-  if (!has_stream()) worked_ = worked;
-  if (shared_state_ != nullptr) shared_state_->times.suspended(worked, now);
+  const auto turn_time = now - execution_start_;
+  first_suspension_ = now;
+  if (!has_stream()) execution_time_ = turn_time;
+  if (shared_state_ != nullptr) shared_state_->estimator.on_suspend(turn_time, now);
 }
 
 void incoming_request::begin_stream(time_point now) {
-  if (worked_ == duration::zero()) worked_ = now - execution_began_;
-  if (shared_state_ != nullptr) shared_state_->times.opened(now);
+  if (execution_time_ == duration::zero()) execution_time_ = now - execution_start_;
+  if (shared_state_ != nullptr) shared_state_->estimator.on_stream_open(now);
   record_execution(now);
   completed_ = now;
   outcome_ = outcome::succeeded;
@@ -164,56 +170,57 @@ void incoming_request::begin_stream(time_point now) {
   charge_response();
 }
 
-void incoming_request::say(stream_part part) const {
-  if (home_) home_->say(std::move(part));
+void incoming_request::post_stream_part(stream_part part) const {
+  if (outbox_) outbox_->put_stream_part(std::move(part));
 }
 
 std::optional<wire::failure> incoming_request::stream_failure() {
   if (stream_ == stream::ended) return std::nullopt;
   if (stream_ == stream::failed) return reply_.failed();
   return wire::failure{.code = code::unavailable,
-                       .how = wire::ending::abandoned,
-                       .text = "the service stopped in the middle of the stream"};
+                       .status = wire::execution_status::abandoned,
+                       .message = "the service stopped before the stream was complete"};
 }
 
-void incoming_request::complete(time_point turn_began, time_point now) {
+void incoming_request::complete(time_point turn_start, time_point now) {
   if (has_stream()) {
-    if (shared_state_ != nullptr) shared_state_->times.suspended(now - turn_began, now);
+    if (shared_state_ != nullptr) shared_state_->estimator.on_suspend(now - turn_start, now);
     if (stream_ == stream::open) stream_ = stream::ended;
     return;
   }
-  worked_ += now - turn_began;
-  if (shared_state_ != nullptr) shared_state_->times.ended(now - turn_began, now);
+  execution_time_ += now - turn_start;
+  if (shared_state_ != nullptr) shared_state_->estimator.on_complete(now - turn_start, now);
   record_execution(now);
   completed_ = now;
-  if (outcome_ == outcome::open) outcome_ = outcome::succeeded;
+  if (outcome_ == outcome::pending) outcome_ = outcome::succeeded;
   executed_ = executed::yes;
 }
 
-admission::request_outcome incoming_request::ending() const {
+admission::request_outcome incoming_request::admission_outcome() const {
   if (rejection_) return admission::request_outcome::rejected;
   if (!failed()) return admission::request_outcome::succeeded;
   return executed_ == executed::yes ? admission::request_outcome::failed
                                     : admission::request_outcome::expired;
 }
 
-void incoming_request::hand_back() noexcept {
+void incoming_request::return_to_server() noexcept {
   std::unique_ptr<incoming_request> owned(this);
-  if (!home_) return;
-  const auto began = execution_began_ != time_point{};
-  if (began && !was_completed()) shared_state_->times.abandoned(runtime::now());
-  if (outcome_ == outcome::open) {
-    // What ended its service must not be tried on the next one.
-    if (began && shared_state_->stopping)
-      abandon("the service stopped before it answered");
-    else if (began)
-      fail(code::internal, "the service died before it answered", executed::yes);
+  if (!outbox_) return;
+  const auto has_started = execution_start_ != time_point{};
+  if (has_started && !was_completed()) shared_state_->estimator.on_abandon(runtime::now());
+  if (outcome_ == outcome::pending) {
+    // If the service crashed while the request was running, report the request as executed. It may have
+    // caused the crash, so it must not be retried on another replica.
+    if (has_started && shared_state_->stopping)
+      abandon("the service stopped before it responded");
+    else if (has_started)
+      fail(code::internal, "the service crashed before it responded", executed::yes);
     else
-      fail(code::unavailable, "the service stopped before it began", executed::no);
+      fail(code::unavailable, "the service stopped before the request started", executed::no);
   }
-  if (began) charge_response();
-  const auto home = std::move(home_);
-  home->put(std::move(owned));
+  if (has_started) charge_response();
+  const auto destination = std::move(outbox_);
+  destination->put(std::move(owned));
 }
 
 }  // namespace troupe::server

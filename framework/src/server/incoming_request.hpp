@@ -1,9 +1,10 @@
-// One request on its way through this node: the frame it came in, the reply being built, and the times
-// that the load report is made of.
+// The server-side state of one request: its frame, the response under construction, and the timings that feed
+// the load report.
 //
-// It is owned by exactly one place at a time: the server's read path, the service's turn queue, the
-// handler's task, and the server's outbox again. Wherever it is dropped on the way, it goes back to the
-// server, which answers: no call is ever left without an answer.
+// A request has exactly one owner at a time: the code that reads it, the service's run queue, the handler's
+// task, and finally the outbox, a queue that carries it back to the server actor. If any owner drops an
+// admitted request, the request still returns to the server actor, which sends a response, so every call gets
+// one. See framework/docs/concepts/life-of-a-call.md.
 #pragma once
 
 #include <atomic>
@@ -44,235 +45,271 @@ struct hosted_service;
 struct stream_part;
 struct service_instance;
 
-/// Not deleted where it is dropped, but handed back to the server.
-using request_ptr = std::unique_ptr<incoming_request, runtime::hand_back>;
+/// An owning pointer whose deleter hands the request back to the server actor, which then sends the response.
+using request_ptr = std::unique_ptr<incoming_request, runtime::request_returner>;
 
-/// The caller of a request: a node, a client, or the principal for which a gateway calls.
+/// The caller of a request: a node, a client, or an external user whose call a gateway has forwarded.
 struct sender {
-  identity self;
+  identity id;
   std::string name;
-  std::optional<principal> shown;  // from its certificate, or as the gateway has authenticated it
-  security::peer peer;             // the process at the other end of the connection
-  std::string forwarded_by;        // the gateway's name; empty for a direct call
-  std::shared_ptr<peer_budget> budget = nullptr;  // null for callers in this process
+  /// The caller's identity, as authenticated by a certificate or by the gateway.
+  std::optional<principal> peer_identity;
+  security::peer peer;                            // The process at the other end of the connection.
+  std::string forwarded_by;                       // The gateway's name, or empty for a direct call.
+  std::shared_ptr<peer_budget> budget = nullptr;  // Null for callers in this process.
 };
 
-/// What the server notes of a request while it is under way. Read and written on the event loop's thread
-/// alone.
-struct request_notes {
-  client_session* from = nullptr;        // null once its link is gone
-  hosted_service* service = nullptr;     // null where that is not served here
-  service_instance* at = nullptr;        // null until it was given to one
-  incoming_request* previous = nullptr;  // of the same caller (request_list.hpp)
+/// The dispatcher's bookkeeping for one request. Accessed only on the event loop.
+struct dispatch_state {
+  client_session* session = nullptr;     // Null once the client has disconnected or cancelled the stream.
+  hosted_service* service = nullptr;     // Null if this node does not host the service.
+  service_instance* instance = nullptr;  // Null until the request is delivered to an instance.
+  incoming_request* previous = nullptr;  // Intrusive links for `request_list`.
   incoming_request* next = nullptr;
-  memory_charge charge;   // for the request itself
-  bool deferred = false;  // it waits in the backpressure queue
+  memory_charge charge;   // The request's bytes, counted against its caller's memory budget.
+  bool deferred = false;  // True while the request waits in the backpressure queue.
 };
 
-/// Hears, on the event loop's thread, that nobody waits for a request any more.
+/// Receives a notification on the event loop when a request is cancelled.
 class cancellation_listener {
  public:
   virtual ~cancellation_listener() = default;
   virtual void on_cancelled(const incoming_request& request) = 0;
 };
 
-class incoming_request final : public runtime::queued_request, public wire::recycled {
+class incoming_request final : public runtime::queued_request, public wire::pool_allocated {
  public:
-  /// Any frame that came in: most are requests, and opening one once is what makes this the place to ask
-  /// what it is. Throws kj::Exception where it, or its head, makes no sense: made by wire::open.
-  incoming_request(wire::frame what, const wire::frame_limits& limits, time_point now);
-  ~incoming_request();  // not here, where it would be in every function that hands one on
+  /// Parses an inbound frame of any kind. Most frames are requests, so wrapping every frame in this class
+  /// avoids parsing twice; check `message().kind()` afterwards. Throws `kj::Exception` if the frame or its
+  /// header is malformed, so construct it through `wire::open`.
+  incoming_request(wire::frame frame, const wire::frame_limits& limits, time_point now);
+  ~incoming_request();  // Defined out of line to avoid code bloat wherever a request is moved.
   incoming_request(const incoming_request&) = delete;
   incoming_request& operator=(const incoming_request&) = delete;
 
-  // --- What the caller said ---------------------------------------------------------------------------
+  // --- Request fields ------------------------------------------------------------------------------------
 
   const wire::message& message() const { return message_; }
   std::size_t bytes() const { return message_.bytes(); }
   time_point arrived() const { return arrived_; }
-  /// It came earlier than the frames that it was read with.
-  void arrived(time_point earlier) { arrived_ = earlier; }
-  // REQUIRES of all that follows: it is a request.
+  /// Sets the estimated time at which the request reached this machine. The default is the later time at
+  /// which its frame was read from the socket.
+  void set_arrived(time_point time) { arrived_ = time; }
+  // The remaining accessors may be called only if the frame is a request.
   const wire::method_address& method() const { return head_.method; }
-  /// As security::authorizer::number_of. It is 0 until the dispatcher has found the method.
+  /// A number that identifies the method within its service, assigned by the service's `authorizer`. It is 0
+  /// until the dispatcher has looked up the method.
   std::uint32_t method_number() const { return method_number_; }
   void set_method_number(std::uint32_t number) { method_number_ = number; }
   capnp::AnyPointer::Reader params() const { return head_.params; }
   attempt_id attempt() const { return head_.attempt.attempt; }
-  /// In us by its caller's clock, modulo 2^32; 0: it does not tell.
-  std::uint32_t sent() const { return head_.attempt.sent; }
+  /// The send time on the caller's clock, in microseconds modulo 2^32, or 0 if unknown.
+  std::uint32_t sent_micros() const { return head_.attempt.sent_micros; }
   call_id call() const { return head_.attempt.call; }
-  /// 1 for the first of its call.
-  unsigned number() const { return head_.attempt.number; }
+  /// The position of this attempt within its call, starting at 1.
+  unsigned attempt_number() const { return head_.attempt.number; }
   time_point deadline() const { return arrived_ + head_.attempt.remaining; }
   rpc::criticality criticality() const { return head_.attempt.criticality; }
-  /// As rpc/call_chain.hpp has it.
+  /// The services whose handlers made the nested calls that led to this request; see rpc/call_chain.hpp.
   std::string_view chain() const { return head_.chain; }
   const rpc::trace_context& trace() const { return head_.trace; }
-  /// When the outermost call of it was made; the ways from there are not counted.
-  time_point chain_began() const { return arrived_ - head_.attempt.age; }
-  rpc::assigned_level assigned_level() const { return head_.level; }
-  /// The principal that the sender claims to call for; empty if it calls for itself.
+  /// When the top-level call that led to this request started, ignoring network latency.
+  time_point chain_start() const { return arrived_ - head_.attempt.chain_age; }
+  rpc::assigned_priority shedding_priority() const { return head_.shedding_priority; }
+  /// The principal on whose behalf the sender claims to call. Empty if the sender calls for itself.
   std::string_view on_behalf_of() const { return head_.on_behalf_of; }
-  /// Identifies the original caller of its chain, and the method that it called. REQUIRES: `came_from`.
+  /// Returns the key by which fair queuing groups requests. It is a hash of the top-level caller and the
+  /// method that it invoked, and nested calls inherit it. REQUIRES: `set_sender` has been called.
   admission::flow_id flow() const;
   rpc::attempt_kind kind() const {
-    return number() > 1 ? rpc::attempt_kind::subsequent : rpc::attempt_kind::first;
+    return attempt_number() > 1 ? rpc::attempt_kind::subsequent : rpc::attempt_kind::first;
   }
   admission::arriving_request as_arriving() const {
     return {.criticality = criticality(),
-            .is_reentrant = head_.attempt.comes_back,
-            .bounce_at = head_.attempt.bounce_at,
+            .is_reentrant = head_.attempt.admit_cycle,
+            .redirect_threshold = head_.attempt.redirect_threshold,
             .bytes = bytes()};
   }
-  /// REQUIRES: `came_from`.
-  const identity& caller() const { return sender_->self; }
+  /// The next four accessors describe the caller. REQUIRES: `set_sender` has been called.
+  const identity& caller() const { return sender_->id; }
   const std::string& caller_name() const { return sender_->name; }
-  const principal* peer_identity() const { return sender_->shown ? &*sender_->shown : nullptr; }
+  const principal* peer_identity() const {
+    return sender_->peer_identity ? &*sender_->peer_identity : nullptr;
+  }
   const std::string& forwarded_by() const { return sender_->forwarded_by; }
-  /// The caller's memory budget; null for callers in this process.
+  /// The caller's memory budget. Null for callers in this process.
   const std::shared_ptr<peer_budget>& budget() const { return memory_.budget; }
-  /// True once nobody waits for the answer any more: the caller said so, or its link is gone.
+  /// Returns true once the caller has cancelled the request or its connection has closed. Thread-safe.
   bool cancelled() const { return cancelled_.load(); }
-  /// A caller gives up at its deadline, which is a little before this node's.
-  bool is_callers_time_up(time_point now) const { return now - arrived_ >= allowed() - allowed() / 20; }
+  /// Returns true if at least 95% of the timeout has elapsed. The caller's deadline passes slightly before
+  /// this node's, so a cancellation that arrives this late most likely means that the caller timed out.
+  bool has_caller_timed_out(time_point now) const { return now - arrived_ >= timeout() - timeout() / 20; }
 
-  /// What the stream of its results begins with.
+  /// The initial flow-control credit for the result stream, in bytes.
   std::uint32_t stream_credit() const { return head_.attempt.stream_credit; }
 
-  // --- On the way: from the server's thread to the service's, and back --------------------------------
+  // --- Lifecycle: from the event loop to the service's actor and back ------------------------------------
 
-  /// By the server, before the request leaves it.
-  void came_from(std::shared_ptr<const sender> who);
-  /// By the server, after `came_from`, for a request from outside the cluster. Discards everything by which
-  /// the sender could raise its own priority under overload. `declared` is the method's criticality.
-  void reset_priority(rpc::criticality declared, rpc::assigned_level level);
-  /// By the server: it was let in. From here on it is never lost, but goes `home`. `gauges` outlive it.
-  void admit(service_shared_state& gauges, std::shared_ptr<outbox> home);
+  /// Records who sent the request. The server actor calls this before it delivers the request to the service.
+  void set_sender(std::shared_ptr<const sender> source);
+  /// Overrides every field with which a client could raise its own priority under overload. The server actor
+  /// calls this after `set_sender` if the caller's certificate is not that of a cluster node. The criticality
+  /// is capped at `declared`, the method's criticality in the IDL, and the shedding priority becomes
+  /// `priority`.
+  void reset_priority(rpc::criticality declared, rpc::assigned_priority priority);
+  /// Marks the request as admitted. From now on, dropping the request puts it into the queue `destination`,
+  /// which returns it to the server actor so that the caller still gets a response. `shared_state` must
+  /// outlive the request.
+  void admit(service_shared_state& shared_state, std::shared_ptr<outbox> destination);
   bool was_admitted() const { return shared_state_ != nullptr; }
-  /// By the server, on the way in: what a stream of its parameters begins with.
-  void gives_credit(std::uint32_t bytes) { params_credit_ = bytes; }
+  /// Sets the initial flow-control window of the client's upload stream, in bytes. The server actor calls
+  /// this when it admits the request.
+  void set_params_credit(std::uint32_t bytes) { params_credit_ = bytes; }
   std::uint32_t params_credit() const { return params_credit_; }
-  /// By the server, at any time.
+  /// Marks the request as cancelled and notifies its `cancellation_listener`, if any. The server actor may
+  /// call this while the handler runs.
   void cancel();
-  /// By its handler, once. Of what has happened before, `cancelled` tells afterwards.
-  void tell_of_cancellation(std::unique_ptr<cancellation_listener> who) { listener_.store(who.release()); }
-  /// By the server: it is past its deadline, or answers by a stream, and holds no room any more.
+  /// Registers the cancellation listener. The handler may call this at most once. An earlier cancellation is
+  /// not reported to the listener, so check `cancelled()` afterwards.
+  void set_cancellation_listener(std::unique_ptr<cancellation_listener> listener) {
+    listener_.store(listener.release());
+  }
+  /// Records that the request no longer counts against the in-flight limit, because it is still running after
+  /// its deadline or has opened a stream. Called by the server actor.
   void release_slot_early() { slot_released_early_ = true; }
   bool was_slot_released_early() const { return slot_released_early_; }
-  /// An injected fault holds it back for this long. The request queue does not count that as waiting.
+  /// Records the delay added by an injected fault, which the request queue does not count as queueing time.
   void set_injected_delay(duration delay) { injected_delay_ = delay; }
-  /// Its entry in the request queue. REQUIRES: `came_from`.
+  /// Returns the entry that represents this request in the request queue. REQUIRES: `set_sender` has been
+  /// called.
   admission::queued_request as_queued(std::uint32_t id) const;
-  /// On the service's thread, when it leaves the queue: whether its execution begins. If not, it has its
-  /// response, because its deadline has passed or it was cancelled. `queue`, if set, receives its execution
-  /// time, and must outlive the execution.
-  bool take_turn(admission::request_queue* queue, time_point now);
-  /// Whether `take_turn` returned false without a reply, because the caller has too many unread responses.
-  /// The server then keeps the request, and delivers it again later.
-  bool must_wait() const { return outcome_ == outcome::deferred; }
-  /// Restarts the queueing time of such a request, so that the wait is not mistaken for overload. Its
-  /// deadline stays the same.
-  void arrive_again(time_point now);
-  // As its turn, in time order over all requests of one service, for the load report:
-  /// Its first turn is over, and it awaits something.
+  /// Marks the request as started; the service's actor calls this just before it runs the handler. Returns
+  /// false if the handler must not run because the request has expired, was cancelled, or must wait (see
+  /// `is_deferred`). If `queue` is not null, it must outlive the handler, because the execution time is later
+  /// recorded there.
+  bool try_start(admission::request_queue* queue, time_point now);
+  /// Returns true if `try_start` postponed the request because its caller has too many unread responses. The
+  /// server actor then keeps the request and delivers it to the service again later.
+  bool is_deferred() const { return outcome_ == outcome::deferred; }
+  /// Treats a request that backpressure has held back as if it had arrived at `now`, so that its wait is not
+  /// mistaken for queueing delay. The deadline does not change.
+  void reset_arrival(time_point now);
+  // `suspend` and `complete` update the service time estimates that are sent to callers. Across all requests
+  // of a service, they must be called in time order.
+  /// Records that the handler has suspended at a `co_await` for the first time.
   void suspend(time_point now);
-  /// It is done, in a turn that began then.
-  void complete(time_point turn_began, time_point now);
-  /// When its first turn began.
-  time_point began() const { return execution_began_; }
-  /// In a turn: its results are the head of a stream, and leave now. From here on it is no request under way,
-  /// but a stream; what it does counts as work, and its times are those of the head.
+  /// Records that the handler has finished. `turn_start` is when it was last started or resumed.
+  void complete(time_point turn_start, time_point now);
+  /// When the handler started to run.
+  time_point execution_start() const { return execution_start_; }
+  /// Records that the handler has started streaming. Must be called from the handler. For metrics and
+  /// admission control, the request is complete at this point. The time that the handler runs afterwards is
+  /// not part of `timings`, but still counts toward the service's load.
   void begin_stream(time_point now);
   bool has_stream() const { return stream_ != stream::none; }
-  /// To the server.
-  void say(stream_part part) const;
-  /// Back to the server, from wherever it is dropped; with an error where nobody answered it.
-  void hand_back() noexcept override;
+  /// Passes a stream event, such as a batch of items, from the handler to the server actor on the event loop.
+  void post_stream_part(stream_part part) const;
+  /// Hands the request back to the server actor, which sends the response. Called when the pointer that owns
+  /// the request is destroyed. A request that has neither succeeded nor failed is failed first. A request
+  /// that was never admitted is simply deleted.
+  void return_to_server() noexcept override;
 
-  request_notes notes;  // the server's
+  dispatch_state dispatch;  // Used only by the server actor.
 
-  // --- The answer -------------------------------------------------------------------------------------
+  // --- Response ------------------------------------------------------------------------------------------
 
   enum class executed : bool { no, yes };
 
   capnp::AnyPointer::Builder results() { return reply_.results(); }
-  /// Replaces whatever results there were.
-  void fail(code code, std::string_view text, executed was,
+  /// Fails the request and discards any results. `was_executed` reports to the caller whether the handler may
+  /// have run.
+  void fail(code code, std::string_view message, executed was_executed,
             rpc::retry_advice advice = rpc::retry_advice::may_retry);
-  /// Not executed: admission control has rejected it.
+  /// Fails the request, unexecuted, because admission control rejected it.
   void reject(const admission::rejection& rejected);
-  /// Not executed: there is too little time left for it.
+  /// Fails the request with `DEADLINE_EXCEEDED`, and reports to the caller that the handler did not run.
   void expire();
-  /// Not let in: it met more others than it wanted to.
-  void bounce();
-  /// Its handler was ended: nobody knows how far it came.
-  void abandon(std::string_view why);
-  /// Not executed: its virtual actor is that node's. Nobody's: it is not known whose.
-  void redirect(node_id owner, std::string_view why);
+  /// Sends the request back to its caller unexecuted, because this replica has more requests in flight than
+  /// the caller's router expected. The router can then pick another replica.
+  void redirect_for_load();
+  /// Fails the request because its handler was stopped partway. The handler's effects are unknown.
+  void abandon(std::string_view reason);
+  /// Fails the request, unexecuted, and tells the caller that the virtual actor lives on node `owner`. If
+  /// `owner` is unset because the owner is unknown, the request is rejected instead.
+  void redirect_to_owner(node_id owner, std::string_view reason);
 
-  /// The results are there, before any handler.
-  void answer() { outcome_ = outcome::succeeded; }
+  /// Marks the request as successful with its current results, so that its handler is skipped.
+  void mark_succeeded() { outcome_ = outcome::succeeded; }
 
-  bool is_answered() const { return outcome_ != outcome::open; }
+  bool has_outcome() const { return outcome_ != outcome::pending; }
   bool failed() const { return outcome_ == outcome::failed; }
-  /// Null unless it was rejected.
+  /// Returns the details of admission control's rejection of this request, or null if `reject` was not
+  /// called.
   const admission::rejection* rejection() const { return rejection_.get(); }
-  /// The time that it had left when it arrived.
-  duration allowed() const { return head_.attempt.remaining; }
-  /// How it ended. REQUIRES: it was let in, and has come back.
-  admission::request_outcome ending() const;
-  /// Whether it was executed to its end; then this is where its time went. Its first and its last turn count
-  /// as work; turns between them are not told from what it awaited.
+  /// The time that remained until the deadline when the request arrived.
+  duration timeout() const { return head_.attempt.remaining; }
+  /// Returns the outcome to report to admission control. REQUIRES: the request was admitted, and the service
+  /// has handed it back to the server actor.
+  admission::request_outcome admission_outcome() const;
+  /// Returns true if the handler ran to completion or opened a stream.
   bool was_completed() const { return completed_ != time_point{}; }
-  rpc::time_spent spent() const {
-    return {.waited = execution_began_ - arrived_,
-            .worked = worked_,
-            .awaited = completed_ - execution_began_ - worked_};
+  /// Splits the request's time into queueing, execution and suspension. Execution covers the handler's run up
+  /// to its first suspension and its run after the last one. Everything in between counts as suspension.
+  /// REQUIRES: `was_completed()`.
+  rpc::time_spent timings() const {
+    return {.queued = execution_start_ - arrived_,
+            .executing = execution_time_,
+            .suspended = completed_ - execution_start_ - execution_time_};
   }
   time_point completed() const { return completed_; }
-  /// Why its stream broke, if so. REQUIRES: it has one, and has come back.
+  /// Returns the error that ended the stream, or nothing if it ended normally. REQUIRES: `has_stream()`, and
+  /// the service has handed the finished request back to the server actor.
   std::optional<wire::failure> stream_failure();
 
   wire::reply_envelope& reply() { return reply_; }
-  /// Whether the response must be discarded, because it does not fit into the caller's budget.
+  /// Returns true if the response must be discarded because it does not fit into the caller's memory budget.
   bool is_response_over_budget() const { return memory_.response_over_budget; }
-  /// The bytes that the response counts against the caller's budget: 0 for a small one.
+  /// The response's bytes, as counted against the caller's memory budget. Small responses are not counted.
   memory_charge& response_charge() { return memory_.response; }
 
  private:
-  enum class outcome : std::uint8_t { open, deferred, succeeded, failed };
+  enum class outcome : std::uint8_t { pending, deferred, succeeded, failed };
   enum class stream : std::uint8_t { none, open, ended, failed };
 
   void record_execution(time_point now) const;
-  /// On the handler's thread, so that the next handler already sees the backlog.
+  /// Counts the response against the caller's memory budget. This runs on the handler's thread rather than
+  /// the event loop, so that backpressure already applies to the next request that the service starts.
   void charge_response();
 
   wire::message message_;
   wire::request_head head_;
   time_point arrived_;
-  time_point execution_began_{};
-  std::optional<time_point> suspended_;  // when its first turn ended, if that was not all
+  time_point execution_start_{};
+  std::optional<time_point> first_suspension_;  // Unset if the handler never suspended.
   time_point completed_{};
-  duration worked_{0};
+  duration execution_time_{0};
   duration injected_delay_{0};
-  std::atomic<cancellation_listener*> listener_{nullptr};  // its own
+  /// Notified when the request is cancelled. Owned by this object.
+  std::atomic<cancellation_listener*> listener_{nullptr};
   std::atomic<bool> cancelled_{false};
-  outcome outcome_ = outcome::open;
+  outcome outcome_ = outcome::pending;
   executed executed_ = executed::no;
   std::unique_ptr<admission::rejection> rejection_;
   admission::request_queue* queue_ = nullptr;
-  bool slot_released_early_ = false;  // the server's alone
+  /// True if the request stopped counting against the in-flight limit before it finished. Accessed only by
+  /// the server actor.
+  bool slot_released_early_ = false;
   stream stream_ = stream::none;
-  std::uint32_t params_credit_ = streaming::stream_window::first;
+  std::uint32_t params_credit_ = streaming::stream_window::default_initial_size;
   std::uint32_t method_number_ = 0;
   std::shared_ptr<const sender> sender_;
-  service_shared_state* shared_state_ = nullptr;  // of the service that let it in
-  std::shared_ptr<outbox> home_;                  // the same
+  service_shared_state* shared_state_ = nullptr;  // Set by `admit`.
+  /// The queue through which the finished request returns to the server actor. Set by `admit`.
+  std::shared_ptr<outbox> outbox_;
 
   wire::reply_envelope reply_;
   struct {
-    std::shared_ptr<peer_budget> budget;  // of the link that it came by
+    std::shared_ptr<peer_budget> budget;  // The memory budget of the peer that sent the request.
     memory_charge response;
     bool response_over_budget = false;
   } memory_;

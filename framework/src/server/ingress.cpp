@@ -18,401 +18,435 @@ using when_full = net::connection::when_full;
 
 namespace {
 
-/// `certified` is null without a certificate. A client with a certificate is named after its principal,
-/// because the name in its hello is not verified.
-sender sender_of(const identity& self, const std::string& name, const principal* certified, bool has_key) {
+/// Builds the identity of a peer. `certified` is the identity in the peer's certificate, or null if it has
+/// none. A client with a certificate gets its name from there, because the name that it sends is not
+/// verified.
+sender make_sender(const identity& id, const std::string& name, const principal* certified, bool has_key) {
   using authentication = security::peer::authentication;
   if (certified == nullptr)
-    return {
-        .self = self, .name = name, .peer = {has_key ? authentication::shared_key : authentication::none}};
-  return {.self = self,
+    return {.id = id, .name = name, .peer = {has_key ? authentication::shared_key : authentication::none}};
+  return {.id = id,
           .name = certified->kind == principal_kind::node ? name : short_name(*certified),
-          .shown = *certified,
+          .peer_identity = *certified,
           .peer = {authentication::certified, short_name(*certified)}};
 }
 
-/// What arrived is not only as long as a request, but has room for its answer: an item waits as it is.
-result<void> take_item(const client_session& from, attempt_id of, const wire::message& message,
-                       const wire::frame_limits& limits) {
-  auto item = wire::open(message.whole(), limits);
-  return item ? from.send(of, std::move(*item)) : item.error();
+/// Passes an uploaded item to its stream. Queuing `message` itself would keep the large `incoming_request`
+/// that owns it alive, so its frame is parsed again as a plain message, which takes less memory.
+result<void> deliver_item(const client_session& session, attempt_id attempt, const wire::message& message,
+                          const wire::frame_limits& limits) {
+  auto item = wire::open(message.source_frame(), limits);
+  return item ? session.add_item(attempt, std::move(*item)) : item.error();
 }
 
-result<void> take_credit(const client_session& from, const wire::message& message) {
-  const auto said = wire::read_credit(message);
-  if (!said) return said.error();
-  from.credit(*said);
+result<void> deliver_credit(const client_session& session, const wire::message& message) {
+  const auto credit = wire::read_credit(message);
+  if (!credit) return credit.error();
+  session.add_credit(*credit);
   return {};
 }
 
-/// Beyond the links that there may be: they are told so, and go.
-constexpr std::size_t farewells_max = 64;
-/// Of a sync with whom a node with a retired key learns the new one.
-constexpr std::size_t retired_bytes_max = 1u << 20;
-constexpr const char* key_is_retired = "its key is retired, and opens nothing but the way to the new one";
+/// The number of connections beyond `max_connections` that are accepted only to send them a rejection.
+/// Further connections are closed without one.
+constexpr std::size_t max_excess_connections = 64;
+/// The limit on partially received bytes from a peer that authenticated with a retired cluster key. Such a
+/// peer may only exchange membership state, through which it obtains the current key.
+constexpr std::size_t max_retired_key_bytes = 1u << 20;
+constexpr const char* retired_key_message =
+    "the peer uses a retired cluster key, which only allows it to fetch the current key";
 
 }  // namespace
 
-ingress::ingress(const runtime::node_context& shared, const server_options& options, net::owned_fd listening,
-                 const service_table& services, request_dispatcher& desk, collaborators others)
+ingress::ingress(const runtime::node_context& shared, const server_options& options,
+                 net::owned_fd listen_socket, const service_table& services, request_dispatcher& dispatcher,
+                 collaborators callbacks)
     : shared_(shared),
       options_(options),
       services_(services),
-      dispatcher_(desk),
-      others_(std::move(others)),
+      dispatcher_(dispatcher),
+      callbacks_(std::move(callbacks)),
       loop_(shared.engine.loop()),
-      // Or they would keep those out that could say who they are.
-      handshakes_(std::min(options.max_pending_handshakes, net::descriptors_max() / 4)),
-      peers_(options, shared.links.frames.max_message_size),
+      // Unauthenticated peers must not use up the file descriptors that legitimate peers need.
+      handshakes_(std::min(options.max_pending_handshakes, net::max_descriptors() / 4)),
+      peers_(options, shared.connection_limits.frames.max_message_size),
       local_requests_(std::make_shared<runtime::inbox<wire::frame>>()),
-      complain_(shared.log, "links") {
-  auto own = sender_of(shared.self, shared.name, shared.certified ? &*shared.certified : nullptr, true);
-  own.peer.is_local = true;
-  local_.node = std::make_shared<const sender>(std::move(own));
-  local_.features = shared.features;
-  add_listener(std::move(listening));
-  if (!shared.links.unix_sockets) return;
-  if (auto near = net::listen_nearby(shared.address))
-    add_listener(std::move(*near));
+      log_error_(shared.log, "connections") {
+  auto local_sender =
+      make_sender(shared.self, shared.name,
+                  shared.certificate_principal ? &*shared.certificate_principal : nullptr, true);
+  local_sender.peer.is_local = true;
+  local_session_.caller = std::make_shared<const sender>(std::move(local_sender));
+  local_session_.features = shared.features;
+  add_listener(std::move(listen_socket));
+  if (!shared.connection_limits.unix_sockets) return;
+  if (auto unix_socket = net::listen_unix(shared.address))
+    add_listener(std::move(*unix_socket));
   else
-    shared.log->info("others on this machine come by TCP: {}", near.error().message);
+    shared.log->info("cannot listen on a Unix socket, so peers on this machine will use TCP: {}",
+                     unix_socket.error().message);
 }
 
-void ingress::add_listener(net::owned_fd listening) {
+void ingress::add_listener(net::owned_fd listen_socket) {
   listeners_.push_back(std::make_unique<net::listener>(
-      loop_, std::move(listening), [this](net::owned_fd fd, endpoint from) { accept(std::move(fd), from); },
+      loop_, std::move(listen_socket),
+      [this](net::owned_fd fd, endpoint address) { accept(std::move(fd), address); },
       [this] {
-        ++counted_.rejected;
-        complain_("one was turned away: this process has no file descriptors left (ulimit -n)");
+        ++counters_.rejected;
+        log_error_("rejected a connection: this process has run out of file descriptors; raise ulimit -n");
       }));
 }
 
-// --- Links come and go ---------------------------------------------------------------------------------
+// --- Connection lifecycle ------------------------------------------------------------------------------
 
 void ingress::start(std::function<void()> wake) {
   local_requests_->open(std::move(wake));
-  for (const auto& each : listeners_) each->start();
+  for (const auto& listener : listeners_) listener->start();
 }
 
 void ingress::stop_accepting() {
   accepting_ = false;
-  for (const auto& each : listeners_) each->stop();
+  for (const auto& listener : listeners_) listener->stop();
 }
 
-void ingress::close(const std::string& why) {
+void ingress::close(const std::string& reason) {
   local_requests_->close();
-  std::vector<net::connection*> open;
-  for (auto& [number, peer] : connections_) open.push_back(peer.connection.get());
-  for (auto* connection : open) connection->close(why);
-  for (auto& each : std::exchange(listeners_, {})) loop_.dispose(std::move(each));
+  std::vector<net::connection*> open_connections;
+  for (auto& [id, peer] : connections_) open_connections.push_back(peer.connection.get());
+  for (auto* connection : open_connections) connection->close(reason);
+  for (auto& listener : std::exchange(listeners_, {})) loop_.dispose(std::move(listener));
 }
 
-void ingress::accept(net::owned_fd fd, endpoint from) {
-  ++counted_.accepted;
+void ingress::accept(net::owned_fd fd, endpoint address) {
+  ++counters_.accepted;
   const bool is_full = connections_.size() >= options_.max_connections;
-  if (is_full || !accepting_) ++counted_.rejected;
-  if (!accepting_ || connections_.size() >= options_.max_connections + farewells_max) return;
-  const auto number = ++last_link_;
-  auto& peer = connections_[number];
-  peer.connection = shared_.connector.adopt(std::move(fd), from, *this);
-  peer.connection->tag = number;
-  peer.who.connection = peer.connection.get();
-  peer.from = from;
-  peer.accepted = peer.heard = runtime::now();
-  peer.surplus = is_full;
-  if (is_full) complain_("one from " + to_string(from) + " was turned away: " + too_many().message);
-  const auto pushed_out = handshakes_.add(number, from);
+  if (is_full || !accepting_) ++counters_.rejected;
+  if (!accepting_ || connections_.size() >= options_.max_connections + max_excess_connections) return;
+  const auto id = ++last_connection_id_;
+  auto& peer = connections_[id];
+  peer.connection = shared_.connector.adopt(std::move(fd), address, *this);
+  peer.connection->tag = id;
+  peer.session.connection = peer.connection.get();
+  peer.address = address;
+  peer.accepted = peer.last_activity = runtime::now();
+  peer.is_over_limit = is_full;
+  if (is_full)
+    log_error_("rejected a connection from " + to_string(address) + ": " + connection_limit_error().message);
+  const auto evicted = handshakes_.add(id, address);
   peer.connection->start();
-  if (!pushed_out) return;
-  const auto& oldest = connections_.at(*pushed_out);
-  complain_("one from " + to_string(oldest.from) +
-            " had to make room: too many have not said hello (server.max_pending_handshakes)");
-  oldest.connection->close("it made room for others");
+  if (!evicted) return;
+  const auto& oldest = connections_.at(*evicted);
+  log_error_("closed the connection from " + to_string(oldest.address) +
+             ": too many handshakes are pending (server.max_pending_handshakes), so this one was dropped to "
+             "make room");
+  oldest.connection->close("too many handshakes are pending");
 }
 
-error ingress::keyless() {
-  return {code::unauthenticated,
-          "this cluster is private: give the program its key, as the option keyring or by TROUPE_KEYRING, or "
-          "run it in the folder of troupe up"};
+error ingress::missing_key_error() {
+  return {
+      code::unauthenticated,
+      "this cluster requires a cluster key: set the 'keyring' option or TROUPE_KEYRING, or run the program "
+      "in the directory where troupe up was run"};
 }
 
-error ingress::too_many() const {
-  return {code::resource_exhausted, "node " + shared_.name + " takes no more: there are " +
+error ingress::connection_limit_error() const {
+  return {code::resource_exhausted, "node " + shared_.name + " has reached its limit of " +
                                         std::to_string(options_.max_connections) +
-                                        " links already (server.max_connections)"};
+                                        " inbound connections (server.max_connections)"};
 }
 
-void ingress::on_open(net::connection& which) {
-  if (connections_.at(which.tag).surplus) refuse(which, too_many());
+void ingress::on_open(net::connection& connection) {
+  if (connections_.at(connection.tag).is_over_limit) reject(connection, connection_limit_error());
 }
 
-/// The peer hears why.
-void ingress::refuse(net::connection& connection, const error& why) {
-  connection.send(wire::control_frame_builder(wire::refusal{why}), when_full::append);
-  connection.close("it was refused");
+void ingress::reject(net::connection& connection, const error& reason) {
+  connection.send(wire::control_frame_builder(wire::rejection{reason}), when_full::append);
+  connection.close("the connection was rejected");
 }
 
-void ingress::on_closed(net::connection& which, const std::string& why) {
-  ++counted_.closed;
-  auto node = connections_.extract(which.tag);
-  auto& peer = node.mapped();
+void ingress::on_closed(net::connection& connection, const std::string& reason) {
+  ++counters_.closed;
+  auto entry = connections_.extract(connection.tag);
+  auto& peer = entry.mapped();
   set_partial_bytes(peer, 0);
-  if (peer.who.node == nullptr) ++counted_.incomplete_handshakes;
-  if (which.failed_to_open()) {
-    ++counted_.failed_handshakes;
-    complain_("one from " + to_string(peer.from) + " did not get in: " + why);
+  if (peer.session.caller == nullptr) ++counters_.incomplete_handshakes;
+  if (connection.failed_to_open()) {
+    ++counters_.failed_handshakes;
+    log_error_("the handshake with " + to_string(peer.address) + " failed: " + reason);
   }
-  handshakes_.remove(which.tag, peer.from);
-  if (peer.who.node != nullptr) peers_.remove_link(peer.limits.name, peer.from);
-  dispatcher_.forget(peer.who);
-  if (peer.sync != inbound::sync::none) others_.exchange_cut(which.tag);
+  handshakes_.remove(connection.tag, peer.address);
+  if (peer.session.caller != nullptr) peers_.remove_connection(peer.usage.name, peer.address);
+  dispatcher_.on_session_closed(peer.session);
+  if (peer.sync != inbound_connection::sync::none) callbacks_.on_sync_closed(connection.tag);
   if (accepting_)
-    shared_.log->debug("link from {} at {} closed: {}", peer.who.node ? peer.who.node->name : "somebody",
-                       to_string(peer.from), why);
+    shared_.log->debug("connection from {} at {} closed: {}",
+                       peer.session.caller ? peer.session.caller->name : "an unidentified peer",
+                       to_string(peer.address), reason);
   loop_.dispose(std::move(peer.connection));
 }
 
-/// What is not whole yet no service has let in, and nobody else bounds.
-void ingress::on_unfinished(net::connection& which, std::size_t bytes) {
-  auto& peer = connections_.at(which.tag);
+/// Records the memory that the connection's partially received frames use, and applies backpressure if
+/// needed. Admission control does not count this memory, because it sees only complete requests.
+void ingress::on_partial_input(net::connection& connection, std::size_t bytes) {
+  auto& peer = connections_.at(connection.tag);
   const auto largest_before = {partial_.largest(),
-                               peer.limits.partial ? peer.limits.partial->largest() : partial_.largest()};
+                               peer.usage.partial ? peer.usage.partial->largest() : partial_.largest()};
   set_partial_bytes(peer, bytes);
   apply_backpressure(peer);
-  // An overtaken link must wait from now on. After one more read it would be the largest again.
+  // When memory is short, only the connection with the largest partially received message keeps reading. If
+  // this connection has just become that one, pause the previous one now. Otherwise the two could keep
+  // overtaking each other, and neither would ever be paused.
   for (const auto& overtaken : largest_before)
-    if (overtaken.bytes > 0) apply_backpressure(connections_.at(overtaken.link));
-  if (which.proven() == net::proof::retired_key && bytes > retired_bytes_max) which.close(key_is_retired);
+    if (overtaken.bytes > 0) apply_backpressure(connections_.at(overtaken.connection));
+  if (connection.authentication() == net::peer_auth::retired_key && bytes > max_retired_key_bytes)
+    connection.close(retired_key_message);
 }
 
-void ingress::close_overdue(time_point now) {
-  const auto today = static_cast<std::int64_t>(runtime::wall_seconds());
-  std::vector<std::pair<net::connection*, const char*>> overdue;
-  for (auto& [number, peer] : connections_) {
-    // A long message in the middle of its transfer is a sign of life as well.
-    if (const auto bytes = peer.connection->received_bytes(); bytes != peer.seen_bytes) {
-      peer.seen_bytes = bytes;
-      peer.heard = now;
+void ingress::close_expired_connections(time_point now) {
+  const auto wall_now = static_cast<std::int64_t>(runtime::wall_seconds());
+  std::vector<std::pair<net::connection*, const char*>> expired;
+  for (auto& [id, peer] : connections_) {
+    // Any received bytes count as activity, because a large message can take a long time to complete.
+    if (const auto bytes = peer.connection->received_bytes(); bytes != peer.received_bytes) {
+      peer.received_bytes = bytes;
+      peer.last_activity = now;
     }
     if (check_write_timeout(peer, now)) {
-      complain_("closed the link from " + to_string(peer.from) + ": it read none of its responses for " +
-                format_duration(options_.write_timeout) + " (server.write_timeout)");
-      overdue.emplace_back(peer.connection.get(), "the write timeout expired");
+      log_error_("closed the connection from " + to_string(peer.address) +
+                 ": the peer read none of its responses for " + format_duration(options_.write_timeout) +
+                 " (server.write_timeout)");
+      expired.emplace_back(peer.connection.get(), "the write timeout expired");
       continue;
     }
-    if (peer.who.node == nullptr && now - peer.accepted > options_.handshake_timeout)
-      overdue.emplace_back(peer.connection.get(), "it did not say hello in time");
-    else if (now - peer.heard > options_.idle_timeout)
-      overdue.emplace_back(peer.connection.get(), "nothing was heard from it, not even a ping");
-    else if (peer.connection->proof_ends() <= today)
-      overdue.emplace_back(peer.connection.get(), "its certificate has ended");
-    else if (now - peer.accepted > shared_.links.max_connection_age + wire::time_allowed_max)
-      overdue.emplace_back(peer.connection.get(), "it is too old, and its caller has made no other one");
+    if (peer.session.caller == nullptr && now - peer.accepted > options_.handshake_timeout)
+      expired.emplace_back(peer.connection.get(), "the handshake timed out");
+    else if (now - peer.last_activity > options_.idle_timeout)
+      expired.emplace_back(peer.connection.get(),
+                           "the idle timeout expired: nothing was received, not even a ping");
+    else if (peer.connection->auth_expiry() <= wall_now)
+      expired.emplace_back(peer.connection.get(), "the peer's certificate has expired");
+    else if (now - peer.accepted > shared_.connection_limits.max_connection_age + wire::max_timeout)
+      expired.emplace_back(peer.connection.get(),
+                           "the connection exceeded its maximum age, and the caller did not replace it");
   }
-  for (const auto& [connection, why] : overdue) connection->close(why);
-  close_blocking_link();
+  for (const auto& [connection, reason] : expired) connection->close(reason);
+  close_blocking_connection();
   peers_.prune();
 }
 
-void ingress::look_at_requests(time_point now) {
-  dispatcher_.free_overdue(local_, now);
-  for (auto& [number, peer] : connections_) dispatcher_.free_overdue(peer.who, now);
-  dispatcher_.free_overdue(now);
+void ingress::release_overdue_slots(time_point now) {
+  dispatcher_.release_overdue_slots(local_session_, now);
+  for (auto& [id, peer] : connections_) dispatcher_.release_overdue_slots(peer.session, now);
+  dispatcher_.release_overdue_slots(now);
 }
 
-void ingress::say_go_away(const std::string& why) {
-  for (auto& [number, peer] : connections_)
-    if (peer.who.node != nullptr)
-      peer.connection->send(wire::control_frame_builder(wire::go_away{why}), when_full::append);
+void ingress::send_go_away(const std::string& reason) {
+  for (auto& [id, peer] : connections_)
+    if (peer.session.caller != nullptr)
+      peer.connection->send(wire::control_frame_builder(wire::go_away{reason}), when_full::append);
 }
 
-std::size_t ingress::still_sending() const {
+std::size_t ingress::count_unflushed_connections() const {
   return static_cast<std::size_t>(
-      std::count_if(connections_.begin(), connections_.end(), [](const auto& each) {
-        return each.second.who.node != nullptr && each.second.connection->queued_bytes() > 0;
+      std::count_if(connections_.begin(), connections_.end(), [](const auto& entry) {
+        return entry.second.session.caller != nullptr && entry.second.connection->queued_bytes() > 0;
       }));
 }
 
 // --- Frames --------------------------------------------------------------------------------------------
 
-void ingress::on_frames(net::connection& which, std::vector<wire::frame>& frames) {
-  const auto number = which.tag;
-  auto& peer = connections_.at(number);
-  peer.heard = runtime::now();
+void ingress::on_frames(net::connection& connection, std::vector<wire::frame>& frames) {
+  const auto id = connection.tag;
+  auto& peer = connections_.at(id);
+  peer.last_activity = runtime::now();
   using clocks = arrival_times::clocks;
-  peer.arrivals.read(frames.size(), peer.heard, runtime::wall_age(which.arrived()),
-                     which.shares_clock() ? clocks::shared : clocks::apart);
+  peer.arrivals.begin_batch(frames.size(), peer.last_activity, runtime::wall_age(connection.arrival_time()),
+                            connection.shares_clock() ? clocks::shared : clocks::separate);
   for (auto& frame : frames) {
-    peer.arrivals.next();
-    const auto read = read_frame(number, peer, std::move(frame));
-    if (!read) {
-      ++counted_.bad_frames;
-      complain_("closed the one from " + to_string(peer.from) + ": " + read.error().message);
-      which.close(read.error().message);
+    peer.arrivals.next_frame();
+    const auto status = read_frame(id, peer, std::move(frame));
+    if (!status) {
+      ++counters_.bad_frames;
+      log_error_("closed the connection from " + to_string(peer.address) + ": " + status.error().message);
+      connection.close(status.error().message);
     }
-    if (which.state() != net::connection::phase::open) return;
+    if (connection.state() != net::connection::phase::open) return;
   }
   apply_backpressure(peer);
 }
 
-result<void> ingress::read_frame(link_number number, inbound& peer, wire::frame what) {
-  auto opened = wire::open<incoming_request>(std::move(what), shared_.links.frames, peer.heard);
-  if (!opened) return opened.error();
-  const auto& message = (*opened)->message();
-  if (peer.who.node == nullptr) return read_hello(number, peer, message);
-  if (peer.connection->proven() == net::proof::retired_key && message.kind() != wire::frame_kind::item &&
-      message.kind() != wire::frame_kind::ping)
-    return error{code::unauthenticated, key_is_retired};
+result<void> ingress::read_frame(connection_id id, inbound_connection& peer, wire::frame frame) {
+  auto parsed =
+      wire::open<incoming_request>(std::move(frame), shared_.connection_limits.frames, peer.last_activity);
+  if (!parsed) return parsed.error();
+  const auto& message = (*parsed)->message();
+  if (peer.session.caller == nullptr) return read_hello(id, peer, message);
+  if (peer.connection->authentication() == net::peer_auth::retired_key &&
+      message.kind() != wire::frame_kind::item && message.kind() != wire::frame_kind::ping)
+    return error{code::unauthenticated, retired_key_message};
   switch (message.kind()) {
     case wire::frame_kind::request:
-      (*opened)->arrived(peer.arrivals.of((*opened)->sent()));
-      take_request(std::move(*opened), peer.who);
+      (*parsed)->set_arrived(peer.arrivals.estimate((*parsed)->sent_micros()));
+      dispatch_request(std::move(*parsed), peer.session);
       return {};
     case wire::frame_kind::cancel:
-      // Of one that is answered already the answer may still be leaving.
-      if (const auto which = wire::read_cancel(message).attempt; !peer.connection->withdraw(which.value)) {
-        peer.connection->drop_stream(which.value);
-        dispatcher_.cancel(peer.who, which);
+      // If a large response to this attempt is still being sent, stop sending it. Otherwise cancel the
+      // request or its stream.
+      if (const auto attempt = wire::read_cancel(message).attempt;
+          !peer.connection->cancel_chunked(attempt.value)) {
+        peer.connection->drop_stream(attempt.value);
+        dispatcher_.cancel(peer.session, attempt);
       }
       return {};
     case wire::frame_kind::credit:
-      return take_credit(peer.who, message);
+      return deliver_credit(peer.session, message);
     case wire::frame_kind::item:
-      return read_item(number, peer, message);
+      return read_item(id, peer, message);
     case wire::frame_kind::ping:
       peer.connection->send(wire::control_frame_builder(wire::pong{wire::read_ping(message).number}),
                             when_full::append);
       return {};
     case wire::frame_kind::load_query:
-      return tell_load(peer, message, peer.heard);
+      return read_load_query(peer, message, peer.last_activity);
     default:
-      return error{code::invalid_argument, "a frame that only the accepting side may send"};
+      return error{code::invalid_argument,
+                   "received a frame that only the accepting side of a connection may send"};
   }
 }
 
-result<void> ingress::read_hello(link_number number, inbound& peer, const wire::message& message) {
-  if (message.kind() != wire::frame_kind::hello || message.bytes() > wire::hello_bytes_max)
-    return error{code::invalid_argument, "the peer did not begin with a hello"};
+result<void> ingress::read_hello(connection_id id, inbound_connection& peer, const wire::message& message) {
+  if (message.kind() != wire::frame_kind::hello || message.bytes() > wire::max_hello_bytes)
+    return error{code::invalid_argument, "the peer's first frame is not a valid hello frame"};
   const auto hello = wire::read_hello(message);
   if (!hello) return hello.error();
-  const auto own = shared_.introduction();
-  auto& connection = *peer.connection;  // outlives its record, which goes away where sending closes it
-  // A stranger does not even hear whose cluster it is.
-  const bool is_stranger = shared_.is_private && connection.proven() == net::proof::none;
-  const auto agreed =
-      is_stranger ? result<wire::feature_set>(keyless()) : wire::agree(*hello, own, connection.named());
-  const auto budget = agreed ? add_peer(peer, hello->from.node) : agreed.error();
+  const auto local_hello = shared_.make_hello();
+  // Keep a reference to the connection itself, because a failed send closes it and destroys `peer`.
+  auto& connection = *peer.connection;
+  // An unauthenticated peer must not learn anything about the cluster, not even its name.
+  const bool is_unauthenticated = shared_.is_encrypted && connection.authentication() == net::peer_auth::none;
+  const auto features = is_unauthenticated ? result<wire::feature_set>(missing_key_error())
+                                           : wire::negotiate(*hello, local_hello, connection.peer_identity());
+  const auto budget = features ? add_peer(peer, hello->from.node) : features.error();
   if (!budget) {
-    ++counted_.rejected_handshakes;
-    complain_("refused a hello from " + to_string(peer.from) + ": " + budget.error().message);
-    refuse(connection, budget.error());
+    ++counters_.rejected_handshakes;
+    log_error_("rejected the handshake from " + to_string(peer.address) + ": " + budget.error().message);
+    reject(connection, budget.error());
     return {};
   }
-  // A node without a key trusts its own machine instead.
-  const bool has_key = connection.proven() != net::proof::none || connection.peer().is_loopback();
-  auto introduced = sender_of(hello->from, hello->name, connection.named(), has_key);
-  introduced.budget = *budget;
-  peer.who.node = std::make_shared<const sender>(std::move(introduced));
-  peer.who.features = *agreed;
-  handshakes_.remove(number, peer.from);
-  connection.introduced(*agreed);
+  // A loopback connection counts as authenticated, so that a cluster without a key works on one machine.
+  const bool has_key = connection.authentication() != net::peer_auth::none || connection.peer().is_loopback();
+  auto caller = make_sender(hello->from, hello->name, connection.peer_identity(), has_key);
+  caller.budget = *budget;
+  peer.session.caller = std::make_shared<const sender>(std::move(caller));
+  peer.session.features = *features;
+  handshakes_.remove(id, peer.address);
+  connection.complete_handshake(*features);
   connection.peer_name = hello->name;
-  shared_.log->debug("link {} from {} at {} with {}", number, hello->name, to_string(peer.from),
-                     to_string(*agreed));
-  connection.send(wire::control_frame_builder(wire::welcome_of(own)), when_full::append);
+  shared_.log->debug("accepted connection {} from {} at {} with features: {}", id, hello->name,
+                     to_string(peer.address), to_string(*features));
+  connection.send(wire::control_frame_builder(wire::make_welcome(local_hello)), when_full::append);
   return {};
 }
 
 void ingress::read_local(time_point now) {
   local_requests_->take(local_frames_);
   for (auto& frame : local_frames_) {
-    auto opened = wire::open<incoming_request>(std::move(frame), shared_.links.frames, now);
-    if (!opened)
-      shared_.log->error("a local request: {}", opened.error().message);
-    else if ((*opened)->message().kind() == wire::frame_kind::cancel)
-      dispatcher_.cancel(local_, wire::read_cancel((*opened)->message()).attempt);
-    else if ((*opened)->message().kind() == wire::frame_kind::credit)
-      (void)take_credit(local_, (*opened)->message());
-    else if ((*opened)->message().kind() == wire::frame_kind::item)
-      (void)take_item(local_, wire::read_item((*opened)->message()).value().of, (*opened)->message(),
-                      shared_.links.frames);
+    auto parsed = wire::open<incoming_request>(std::move(frame), shared_.connection_limits.frames, now);
+    if (!parsed)
+      shared_.log->error("cannot parse a request from this process: {}", parsed.error().message);
+    else if ((*parsed)->message().kind() == wire::frame_kind::cancel)
+      dispatcher_.cancel(local_session_, wire::read_cancel((*parsed)->message()).attempt);
+    else if ((*parsed)->message().kind() == wire::frame_kind::credit)
+      (void)deliver_credit(local_session_, (*parsed)->message());
+    else if ((*parsed)->message().kind() == wire::frame_kind::item)
+      (void)deliver_item(local_session_, wire::read_item((*parsed)->message()).value().attempt,
+                         (*parsed)->message(), shared_.connection_limits.frames);
     else
-      take_request(std::move(*opened), local_);
+      dispatch_request(std::move(*parsed), local_session_);
   }
   local_frames_.clear();
 }
 
-void ingress::take_request(std::unique_ptr<incoming_request> request, client_session& from) {
+void ingress::dispatch_request(std::unique_ptr<incoming_request> request, client_session& session) {
   auto* const service = find_service(services_, request->method().service);
-  dispatcher_.on_request(std::move(request), from, service);
+  dispatcher_.on_request(std::move(request), session, service);
 }
 
-// One short frame for one short frame, so asking makes nobody's work multiply. An answer that the link has no
-// room for is of no use to a caller that does not read: it is dropped.
-result<void> ingress::tell_load(inbound& peer, const wire::message& message, time_point now) {
-  if (!peer.who.features.has(wire::feature::load_queries))
-    return error{code::invalid_argument, "a load query on a link without load_queries"};
+// Responds to a load query with the service's load report. Query and response are both one small frame, so
+// queries cannot amplify traffic. If the output queue is full, the response is dropped, because a caller that
+// is not reading has no use for it.
+result<void> ingress::read_load_query(inbound_connection& peer, const wire::message& message,
+                                      time_point now) {
+  if (!peer.session.features.has(wire::feature::load_queries))
+    return error{code::invalid_argument,
+                 "received a load query on a connection that did not negotiate the load_queries feature"};
   const auto query = wire::read_load_query(message);
   if (!query) return query.error();
-  ++counted_.load_queries;
-  auto* const asked = find_service(services_, query->service);
-  if (asked == nullptr || asked->core.life().now() != admission::lifecycle::phase::serving) return {};
-  peer.connection->send(wire::control_frame_builder(
-                            wire::load_answer{asked->spec.name, dispatcher_.load_of(*asked, peer.who, now)}),
-                        when_full::refuse);
+  ++counters_.load_queries;
+  auto* const service = find_service(services_, query->service);
+  if (service == nullptr ||
+      service->admission.lifecycle().current_phase() != admission::service_lifecycle::phase::serving)
+    return {};
+  peer.connection->send(wire::control_frame_builder(wire::load_response{
+                            service->spec.name, dispatcher_.make_load_report(*service, peer.session, now)}),
+                        when_full::reject);
   return {};
 }
 
-result<void> ingress::read_item(link_number number, inbound& peer, const wire::message& message) {
-  const auto said = wire::read_item(message);
-  if (!said) return said.error();
-  if (!said->of) return read_sync(number, peer, message);
-  if (peer.connection->proven() == net::proof::retired_key)
-    return error{code::unauthenticated, key_is_retired};
-  return take_item(peer.who, said->of, message, shared_.links.frames);
+result<void> ingress::read_item(connection_id id, inbound_connection& peer, const wire::message& message) {
+  const auto item = wire::read_item(message);
+  if (!item) return item.error();
+  if (!item->attempt) return read_sync(id, peer, message);
+  if (peer.connection->authentication() == net::peer_auth::retired_key)
+    return error{code::unauthenticated, retired_key_message};
+  return deliver_item(peer.session, item->attempt, message, shared_.connection_limits.frames);
 }
 
-result<void> ingress::read_sync(link_number number, inbound& peer, const wire::message& message) {
-  const auto said = wire::read_sync(message);
-  if (!said) return said.error();
-  // In turns: what is asked for is short, the answer may be long.
-  const auto before = std::exchange(peer.sync, inbound::sync::answering);
-  if (before == inbound::sync::answering)
-    return error{code::invalid_argument, "a sync's message before the answer to the one before"};
-  counted_.syncs_served += before == inbound::sync::none ? 1 : 0;
-  others_.exchange(number, peer.who.node->shown, {said->begin(), said->end()},
-                   [this, number](const std::vector<std::byte>& answer, const std::string& why) {
-                     answer_sync(number, answer, why);
-                   });
+result<void> ingress::read_sync(connection_id id, inbound_connection& peer, const wire::message& message) {
+  const auto payload = wire::read_sync(message);
+  if (!payload) return payload.error();
+  // During a membership state exchange (sync), the peer must wait for each response before it sends the next
+  // message. Otherwise a few small messages could make this node queue many large responses.
+  const auto previous_state = std::exchange(peer.sync, inbound_connection::sync::responding);
+  if (previous_state == inbound_connection::sync::responding)
+    return error{code::invalid_argument,
+                 "received a membership exchange message before the response to the previous one was sent"};
+  counters_.syncs_served += previous_state == inbound_connection::sync::none ? 1 : 0;
+  callbacks_.on_sync_message(id, peer.session.caller->peer_identity, {payload->begin(), payload->end()},
+                             [this, id](const std::vector<std::byte>& response, const std::string& reason) {
+                               send_sync_response(id, response, reason);
+                             });
   return {};
 }
 
-void ingress::answer_sync(link_number number, const std::vector<std::byte>& answer, const std::string& why) {
-  const auto found = connections_.find(number);
+void ingress::send_sync_response(connection_id id, const std::vector<std::byte>& response,
+                                 const std::string& reason) {
+  const auto found = connections_.find(id);
   if (found == connections_.end()) return;
-  found->second.sync = inbound::sync::idle;
-  auto& connection = *found->second.connection;  // outlives its record
-  if (!answer.empty()) connection.send(wire::sync_frame(answer), when_full::append);
-  if (why.empty() || connection.state() != net::connection::phase::open) return;
-  ++counted_.bad_frames;
-  connection.close(why);
+  found->second.sync = inbound_connection::sync::idle;
+  auto& connection = *found->second.connection;  // Stays valid even if a send erases `found`.
+  if (!response.empty()) connection.send(wire::sync_frame(response), when_full::append);
+  if (reason.empty() || connection.state() != net::connection::phase::open) return;
+  ++counters_.bad_frames;
+  connection.close(reason);
 }
 
-// --- What is told of it --------------------------------------------------------------------------------
+// --- Statistics ----------------------------------------------------------------------------------------
 
-void ingress::collect_stats(std::vector<runtime::connection_stats>& links, runtime::counters& counted) const {
-  for (const auto& [number, peer] : connections_)
-    links.push_back(runtime::report_of(*peer.connection, peer.who.node ? peer.who.node->name : "",
-                                       to_string(peer.from), peer.who.node ? "open" : "handshaking"));
-  counted.insert(counted.end(), {{"connections_accepted", counted_.accepted},
-                                 {"connections_rejected", counted_.rejected},
-                                 {"handshakes_failed", counted_.failed_handshakes},
-                                 {"handshakes_rejected", counted_.rejected_handshakes},
-                                 {"bad_frames", counted_.bad_frames},
-                                 {"connections_closed", counted_.closed},
-                                 {"handshakes_incomplete", counted_.incomplete_handshakes},
-                                 {"gossip_syncs_served", counted_.syncs_served},
-                                 {"load_queries", counted_.load_queries}});
+void ingress::collect_stats(std::vector<runtime::connection_stats>& stats,
+                            runtime::counters& counters) const {
+  for (const auto& [id, peer] : connections_)
+    stats.push_back(runtime::make_connection_stats(
+        *peer.connection, peer.session.caller ? peer.session.caller->name : "", to_string(peer.address),
+        peer.session.caller ? "open" : "handshaking"));
+  counters.insert(counters.end(), {{"connections_accepted", counters_.accepted},
+                                   {"connections_rejected", counters_.rejected},
+                                   {"handshakes_failed", counters_.failed_handshakes},
+                                   {"handshakes_rejected", counters_.rejected_handshakes},
+                                   {"bad_frames", counters_.bad_frames},
+                                   {"connections_closed", counters_.closed},
+                                   {"handshakes_incomplete", counters_.incomplete_handshakes},
+                                   {"gossip_syncs_served", counters_.syncs_served},
+                                   {"load_queries", counters_.load_queries}});
 }
 
 }  // namespace troupe::server

@@ -1,8 +1,12 @@
-// The links that callers have made to this node, and what comes in on them.
+// The server's network front end. It accepts inbound connections, performs their handshakes, enforces
+// connection limits and timeouts, and routes each frame that it reads:
 //
-// It reads frames: hellos and pings it answers itself, requests go to the dispatcher with their caller and
-// their service, cancels to the caller's requests, membership's exchanges to whoever keeps membership. On the
-// event loop's thread.
+// - Handshakes, pings and load queries are handled here.
+// - Requests and cancellations go to the `request_dispatcher`.
+// - Stream items and flow-control credit go to the connection's `client_session`.
+// - Push-pull sync messages go to the membership protocol.
+//
+// Calls from this process take the same path through an in-memory inbox. Used only on the event loop.
 #pragma once
 
 #include <cstddef>
@@ -37,144 +41,161 @@
 
 namespace troupe::server {
 
-/// Which link it is.
-using link_number = std::uint64_t;
+/// Identifies an inbound connection. Ids start at 1 and are never reused.
+using connection_id = std::uint64_t;
 
 class ingress final : public net::connection::owner {
  public:
-  /// `exchange` gets the messages of a membership sync, link by link: the link's number, the bytes, and a
-  /// function for the answer, to be called on the event loop's thread; it sends the message unless it is
-  /// empty, and closes the link unless the reason is. `exchange_cut`: that link is gone.
+  /// Callbacks into the membership protocol, for the push-pull sync in which two nodes exchange member lists.
+  ///
+  /// `on_sync_message` receives each sync message, together with its connection, the identity in the peer's
+  /// certificate and a `sync_responder`. The responder must be called on the event loop. It sends `message`,
+  /// if not empty, and then closes the connection if `reason` is not empty. `on_sync_closed` is called when a
+  /// connection that carried a sync closes.
   struct collaborators {
-    using sync_answer = std::function<void(std::vector<std::byte> message, std::string why)>;
-    std::function<void(link_number, const std::optional<principal>& shown, std::vector<std::byte>,
-                       sync_answer)>
-        exchange;
-    std::function<void(link_number)> exchange_cut;
+    using sync_responder = std::function<void(std::vector<std::byte> message, std::string reason)>;
+    std::function<void(connection_id, const std::optional<principal>& peer_identity, std::vector<std::byte>,
+                       sync_responder)>
+        on_sync_message;
+    std::function<void(connection_id)> on_sync_closed;
   };
 
-  /// `services` and `desk` must outlive it.
-  ingress(const runtime::node_context& shared, const server_options& options, net::owned_fd listening,
-          const service_table& services, request_dispatcher& desk, collaborators others);
+  /// `services` and `dispatcher` must outlive this object.
+  ingress(const runtime::node_context& shared, const server_options& options, net::owned_fd listen_socket,
+          const service_table& services, request_dispatcher& dispatcher, collaborators callbacks);
 
-  /// `wake` brings about `read_local`, from any thread.
+  /// Starts accepting connections. `wake` may be called from any thread, and must schedule a call to
+  /// `read_local`.
   void start(std::function<void()> wake);
-  /// Takes no more links.
   void stop_accepting();
-  /// Closes all links.
-  void close(const std::string& why);
+  /// Closes all connections and listeners, and the inbox for local requests.
+  void close(const std::string& reason);
 
-  /// Where the router puts requests to this very node.
+  /// The inbox into which this node's router puts requests for this node.
   const std::shared_ptr<runtime::inbox<wire::frame>>& local_requests() const { return local_requests_; }
+  /// Processes the frames in `local_requests()`.
   void read_local(time_point now);
 
-  /// Tells every caller that this node will stop.
-  void say_go_away(const std::string& why);
-  /// How many links hold answers that the kernel has not taken yet.
-  std::size_t still_sending() const;
-  /// Closes the links that are silent, do not read, or have not said hello in time. About once a second.
-  void close_overdue(time_point now);
-  /// Sends a pong on each link that waits for memory, at most every 200 ms. The pings on such a link are not
-  /// read, and its caller would take the node for dead. Call it whenever the dispatcher polls its waiting
-  /// work.
-  void keep_waiting_links_alive(time_point now);
-  /// Who asks for what, and which requests are past their deadline. As often.
-  void look_at_requests(time_point now);
+  /// Notifies every connected caller that this node is shutting down, like HTTP/2 GOAWAY.
+  void send_go_away(const std::string& reason);
+  /// Returns the number of established connections with output that has not been written to the socket yet.
+  std::size_t count_unflushed_connections() const;
+  /// Closes connections that have exceeded the handshake, idle or write timeout or their maximum age, or
+  /// whose certificate has expired. Call it about once a second.
+  void close_expired_connections(time_point now);
+  /// Sends an unsolicited pong, at most every 200 ms, on each connection whose reading is paused by a memory
+  /// limit. The caller's pings are not read on such a connection, so the caller would otherwise consider this
+  /// node unresponsive. Call it after each `request_dispatcher::deliver_due`.
+  void keep_paused_connections_alive(time_point now);
+  /// Finds the requests that are past their deadline, and stops counting them toward the in-flight limits.
+  /// Call it once a second.
+  void release_overdue_slots(time_point now);
 
-  void collect_stats(std::vector<runtime::connection_stats>& links, runtime::counters& counted) const;
+  void collect_stats(std::vector<runtime::connection_stats>& stats, runtime::counters& counters) const;
 
  private:
-  /// A link's part in the limits of its peer.
-  struct link_usage {
-    std::string name;                     // in `peers_`; empty before the hello
-    partial_messages* partial = nullptr;  // of the peer; null before the hello
+  /// The resource usage of one connection, which is tracked to enforce the limits on its peer.
+  struct connection_usage {
+    std::string name;  // The peer's name, which is its key in `peers_`. Empty before the handshake.
+    // Tracks the partially received messages on all of the peer's connections. Null before the handshake.
+    partial_messages* partial = nullptr;
     memory_charge buffers;
     memory_charge unsent;
     bool waits_for_budget = false;
-    bool paused = false;               // for the budget or for congestion
-    std::uint64_t sent_bytes = 0;      // at the last check
-    time_point blocked_since = never;  // the first check that saw queued output and no progress after it
+    bool paused = false;           // Reading is paused for memory or for congestion.
+    std::uint64_t sent_bytes = 0;  // Total bytes sent, as of the last write timeout check.
+    // When the queued output stopped making progress, or `never` if no output is queued.
+    time_point blocked_since = never;
   };
-  struct inbound {
-    client_session who;
+  struct inbound_connection {
+    client_session session;
     std::unique_ptr<net::connection> connection;
-    endpoint from;
+    endpoint address;
     time_point accepted{};
-    time_point heard{};
+    time_point last_activity{};
     arrival_times arrivals;
-    link_usage limits;
-    std::uint64_t seen_bytes = 0;  // received when it was last looked at
-    std::size_t unfinished = 0;    // bytes of frames that are not whole yet
-    bool surplus = false;          // it came when there were enough
-    enum class sync { none, idle, answering } sync = sync::none;
+    connection_usage usage;
+    std::uint64_t received_bytes = 0;  // Total bytes received, as of the last idle check.
+    std::size_t partial_bytes = 0;     // Bytes of partially received frames.
+    bool is_over_limit = false;        // Accepted beyond `max_connections`, only to be sent a rejection.
+    enum class sync { none, idle, responding } sync = sync::none;
   };
-  struct link_progress {
-    link_number link = 0;  // 0: none
+  struct read_progress {
+    connection_id id = 0;  // 0 means no connection.
     std::uint64_t received_bytes = 0;
   };
-  struct counted_events {
+  struct event_counters {
     std::uint64_t accepted = 0, rejected = 0, failed_handshakes = 0, rejected_handshakes = 0, bad_frames = 0,
                   closed = 0, incomplete_handshakes = 0, syncs_served = 0, load_queries = 0;
   };
 
-  void on_open(net::connection& which) override;
-  void on_frames(net::connection& which, std::vector<wire::frame>& frames) override;
-  void on_closed(net::connection& which, const std::string& why) override;
-  void on_congestion(net::connection& which, congestion what) override;
-  void on_unfinished(net::connection& which, std::size_t bytes) override;
-  void on_output_held(net::connection& which, std::size_t bytes) override;
+  void on_open(net::connection& connection) override;
+  void on_frames(net::connection& connection, std::vector<wire::frame>& frames) override;
+  void on_closed(net::connection& connection, const std::string& reason) override;
+  void on_congestion(net::connection& connection, congestion state) override;
+  void on_partial_input(net::connection& connection, std::size_t bytes) override;
+  void on_output_held(net::connection& connection, std::size_t bytes) override;
 
   // Per-peer limits (ingress_limits.cpp).
-  /// Registers a link at its hello. Errors: those of peer_table::add_link.
-  result<std::shared_ptr<peer_budget>> add_peer(inbound& peer, node_id node);
-  /// Pauses or resumes reading, as the link's output queue and the peer's budget require.
-  void apply_backpressure(inbound& peer);
-  static void update_reading(inbound& peer);
-  void set_partial_bytes(inbound& peer, std::size_t bytes);
-  /// Whether another link has to complete its message first, because of the peer's limit or the node's.
-  bool waits_for_other_link(const inbound& peer) const;
-  /// Closes the link that others wait for at the node's limit, if it is too slow. About once a second.
-  void close_blocking_link();
-  /// Records the progress of writing. Returns true if the link has exceeded `server.write_timeout`.
-  bool check_write_timeout(inbound& peer, time_point now) const;
+  /// Registers a connection in `peers_` during the handshake, and returns the peer's memory budget. Fails if
+  /// the peer or its IP address has too many connections.
+  result<std::shared_ptr<peer_budget>> add_peer(inbound_connection& peer, node_id node);
+  /// Pauses or resumes reading, depending on the connection's output queue and the peer's memory budget.
+  void apply_backpressure(inbound_connection& peer);
+  static void update_reading(inbound_connection& peer);
+  void set_partial_bytes(inbound_connection& peer, std::size_t bytes);
+  /// Returns true if reading from `peer` must pause because partially received messages exceed the memory
+  /// limit of that peer or of this node. The pause lets another connection finish receiving its message.
+  bool waits_for_other_connection(const inbound_connection& peer) const;
+  /// Closes the connection that holds up the others, if it receives its message too slowly. While partially
+  /// received messages exceed the node's memory limit, only the connection with the largest such message is
+  /// read, and the others wait for it. Called about once a second.
+  void close_blocking_connection();
+  /// Records the connection's write progress. Returns true if queued output has made no progress for
+  /// `server.write_timeout`.
+  bool check_write_timeout(inbound_connection& peer, time_point now) const;
 
-  void add_listener(net::owned_fd listening);
-  void accept(net::owned_fd fd, endpoint from);
-  static void refuse(net::connection& connection, const error& why);
-  // What is said to those that are refused.
-  static error keyless();
-  error too_many() const;
-  // Errors of those that read: the peer broke the protocol, and its link is to be closed.
-  result<void> read_frame(link_number number, inbound& peer, wire::frame what);
-  result<void> read_hello(link_number number, inbound& peer, const wire::message& message);
-  result<void> read_item(link_number number, inbound& peer, const wire::message& message);
-  result<void> read_sync(link_number number, inbound& peer, const wire::message& message);
-  void answer_sync(link_number number, const std::vector<std::byte>& answer, const std::string& why);
-  void take_request(std::unique_ptr<incoming_request> request, client_session& from);
-  result<void> tell_load(inbound& peer, const wire::message& message, time_point now);
+  void add_listener(net::owned_fd listen_socket);
+  void accept(net::owned_fd fd, endpoint address);
+  /// Sends `reason` to the peer and closes the connection.
+  static void reject(net::connection& connection, const error& reason);
+  // The reasons that are sent to rejected peers.
+  static error missing_key_error();
+  error connection_limit_error() const;
+  // Frame handlers. An error means that the peer violated the protocol and its connection must be closed.
+  result<void> read_frame(connection_id id, inbound_connection& peer, wire::frame frame);
+  result<void> read_hello(connection_id id, inbound_connection& peer, const wire::message& message);
+  result<void> read_item(connection_id id, inbound_connection& peer, const wire::message& message);
+  result<void> read_sync(connection_id id, inbound_connection& peer, const wire::message& message);
+  void send_sync_response(connection_id id, const std::vector<std::byte>& response,
+                          const std::string& reason);
+  void dispatch_request(std::unique_ptr<incoming_request> request, client_session& session);
+  result<void> read_load_query(inbound_connection& peer, const wire::message& message, time_point now);
 
   const runtime::node_context& shared_;
   server_options options_;
   const service_table& services_;
   request_dispatcher& dispatcher_;
-  collaborators others_;
+  collaborators callbacks_;
   net::event_loop& loop_;
   std::vector<std::unique_ptr<net::listener>> listeners_;
   bool accepting_ = true;
 
-  std::unordered_map<link_number, inbound> connections_;
-  pending_handshakes handshakes_;  // of them
+  std::unordered_map<connection_id, inbound_connection> connections_;
+  pending_handshakes handshakes_;  // The connections whose handshake is incomplete.
   peer_table peers_;
-  link_number last_link_ = 0;
-  partial_messages partial_;  // of all links
-  link_progress blocking_;    // the link that others waited for at the last check, if any
-  time_point next_keep_alive_{};
-  client_session local_;  // without a connection: the callers in this very process
+  connection_id last_connection_id_ = 0;
+  partial_messages partial_;  // Partially received messages on all connections.
+  /// The connection, if any, whose large partially received message made other connections wait for memory at
+  /// the last check.
+  read_progress blocking_;
+  time_point next_keepalive_{};
+  client_session local_session_;  // The session of callers in this process. It has no connection.
   std::shared_ptr<runtime::inbox<wire::frame>> local_requests_;
   std::vector<wire::frame> local_frames_;
 
-  counted_events counted_;
-  runtime::rate_limited_logger complain_;
+  event_counters counters_;
+  runtime::rate_limited_logger log_error_;
 };
 
 }  // namespace troupe::server

@@ -1,10 +1,10 @@
-// The service meter, where two threads can reach it: the service's actor feeds it, in whatever thread has its
-// turn, and the server reads it on the event loop for each load report.
+// A thread-safe wrapper for the service time estimator. The service's actors update the estimator on their
+// own threads, and the server actor reads it on the event loop for each load report.
 //
-// Fed on the event loop, when an answer arrives there, the meter would not know what is being served, nor how
-// many share the worker where handlers interleave, and times would arrive out of order. In the actor's turns
-// all of that is as it is. The lock is held for a few dozen instructions, and only where there are two
-// threads: the turns of a service on the event loop are that thread's own.
+// Updating the estimator on the event loop, when a response arrives, would need no lock. However, the
+// estimator would then receive events out of order, and would not know which requests are running or how many
+// of them share a worker. The lock is held for a few dozen instructions, and is skipped for a service that
+// runs on the event loop.
 #pragma once
 
 #include <cstdint>
@@ -20,52 +20,52 @@ namespace troupe::server {
 
 class locked_service_time_estimator {
  public:
-  /// `workers`: actors that feed it, each one turn at a time.
+  /// `workers` is the number of service instances, and thus of handlers that can run at the same time.
   explicit locked_service_time_estimator(std::uint32_t workers = 1, placement runs_on = placement::pool)
       : is_shared_(runs_on != placement::event_loop), estimator_(workers) {}
 
-  /// A request that waited for `wait` gets its first turn.
-  void began(duration wait, time_point now) {
-    const auto held = hold();
-    estimator_.began(wait, now);
+  /// Records that a request's handler starts after the request was queued for `queue_time`.
+  void on_start(duration queue_time, time_point now) {
+    const auto guard = lock_if_shared();
+    estimator_.on_start(queue_time, now);
   }
-  /// Its turn is over after `worked`, and it awaits something.
-  void suspended(duration worked, time_point now) {
-    const auto held = hold();
-    estimator_.suspended(worked, now);
+  /// Records that a handler suspends after running for `turn_time`.
+  void on_suspend(duration turn_time, time_point now) {
+    const auto guard = lock_if_shared();
+    estimator_.on_suspend(turn_time, now);
   }
-  /// One of those that did has a turn again.
-  void resumed(time_point now) {
-    const auto held = hold();
-    estimator_.resumed(now);
+  /// Records that a suspended handler resumes.
+  void on_resume(time_point now) {
+    const auto guard = lock_if_shared();
+    estimator_.on_resume(now);
   }
-  /// One is done, and its last turn has taken `worked`.
-  void ended(duration worked, time_point now) {
-    const auto held = hold();
-    estimator_.ended(worked, now);
+  /// Records that a handler finishes, `turn_time` after it last started or resumed.
+  void on_complete(duration turn_time, time_point now) {
+    const auto guard = lock_if_shared();
+    estimator_.on_finish(turn_time, now);
   }
-  /// It answers by a stream from here on.
-  void opened(time_point now) {
-    const auto held = hold();
-    estimator_.opened(now);
+  /// Records that the running handler has opened a stream, and no longer counts as a request in progress.
+  void on_stream_open(time_point now) {
+    const auto guard = lock_if_shared();
+    estimator_.on_stream_open(now);
   }
-  /// It is given up, as its service has died.
-  void abandoned(time_point now) {
-    const auto held = hold();
-    estimator_.abandoned(now);
+  /// Records that a started request will never finish because its service has stopped or crashed.
+  void on_abandon(time_point now) {
+    const auto guard = lock_if_shared();
+    estimator_.on_abandon(now);
   }
 
-  admission::service_time_estimator::begun under_way() const {
-    const auto held = hold();
-    return estimator_.under_way();
+  admission::service_time_estimator::started_counts in_progress() const {
+    const auto guard = lock_if_shared();
+    return estimator_.started_requests();
   }
-  admission::service_time_estimator::reading read(time_point now) const {
-    const auto held = hold();
+  admission::service_time_estimator::snapshot read(time_point now) const {
+    const auto guard = lock_if_shared();
     return estimator_.read(now);
   }
 
  private:
-  std::unique_lock<runtime::adaptive_mutex> hold() const {
+  std::unique_lock<runtime::adaptive_mutex> lock_if_shared() const {
     return is_shared_ ? std::unique_lock(lock_) : std::unique_lock(lock_, std::defer_lock);
   }
 

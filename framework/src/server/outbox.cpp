@@ -4,34 +4,36 @@
 
 namespace troupe::server {
 
-void outbox::open(std::function<void()> wake, std::function<void(item)> taken,
-                  std::function<void(stream_part)> heard) {
-  home_ = std::this_thread::get_id();
-  taken_ = std::move(taken);
-  heard_ = std::move(heard);
-  others_.open(wake);
+void outbox::open(std::function<void()> wake, std::function<void(owned_request)> on_response,
+                  std::function<void(stream_part)> on_stream_part) {
+  server_thread_ = std::this_thread::get_id();
+  on_response_ = std::move(on_response);
+  on_stream_part_ = std::move(on_stream_part);
+  responses_.open(wake);
   parts_.open(std::move(wake));
 }
 
-void outbox::put(item answered) {
-  if (std::this_thread::get_id() != home_) return others_.post(std::move(answered));
-  if (taken_) taken_(std::move(answered));
+void outbox::put(owned_request request) {
+  if (std::this_thread::get_id() != server_thread_) return responses_.post(std::move(request));
+  if (on_response_) on_response_(std::move(request));
 }
 
-void outbox::say(stream_part part) {
-  if (std::this_thread::get_id() != home_) return parts_.post(std::move(part));
-  if (heard_) heard_(std::move(part));
+void outbox::put_stream_part(stream_part part) {
+  if (std::this_thread::get_id() != server_thread_) return parts_.post(std::move(part));
+  if (on_stream_part_) on_stream_part_(std::move(part));
 }
 
-void outbox::take(std::vector<stream_part>& said, std::vector<item>& answered) {
-  others_.take(answered);  // first: what comes between both is said by those that go on
-  parts_.take(said);
+void outbox::take(std::vector<stream_part>& parts, std::vector<owned_request>& requests) {
+  // Take the finished requests before the stream events. A stream's events are posted before its request
+  // finishes, so this order never returns a finished request without all of its events.
+  responses_.take(requests);
+  parts_.take(parts);
 }
 
 void outbox::close() {
-  taken_ = nullptr;
-  heard_ = nullptr;
-  (void)others_.close();
+  on_response_ = nullptr;
+  on_stream_part_ = nullptr;
+  (void)responses_.close();
   (void)parts_.close();
 }
 

@@ -5,21 +5,22 @@
 
 namespace troupe::server {
 
-peer_budget::peer_budget(std::size_t bytes_max, std::size_t message_max, std::shared_ptr<node_backlog> node)
-    : bytes_max_(bytes_max),
-      message_max_(message_max),
-      // A link interleaves up to two partly received messages' worth of chunks: calls and stream items.
-      total_max_(std::max(bytes_max, partial_bytes_max() + 2 * message_max)),
+peer_budget::peer_budget(std::size_t limit, std::size_t max_message_bytes, std::shared_ptr<node_backlog> node)
+    : max_bytes_(limit),
+      max_message_bytes_(max_message_bytes),
+      // Leave room for two messages of the maximum size, because a connection can be partway through
+      // receiving two messages at once: one for a call and one for a stream item.
+      max_total_bytes_(std::max(limit, max_partial_bytes() + 2 * max_message_bytes)),
       node_(std::move(node)) {}
 
-bool peer_budget::admits(std::size_t bytes) const {
+bool peer_budget::can_admit(std::size_t bytes) const {
   const auto held = used(memory_use::requests);
-  return held == 0 || held + bytes <= bytes_max_ / 2;
+  return held == 0 || held + bytes <= max_bytes_ / 2;
 }
 
 bool peer_budget::may_keep_response(std::size_t bytes) const {
-  return used(memory_use::responses) <= backlog_under_pressure ||
-         total() + bytes <= total_max_ + message_max_;
+  return used(memory_use::responses) <= max_backlog_under_pressure ||
+         total() + bytes <= max_total_bytes_ + max_message_bytes_;
 }
 
 std::size_t peer_budget::total() const {
@@ -27,7 +28,7 @@ std::size_t peer_budget::total() const {
 }
 
 bool peer_budget::is_under_pressure() const {
-  return total() > total_max_ / 2 || node_->bytes.load(std::memory_order_relaxed) > node_->bytes_max;
+  return total() > max_total_bytes_ / 2 || node_->bytes.load(std::memory_order_relaxed) > node_->max_bytes;
 }
 
 void peer_budget::add(memory_use use, std::size_t bytes) {

@@ -1,7 +1,8 @@
-// The peers that have links to this node: their memory budgets, and the limits on their number of links.
+// The peers that are connected to this node, with their memory budgets and connection limits.
 //
-// A peer is the name in a certificate. Without a certificate it is the node id from the hello, together with
-// the source address, so that many nodes on one machine are separate peers. Sans-IO; not thread-safe.
+// A peer is identified by the name in its certificate. Without a certificate, it is identified by the node id
+// from its handshake together with its source address, so that nodes on the same machine are separate peers.
+// Performs no I/O and is not thread-safe.
 #pragma once
 
 #include <array>
@@ -24,24 +25,23 @@ namespace troupe::server {
 
 class peer_table {
  public:
-  /// The bytes that a link's own buffers take at most, apart from the messages in them.
-  static constexpr std::size_t link_overhead = 256u << 10;
+  /// The bytes charged to a peer for each of its connections: an upper bound on the fixed I/O buffers.
+  static constexpr std::size_t connection_overhead = 256u << 10;
 
-  /// `message_max` is the size of the largest message, in bytes.
-  peer_table(const server_options& options, std::size_t message_max);
+  peer_table(const server_options& options, std::size_t max_message_bytes);
 
-  /// `certificate` may be null.
-  static std::string name_of(const principal* certificate, node_id node, const endpoint& from);
+  /// Returns the name that identifies a peer in this table. `certificate` may be null.
+  static std::string name_of(const principal* certificate, node_id node, const endpoint& source);
 
-  /// Counts a new link and returns its peer's budget. Errors: resource_exhausted if the peer or the address
-  /// has too many links.
-  result<std::shared_ptr<peer_budget>> add_link(const std::string& peer, const endpoint& from);
-  /// Valid while the peer has a link.
+  /// Registers a connection and returns its peer's memory budget. Fails with `RESOURCE_EXHAUSTED` if the peer
+  /// or its IP address has too many connections.
+  result<std::shared_ptr<peer_budget>> add_connection(const std::string& peer, const endpoint& source);
+  /// Returns the tracker of the peer's partially received messages. It is valid while the peer is connected.
   partial_messages& partial_messages_of(const std::string& peer) { return peers_.at(peer).partial; }
-  /// Call it once for each successful `add_link`, with the same arguments.
-  void remove_link(const std::string& peer, const endpoint& from);
-  /// Forgets the peers that have neither links nor running handlers. Until then, a peer that reconnects gets
-  /// its old budget.
+  /// Unregisters a connection. Call it once for each successful `add_connection`, with the same arguments.
+  void remove_connection(const std::string& peer, const endpoint& source);
+  /// Removes the peers that have no connections and none of whose requests are still being handled. A peer
+  /// that reconnects before it is removed keeps its memory budget.
   void prune();
 
   std::size_t size() const { return peers_.size(); }
@@ -50,14 +50,14 @@ class peer_table {
   struct entry {
     std::shared_ptr<peer_budget> budget;
     partial_messages partial;
-    std::size_t links = 0;
+    std::size_t connections = 0;
   };
 
   server_options options_;
-  std::size_t message_max_;
+  std::size_t max_message_bytes_;
   std::shared_ptr<node_backlog> backlog_;
   std::map<std::string, entry> peers_;
-  std::map<std::array<std::uint8_t, 16>, std::size_t> links_by_address_;
+  std::map<std::array<std::uint8_t, 16>, std::size_t> connections_by_address_;
 };
 
 }  // namespace troupe::server

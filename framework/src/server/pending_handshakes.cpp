@@ -4,21 +4,22 @@
 
 namespace troupe::server {
 
-std::optional<std::uint64_t> pending_handshakes::add(std::uint64_t link, const endpoint& from) {
-  size_ += by_host_[from.address].insert(link).second ? 1 : 0;
-  if (size_ <= most_) return std::nullopt;
-  const auto fullest =
-      std::max_element(by_host_.begin(), by_host_.end(), [](const auto& one, const auto& other) {
-        if (one.second.size() != other.second.size()) return one.second.size() < other.second.size();
-        return *one.second.begin() > *other.second.begin();  // of equals the one with the oldest
+std::optional<std::uint64_t> pending_handshakes::add(std::uint64_t connection, const endpoint& source) {
+  size_ += by_host_[source.address].insert(connection).second ? 1 : 0;
+  if (size_ <= max_size_) return std::nullopt;
+  const auto busiest_host =
+      std::max_element(by_host_.begin(), by_host_.end(), [](const auto& left, const auto& right) {
+        if (left.second.size() != right.second.size()) return left.second.size() < right.second.size();
+        // On a tie, pick the host with the oldest connection.
+        return *left.second.begin() > *right.second.begin();
       });
-  return *fullest->second.begin();
+  return *busiest_host->second.begin();
 }
 
-void pending_handshakes::remove(std::uint64_t link, const endpoint& from) {
-  const auto found = by_host_.find(from.address);
+void pending_handshakes::remove(std::uint64_t connection, const endpoint& source) {
+  const auto found = by_host_.find(source.address);
   if (found == by_host_.end()) return;
-  size_ -= found->second.erase(link);
+  size_ -= found->second.erase(connection);
   if (found->second.empty()) by_host_.erase(found);
 }
 

@@ -1,7 +1,9 @@
-// Who has connected and has not said yet who it is.
+// Limits the number of connections that have not completed the handshake, as a defense against connection
+// floods.
 //
-// A stranger costs a socket and a few kilobytes. Many come at once where a node restarts; where there are
-// more than that, whoever fills the place gives way: the oldest one of the address that has the most.
+// Each such connection costs a socket and a few kilobytes. The limit must allow for the burst of
+// reconnections after a node restarts. Above the limit, the IP address with the most pending handshakes loses
+// its oldest one. Not thread-safe.
 #pragma once
 
 #include <array>
@@ -17,19 +19,20 @@ namespace troupe::server {
 
 class pending_handshakes {
  public:
-  explicit pending_handshakes(std::size_t most) : most_(most) {}
+  explicit pending_handshakes(std::size_t max_size) : max_size_(max_size) {}
 
-  /// One more; `link` numbers rise. Who has to go for it, where there are too many.
-  std::optional<std::uint64_t> add(std::uint64_t link, const endpoint& from);
-  /// It has said who it is, or has gone. Of one that is not there: nothing.
-  void remove(std::uint64_t link, const endpoint& from);
+  /// Adds a connection. Connection ids must increase. If the limit is now exceeded, returns the connection to
+  /// evict; the caller must close and `remove` it.
+  std::optional<std::uint64_t> add(std::uint64_t connection, const endpoint& source);
+  /// Removes a connection that has completed its handshake or closed. Does nothing if it is not in the set.
+  void remove(std::uint64_t connection, const endpoint& source);
 
   std::size_t size() const { return size_; }
 
  private:
   using host = std::array<std::uint8_t, 16>;
 
-  std::size_t most_;
+  std::size_t max_size_;
   std::size_t size_ = 0;
   std::map<host, std::set<std::uint64_t>> by_host_;
 };

@@ -13,166 +13,173 @@ namespace troupe::server {
 
 namespace {
 
-/// The service whose handler made the call, as a label for metrics. Clients host no services, so their claim
-/// is ignored.
+/// Returns the name of the service whose handler made the call, for use as a metrics label. Returns an empty
+/// name if the caller's certificate is not a node's, because only nodes host services.
 std::string_view calling_service(const incoming_request& request) {
   const auto* const certificate = request.peer_identity();
   if (certificate != nullptr && certificate->kind != principal_kind::node) return {};
   return rpc::last_in_chain(request.chain());
 }
 
-/// Tells how it ended.
-code count(incoming_request& request, hosted_service& in) {
+/// Updates the per-method and per-caller metrics, and returns the request's status code.
+code record_metrics(incoming_request& request, hosted_service& service) {
   const auto failure = request.failed() ? request.reply().failed() : std::nullopt;
-  const auto how = failure ? failure->code : code::ok;
-  if (failure && failure->how == wire::ending::bounced) return how;  // it goes on elsewhere
-  // Whoever calls methods that are not there may make up many.
-  auto& method = in.totals.of(how == code::unimplemented ? 0 : request.method_number());
-  auto& asker = in.askers.of(calling_service(request));
-  method.end(how);
-  ++asker.ended;
-  asker.failed += how != code::ok;
-  if (!request.was_completed()) return how;
-  const auto took = request.completed() - request.arrived();
-  method.time(took);
-  asker.took += took;
-  return how;
+  const auto status = failure ? failure->code : code::ok;
+  // Do not count a request that was sent back unexecuted for the caller to resend to another replica.
+  if (failure && failure->status == wire::execution_status::redirected) return status;
+  // Count all unimplemented methods together, as method number 0. A caller can invent any number of methods,
+  // so separate counters could grow without bound.
+  auto& method = service.method_stats.totals_for(status == code::unimplemented ? 0 : request.method_number());
+  auto& caller = service.callers.get_or_add(calling_service(request));
+  method.record_status(status);
+  ++caller.completed;
+  caller.failed += status != code::ok;
+  if (!request.was_completed()) return status;
+  const auto elapsed = request.completed() - request.arrived();
+  method.record_duration(elapsed);
+  caller.total_duration += elapsed;
+  return status;
 }
 
-/// Forgets those that are gone.
-void show_to(std::vector<std::weak_ptr<request_observer>>& all, incoming_request& request, code how) {
-  std::erase_if(all, [&](const std::weak_ptr<request_observer>& each) {
-    const auto there = each.lock();
-    if (there) there->note(request, request.notes.service->spec.name, how);
-    return !there;
+/// Tells each of `observers` that `request` has completed, and removes the observers that have been
+/// destroyed.
+void notify_observers(std::vector<std::weak_ptr<request_observer>>& observers, incoming_request& request,
+                      code status) {
+  std::erase_if(observers, [&](const std::weak_ptr<request_observer>& weak_observer) {
+    const auto observer = weak_observer.lock();
+    if (observer) observer->on_request_completed(request, request.dispatch.service->spec.name, status);
+    return !observer;
   });
 }
 
-/// Whether the caller's budget has room for a copy of a response. Small ones are covered by the link's share.
+/// Returns whether the caller's memory budget has space to copy a response of `words` into the output buffer.
+/// Small responses always fit, because each connection is charged a fixed amount that covers them.
 bool may_copy(const incoming_request& request, std::size_t words) {
   const auto bytes = words * sizeof(capnp::word);
-  return bytes <= wire::whole_bytes_max || !request.budget() || request.budget()->may_keep_response(bytes);
+  return bytes <= wire::max_unchunked_bytes || !request.budget() ||
+         request.budget()->may_keep_response(bytes);
 }
 
-/// `why` outlives it.
-wire::failure executed(const error& why) {
-  return {.code = why.code, .how = wire::ending::executed, .text = why.message};
+/// Converts `cause` to a failure that tells the caller that the handler ran. `cause` must outlive the result.
+wire::failure executed_failure(const error& cause) {
+  return {.code = cause.code, .status = wire::execution_status::executed, .message = cause.message};
 }
 
 }  // namespace
 
 request_dispatcher::request_dispatcher(const runtime::node_context& shared, const server_options& options,
-                                       collaborators others)
+                                       collaborators callbacks)
     : shared_(shared),
-      others_(std::move(others)),
+      callbacks_(std::move(callbacks)),
       admission_(options.max_request_bytes, shared.self.node().value ^ shared.self.epoch().value),
       log_denial_(shared.log, "authorization"),
       outbox_(std::make_shared<outbox>()),
-      streams_max_(options.max_streams) {}
+      max_streams_(options.max_streams) {}
 
-void request_dispatcher::open(std::function<void()> wake, std::function<void()> left) {
+void request_dispatcher::open(std::function<void()> wake, std::function<void()> on_drain_progress) {
   outbox_->open(
       std::move(wake),
-      [this, left = std::move(left)](outbox::item request) {
-        answer(std::move(request));
-        if (admission_.draining()) left();
+      [this, on_drain_progress = std::move(on_drain_progress)](outbox::owned_request request) {
+        respond(std::move(request));
+        if (admission_.is_draining()) on_drain_progress();
       },
       [this](stream_part part) { forward(std::move(part)); });
 }
 
-// --- On its way in -------------------------------------------------------------------------------------
+// --- Request path --------------------------------------------------------------------------------------
 
-void request_dispatcher::on_request(std::unique_ptr<incoming_request> request, client_session& from,
-                                    hosted_service* of) {
-  request->came_from(from.node);
-  request->notes.from = &from;
-  request->notes.service = of;
-  from.under_way.add(*request);
-  if (of == nullptr) {
-    request->fail(code::unavailable, "node " + shared_.name + " does not serve it",
+void request_dispatcher::on_request(std::unique_ptr<incoming_request> request, client_session& session,
+                                    hosted_service* service) {
+  request->set_sender(session.caller);
+  request->dispatch.session = &session;
+  request->dispatch.service = service;
+  session.requests.add(*request);
+  if (service == nullptr) {
+    request->fail(code::unavailable, "node " + shared_.name + " does not serve the requested service",
                   incoming_request::executed::no);
-    return answer(std::move(request));
+    return respond(std::move(request));
   }
-  if (!authorize(*request, *from.node, *of)) return answer(std::move(request));
+  if (!authorize(*request, *session.caller, *service)) return respond(std::move(request));
   if (const auto defect = request->message().defect(); defect != wire::message_defect::none) {
-    // Reported as executed, because no other replica would accept it either.
+    // Report the request as executed so that it is not retried: every replica would reject it.
     request->fail(code::invalid_argument, wire::describe(defect), incoming_request::executed::yes);
-    return answer(std::move(request));
+    return respond(std::move(request));
   }
-  if (!charge_or_reject(*request)) return answer(std::move(request));
+  if (!charge_or_reject(*request)) return respond(std::move(request));
   auto arriving = request->as_arriving();
-  if (!from.features.has(wire::feature::redirects)) arriving.bounce_at = 0;
-  const auto decision = admission_.admit(of->core, arriving, [&] { return of->gauges.times.under_way(); });
+  if (!session.features.has(wire::feature::redirects)) arriving.redirect_threshold = 0;
+  const auto decision = admission_.admit(service->admission, arriving,
+                                         [&] { return service->shared_state.estimator.in_progress(); });
   switch (decision.action) {
     case admission::admission_decision::kind::admit:
       return admit(std::move(request), decision);
-    case admission::admission_decision::kind::bounce:
-      request->bounce();
-      return answer(std::move(request));
+    case admission::admission_decision::kind::redirect:
+      request->redirect_for_load();
+      return respond(std::move(request));
     case admission::admission_decision::kind::reject:
       request->reject(decision.rejection);
-      return answer(std::move(request));
+      return respond(std::move(request));
   }
 }
 
-bool request_dispatcher::authorize(incoming_request& request, const sender& from,
+bool request_dispatcher::authorize(incoming_request& request, const sender& caller,
                                    const hosted_service& service) {
   const auto& authorizer = service.spec.authorizer;
   const auto* const method = authorizer.find(request.method().interface_id, request.method().ordinal);
   if (method == nullptr) {
-    // A replica of another release may have the method, so the caller may try there.
+    // Report the request as not executed, because a replica that runs another release may have the method.
     request.fail(code::unimplemented, "this method of " + service.spec.name + " is not implemented",
                  incoming_request::executed::no);
     return false;
   }
   request.set_method_number(authorizer.number_of(*method));
-  if (const auto allowed = authorizer.authorize(*method, from.peer, request.on_behalf_of()); !allowed) {
-    log_denial_("denied a request from " + from.name + ": " + allowed.error().message);
-    // A denial is final. Reporting it as executed keeps the caller from looking for a more lenient replica.
+  if (const auto allowed = authorizer.authorize(*method, caller.peer, request.on_behalf_of()); !allowed) {
+    log_denial_("denied a request from " + caller.name + ": " + allowed.error().message);
+    // A denial is final. Reporting it as executed keeps the caller from retrying on a more lenient replica.
     request.fail(allowed.error().code, allowed.error().message, incoming_request::executed::yes);
     return false;
   }
   if (const auto principal = request.on_behalf_of(); !principal.empty())
-    request.came_from(
-        std::make_shared<const sender>(sender{.self = from.self,
-                                              .name = std::string(principal),
-                                              .shown = principal_from_short_name(shared_.cluster, principal),
-                                              .peer = from.peer,
-                                              .forwarded_by = from.name}));
-  if (from.shown && from.shown->kind != principal_kind::node)
-    request.reset_priority(method->criticality,
-                           rpc::assigned_level::draw(mix(shared_.self.epoch().value ^ mix(++levels_drawn_))));
+    request.set_sender(std::make_shared<const sender>(
+        sender{.id = caller.id,
+               .name = std::string(principal),
+               .peer_identity = principal_from_short_name(shared_.cluster, principal),
+               .peer = caller.peer,
+               .forwarded_by = caller.name}));
+  if (caller.peer_identity && caller.peer_identity->kind != principal_kind::node)
+    request.reset_priority(method->criticality, rpc::assigned_priority::draw(mix(shared_.self.epoch().value ^
+                                                                                 mix(++priorities_drawn_))));
   return true;
 }
 
 void request_dispatcher::admit(std::unique_ptr<incoming_request> request,
                                const admission::admission_decision& decision) {
-  auto& service = *request->notes.service;
-  request->admit(service.gauges, outbox_);
-  request->gives_credit(streaming::stream_window::beside(streams_));
-  ++request->notes.from->in_flight_of(&service);
+  auto& service = *request->dispatch.service;
+  request->admit(service.shared_state, outbox_);
+  request->set_params_credit(streaming::stream_window::initial_size(streams_));
+  ++request->dispatch.session->in_flight_of(&service);
   if (decision.injects_failure) {
-    request->fail(code::internal, "failing on purpose: a fault was injected",
+    request->fail(code::internal, "the request failed because of an injected fault",
                   incoming_request::executed::yes);
-    return answer(std::move(request));
+    return respond(std::move(request));
   }
   if (decision.injected_delay > duration::zero()) {
     request->set_injected_delay(decision.injected_delay);
     const auto due = runtime::now() + decision.injected_delay;
     delayed_.emplace(due, std::move(request));
-    return others_.wake_by(due);
+    return callbacks_.wake_by(due);
   }
   deliver(std::move(request));
 }
 
 void request_dispatcher::deliver(std::unique_ptr<incoming_request> request) {
-  auto& instance = request->notes.service->idlest();
+  auto& instance = request->dispatch.service->least_loaded_instance();
   ++instance.in_flight;
-  request->notes.at = &instance;
+  request->dispatch.instance = &instance;
   auto& queue = *instance.queue;
   runtime::run_queue::item item = request_ptr(request.release());
-  // A queue that is closed belongs to an actor that has just died: the item, dropped here, hands the request
-  // back unexecuted.
+  // If the actor has just crashed, its queue is closed and `put` fails. Destroying `item` then fails the
+  // request as not executed and sends the response.
   (void)queue.put(item);
 }
 
@@ -181,235 +188,248 @@ void request_dispatcher::deliver_due(time_point now) {
     auto due = delayed_.extract(delayed_.begin());
     deliver(std::move(due.mapped()));
   }
-  if (now != never) backpressure_.poll(now);  // `never` means that the server stops
+  if (now != never) backpressure_.poll(now);  // The server actor passes `never` as `now` when it is stopping.
 }
 
-// --- On its way back -----------------------------------------------------------------------------------
+// --- Response path -------------------------------------------------------------------------------------
 
-void request_dispatcher::answer_returned() {
-  outbox_->take(said_, returned_);
-  for (auto& part : said_) forward(std::move(part));
-  said_.clear();
-  for (auto& request : returned_) answer(std::move(request));
+void request_dispatcher::process_outbox() {
+  outbox_->take(stream_parts_, returned_);
+  for (auto& part : stream_parts_) forward(std::move(part));
+  stream_parts_.clear();
+  for (auto& request : returned_) respond(std::move(request));
   returned_.clear();
 }
 
-void request_dispatcher::answer(std::unique_ptr<incoming_request> request) {
-  if (request->must_wait()) return defer(std::move(request));
+void request_dispatcher::respond(std::unique_ptr<incoming_request> request) {
+  if (request->is_deferred()) return defer(std::move(request));
   if (request->has_stream()) return end_stream(std::move(request));
   record_completion(*request);
-  auto* const to = request->notes.from;
-  if (to == nullptr) return orphans_.remove(*request);
-  to->under_way.remove(*request);
-  send(std::move(request), *to);
+  auto* const session = request->dispatch.session;
+  if (session == nullptr) return orphans_.remove(*request);
+  session->requests.remove(*request);
+  send(std::move(request), *session);
 }
 
 void request_dispatcher::record_completion(incoming_request& request) {
-  auto* const service = request.notes.service;
+  auto* const service = request.dispatch.service;
   if (service == nullptr) return request.reply().set_load(admission_.empty_report());
-  const auto how = count(request, *service);
-  if (request.was_completed() && !observers_.empty()) show_to(observers_, request, how);
-  if (const auto* const rejected = request.rejection()) service->core.count_rejection(*rejected);
-  // Before it leaves: what is reported includes the request that is answered.
-  auto* const from = request.notes.from;
-  auto* const yours = from != nullptr ? &from->in_flight_of(service) : nullptr;
-  if (yours != nullptr) write_load(request, *service, *yours);
+  const auto status = record_metrics(request, *service);
+  if (request.was_completed() && !observers_.empty()) notify_observers(observers_, request, status);
+  if (const auto* const rejected = request.rejection()) service->admission.count_rejection(*rejected);
+  // Write the load report while this request still counts as in flight, so that the report includes it.
+  auto* const session = request.dispatch.session;
+  auto* const session_in_flight = session != nullptr ? &session->in_flight_of(service) : nullptr;
+  if (session_in_flight != nullptr) write_load(request, *service, *session_in_flight);
   if (!request.was_admitted()) return;
   release_slot(request, *service);
-  if (yours != nullptr && !request.was_slot_released_early()) --*yours;
+  if (session_in_flight != nullptr && !request.was_slot_released_early()) --*session_in_flight;
 }
 
 void request_dispatcher::write_load(incoming_request& request, hosted_service& service,
-                                    std::uint32_t yours) const {
+                                    std::uint32_t session_in_flight) const {
   const auto now = request.was_completed() ? request.completed() : runtime::now();
-  auto load = admission_.report(service.core, service.served(now), yours);
-  if (request.was_completed()) load.spent = request.spent();
+  auto load = admission_.report(service.admission, service.time_estimates(now), session_in_flight);
+  if (request.was_completed()) load.spent = request.timings();
   if (const auto* const rejected = request.rejection())
     load.flags = load.flags | admission::load_flag_for(rejected->reason);
   request.reply().set_load(load);
 }
 
 void request_dispatcher::release_slot(const incoming_request& request, hosted_service& service) {
-  if (request.notes.at != nullptr) --request.notes.at->in_flight;
-  admission_.release(service.core, request.bytes(), request.ending(), request.was_slot_released_early());
+  if (request.dispatch.instance != nullptr) --request.dispatch.instance->in_flight;
+  admission_.release(service.admission, request.bytes(), request.admission_outcome(),
+                     request.was_slot_released_early());
 }
 
-void request_dispatcher::free_overdue(const client_session& of, time_point now) const {
-  of.under_way.for_each([&](incoming_request& each) { free_if_overdue(each, now); });
+void request_dispatcher::release_overdue_slots(const client_session& session, time_point now) const {
+  session.requests.for_each([&](incoming_request& request) { release_if_overdue(request, now); });
 }
 
-void request_dispatcher::free_overdue(time_point now) const {
-  orphans_.for_each([&](incoming_request& each) { free_if_overdue(each, now); });
+void request_dispatcher::release_overdue_slots(time_point now) const {
+  orphans_.for_each([&](incoming_request& request) { release_if_overdue(request, now); });
 }
 
-void request_dispatcher::free_if_overdue(incoming_request& request, time_point now) const {
-  constexpr duration grace = 1s;  // whoever looks at ctx.cancelled() now and then has come back by then
-  auto& notes = request.notes;
-  if (notes.deferred) return;
-  if (!request.was_admitted() || request.was_slot_released_early() || now < request.deadline() + grace)
+void request_dispatcher::release_if_overdue(incoming_request& request, time_point now) const {
+  constexpr duration grace_period = 1s;  // Gives a handler that polls `ctx.cancelled()` time to return.
+  auto& state = request.dispatch;
+  if (state.deferred) return;
+  if (!request.was_admitted() || request.was_slot_released_early() || now < request.deadline() + grace_period)
     return;
-  if (!notes.service->core.mark_overdue()) return;
+  if (!state.service->admission.mark_overdue()) return;
   request.release_slot_early();
-  if (notes.from != nullptr) --notes.from->in_flight_of(notes.service);
-  if (notes.service->core.overdue() == 1)
+  if (state.session != nullptr) --state.session->in_flight_of(state.service);
+  if (state.service->admission.overdue() == 1)
     shared_.log->warn(
-        "{} is still busy with a request whose deadline was over {} ago: its room is free, its handler is "
-        "not. A handler that takes long should ask ctx.cancelled()",
-        notes.service->spec.name, format_duration(grace));
+        "service {} is still running a handler more than {} after the request's deadline; the request no "
+        "longer counts toward hosting.max_in_flight. Long-running handlers should check ctx.cancelled()",
+        state.service->spec.name, format_duration(grace_period));
 }
 
-void request_dispatcher::send(std::unique_ptr<incoming_request> request, const client_session& to) const {
+void request_dispatcher::send(std::unique_ptr<incoming_request> request,
+                              const client_session& session) const {
   auto& envelope = request->reply().message();
   const auto words = wire::message_words(envelope);
-  const bool is_too_long = words > shared_.links.frames.max_message_words();
-  const bool is_chunked = to.connection != nullptr && to.connection->needs_chunking(words);
-  if (is_too_long || request->is_response_over_budget() || (!is_chunked && !may_copy(*request, words))) {
-    const auto why =
-        is_too_long ? too_long("the results take", words) : too_many_unread_responses(*request->budget());
-    wire::reply_envelope instead;
-    instead.answers(request->attempt());
-    instead.set_load(request->reply().load());
-    // If the response is merely lost, the caller may retry a call that is safe to repeat.
-    const auto how = is_too_long ? wire::ending::executed : wire::ending::abandoned;
-    instead.fail({.code = why.code, .how = how, .text = why.message});
-    return send(instead.message(), to);
+  const bool is_oversized = words > shared_.connection_limits.frames.max_message_words();
+  const bool is_chunked = session.connection != nullptr && session.connection->needs_chunking(words);
+  if (is_oversized || request->is_response_over_budget() || (!is_chunked && !may_copy(*request, words))) {
+    const auto cause = is_oversized ? oversize_error("the response size is", words)
+                                    : unread_responses_error(*request->budget());
+    wire::reply_envelope replacement;
+    replacement.set_attempt_id(request->attempt());
+    replacement.set_load(request->reply().load());
+    // A response that was discarded for lack of memory is reported as `abandoned` (outcome unknown), so that
+    // the caller may retry the call if it is idempotent.
+    const auto status = is_oversized ? wire::execution_status::executed : wire::execution_status::abandoned;
+    replacement.fail({.code = cause.code, .status = status, .message = cause.message});
+    return send(replacement.message(), session);
   }
-  if (!is_chunked) return send(envelope, to);
+  if (!is_chunked) return send(envelope, session);
   const auto attempt = request->attempt().value;
-  to.connection->send_long(envelope, std::shared_ptr<const void>(std::move(request)), attempt);
+  session.connection->send_chunked(envelope, std::shared_ptr<const void>(std::move(request)), attempt);
 }
 
-error request_dispatcher::too_long(std::string_view what, std::size_t words) const {
+error request_dispatcher::oversize_error(std::string_view prefix, std::size_t words) const {
   return {code::resource_exhausted,
-          std::string(what) + " " + wire::describe_oversize(words, shared_.links.frames)};
+          std::string(prefix) + " " + wire::describe_oversize(words, shared_.connection_limits.frames)};
 }
 
-void request_dispatcher::send(capnp::MessageBuilder& reply, const client_session& to) const {
-  if (to.connection == nullptr) return others_.local_answer(wire::copy_to_frame(reply));
-  to.connection->send(reply, net::connection::when_full::append);
+void request_dispatcher::send(capnp::MessageBuilder& reply, const client_session& session) const {
+  if (session.connection == nullptr) return callbacks_.send_local(wire::copy_to_frame(reply));
+  session.connection->send(reply, net::connection::when_full::append);
 }
 
 // --- Streams -------------------------------------------------------------------------------------------
 
 void request_dispatcher::forward(stream_part part) {
-  if (part.opens) return open_stream(part);
-  if (part.credit > 0) return give_credit(part);
+  if (part.opened) return open_stream(part);
+  if (part.credit > 0) return send_credit(part);
   if (part.stalled) return defer_stream(part);
-  auto* const to = part.of->notes.from;
-  if (to == nullptr) return;
+  auto* const session = part.request->dispatch.session;
+  if (session == nullptr) return;
   const auto words = part.frames.size() / sizeof(capnp::word);
-  if (words <= shared_.links.frames.max_message_words())
-    return send_in_turn(part.of->attempt(), std::move(part.frames), *to);
-  const auto why = too_long("an item takes", words);
-  send_end(*part.of, executed(why), *to);
-  cancel(*to, part.of->attempt());
+  if (words <= shared_.connection_limits.frames.max_message_words())
+    return send_on_stream(part.request->attempt(), std::move(part.frames), *session);
+  const auto cause = oversize_error("the stream item size is", words);
+  send_end(*part.request, executed_failure(cause), *session);
+  cancel(*session, part.request->attempt());
 }
 
-void request_dispatcher::give_credit(const stream_part& part) const {
-  auto* const to = part.of->notes.from;
-  if (to == nullptr) return;
-  const auto attempt = part.of->attempt();
-  const auto found = to->streams.find(attempt.value);
-  if (found == to->streams.end()) return;
-  found->second.handler->params()->credited(part.credit);
-  wire::control_frame_builder said(wire::credit{attempt, static_cast<std::uint32_t>(part.credit)});
-  send(said, *to);
+void request_dispatcher::send_credit(const stream_part& part) const {
+  auto* const session = part.request->dispatch.session;
+  if (session == nullptr) return;
+  const auto attempt = part.request->attempt();
+  const auto found = session->streams.find(attempt.value);
+  if (found == session->streams.end()) return;
+  found->second.stream->params()->on_credit_sent(part.credit);
+  wire::control_frame_builder frame(wire::credit{attempt, static_cast<std::uint32_t>(part.credit)});
+  send(frame, *session);
 }
 
 void request_dispatcher::open_stream(const stream_part& part) {
-  auto& request = *part.of;
+  auto& request = *part.request;
   ++streams_;
-  ++request.notes.service->streams;
+  ++request.dispatch.service->streams;
   record_completion(request);
   request.release_slot_early();
-  const auto head = std::move(request.response_charge());
-  auto* const to = request.notes.from;
-  if (to == nullptr) {
-    ++unread_;
-    return part.opens->was_cut();
+  const auto head_charge = std::move(request.response_charge());
+  auto* const session = request.dispatch.session;
+  if (session == nullptr) {
+    ++orphaned_streams_;
+    return part.opened->on_reader_gone();
   }
-  to->under_way.remove(request);
-  // If the peer reuses an attempt id, the earlier stream ends: an untracked stream would outlive its link.
-  unread_ += to->leave(request.attempt(), orphans_);
-  to->streams.emplace(request.attempt().value, client_session::open_stream{&request, part.opens});
-  const auto refused = refusal_of_stream(request, *to, head.bytes());
-  request.notes.charge.set(request.notes.charge.bytes() + head.bytes());  // it stays until the stream ends
-  if (refused) send_end(request, executed(*refused), *to);
-  if (refused || request.cancelled()) return cancel(*to, request.attempt());
-  send_head(part, *to);
-  part.opens->was_credited(0);
+  session->requests.remove(request);
+  // If the peer reuses the attempt id of an open stream, cancel the older stream. `session->streams` holds
+  // one stream per id, and a stream that is missing from it would not be cancelled when the connection
+  // closes.
+  orphaned_streams_ += session->detach_stream(request.attempt(), orphans_);
+  session->streams.emplace(request.attempt().value, client_session::open_stream{&request, part.opened});
+  const auto failure = check_stream(request, *session, head_charge.bytes());
+  // The stream's initial response stays in memory until the stream ends, so keep counting it against the
+  // caller's memory budget.
+  request.dispatch.charge.set(request.dispatch.charge.bytes() + head_charge.bytes());
+  if (failure) send_end(request, executed_failure(*failure), *session);
+  if (failure || request.cancelled()) return cancel(*session, request.attempt());
+  send_head(part, *session);
+  part.opened->on_credit(0);
 }
 
-void request_dispatcher::send_head(const stream_part& part, const client_session& to) const {
-  auto& request = *part.of;
-  if (!part.opens->answers_last()) {
+void request_dispatcher::send_head(const stream_part& part, const client_session& session) const {
+  auto& request = *part.request;
+  if (!part.opened->sends_results_last()) {
     request.reply().open_stream(request.params_credit());
-    return send_in_turn(request.attempt(), request.reply().message(), to);
+    return send_on_stream(request.attempt(), request.reply().message(), session);
   }
   wire::reply_envelope head;
-  head.answers(request.attempt());
+  head.set_attempt_id(request.attempt());
   head.set_load(request.reply().load());
   head.open_stream(request.params_credit());
-  send(head.message(), to);
+  send(head.message(), session);
 }
 
-std::optional<error> request_dispatcher::refusal_of_stream(incoming_request& request,
-                                                           const client_session& to,
-                                                           std::size_t head_bytes) const {
-  if (!to.features.has(wire::feature::streams))
-    return error{code::unimplemented, "the release of its caller knows no streams"};
-  if (streams_ > streams_max_)
-    return error{code::resource_exhausted, "node " + shared_.name + " has " + std::to_string(streams_max_) +
-                                               " streams open already (server.max_streams)"};
+std::optional<error> request_dispatcher::check_stream(incoming_request& request,
+                                                      const client_session& session,
+                                                      std::size_t head_bytes) const {
+  if (!session.features.has(wire::feature::streams))
+    return error{code::unimplemented,
+                 "the caller runs a Troupe release that does not support streams; upgrade the caller"};
+  if (streams_ > max_streams_)
+    return error{code::resource_exhausted, "node " + shared_.name + " has reached its limit of " +
+                                               std::to_string(max_streams_) +
+                                               " open streams (server.max_streams)"};
   const auto words = wire::message_words(request.reply().message());
-  if (words > shared_.links.frames.max_message_words()) return too_long("the results take", words);
+  if (words > shared_.connection_limits.frames.max_message_words())
+    return oversize_error("the response size is", words);
   if (request.is_response_over_budget() || !may_copy(request, words))
-    return too_many_unread_responses(*request.budget());
-  if (head_bytes > 0 && !request.budget()->admits(head_bytes))
+    return unread_responses_error(*request.budget());
+  if (head_bytes > 0 && !request.budget()->can_admit(head_bytes))
     return error{code::resource_exhausted, admission::describe(request.budget()->rejection())};
   return std::nullopt;
 }
 
 void request_dispatcher::end_stream(std::unique_ptr<incoming_request> request) {
   --streams_;
-  --request->notes.service->streams;
-  auto* const to = request->notes.from;
-  if (to == nullptr) {
-    --unread_;
+  --request->dispatch.service->streams;
+  auto* const session = request->dispatch.session;
+  if (session == nullptr) {
+    --orphaned_streams_;
     return orphans_.remove(*request);
   }
-  const auto ended = to->streams.extract(request->attempt().value);
-  const auto why = request->stream_failure();
-  if (why || ended.empty() || !ended.mapped().handler->answers_last()) return send_end(*request, why, *to);
-  request->reply().set_load(load_of(*request->notes.service, *to, runtime::now()));
-  send(std::move(request), *to);
+  const auto entry = session->streams.extract(request->attempt().value);
+  const auto failure = request->stream_failure();
+  if (failure || entry.empty() || !entry.mapped().stream->sends_results_last())
+    return send_end(*request, failure, *session);
+  request->reply().set_load(make_load_report(*request->dispatch.service, *session, runtime::now()));
+  send(std::move(request), *session);
 }
 
-void request_dispatcher::send_end(const incoming_request& request, const std::optional<wire::failure>& why,
-                                  client_session& to) const {
-  wire::reply_envelope last;
-  last.answers(request.attempt());
-  last.set_load(load_of(*request.notes.service, to, runtime::now()));
-  if (why) last.fail(*why);
-  send_in_turn(request.attempt(), last.message(), to);
+void request_dispatcher::send_end(const incoming_request& request,
+                                  const std::optional<wire::failure>& failure,
+                                  client_session& session) const {
+  wire::reply_envelope final_reply;
+  final_reply.set_attempt_id(request.attempt());
+  final_reply.set_load(make_load_report(*request.dispatch.service, session, runtime::now()));
+  if (failure) final_reply.fail(*failure);
+  send_on_stream(request.attempt(), final_reply.message(), session);
 }
 
-void request_dispatcher::send_in_turn(attempt_id of, capnp::MessageBuilder& reply,
-                                      const client_session& to) const {
+void request_dispatcher::send_on_stream(attempt_id attempt, capnp::MessageBuilder& reply,
+                                        const client_session& session) const {
   std::vector<std::byte> frame;
   wire::append_frame(frame, reply);
-  send_in_turn(of, std::move(frame), to);
+  send_on_stream(attempt, std::move(frame), session);
 }
 
-void request_dispatcher::send_in_turn(attempt_id of, std::vector<std::byte> frames,
-                                      const client_session& to) const {
-  if (to.connection != nullptr) return void(to.connection->send_in_turn(of.value, std::move(frames)));
-  for (auto& frame : wire::frames_in(frames)) others_.local_answer(std::move(frame));
+void request_dispatcher::send_on_stream(attempt_id attempt, std::vector<std::byte> frames,
+                                        const client_session& session) const {
+  if (session.connection != nullptr)
+    return void(session.connection->send_stream_frames(attempt.value, std::move(frames)));
+  for (auto& frame : wire::frames_in(frames)) callbacks_.send_local(std::move(frame));
 }
 
-rpc::load_report request_dispatcher::load_of(hosted_service& service, client_session& asking,
-                                             time_point now) const {
-  return admission_.report(service.core, service.served(now), asking.in_flight_of(&service));
+rpc::load_report request_dispatcher::make_load_report(hosted_service& service, client_session& session,
+                                                      time_point now) const {
+  return admission_.report(service.admission, service.time_estimates(now), session.in_flight_of(&service));
 }
 
 }  // namespace troupe::server

@@ -1,12 +1,14 @@
-// The dispatcher that a request passes twice. On its way in the admission core is asked about it, and it is
-// handed to its service, or answered at once; on its way back the load report is written into its reply, the
-// core is told how it ended, and the reply leaves.
+// The request dispatcher, which every request passes through twice.
 //
-// Where the answer is a stream, its head is what passes the dispatcher as an answer does: the request counts
-// as answered then, and what follows is forwarded to its reader until the handler ends.
+// On the way in, the dispatcher runs authorization and admission control, and either delivers the request to
+// an instance of its service or responds immediately. On the way out, it records metrics, attaches the load
+// report to the response, stops counting the request as in flight and sends the response.
 //
-// On the event loop's thread. It knows neither links nor actors: who sent a request and which service it is
-// for is found out before, by the ingress.
+// A streaming call counts as completed once its initial response is sent. The dispatcher then forwards the
+// stream's items to the caller until the handler finishes.
+//
+// The network front end (`ingress`) looks up a request's client session and service before it calls the
+// dispatcher. The dispatcher is used only on the event loop.
 #pragma once
 
 #include <algorithm>
@@ -40,123 +42,144 @@ namespace troupe::server {
 
 class request_dispatcher {
  public:
-  /// What it needs of the server: `local_answer` gets replies to this very process; `wake_by` asks for
-  /// `deliver_due` at a time.
+  /// Callbacks into the server actor. `send_local` delivers a frame to a caller in this process. `wake_by`
+  /// schedules a call to `deliver_due` no later than the given time.
   struct collaborators {
-    std::function<void(wire::frame)> local_answer;
+    std::function<void(wire::frame)> send_local;
     std::function<void(time_point)> wake_by;
   };
 
   request_dispatcher(const runtime::node_context& shared, const server_options& options,
-                     collaborators others);
+                     collaborators callbacks);
 
-  /// Before the first request. `wake` brings about `answer_returned` from any thread; `left` is told, in a
-  /// drain, of each request that was answered without it.
-  void open(std::function<void()> wake, std::function<void()> left);
-  /// What still comes back is dropped.
+  /// Starts accepting finished requests from the services; call it before the first request. `wake` may be
+  /// called from any thread, and must schedule a call to `process_outbox`. Requests that finish on the event
+  /// loop do not trigger `wake`, so during graceful shutdown they call `on_drain_progress` instead.
+  void open(std::function<void()> wake, std::function<void()> on_drain_progress);
+  /// Stops accepting finished requests from the services. Requests that finish later get no response.
   void close() { outbox_->close(); }
 
-  /// A request was read. `of` is null where its service is not here.
-  void on_request(std::unique_ptr<incoming_request> request, client_session& from, hosted_service* of);
-  /// A caller's link is gone: its requests are executed or not, and answered to nobody.
-  void forget(client_session& gone) {
-    unread_ += gone.streams.size();
-    gone.cut(orphans_);
+  /// Handles a request that has just been read. `service` is null if this node does not host the service.
+  void on_request(std::unique_ptr<incoming_request> request, client_session& session,
+                  hosted_service* service);
+  /// Cancels the requests and streams of a closed connection. Handlers that are running continue, but their
+  /// responses are discarded.
+  void on_session_closed(client_session& session) {
+    orphaned_streams_ += session.streams.size();
+    session.detach_all(orphans_);
   }
-  /// A caller does not wait for the answer of this attempt any more, or does not read its stream.
-  void cancel(client_session& from, attempt_id attempt) {
-    from.cancel(attempt);
-    unread_ += from.leave(attempt, orphans_);
+  /// Cancels the request or the stream with this attempt id.
+  void cancel(client_session& session, attempt_id attempt) {
+    session.cancel(attempt);
+    orphaned_streams_ += session.detach_stream(attempt, orphans_);
   }
-  /// About once a second: what is past its deadline frees its room, though its handler still has it.
-  void free_overdue(const client_session& of, time_point now) const;
-  void free_overdue(time_point now) const;  // of callers that are gone
+  /// Stops counting the session's requests that are past their deadline against the in-flight limit, even
+  /// though their handlers have not finished. Call it about once a second.
+  void release_overdue_slots(const client_session& session, time_point now) const;
+  /// Stops counting overdue requests whose session has closed against the in-flight limit.
+  void release_overdue_slots(time_point now) const;
 
-  /// Answers what has come back from other threads, and forwards what streams have said.
-  void answer_returned();
+  /// Forwards the stream events and sends the responses that other threads have put into the outbox.
+  void process_outbox();
 
-  /// Resumes the work that an injected fault or backpressure has held back until now.
+  /// Delivers the requests whose injected delay has elapsed, and resumes work that backpressure had paused.
   void deliver_due(time_point now);
   time_point next_delivery() const {
     return std::min(delayed_.empty() ? never : delayed_.begin()->first, backpressure_.next_poll());
   }
-  /// Runs `resume` from a later `deliver_due`, once the budget allows its peer's links to be read.
+  /// Arranges for `deliver_due` to call `resume` once the peer's memory `budget` allows reading from it
+  /// again.
   void when_readable(const std::shared_ptr<peer_budget>& budget, std::function<void()> resume);
 
-  /// What a service would say of its load to this caller.
-  rpc::load_report load_of(hosted_service& service, client_session& asking, time_point now) const;
+  /// Returns the current load report of `service`, including the number of requests that `session` has in
+  /// flight there.
+  rpc::load_report make_load_report(hosted_service& service, client_session& session, time_point now) const;
 
-  /// Every request that is executed from now on, for as long as `to` lives.
-  void show_requests(std::weak_ptr<request_observer> to) { observers_.push_back(std::move(to)); }
-  /// From now on it keeps what follows traces.
-  void remember() { show_requests(request_log_ = std::make_shared<request_log>()); }
-  /// Null: it keeps nothing.
-  const request_log* remembered() const { return request_log_.get(); }
+  /// Notifies `observer` of every request that is executed from now on, until `observer` is destroyed.
+  void add_observer(std::weak_ptr<request_observer> observer) { observers_.push_back(std::move(observer)); }
+  /// Starts recording requests for trace export.
+  void enable_request_log() { add_observer(request_log_ = std::make_shared<request_log>()); }
+  /// Returns the log of recent requests, or null if `enable_request_log` has not been called.
+  const request_log* recent_requests() const { return request_log_.get(); }
 
-  void drain(time_point limit) { admission_.drain(limit); }
-  bool drained(time_point now) const {
-    return admission_.drained(now) && (streams_ == unread_ || now >= admission_.drain_limit());
+  /// Starts a graceful shutdown: new requests are rejected, and those in flight have until `deadline` to end.
+  void drain(time_point deadline) { admission_.drain(deadline); }
+  bool is_drained(time_point now) const {
+    return admission_.is_drained(now) &&
+           (streams_ == orphaned_streams_ || now >= admission_.drain_deadline());
   }
-  /// Requests, and streams that somebody reads.
-  std::size_t in_flight() const { return admission_.in_flight() + streams_ - unread_; }
+  /// Returns the number of requests in flight plus the number of streams that a client is still reading.
+  std::size_t in_flight() const { return admission_.in_flight() + streams_ - orphaned_streams_; }
 
  private:
-  /// Runs the authorization check, and gives the request its authorized caller. If the result is false, the
-  /// request has failed and must be answered.
-  bool authorize(incoming_request& request, const sender& from, const hosted_service& service);
+  /// Checks that the method exists and that `caller` may call it. For a call forwarded by a gateway, also
+  /// sets the original caller as the sender. Returns false after failing the request; `respond` must then be
+  /// called.
+  bool authorize(incoming_request& request, const sender& caller, const hosted_service& service);
   void admit(std::unique_ptr<incoming_request> request, const admission::admission_decision& decision);
   void deliver(std::unique_ptr<incoming_request> request);
-  void answer(std::unique_ptr<incoming_request> request);
-  /// What is learnt of its end, and what its reply says of the load.
+  /// Sends the response to a request that was rejected or that its service has finished with. For a streaming
+  /// call, ends the stream instead. If the request was postponed because its caller has too many unread
+  /// responses, passes it to `defer`.
+  void respond(std::unique_ptr<incoming_request> request);
+  /// Updates the metrics, attaches the load report to the response, and stops counting the request as in
+  /// flight.
   void record_completion(incoming_request& request);
-  void write_load(incoming_request& request, hosted_service& service, std::uint32_t yours) const;
+  void write_load(incoming_request& request, hosted_service& service, std::uint32_t session_in_flight) const;
   void release_slot(const incoming_request& request, hosted_service& service);
-  void free_if_overdue(incoming_request& request, time_point now) const;
-  void send(std::unique_ptr<incoming_request> request, const client_session& to) const;
-  void send(capnp::MessageBuilder& reply, const client_session& to) const;
-  /// `what`: "the results take". Their caller would close the link on them, with everybody's answers.
-  error too_long(std::string_view what, std::size_t words) const;
+  void release_if_overdue(incoming_request& request, time_point now) const;
+  void send(std::unique_ptr<incoming_request> request, const client_session& session) const;
+  void send(capnp::MessageBuilder& reply, const client_session& session) const;
+  /// Returns the error that is sent instead of a response or item that exceeds the maximum message size. The
+  /// message itself would make the peer close the connection, failing all its other calls. The error text
+  /// starts with `prefix`.
+  error oversize_error(std::string_view prefix, std::size_t words) const;
 
   // Memory budgets (request_dispatcher_backpressure.cpp).
-  /// Returns false, and fails the request, if it does not fit into its caller's budget.
+  /// Charges the request's memory to its caller's memory budget. If the request does not fit, rejects it and
+  /// returns false.
   static bool charge_or_reject(incoming_request& request);
-  error too_many_unread_responses(const peer_budget& budget) const;
-  /// Keeps a request until its caller has read enough of the earlier responses.
+  error unread_responses_error(const peer_budget& budget) const;
+  /// Holds a request until its caller has read enough of its earlier responses.
   void defer(std::unique_ptr<incoming_request> request);
   void resume(std::unique_ptr<incoming_request> request);
   void defer_stream(const stream_part& part);
 
-  // Streams: their heads, items and ends.
+  // Streams.
   void forward(stream_part part);
-  void give_credit(const stream_part& part) const;
+  void send_credit(const stream_part& part) const;
   void open_stream(const stream_part& part);
-  void send_head(const stream_part& part, const client_session& to) const;
-  /// Why its results cannot be the head of a stream to that caller; none: they can.
-  std::optional<error> refusal_of_stream(incoming_request& request, const client_session& to,
-                                         std::size_t head_bytes) const;
+  void send_head(const stream_part& part, const client_session& session) const;
+  /// Returns the error that prevents the stream of `request` from opening, or nothing if it can open.
+  /// `head_bytes` is the size of the initial response that precedes the stream's items.
+  std::optional<error> check_stream(incoming_request& request, const client_session& session,
+                                    std::size_t head_bytes) const;
   void end_stream(std::unique_ptr<incoming_request> request);
-  void send_end(const incoming_request& request, const std::optional<wire::failure>& why,
-                client_session& to) const;
-  void send_in_turn(attempt_id of, capnp::MessageBuilder& reply, const client_session& to) const;
-  /// Behind whatever the stream has sent before.
-  void send_in_turn(attempt_id of, std::vector<std::byte> frames, const client_session& to) const;
+  void send_end(const incoming_request& request, const std::optional<wire::failure>& failure,
+                client_session& session) const;
+  void send_on_stream(attempt_id attempt, capnp::MessageBuilder& reply, const client_session& session) const;
+  /// Queues `frames` behind everything that the stream has already sent.
+  void send_on_stream(attempt_id attempt, std::vector<std::byte> frames, const client_session& session) const;
 
   const runtime::node_context& shared_;
-  collaborators others_;
+  collaborators callbacks_;
   admission::admission_controller admission_;
   runtime::rate_limited_logger log_denial_;
-  std::uint64_t levels_drawn_ = 0;
-  std::multimap<time_point, std::unique_ptr<incoming_request>> delayed_;  // by an injected fault
+  std::uint64_t priorities_drawn_ = 0;
+  /// Requests held back by an injected fault.
+  std::multimap<time_point, std::unique_ptr<incoming_request>> delayed_;
   backpressure_queue backpressure_;
+  /// Requests and streams that their client has abandoned, for example by disconnecting, but whose handlers
+  /// have not finished.
   request_list orphans_;
   std::shared_ptr<outbox> outbox_;
   std::shared_ptr<request_log> request_log_;
   std::vector<std::weak_ptr<request_observer>> observers_;
   std::vector<std::unique_ptr<incoming_request>> returned_;
-  std::vector<stream_part> said_;
-  std::size_t streams_ = 0;  // whose handlers have not ended
-  std::size_t unread_ = 0;   // of these, those that nobody reads any more
-  std::size_t streams_max_;
+  std::vector<stream_part> stream_parts_;
+  std::size_t streams_ = 0;           // Streams whose handlers have not finished.
+  std::size_t orphaned_streams_ = 0;  // Those of `streams_` whose client has cancelled or disconnected.
+  std::size_t max_streams_;
 };
 
 }  // namespace troupe::server

@@ -1,4 +1,4 @@
-// The part of request_dispatcher that enforces each peer's memory budget (peer_budget.hpp).
+// The part of `request_dispatcher` that enforces each peer's memory budget (peer_budget.hpp).
 #include <memory>
 #include <utility>
 
@@ -8,19 +8,19 @@
 
 namespace troupe::server {
 
-error request_dispatcher::too_many_unread_responses(const peer_budget& budget) const {
+error request_dispatcher::unread_responses_error(const peer_budget& budget) const {
   return {code::resource_exhausted,
           "node " + shared_.name + " already holds " + format_bytes(budget.used(memory_use::responses)) +
-              " of this caller's unread responses; make fewer calls at once, or raise " +
-              "server.max_peer_bytes (" + format_bytes(budget.bytes_max()) + ")"};
+              " of responses that this caller has not read; make fewer concurrent calls, or raise " +
+              "server.max_peer_bytes (" + format_bytes(budget.max_bytes()) + ")"};
 }
 
 bool request_dispatcher::charge_or_reject(incoming_request& request) {
   const auto& budget = request.budget();
   if (budget == nullptr) return true;
   const auto bytes = request.bytes() + peer_budget::request_overhead;
-  if (budget->admits(bytes)) {
-    request.notes.charge = memory_charge(budget, memory_use::requests, bytes);
+  if (budget->can_admit(bytes)) {
+    request.dispatch.charge = memory_charge(budget, memory_use::requests, bytes);
     return true;
   }
   request.reject(budget->rejection());
@@ -28,51 +28,52 @@ bool request_dispatcher::charge_or_reject(incoming_request& request) {
 }
 
 void request_dispatcher::defer(std::unique_ptr<incoming_request> request) {
-  auto& notes = request->notes;
+  auto& state = request->dispatch;
   if (request->was_slot_released_early()) {
     request->expire();
-    return answer(std::move(request));
+    return respond(std::move(request));
   }
-  // It gives up its place in the service's in-flight limit, so that other callers are admitted meanwhile.
-  notes.deferred = true;
-  --std::exchange(notes.at, nullptr)->in_flight;
-  if (notes.from != nullptr) --notes.from->in_flight_of(notes.service);
-  notes.service->core.defer();
+  // While the request waits for its caller's memory budget, it does not count as in flight. Otherwise it
+  // could keep the requests of other callers from being admitted.
+  state.deferred = true;
+  --std::exchange(state.instance, nullptr)->in_flight;
+  if (state.session != nullptr) --state.session->in_flight_of(state.service);
+  state.service->admission.defer();
   const auto budget = request->budget();
-  const auto since = request->chain_began();
+  const auto since = request->chain_start();
   const auto held = std::make_shared<std::unique_ptr<incoming_request>>(std::move(request));
   backpressure_.add_producer(
       budget, since, [this, held] { resume(std::move(*held)); }, runtime::now());
-  others_.wake_by(backpressure_.next_poll());
+  callbacks_.wake_by(backpressure_.next_poll());
 }
 
 void request_dispatcher::resume(std::unique_ptr<incoming_request> request) {
-  auto& notes = request->notes;
-  auto& service = *notes.service;
-  notes.deferred = false;
-  if (notes.from != nullptr) ++notes.from->in_flight_of(&service);
-  service.core.resume();
+  auto& state = request->dispatch;
+  auto& service = *state.service;
+  state.deferred = false;
+  if (state.session != nullptr) ++state.session->in_flight_of(&service);
+  service.admission.resume();
   const auto now = runtime::now();
   if (now >= request->deadline()) {
     request->expire();
-    return answer(std::move(request));
+    return respond(std::move(request));
   }
-  request->arrive_again(now);
-  request->admit(service.gauges, outbox_);
+  request->reset_arrival(now);
+  request->admit(service.shared_state, outbox_);
   deliver(std::move(request));
 }
 
 void request_dispatcher::defer_stream(const stream_part& part) {
   backpressure_.add_producer(
-      part.of->budget(), part.stalled->stalled_since(), [stream = part.stalled] { stream->resume(); },
+      part.request->budget(), part.stalled->stalled_since(), [stream = part.stalled] { stream->resume(); },
       runtime::now());
-  others_.wake_by(backpressure_.next_poll());
+  callbacks_.wake_by(backpressure_.next_poll());
 }
 
 void request_dispatcher::when_readable(const std::shared_ptr<peer_budget>& budget,
                                        std::function<void()> resume) {
   backpressure_.add_reader(budget, std::move(resume), runtime::now());
-  others_.wake_by(backpressure_.next_poll());
+  callbacks_.wake_by(backpressure_.next_poll());
 }
 
 }  // namespace troupe::server

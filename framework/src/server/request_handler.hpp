@@ -1,4 +1,6 @@
-// What a service actor hosts. The api module implements it with coroutines; the actor only knows turns.
+// The interface through which a `service_actor` runs a service's handlers. The actor only decides what runs
+// when; the code in src/api implements this interface with coroutines. The actor calls all of these functions
+// while it is running.
 #pragma once
 
 #include <functional>
@@ -15,23 +17,24 @@ class request_handler {
  public:
   virtual ~request_handler() = default;
 
-  /// Gives the service's actor a turn after `wait`.
-  virtual void wake_after(duration wait) = 0;
+  /// Makes the service's actor run again after `delay`.
+  virtual void wake_after(duration delay) = 0;
 
-  /// Starts a request whose turn it is: runs its handler up to the first suspension. Gives the time after
-  /// that: the clock is read once a request, as one reading costs as much as a small allocation.
+  /// Runs the handler of `request` until it first suspends or finishes. Returns the time at which it did,
+  /// which saves the actor a clock read (about as costly as a small allocation).
   virtual time_point start(request_ptr request) = 0;
 
-  /// Called after every resumption, which lasted from `began` until `now`: lets go of what has ended. False:
-  /// that was nothing.
-  virtual bool reap(time_point began, time_point now) = 0;
+  /// Completes the requests whose handlers have finished, and frees those handlers. Returns false if no
+  /// handler has finished. Called each time a suspended handler has been resumed; `turn_start` and `now` are
+  /// when that handler resumed and stopped running.
+  virtual bool reap(time_point turn_start, time_point now) = 0;
 
-  /// Called in the `catch` of what left a continuation, or something else that was posted to this actor: its
-  /// requests go on. What it throws itself ends the actor, which is started again.
+  /// Called from the `catch` block when a continuation or other posted work throws. If this function returns,
+  /// the actor and its requests continue. If it throws, the actor terminates and is restarted.
   virtual void caught() = 0;
 };
 
-/// Makes a handler, in the actor's own context, at its start and after each of its deaths.
+/// Creates a handler. The factory runs inside the service's actor, on its first start and on every restart.
 using request_handler_factory = std::function<std::unique_ptr<request_handler>()>;
 
 }  // namespace troupe::server

@@ -1,5 +1,7 @@
-// A caller's requests that are under way, so that it can cancel them. The links of the list are in the
-// requests, so adding and removing allocate nothing. A long list builds an index when it is first searched.
+// An intrusive list of requests, used to find a caller's requests for cancellation.
+//
+// The list does not own the requests. A search of a long list builds an index by attempt id. Until then,
+// adding and removing do not allocate. Not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -19,24 +21,25 @@ class request_list {
   request_list(const request_list&) = delete;
   request_list& operator=(const request_list&) = delete;
 
-  /// REQUIRES: it is in no list. It must leave before it ends.
+  /// REQUIRES: `request` is not in any list, and is removed before it is destroyed.
   void add(incoming_request& request);
-  /// REQUIRES: it is in this list.
+  /// REQUIRES: `request` is in this list.
   void remove(incoming_request& request);
-  /// Null if there is none. Amortized O(log n).
+  /// Returns the request with this attempt id, or null if it is not in the list. Takes amortized O(log n).
   incoming_request* find(attempt_id attempt) const;
-  /// Calls `each` with every one of them; none may leave meanwhile.
-  template <class Each>
-  void for_each(Each each) const {
-    for (auto* request = first_; request != nullptr; request = request->notes.next) each(*request);
+  /// Calls `visit` for every request. `visit` must not remove requests.
+  template <class Visitor>
+  void for_each(Visitor visit) const {
+    for (auto* request = first_; request != nullptr; request = request->dispatch.next) visit(*request);
   }
-  /// Takes out the youngest; null where there is none.
-  incoming_request* take_one();
+  /// Removes and returns the newest request. Returns null if the list is empty.
+  incoming_request* pop_front();
 
  private:
   incoming_request* first_ = nullptr;
   std::size_t size_ = 0;
-  /// Either empty, or all requests by attempt id. The peer chooses the ids and may repeat them.
+  /// All requests ordered by attempt id, or empty if no index has been built. The key includes the pointer
+  /// because the peer chooses the ids and may send duplicates.
   mutable std::set<std::pair<std::uint64_t, incoming_request*>> index_;
 };
 

@@ -4,25 +4,25 @@
 
 namespace troupe::server {
 
-void request_log::note(incoming_request& one, std::string_view service, code how) {
-  const auto& trace = one.trace();
-  if (!trace || (how == code::ok && !trace.is_sampled())) return;
-  auto& into = kept_.add();
-  into.trace = trace;
-  into.service = service;
-  into.method = one.method_number();
-  into.caller = one.caller_name();
-  into.arrived = one.arrived();
-  into.completed = one.completed();
-  into.spent = one.spent();
-  into.code = how;
-  into.order = ++added_;
+void request_log::on_request_completed(incoming_request& request, std::string_view service, code status) {
+  const auto& trace = request.trace();
+  if (!trace || (status == code::ok && !trace.is_sampled())) return;
+  auto& entry = entries_.add();
+  entry.trace = trace;
+  entry.service = service;
+  entry.method = request.method_number();
+  entry.caller = request.caller_name();
+  entry.arrived = request.arrived();
+  entry.completed = request.completed();
+  entry.timings = request.timings();
+  entry.code = status;
+  entry.sequence = ++last_sequence_;
 }
 
-std::vector<served_request> request_log::since(std::uint64_t order, std::size_t most) const {
+std::vector<served_request> request_log::since(std::uint64_t sequence, std::size_t limit) const {
   std::vector<served_request> found;
-  kept_.for_each([&](const served_request& each) {
-    if (each.order > order && found.size() < most) found.push_back(each);
+  entries_.for_each([&](const served_request& entry) {
+    if (entry.sequence > sequence && found.size() < limit) found.push_back(entry);
   });
   return found;
 }

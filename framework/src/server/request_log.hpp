@@ -1,5 +1,5 @@
-// The requests that a node remembers, for whoever follows traces: those of sampled traces, and those that its
-// handlers answered with an error.
+// A ring buffer of recently executed requests, from which server spans are exported. Of the requests that
+// have a trace context, it keeps those that are sampled or have failed. Used only on the event loop.
 #pragma once
 
 #include <cstddef>
@@ -18,38 +18,38 @@
 
 namespace troupe::server {
 
-/// Sees every request that the node has executed. Tracing and recording implement it.
+/// Observes every request that the node has executed. Trace export and traffic recording implement it.
 class request_observer {
  public:
   virtual ~request_observer() = default;
 
-  /// On the event loop, before the answer leaves. It changes nothing of `one`, and does not throw.
-  virtual void note(incoming_request& one, std::string_view service, code how) = 0;
+  /// Called on the event loop before the response is sent. Must not modify `request` or throw.
+  virtual void on_request_completed(incoming_request& request, std::string_view service, code status) = 0;
 };
 
 struct served_request {
-  rpc::trace_context trace;  // with the span of the attempt
+  rpc::trace_context trace;  // The span id is that of the caller's attempt.
   std::string service;
-  std::uint64_t method = 0;  // as incoming_request::method_number
+  std::uint64_t method = 0;  // Identifies the method within its service (`incoming_request::method_number`).
   std::string caller;
   time_point arrived{};
   time_point completed{};
-  rpc::time_spent spent;
+  rpc::time_spent timings;
   troupe::code code = troupe::code::ok;
-  std::uint64_t order = 0;  // ascending from 1, by their ends
+  std::uint64_t sequence = 0;  // Numbered from 1, in order of completion.
 };
 
 class request_log final : public request_observer {
  public:
-  static constexpr std::size_t kept_max = 2048;
+  static constexpr std::size_t capacity = 2048;
 
-  void note(incoming_request& one, std::string_view service, code how) override;
-  /// Those after the one of that order, at most `most`, oldest first.
-  std::vector<served_request> since(std::uint64_t order, std::size_t most) const;
+  void on_request_completed(incoming_request& request, std::string_view service, code status) override;
+  /// Returns up to `limit` requests whose sequence number is greater than `sequence`, oldest first.
+  std::vector<served_request> since(std::uint64_t sequence, std::size_t limit) const;
 
  private:
-  ring_buffer<served_request> kept_{kept_max};
-  std::uint64_t added_ = 0;
+  ring_buffer<served_request> entries_{capacity};
+  std::uint64_t last_sequence_ = 0;
 };
 
 }  // namespace troupe::server

@@ -11,81 +11,83 @@ namespace troupe::server {
 
 namespace {
 
-/// The reader begins with so much while the rest is being made.
-constexpr std::size_t batch_bytes = 16u << 10;
-static_assert(2 * batch_bytes < UINT16_MAX);  // as `usual_bytes_` has it
+/// A batch is sent once it reaches this size, so that the reader can start while the handler produces more
+/// items.
+constexpr std::size_t max_batch_bytes = 16u << 10;
+static_assert(2 * max_batch_bytes < UINT16_MAX);  // A batch size must fit into `last_batch_bytes_`.
 
 }  // namespace
 
-result_stream::result_stream(incoming_request& of)
-    : of_(&of),
-      home_(runtime::run_queue::current()),
-      unsent_(of.budget(), memory_use::responses),
-      window_(of.stream_credit()) {}
+result_stream::result_stream(incoming_request& request)
+    : request_(&request),
+      queue_(runtime::run_queue::current()),
+      unsent_(request.budget(), memory_use::responses),
+      window_(request.stream_credit()) {}
 
-attempt_id result_stream::attempt() const { return of_->attempt(); }
+attempt_id result_stream::attempt() const { return request_->attempt(); }
 
 void result_stream::open() {
   phase_ = phase::opening;
-  of_->begin_stream(runtime::now());
-  of_->say({.of = of_, .opens = shared_from_this()});
+  request_->begin_stream(runtime::now());
+  request_->post_stream_part({.request = request_, .opened = shared_from_this()});
 }
 
 void result_stream::add(wire::item_envelope& item) {
   const auto bytes = wire::frame_bytes(item.message());
-  usual_words_ = static_cast<std::uint32_t>(bytes / sizeof(capnp::word));
+  last_item_words_ = static_cast<std::uint32_t>(bytes / sizeof(capnp::word));
   stalled_since_.store(never, std::memory_order_relaxed);
-  if (auto whole = item.take_frame(); !whole.empty()) {
+  if (auto frame = item.take_frame(); !frame.empty()) {
     flush();
     unsent_.set(bytes);
-    window_.sent(bytes);
-    return say(std::move(whole));
+    window_.consume(bytes);
+    return send_frames(std::move(frame));
   }
-  if (frames_.size() + bytes > batch_bytes) flush();
-  if (frames_.empty()) frames_.reserve(std::max<std::size_t>(usual_bytes_, bytes));
+  if (frames_.size() + bytes > max_batch_bytes) flush();
+  if (frames_.empty()) frames_.reserve(std::max<std::size_t>(last_batch_bytes_, bytes));
   wire::append_frame(frames_, item.message());
   unsent_.set(frames_.size());
-  window_.sent(bytes);
-  if (frames_.size() >= batch_bytes) return flush();
-  if (flushes_later_) return;
-  flushes_later_ = true;
-  home_->post([self = shared_from_this()] {
-    self->flushes_later_ = false;
+  window_.consume(bytes);
+  if (frames_.size() >= max_batch_bytes) return flush();
+  if (flush_scheduled_) return;
+  flush_scheduled_ = true;
+  queue_->post([self = shared_from_this()] {
+    self->flush_scheduled_ = false;
     self->flush();
   });
 }
 
 void result_stream::flush() {
   if (frames_.empty()) return;
-  usual_bytes_ = static_cast<std::uint16_t>(frames_.size());
-  say(std::exchange(frames_, {}));
+  last_batch_bytes_ = static_cast<std::uint16_t>(frames_.size());
+  send_frames(std::exchange(frames_, {}));
 }
 
-void result_stream::say(std::vector<std::byte> frames) {
+void result_stream::send_frames(std::vector<std::byte> frames) {
   auto charge = unsent_.split();
-  if (of_ != nullptr && phase_ == phase::open)
-    of_->say({.of = of_, .frames = std::move(frames), .charge = std::move(charge)});
+  if (request_ != nullptr && phase_ == phase::open)
+    request_->post_stream_part(
+        {.request = request_, .frames = std::move(frames), .charge = std::move(charge)});
 }
 
-void result_stream::when_ready(std::function<void()> ready) {
+void result_stream::when_ready(std::function<void()> on_ready) {
   flush();
-  ready_ = std::move(ready);
+  on_ready_ = std::move(on_ready);
   report_stall();
 }
 
 bool result_stream::is_backlogged() const {
-  return of_->budget() != nullptr && of_->budget()->is_backlogged();
+  return request_->budget() != nullptr && request_->budget()->is_backlogged();
 }
 
 void result_stream::report_stall() {
-  if (!ready_ || !has_credit() || awaits_resume_ || of_->budget() == nullptr) return;
+  if (!on_ready_ || !has_credit() || awaits_resume_ || request_->budget() == nullptr) return;
   awaits_resume_ = true;
   if (stalled_since() == never) stalled_since_.store(runtime::now(), std::memory_order_relaxed);
-  of_->say({.of = of_, .stalled = shared_from_this()});
+  request_->post_stream_part({.request = request_, .stalled = shared_from_this()});
 }
 
 void result_stream::resume() {
-  home_->post([self = shared_from_this()] {
+  queue_->post([self = shared_from_this()] {
     self->awaits_resume_ = false;
     self->wake();
   });
@@ -93,30 +95,30 @@ void result_stream::resume() {
 
 void result_stream::close() {
   flush();
-  phase_ = phase::over;
+  phase_ = phase::finished;
   if (params_) params_->close();
-  of_ = nullptr;
-  // Another task may still wait to send on this stream.
-  if (ready_) home_->post([self = shared_from_this()] { self->wake(); });
+  request_ = nullptr;
+  // Wake any other coroutine that is still waiting to send on this stream.
+  if (on_ready_) queue_->post([self = shared_from_this()] { self->wake(); });
 }
 
 void result_stream::wake() {
-  if (!has_room() && !is_over()) return report_stall();
-  if (const auto ready = std::exchange(ready_, nullptr)) ready();
+  if (!has_capacity() && !is_finished()) return report_stall();
+  if (const auto callback = std::exchange(on_ready_, nullptr)) callback();
 }
 
-void result_stream::was_credited(std::size_t bytes) {
-  home_->post([self = shared_from_this(), bytes] {
+void result_stream::on_credit(std::size_t bytes) {
+  queue_->post([self = shared_from_this(), bytes] {
     if (self->phase_ == phase::opening) self->phase_ = phase::open;
-    self->window_.credited(bytes);
+    self->window_.add_credit(bytes);
     self->wake();
   });
 }
 
-void result_stream::was_cut() {
-  if (params_) params_->cut();
-  home_->post([self = shared_from_this()] {
-    self->phase_ = phase::over;
+void result_stream::on_reader_gone() {
+  if (params_) params_->cancel();
+  queue_->post([self = shared_from_this()] {
+    self->phase_ = phase::finished;
     self->wake();
   });
 }

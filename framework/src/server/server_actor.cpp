@@ -10,124 +10,125 @@ namespace troupe::server {
 namespace {
 
 constexpr duration check_interval = admission::stuck_detector::interval;
-// Links do not tell when they have sent all: a drain looks so often.
-constexpr duration sending_interval = 2ms;
+// Connections do not signal when their output has been written, so graceful shutdown polls at this interval.
+constexpr duration flush_poll_interval = 2ms;
 
 }  // namespace
 
-server_actor::server_actor(caf::actor_config& config, caf::execution_unit* where,
+server_actor::server_actor(caf::actor_config& config, caf::execution_unit* executor,
                            const runtime::node_context& shared, const server_options& options,
-                           net::owned_fd listening, collaborators others)
-    : runtime::pinned_actor(config, where, "server"),
+                           net::owned_fd listen_socket, collaborators callbacks)
+    : runtime::pinned_actor(config, executor, "server"),
       loop_(shared.engine.loop()),
       timer_(std::make_unique<net::timer>(loop_, [this] { on_timer(); })),
       supervisor_(*this, shared),
       dispatcher_(shared, options,
-                  {.local_answer = std::move(others.local_answer),
-                   .wake_by = [this](time_point at) { timer_->ring_by(at); }}),
-      ingress_(shared, options, std::move(listening), supervisor_.services(), dispatcher_,
-               std::move(others.membership)),
-      stuck_after_(options.stuck_timeout),
-      on_stuck_changed_(std::move(others.on_stuck_changed)),
+                  {.send_local = std::move(callbacks.send_local),
+                   .wake_by = [this](time_point time) { timer_->fire_by(time); }}),
+      ingress_(shared, options, std::move(listen_socket), supervisor_.services(), dispatcher_,
+               std::move(callbacks.membership)),
+      stuck_timeout_(options.stuck_timeout),
+      on_stuck_changed_(std::move(callbacks.on_stuck_changed)),
       last_check_(runtime::now()) {}
 
 server_actor::~server_actor() = default;
 
 void server_actor::begin() {
-  set_down_handler([this](caf::scheduled_actor*, caf::down_msg& what) {
-    supervisor_.ended(what.source, what.reason);
-    if (ended_) return finish_stopping();
-    arm();
+  set_down_handler([this](caf::scheduled_actor*, caf::down_msg& message) {
+    supervisor_.on_actor_exit(message.source, message.reason);
+    if (on_stopped_) return finish_stopping();
+    arm_timer();
   });
-  dispatcher_.open(waker(), [this] { note_drained(); });
-  ingress_.start(waker());
+  dispatcher_.open(make_waker(), [this] { check_drained(); });
+  ingress_.start(make_waker());
   timer_->start();
-  due_.set(deadline::check_links, runtime::now() + check_interval);
-  arm();
+  deadlines_.set(deadline::periodic_check, runtime::now() + check_interval);
+  arm_timer();
 }
 
 void server_actor::turn() {
   ingress_.read_local(runtime::now());
-  dispatcher_.answer_returned();
-  note_drained();
+  dispatcher_.process_outbox();
+  check_drained();
   loop_.flush();
 }
 
 // --- Services ------------------------------------------------------------------------------------------
 
-void server_actor::host(service_spec what, std::function<void(result<void>)> ready) {
-  post([this, what = std::move(what), ready = std::move(ready)]() mutable {
-    supervisor_.host(std::move(what), std::move(ready));
+void server_actor::host(service_spec spec, std::function<void(result<void>)> on_ready) {
+  post([this, spec = std::move(spec), on_ready = std::move(on_ready)]() mutable {
+    supervisor_.host(std::move(spec), std::move(on_ready));
   });
 }
 
 void server_actor::set_fault(std::string service, admission::injected_fault fault,
-                             std::function<void(result<void>)> applied) {
-  post([this, service = std::move(service), fault, applied = std::move(applied)] {
-    applied(supervisor_.set_fault(service, fault));
+                             std::function<void(result<void>)> on_applied) {
+  post([this, service = std::move(service), fault, on_applied = std::move(on_applied)] {
+    on_applied(supervisor_.set_fault(service, fault));
   });
 }
 
-// --- Time ----------------------------------------------------------------------------------------------
+// --- Timers --------------------------------------------------------------------------------------------
 
 void server_actor::on_timer() {
   const auto now = runtime::now();
   supervisor_.restart_due(now);
   dispatcher_.deliver_due(now);
-  ingress_.keep_waiting_links_alive(now);
-  if (due_.take(deadline::check_links, now)) {
-    due_.set(deadline::check_links, now + check_interval);
-    ingress_.close_overdue(now);
-    ingress_.look_at_requests(now);
-    supervisor_.detect_stuck_services(now, stuck_after_, on_stuck_changed_);
+  ingress_.keep_paused_connections_alive(now);
+  if (deadlines_.take_if_due(deadline::periodic_check, now)) {
+    deadlines_.set(deadline::periodic_check, now + check_interval);
+    ingress_.close_expired_connections(now);
+    ingress_.release_overdue_slots(now);
+    supervisor_.detect_stuck_services(now, stuck_timeout_, on_stuck_changed_);
     last_check_ = now;
   }
-  note_drained();
-  arm();
+  check_drained();
+  arm_timer();
 }
 
-time_point server_actor::stuck_at() const { return last_check_.load() + check_interval + stuck_after_; }
+time_point server_actor::stuck_at() const { return last_check_.load() + check_interval + stuck_timeout_; }
 
-void server_actor::arm() {
-  timer_->ring_by(std::min({due_.next(), supervisor_.next_restart(), dispatcher_.next_delivery()}));
+void server_actor::arm_timer() {
+  timer_->fire_by(std::min({deadlines_.next(), supervisor_.next_restart(), dispatcher_.next_delivery()}));
 }
 
-// --- The end -------------------------------------------------------------------------------------------
+// --- Shutdown ------------------------------------------------------------------------------------------
 
-void server_actor::drain(std::string why, duration limit, std::function<void(std::size_t)> idle) {
-  post([this, why = std::move(why), limit, idle = std::move(idle)]() mutable {
-    const auto end = runtime::now() + limit;
-    dispatcher_.drain(end);
-    ingress_.say_go_away(why);
+void server_actor::drain(std::string reason, duration timeout, std::function<void(std::size_t)> on_drained) {
+  post([this, reason = std::move(reason), timeout, on_drained = std::move(on_drained)]() mutable {
+    const auto drain_deadline = runtime::now() + timeout;
+    dispatcher_.drain(drain_deadline);
+    ingress_.send_go_away(reason);
     loop_.flush();
-    idle_ = std::move(idle);
-    due_.set(deadline::end_drain, end);
-    arm();
+    on_drained_ = std::move(on_drained);
+    deadlines_.set(deadline::end_drain, drain_deadline);
+    arm_timer();
   });
 }
 
-void server_actor::note_drained() {
-  if (!idle_) return;
+void server_actor::check_drained() {
+  if (!on_drained_) return;
   const auto now = runtime::now();
-  if (!dispatcher_.drained(now)) return;
-  const auto sending = ingress_.still_sending();
-  if (sending > 0 && !due_.due(deadline::end_drain, now)) return timer_->ring_by(now + sending_interval);
-  due_.clear(deadline::end_drain);
-  std::exchange(idle_, nullptr)(dispatcher_.in_flight() + sending);
+  if (!dispatcher_.is_drained(now)) return;
+  const auto unflushed = ingress_.count_unflushed_connections();
+  if (unflushed > 0 && !deadlines_.is_due(deadline::end_drain, now))
+    return timer_->fire_by(now + flush_poll_interval);
+  deadlines_.clear(deadline::end_drain);
+  std::exchange(on_drained_, nullptr)(dispatcher_.in_flight() + unflushed);
 }
 
-void server_actor::hang_up() {
+void server_actor::close_connections() {
   post([this] {
     ingress_.stop_accepting();
     ingress_.close("the node is stopping");
   });
 }
 
-void server_actor::stop(std::function<void()> ended) {
-  post([this, ended = std::move(ended)]() mutable {
-    ended_ = std::move(ended);
-    idle_ = nullptr;
-    due_.clear(deadline::end_drain);
+void server_actor::stop(std::function<void()> on_stopped) {
+  post([this, on_stopped = std::move(on_stopped)]() mutable {
+    on_stopped_ = std::move(on_stopped);
+    on_drained_ = nullptr;
+    deadlines_.clear(deadline::end_drain);
     dispatcher_.drain(never);
     dispatcher_.deliver_due(never);
     ingress_.stop_accepting();
@@ -137,41 +138,41 @@ void server_actor::stop(std::function<void()> ended) {
 }
 
 void server_actor::finish_stopping() {
-  if (!ended_ || !supervisor_.all_ended()) return;
-  turn();  // the answers of the services that have just ended
+  if (!on_stopped_ || !supervisor_.have_all_exited()) return;
+  turn();  // Send the responses from the services that have just stopped.
   dispatcher_.close();
   ingress_.close("the node is stopping");
-  supervisor_.forget_all();
+  supervisor_.remove_all();
   timer_->stop();
   loop_.dispose(std::move(timer_));
-  std::exchange(ended_, nullptr)();
+  std::exchange(on_stopped_, nullptr)();
   quit(caf::exit_reason::user_shutdown);
 }
 
-// --- What is told of it --------------------------------------------------------------------------------
+// --- Introspection -------------------------------------------------------------------------------------
 
-void server_actor::show_requests(std::weak_ptr<request_observer> to) {
-  post([this, to = std::move(to)] { dispatcher_.show_requests(to); });
+void server_actor::add_observer(std::weak_ptr<request_observer> observer) {
+  post([this, observer = std::move(observer)] { dispatcher_.add_observer(observer); });
 }
 
-void server_actor::remember() {
-  post([this] { dispatcher_.remember(); });
+void server_actor::enable_request_log() {
+  post([this] { dispatcher_.enable_request_log(); });
 }
 
-void server_actor::recall(std::uint64_t since, std::size_t most,
-                          std::function<void(std::vector<served_request>)> take) {
-  post([this, since, most, take = std::move(take)] {
-    const auto* const kept = dispatcher_.remembered();
-    take(kept != nullptr ? kept->since(since, most) : std::vector<served_request>());
+void server_actor::read_request_log(std::uint64_t since, std::size_t max_count,
+                                    std::function<void(std::vector<served_request>)> on_result) {
+  post([this, since, max_count, on_result = std::move(on_result)] {
+    const auto* const log = dispatcher_.recent_requests();
+    on_result(log != nullptr ? log->since(since, max_count) : std::vector<served_request>());
   });
 }
 
-void server_actor::inspect(std::function<void(report)> take) {
-  post([this, take = std::move(take)] {
-    report now;
-    supervisor_.collect_stats(now.services, runtime::now());
-    ingress_.collect_stats(now.links, now.counted);
-    take(std::move(now));
+void server_actor::inspect(std::function<void(report)> on_result) {
+  post([this, on_result = std::move(on_result)] {
+    report snapshot;
+    supervisor_.collect_stats(snapshot.services, runtime::now());
+    ingress_.collect_stats(snapshot.connections, snapshot.counters);
+    on_result(std::move(snapshot));
   });
 }
 

@@ -1,11 +1,11 @@
-// The serving half of a node: an actor on the event loop that wires its parts together.
+// The RPC server of a node: an actor on the event loop that owns and connects three components.
 //
-//   ingress       links: reads what callers say
-//   dispatcher    whom the admission core lets in, and what is answered
-//   supervisor    services: their actors, and starting them again
+//   ingress              accepts connections and reads their frames
+//   request_dispatcher   authorizes and admits requests, and sends responses
+//   supervisor           starts the services' actors and restarts them after a crash
 //
-// Requests go from the link straight to the service's turn queue, and come back through the outbox, whatever
-// happened to them.
+// A request goes from its connection directly to the service's run queue, and returns through the outbox
+// whatever its outcome. See framework/docs/concepts/life-of-a-call.md.
 #pragma once
 
 #include <atomic>
@@ -38,61 +38,69 @@ namespace troupe::server {
 class server_actor final : public runtime::pinned_actor {
  public:
   struct collaborators {
-    ingress::collaborators membership;              // its syncs
-    std::function<void(wire::frame)> local_answer;  // replies to this very process
-    supervisor::stuck_listener on_stuck_changed;    // called on the event loop
+    ingress::collaborators membership;            // Handles membership state exchanges.
+    std::function<void(wire::frame)> send_local;  // Receives the frames for callers in this process.
+    supervisor::stuck_listener on_stuck_changed;  // Called on the event loop.
   };
 
-  server_actor(caf::actor_config& config, caf::execution_unit* where, const runtime::node_context& shared,
-               const server_options& options, net::owned_fd listening, collaborators others);
+  server_actor(caf::actor_config& config, caf::execution_unit* executor, const runtime::node_context& shared,
+               const server_options& options, net::owned_fd listen_socket, collaborators callbacks);
   ~server_actor() override;
 
-  // From any thread: all of it happens in a later turn of this actor.
+  // The functions below are thread-safe. Those that start an operation post it to this actor, and their
+  // callbacks run on the event loop.
 
-  /// Starts the service. `ready` is told: an error names a service that is hosted already or that threw
-  /// while it was constructed.
-  void host(service_spec what, std::function<void(result<void>)> ready);
-  /// Where the router puts requests to this very node.
+  /// Starts a service and passes the result to `on_ready`. Fails if a service with this name is already
+  /// hosted, if its constructor throws, or if the node is stopping.
+  void host(service_spec spec, std::function<void(result<void>)> on_ready);
+  /// The inbox into which this node's router puts requests for this node.
   const std::shared_ptr<runtime::inbox<wire::frame>>& local_requests() const {
     return ingress_.local_requests();
   }
+  /// Makes `service` simulate `fault`. Passes `NOT_FOUND` to `on_applied` if this node does not host the
+  /// service.
   void set_fault(std::string service, admission::injected_fault fault,
-                 std::function<void(result<void>)> applied);
-  /// Refuses new requests and tells every peer; `idle` runs once nothing is in flight and all answers have
-  /// left, or at `limit`, and is told how many were: what a link still holds counts as one.
-  void drain(std::string why, duration limit, std::function<void(std::size_t)> idle);
-  /// Ends services, links and itself; `ended` runs when nothing of it is left but the actor.
-  void stop(std::function<void()> ended);
-  /// Before `stop`: closes all links, so that what is under way gets no answer.
-  void hang_up();
+                 std::function<void(result<void>)> on_applied);
+  /// Starts a graceful shutdown: rejects new requests and notifies every connected peer. Calls `on_drained`
+  /// once nothing is in flight and all responses have been written, or after `timeout`. `on_drained` receives
+  /// the number of unfinished requests and streams, plus the number of connections with unsent output.
+  void drain(std::string reason, duration timeout, std::function<void(std::size_t)> on_drained);
+  /// Stops all services, closes all connections and terminates this actor. Calls `on_stopped` just before the
+  /// actor terminates.
+  void stop(std::function<void()> on_stopped);
+  /// Closes all connections immediately, so that requests in flight get no response. Call it before `stop`.
+  void close_connections();
 
-  /// When the event loop counts as stuck, unless it makes progress before then. Thread-safe, and does not
-  /// involve the event loop.
+  /// Returns the time after which the event loop is considered stuck. A healthy loop keeps moving this time
+  /// forward. The function reads an atomic, so it works even while the loop is blocked.
   time_point stuck_at() const;
 
   struct report {
     std::vector<service_report> services;
-    std::vector<runtime::connection_stats> links;
-    runtime::counters counted;
+    std::vector<runtime::connection_stats> connections;
+    runtime::counters counters;
   };
-  void inspect(std::function<void(report)> take);
-  /// Every request that is executed from now on, for as long as `to` lives.
-  void show_requests(std::weak_ptr<request_observer> to);
-  /// Keeps requests for whoever follows traces, from now on; and tells of those since, as request_log
-  /// does.
-  void remember();
-  void recall(std::uint64_t since, std::size_t most, std::function<void(std::vector<served_request>)> take);
+  /// Passes a snapshot of all services, inbound connections and counters to `on_result`.
+  void inspect(std::function<void(report)> on_result);
+  /// Notifies `observer` of every request that is executed from now on, until `observer` is destroyed.
+  void add_observer(std::weak_ptr<request_observer> observer);
+  /// Starts recording requests for trace export.
+  void enable_request_log();
+  /// Passes `on_result` up to `max_count` logged requests whose sequence number is above `since`, oldest
+  /// first. The list is empty unless `enable_request_log` has been called.
+  void read_request_log(std::uint64_t since, std::size_t max_count,
+                        std::function<void(std::vector<served_request>)> on_result);
 
  protected:
   void begin() override;
   void turn() override;
 
  private:
-  enum class deadline { check_links, end_drain, count };
+  enum class deadline { periodic_check, end_drain, count };
 
   void on_timer();
-  void arm();
-  void note_drained();
+  void arm_timer();
+  void check_drained();
   void finish_stopping();
 
   net::event_loop& loop_;
@@ -100,12 +108,12 @@ class server_actor final : public runtime::pinned_actor {
   supervisor supervisor_;
   request_dispatcher dispatcher_;
   ingress ingress_;
-  deadline_set<deadline> due_;
-  const duration stuck_after_;
+  deadline_set<deadline> deadlines_;
+  const duration stuck_timeout_;
   supervisor::stuck_listener on_stuck_changed_;
   std::atomic<time_point> last_check_;
-  std::function<void(std::size_t)> idle_;  // of a drain, until it is over
-  std::function<void()> ended_;            // of a stop
+  std::function<void(std::size_t)> on_drained_;  // Set while a drain is in progress.
+  std::function<void()> on_stopped_;             // Set while the server is stopping.
 };
 
 }  // namespace troupe::server

@@ -12,51 +12,52 @@ namespace troupe::server {
 
 namespace {
 
-// How long a turn starts new requests. Then other actors on its thread run, and new arrivals are taken.
-constexpr duration turn_lasts = 1ms;
+// After starting requests for this long, the actor yields, so that other actors on the thread can run and
+// newly arrived requests can enter the request queue.
+constexpr duration max_turn_duration = 1ms;
 
-using queued_request = std::unique_ptr<runtime::queued_request, runtime::hand_back>;
+using queued_request = std::unique_ptr<runtime::queued_request, runtime::request_returner>;
 
 }  // namespace
 
-service_actor::service_actor(caf::actor_config& config, caf::execution_unit* where,
-                             request_handler_factory make, const admission::options& options,
-                             service_shared_state& gauges, std::shared_ptr<runtime::run_queue> queue,
+service_actor::service_actor(caf::actor_config& config, caf::execution_unit* executor,
+                             request_handler_factory make_handler, const admission::options& options,
+                             service_shared_state& shared_state, std::shared_ptr<runtime::run_queue> queue,
                              net::event_loop* loop)
-    : runtime::pinned_actor(config, where),
-      make_(std::move(make)),
-      shared_state_(gauges),
+    : runtime::pinned_actor(config, executor),
+      make_handler_(std::move(make_handler)),
+      shared_state_(shared_state),
       queue_(std::move(queue)),
       loop_(loop),
       requests_(options) {}
 
 void service_actor::begin() {
-  const runtime::run_queue::scope here(queue_);
-  handler_ = make_();
+  const runtime::run_queue::scope queue_scope(queue_);
+  handler_ = make_handler_();
   finish_step();
   queue_->set_active(false);
-  queue_->items().open(waker());
+  queue_->items().open(make_waker());
 }
 
 void service_actor::turn() {
-  const runtime::run_queue::scope here(queue_);
+  const runtime::run_queue::scope queue_scope(queue_);
   queue_->set_active(true);
-  queue_->items().take(taken_);
+  queue_->items().take(batch_);
   auto now = runtime::now();
-  for (auto& what : taken_) now = resume_item(what, now);
-  const auto until = now + turn_lasts;
-  for (auto& item : taken_)
+  for (auto& item : batch_) now = resume_item(item, now);
+  const auto turn_end = now + max_turn_duration;
+  for (auto& item : batch_)
     if (auto* const queued = std::get_if<queued_request>(&item))
       add_to_queue(request_ptr(static_cast<incoming_request*>(queued->release())), now);
-  taken_.clear();
+  batch_.clear();
   while (!requests_.empty()) {
     now = start_next(now);
-    if (now >= until || now < requests_.next_start()) break;
+    if (now >= turn_end || now < requests_.next_start()) break;
   }
   const bool can_continue = !requests_.empty() && now >= requests_.next_start();
   queue_->set_active(can_continue);
   if (can_continue) {
-    turn_again();
+    request_turn();
   } else if (!requests_.empty() && wake_at_ != requests_.next_start()) {
     wake_at_ = requests_.next_start();
     handler_->wake_after(wake_at_ - now);
@@ -65,25 +66,26 @@ void service_actor::turn() {
 }
 
 void service_actor::finish_step() {
-  // The child would run further requests a second time, and on the event loop it would use its parent's
-  // sockets.
-  if (!process_.is_here())
-    os::exit_with("a forked child returned from a handler, so it exits; end the child with exec or _exit");
+  // A forked child must not continue: it would execute the queued requests a second time and, on the event
+  // loop, use its parent's sockets.
+  if (!process_.is_same_process())
+    os::exit_with(
+        "exiting because a forked child process returned from a handler; the child must call exec or _exit");
   queue_->count_step();
 }
 
-time_point service_actor::resume_item(runtime::run_queue::item& what, time_point now) {
-  if (std::holds_alternative<queued_request>(what)) return now;
-  shared_state_.times.resumed(now);
+time_point service_actor::resume_item(runtime::run_queue::item& item, time_point now) {
+  if (std::holds_alternative<queued_request>(item)) return now;
+  shared_state_.estimator.on_resume(now);
   try {
-    runtime::run_queue::go_on(what);
+    runtime::run_queue::run_continuation(item);
   } catch (...) {
     handler_->caught();
   }
   finish_step();
   const auto after = runtime::now();
   requests_.record_resumed_work(after - now);
-  if (!handler_->reap(now, after)) shared_state_.times.suspended(after - now, after);
+  if (!handler_->reap(now, after)) shared_state_.estimator.on_suspend(after - now, after);
   return after;
 }
 
@@ -107,7 +109,8 @@ time_point service_actor::start_next(time_point now) {
   const auto next = requests_.pop(now, rejected_);
   if (now <= requests_.congested_until())
     shared_state_.congested_until.store(requests_.congested_until(), std::memory_order_relaxed);
-  // Dropping a request hands it back to the server, which sends its response.
+  // Each request is dropped at the end of its iteration. That hands it back to the server actor, which sends
+  // the response.
   for (const auto& rejected : rejected_) {
     const auto request = take_waiting(rejected.id);
     if (now >= request->deadline())
@@ -116,19 +119,19 @@ time_point service_actor::start_next(time_point now) {
       request->reject(rejected.rejection);
   }
   rejected_.clear();
-  if (auto request = next ? take_waiting(*next) : nullptr; request && request->take_turn(&requests_, now))
+  if (auto request = next ? take_waiting(*next) : nullptr; request && request->try_start(&requests_, now))
     now = handler_->start(std::move(request));
   finish_step();
   return now;
 }
 
 void service_actor::on_exit() {
-  const runtime::run_queue::scope here(queue_);
-  // In this order: requests that wait go back unexecuted, then those that were begun are given up.
+  const runtime::run_queue::scope queue_scope(queue_);
+  // The order matters: first fail the queued requests as not executed, then destroy the suspended handlers.
   waiting_.clear();
-  auto waiting = queue_->items().close();
-  waiting.clear();
-  taken_.clear();
+  auto undelivered = queue_->items().close();
+  undelivered.clear();
+  batch_.clear();
   handler_.reset();
   if (loop_ != nullptr) loop_->flush();
 }

@@ -6,89 +6,95 @@ namespace troupe {
 
 namespace {
 
-constexpr std::array placements = {
+constexpr std::array placement_choices = {
     option_choice{"event_loop", placement::event_loop},
     option_choice{"pool", placement::pool},
     option_choice{"thread", placement::thread},
 };
-constexpr std::array consistencies = {
+constexpr std::array consistency_choices = {
     option_choice{"none", consistency::none},
     option_choice{"fence", consistency::fence},
     option_choice{"lease", consistency::lease},
 };
-constexpr std::array minorities = {
+constexpr std::array minority_choices = {
     option_choice{"reject", minority_policy::reject},
     option_choice{"serve", minority_policy::serve},
 };
 
-using kept = sharding::options;
+using actor_options = sharding::options;
 
-constexpr std::array of_hosting = {
-    option_of<&service_config::runs_on>(
-        "runs_on", one_of(placements),
-        "Which thread runs its turns: the event loop's, one of the pool, or one of "
-        "its own."),
-    option_of<&service_config::max_in_flight>(
-        "max_in_flight", between(1, 1'000'000).with_unit("requests"),
-        "The limit on requests that are queued, running or suspended. Further requests are rejected."),
+constexpr std::array hosting_option_table = {
+    option_of<&service_config::runs_on>("runs_on", one_of(placement_choices),
+                                        "Where the service's handlers run: on the event loop, on the shared "
+                                        "thread pool, or on a dedicated thread."),
+    option_of<&service_config::max_in_flight>("max_in_flight", between(1, 1'000'000).with_unit("requests"),
+                                              "The maximum number of requests that are queued, running or "
+                                              "suspended. Further requests are rejected."),
     option_of<&service_config::max_queue_size>(
         "max_queue_size", between(0, 1'000'000).with_unit("requests"),
-        "The limit on requests that wait to start, per instance. Beyond it, "
-        "the lowest priorities are rejected."),
-    option_of<&service_config::max_queue_delay>(
-        "max_queue_delay", between(0s, 24h),
-        "Reject requests instead of queueing them for longer than this. "
-        "With 0, only their deadlines limit the wait."),
-    option_of<&service_config::deadline_check>("deadline_check", any_value(),
-                                               "In a congested queue, use measured execution times to reject "
-                                               "requests that would miss their deadlines."),
+        "The maximum number of requests that wait to start, per instance. Above it, the requests with the "
+        "lowest priority are rejected."),
+    option_of<&service_config::max_queue_delay>("max_queue_delay", between(0s, 24h),
+                                                "Reject requests instead of queueing them for longer than "
+                                                "this. If it is 0, only their deadlines limit the wait."),
+    option_of<&service_config::deadline_check>(
+        "deadline_check", any_value(),
+        "Whether a congested queue uses measured execution times to reject "
+        "requests that would miss their deadlines."),
     option_of<&service_config::priority_shedding>(
         "priority_shedding", any_value(),
-        "In a congested queue, run critical requests first and reject the lowest priorities first."),
+        "Whether a congested queue runs critical requests first and rejects the lowest priorities first."),
     option_of<&service_config::fair_queuing>(
         "fair_queuing", any_value(),
-        "In a congested queue, prefer callers that send no more than their fair share of the work."),
-    option_of<&service_config::instances>(
-        "instances", between(1, 256),
-        "Objects of it that execute side by side, each with a state of its own; on the "
-        "event loop there is one."),
+        "Whether a congested queue prefers callers that send no more than their fair share of the work."),
+    option_of<&service_config::instances>("instances", between(1, 256),
+                                          "The number of service objects that run concurrently, each with "
+                                          "its own state. On the event loop, all of them share one thread."),
     option_of<&service_config::weight>("weight", between(1, 10'000),
-                                       "Static share for weighted policies, and of virtual actors."),
-    option_of<&service_config::actors, &kept::consistency>(
-        "actors.consistency", one_of(consistencies),
-        "Which calls of a virtual actor are linearizable: none, those that save (fence), or all (lease). "
-        "Retried writes are not."),
-    option_of<&service_config::actors, &kept::minority>(
-        "actors.minority", one_of(minorities),
-        "What a node does with calls of virtual actors while it "
-        "reaches less than half of the members it knew."),
-    option_of<&service_config::actors, &kept::lease>(
+                                       "The relative weight of this replica, for weighted load balancing "
+                                       "policies and the placement of virtual actors."),
+    option_of<&service_config::actors, &actor_options::consistency>(
+        "actors.consistency", one_of(consistency_choices),
+        "Which calls to a virtual actor are linearizable: no calls ('none'), calls that save state "
+        "('fence'), or all calls ('lease'). Retried writes are never linearizable."),
+    option_of<&service_config::actors, &actor_options::minority>(
+        "actors.minority", one_of(minority_choices),
+        "Whether a node rejects or serves calls to virtual actors while it can reach fewer than half of the "
+        "members it knew."),
+    option_of<&service_config::actors, &actor_options::lease>(
         "actors.lease", between(500ms, 1min),
-        "For how long an owner answers without word from the store, and so how long a dead one's keys wait."),
-    option_of<&service_config::actors, &kept::rebalance_window>(
+        "How long a replica may keep serving its virtual actors without confirmation from the store. Raising "
+        "it also "
+        "lengthens the time that a dead replica's actors are unavailable."),
+    option_of<&service_config::actors, &actor_options::rebalance_window>(
         "actors.rebalance_window", between(0s, 1h),
-        "Over what time actors move to a replica that has joined."),
-    option_of<&service_config::actors, &kept::idle_timeout>(
-        "actors.idle_timeout", between(10ms, 24h), "An actor that is not called for so long is deactivated."),
-    option_of<&service_config::actors, &kept::max_activations>(
+        "The period over which actors are moved to a replica that has just joined."),
+    option_of<&service_config::actors, &actor_options::idle_timeout>(
+        "actors.idle_timeout", between(10ms, 24h),
+        "An actor is deactivated if it receives no calls for this long."),
+    option_of<&service_config::actors, &actor_options::max_activations>(
         "actors.max_activations", at_least(1).with_unit("actors"),
-        "In the memory of one replica; beyond it the idlest are deactivated."),
-    option_of<&service_config::actors, &kept::max_memory_bytes>(
+        "The maximum number of active actors on one replica. Above it, the actors that have been idle "
+        "longest are deactivated."),
+    option_of<&service_config::actors, &actor_options::max_memory_bytes>(
         "actors.max_memory_bytes", at_least(0).with_unit("bytes"),
-        "The same of their objects, keys and states; 0 is half of the machine's memory, or of the cgroup's."),
-    option_of<&service_config::actors, &kept::max_queued_calls>(
+        "The memory limit for the objects, keys and state of active actors on one replica. Above it, the "
+        "actors that have been idle longest are deactivated. 0 means half of the machine's or the cgroup's "
+        "memory."),
+    option_of<&service_config::actors, &actor_options::max_queued_calls>(
         "actors.max_queued_calls", between(1, 1'000'000).with_unit("calls"),
-        "That wait for one actor; further ones fail, unexecuted."),
+        "The maximum number of calls that wait for one actor. Further calls fail without being executed."),
 };
-// `name` says which service it is, and the last ones are those of `actors`.
+// Checks that every member of `service_config` has a table entry, with two exceptions: `name` is not an
+// option, and `actors` is covered field by field by the last entries of the table.
 static_assert(covers_all_members<service_config>(
-    std::span(of_hosting).first(of_hosting.size() - field_count<kept>()), 2));
+    std::span(hosting_option_table).first(hosting_option_table.size() - field_count<actor_options>()), 2));
 
 }  // namespace
 
 std::string_view to_string(placement value) {
-  for (const auto& each : placements)
-    if (each.value == static_cast<std::uint8_t>(value)) return each.name;
+  for (const auto& choice : placement_choices)
+    if (choice.value == static_cast<std::uint8_t>(value)) return choice.name;
   return "unknown";
 }
 
@@ -102,6 +108,6 @@ admission::options service_config::admission_options() const {
           .workers = instances};
 }
 
-option_list<service_config> service_config::list() { return {"hosting", of_hosting}; }
+option_list<service_config> service_config::list() { return {"hosting", hosting_option_table}; }
 
 }  // namespace troupe

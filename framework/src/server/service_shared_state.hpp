@@ -1,5 +1,5 @@
-// The state of a service that the event loop's thread and the service's actors share. It outlives the
-// service's requests.
+// The state of a service that is shared between the event loop and the service's actors. It outlives the
+// service's requests. Thread-safe.
 #pragma once
 
 #include <atomic>
@@ -12,14 +12,16 @@
 namespace troupe::server {
 
 struct service_shared_state {
-  /// `instances`: how many actors execute its requests.
+  /// `instances` is the number of actors that execute the service's requests.
   explicit service_shared_state(std::uint32_t instances, placement runs_on = placement::pool)
-      : times(instances, runs_on) {}
+      : estimator(instances, runs_on) {}
 
-  locked_service_time_estimator times;  // fed by the actors
-  /// As admission::request_queue::congested_until, of the instance that was congested last.
+  locked_service_time_estimator estimator;  // Updated by the actors that run the service's handlers.
+  /// The service counts as congested until this time. Written by any instance whose request queue is
+  /// congested.
   std::atomic<time_point> congested_until{};
-  /// The node stops: what its services have not answered by then is not over, but may go on elsewhere.
+  /// True once the node is stopping. Requests whose handlers are cut short are then reported as `abandoned`
+  /// (outcome unknown) rather than as crashes, so that callers can retry idempotent calls on another replica.
   std::atomic<bool> stopping{false};
 };
 

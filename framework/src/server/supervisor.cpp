@@ -13,148 +13,154 @@ namespace troupe::server {
 
 namespace {
 
-using phase = admission::lifecycle::phase;
+using phase = admission::service_lifecycle::phase;
 
-error stopping() { return {code::unavailable, "the node is stopping"}; }
+error stopping_error() { return {code::unavailable, "the node is stopping"}; }
 
 }  // namespace
 
-supervisor::supervisor(runtime::pinned_actor& by, const runtime::node_context& shared)
-    : by_(by), shared_(shared) {}
+supervisor::supervisor(runtime::pinned_actor& owner, const runtime::node_context& shared)
+    : owner_(owner), shared_(shared) {}
 
 // --- Starting ------------------------------------------------------------------------------------------
 
-void supervisor::host(service_spec what, std::function<void(result<void>)> ready) {
-  if (stopping_) return ready(stopping());
-  if (services_.contains(what.name))
-    return ready(error{code::already_exists,
-                       "this node hosts " + what.name + " already: one service of a name a node"});
-  auto service = std::make_unique<hosted_service>(std::move(what));
-  service->ready = std::move(ready);
-  auto& placed = *services_.emplace(service->spec.name, std::move(service)).first->second;
-  launch(placed, placed.instances.front());
+void supervisor::host(service_spec spec, std::function<void(result<void>)> on_ready) {
+  if (stopping_) return on_ready(stopping_error());
+  if (services_.contains(spec.name))
+    return on_ready(error{code::already_exists, "this node already hosts a service named " + spec.name +
+                                                    "; service names must be unique within a node"});
+  auto service = std::make_unique<hosted_service>(std::move(spec));
+  service->on_ready = std::move(on_ready);
+  auto& hosted = *services_.emplace(service->spec.name, std::move(service)).first->second;
+  launch(hosted, hosted.instances.front());
 }
 
-/// The first one alone, at first: a service that cannot be constructed is found out by it.
-void supervisor::launch(hosted_service& service, service_instance& one) {
-  const auto runs_on = shared_.engine.has_threads() ? service.spec.how.runs_on : placement::event_loop;
-  auto* unit = shared_.engine.loop_unit();
-  net::event_loop* flushed = &shared_.engine.loop();
+/// Starts one instance of a service. `supervisor::host` launches only the first instance, to find out whether
+/// the service can be constructed; `on_instance_started` then launches the others.
+void supervisor::launch(hosted_service& service, service_instance& instance) {
+  const auto runs_on = shared_.engine.has_threads() ? service.spec.config.runs_on : placement::event_loop;
+  auto* executor = shared_.engine.loop_unit();
+  net::event_loop* loop_to_flush = &shared_.engine.loop();
   if (runs_on != placement::event_loop) {
-    unit = nullptr;
-    flushed = nullptr;
+    executor = nullptr;
+    loop_to_flush = nullptr;
   }
   if (runs_on == placement::thread) {
     try {
-      if (!one.thread)
-        one.thread = std::make_unique<runtime::dedicated_thread>(by_.system(), shared_.engine.workers());
+      if (!instance.thread)
+        instance.thread =
+            std::make_unique<runtime::dedicated_thread>(owner_.system(), shared_.engine.lag_monitor());
     } catch (const os::thread_error& failure) {
-      one.life.launched(runtime::now());
-      return handle_failure(service, one, failure.what());
+      instance.lifecycle.on_launch(runtime::now());
+      return handle_failure(service, instance, failure.what());
     }
-    unit = one.thread.get();
+    executor = instance.thread.get();
   }
-  one.queue = std::make_shared<runtime::run_queue>();
-  one.queue->offers_pool(
+  instance.queue = std::make_shared<runtime::run_queue>();
+  instance.queue->set_pool_executor(
       [&engine = shared_.engine](std::function<void()> work) { engine.run_on_pool(std::move(work)); });
-  one.queue->set_blocking_executor([&engine = shared_.engine](std::function<void()> work) {
+  instance.queue->set_blocking_executor([&engine = shared_.engine](std::function<void()> work) {
     return engine.run_blocking(std::move(work));
   });
-  one.life.launched(runtime::now());
-  if (service.core.life().now() != phase::serving) service.core.life().launched(runtime::now());
-  auto make = [make = service.spec.make, commands = by_.commands(), name = service.spec.name, this, &one] {
-    auto made = make();
-    commands->post([this, name, &one] { note_begun(name, one); });
-    return made;
+  instance.lifecycle.on_launch(runtime::now());
+  if (service.admission.lifecycle().current_phase() != phase::serving)
+    service.admission.lifecycle().on_launch(runtime::now());
+  auto factory = [factory = service.spec.make_handler, commands = owner_.commands(), name = service.spec.name,
+                  this, &instance] {
+    auto handler = factory();
+    commands->post([this, name, &instance] { on_instance_started(name, instance); });
+    return handler;
   };
-  one.actor = runtime::spawn_pinned<service_actor>(by_.system(), unit, request_handler_factory(make),
-                                                   service.spec.how.admission_options(), service.gauges,
-                                                   one.queue, flushed);
-  by_.monitor(one.actor);
+  instance.actor = runtime::spawn_pinned<service_actor>(
+      owner_.system(), executor, request_handler_factory(factory), service.spec.config.admission_options(),
+      service.shared_state, instance.queue, loop_to_flush);
+  owner_.monitor(instance.actor);
 }
 
-void supervisor::note_begun(const std::string& name, service_instance& one) {
+void supervisor::on_instance_started(const std::string& name, service_instance& instance) {
   auto* const service = find_service(services_, name);
-  if (service == nullptr) return;  // and `one` is gone with it
-  one.life.began();
-  service->core.life().began();
-  if (!service->ready) return;
-  const auto ready = std::exchange(service->ready, nullptr);
+  if (service == nullptr) return;  // The service was removed, so `instance` is dangling.
+  instance.lifecycle.on_ready();
+  service->admission.lifecycle().on_ready();
+  if (!service->on_ready) return;
+  const auto on_ready = std::exchange(service->on_ready, nullptr);
   if (!stopping_)
     for (auto& other : service->instances)
       if (!other.actor) launch(*service, other);
-  ready({});
+  on_ready({});
 }
 
 result<void> supervisor::set_fault(std::string_view service, const admission::injected_fault& fault) {
   auto* const found = find_service(services_, service);
   if (found == nullptr)
     return error{code::not_found, "node " + shared_.name + " does not serve " + std::string(service)};
-  found->core.set_fault(fault);
+  found->admission.set_fault(fault);
   return {};
 }
 
-// --- Ending, and starting again ------------------------------------------------------------------------
+// --- Failure, restart and shutdown ---------------------------------------------------------------------
 
-service_instance* supervisor::find(const caf::actor_addr& which, hosted_service*& of) {
+service_instance* supervisor::find_instance(const caf::actor_addr& address, hosted_service*& parent) {
   for (auto& [name, service] : services_)
-    for (auto& one : service->instances)
-      if (one.actor && one.actor.address() == which) return of = service.get(), &one;
+    for (auto& instance : service->instances)
+      if (instance.actor && instance.actor.address() == address) return parent = service.get(), &instance;
   return nullptr;
 }
 
-void supervisor::ended(const caf::actor_addr& which, const caf::error& reason) {
-  hosted_service* of = nullptr;
-  auto* const one = find(which, of);
-  if (one == nullptr) return;
-  auto& service = *of;
-  one->actor = nullptr;
+void supervisor::on_actor_exit(const caf::actor_addr& address, const caf::error& reason) {
+  hosted_service* parent = nullptr;
+  auto* const instance = find_instance(address, parent);
+  if (instance == nullptr) return;
+  auto& service = *parent;
+  instance->actor = nullptr;
   if (stopping_) {
-    if (service.ready) std::exchange(service.ready, nullptr)(stopping());
+    if (service.on_ready) std::exchange(service.on_ready, nullptr)(stopping_error());
     return;
   }
-  handle_failure(service, *one, runtime::reason_text(reason));
+  handle_failure(service, *instance, runtime::describe_exit_reason(reason));
 }
 
 void supervisor::handle_failure(hosted_service& service, service_instance& instance,
                                 const std::string& reason) {
-  if (!service.ready) return note_death(service, instance, reason);
-  const auto ready = std::exchange(service.ready, nullptr);
+  if (!service.on_ready) return schedule_restart(service, instance, reason);
+  const auto on_ready = std::exchange(service.on_ready, nullptr);
   const auto name = service.spec.name;
-  services_.erase(name);  // with no request left: it has refused all of them
-  ready(error{code::internal, name + " could not be constructed: " + reason});
+  services_.erase(name);  // Safe, because a service that never started has admitted no requests.
+  on_ready(error{code::internal, name + " could not be constructed: " + reason});
 }
 
-/// The service is down only while all of them are.
-void supervisor::note_death(hosted_service& service, service_instance& one, const std::string& why) {
+/// Marks `instance` as crashed, so that `restart_due` restarts it after a backoff. The service as a whole
+/// counts as down only if all of its instances are down.
+void supervisor::schedule_restart(hosted_service& service, service_instance& instance,
+                                  const std::string& reason) {
   const auto now = runtime::now();
-  const auto wait = one.life.died(now);
+  const auto backoff = instance.lifecycle.on_crash(now);
   if (std::none_of(service.instances.begin(), service.instances.end(),
-                   [](const auto& each) { return static_cast<bool>(each.actor); }))
-    (void)service.core.life().died(now);
-  shared_.log->error("service {} died ({}): started again in {}", service.spec.name, why,
-                     format_duration(wait));
+                   [](const auto& other) { return static_cast<bool>(other.actor); }))
+    (void)service.admission.lifecycle().on_crash(now);
+  shared_.log->error("service {} crashed ({}); restarting in {}", service.spec.name, reason,
+                     format_duration(backoff));
 }
 
 void supervisor::restart_due(time_point now) {
   for (auto& [name, service] : services_)
-    for (auto& one : service->instances)
-      if (one.life.restart_at() <= now) {
-        shared_.log->info("service {} is started again", name);
-        launch(*service, one);
+    for (auto& instance : service->instances)
+      if (instance.lifecycle.restart_at() <= now) {
+        shared_.log->info("restarting service {}", name);
+        launch(*service, instance);
       }
 }
 
 time_point supervisor::next_restart() const {
   auto next = never;
   for (const auto& [name, service] : services_)
-    for (const auto& one : service->instances) next = std::min(next, one.life.restart_at());
+    for (const auto& instance : service->instances) next = std::min(next, instance.lifecycle.restart_at());
   return next;
 }
 
 void supervisor::detect_stuck_services(time_point now, duration threshold, const stuck_listener& on_change) {
   for (auto& [name, service] : services_) {
-    if (service->ready) continue;  // the first constructor may take as long as it needs
+    if (service->on_ready) continue;  // The service is still starting, which has no time limit.
     std::size_t live = 0, stuck = 0;
     for (auto& instance : service->instances) {
       const bool is_live = static_cast<bool>(instance.actor);
@@ -164,8 +170,8 @@ void supervisor::detect_stuck_services(time_point now, duration threshold, const
       if (instance.stuck && !was_stuck)
         shared_.log->error(
             "an instance of service {} is stuck: it has work, but made no progress for {} "
-            "(server.stuck_timeout); "
-            "look for a handler that blocks or loops, here or in a service that shares the pool",
+            "(server.stuck_timeout); look for a handler that blocks or loops, in this service or in one that "
+            "shares the thread pool",
             name, format_duration(threshold));
       if (was_stuck && !instance.stuck)
         shared_.log->info("an instance of service {} is no longer stuck", name);
@@ -180,24 +186,24 @@ void supervisor::detect_stuck_services(time_point now, duration threshold, const
 void supervisor::stop() {
   stopping_ = true;
   for (auto& [name, service] : services_) {
-    service->core.life().stopped();
-    service->gauges.stopping = true;
-    for (auto& one : service->instances) {
-      one.life.stopped();
-      if (one.actor) by_.send_exit(one.actor, caf::exit_reason::user_shutdown);
+    service->admission.lifecycle().on_stop();
+    service->shared_state.stopping = true;
+    for (auto& instance : service->instances) {
+      instance.lifecycle.on_stop();
+      if (instance.actor) owner_.send_exit(instance.actor, caf::exit_reason::user_shutdown);
     }
   }
 }
 
-bool supervisor::all_ended() const {
+bool supervisor::have_all_exited() const {
   return std::all_of(services_.begin(), services_.end(), [](const auto& entry) {
     return std::none_of(entry.second->instances.begin(), entry.second->instances.end(),
-                        [](const auto& one) { return static_cast<bool>(one.actor); });
+                        [](const auto& instance) { return static_cast<bool>(instance.actor); });
   });
 }
 
 void supervisor::collect_stats(std::vector<service_report>& services, time_point now) const {
-  for (const auto& [name, service] : services_) services.push_back(report_of(*service, now));
+  for (const auto& [name, service] : services_) services.push_back(make_report(*service, now));
 }
 
 }  // namespace troupe::server

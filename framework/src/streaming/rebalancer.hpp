@@ -1,8 +1,9 @@
-// The stream rebalancer: schedules the moves of open streams to a new replica, or off a replaced connection.
+// Schedules when open streams move to a newly added replica, or off a connection that has been replaced.
 //
-// A router sees only its own streams, and often has just one for a service. So each stream moves to a new
-// replica with probability 1 / replicas, which gives that replica its share across all routers. Each move
-// happens at a random time, so that the streams do not all arrive at once.
+// A router sees only its own streams, and often has just one for a service, so it cannot divide them evenly.
+// Instead, each stream moves to a new replica with probability 1 / (number of replicas), which gives that
+// replica a fair share of the streams of all routers. Each move happens at a random time, so that the streams
+// do not all arrive at once.
 #pragma once
 
 #include <cstdint>
@@ -16,31 +17,35 @@
 
 namespace troupe::streaming {
 
-/// A stream is identified by its attempt. It has at most one scheduled move: a later one replaces it.
+/// Schedules when to move open streams to other replicas. A stream is identified by its attempt ID. It has at
+/// most one scheduled move, and a new move replaces an earlier one.
 class rebalancer {
  public:
   struct move {
     attempt_id stream;
-    std::optional<identity> target;  // none: any replica
+    std::optional<identity> target;  // empty if any replica will do
     time_point due;
   };
 
-  /// Moves to a new replica are spread over `window`. A window of zero disables them.
+  /// When a replica is added, streams move to it at random times within `window`. A window of zero disables
+  /// these moves.
   rebalancer(duration window, std::uint64_t seed) : window_(window), random_(seed) {}
 
-  /// May schedule a move to `replica`. `replica_count` includes the new replica, so it is at least 1.
+  /// With probability 1 / `replica_count`, schedules `stream` to move to the newly added `replica`.
+  /// `replica_count` includes the new replica, so it is at least 1.
   void on_replica_added(attempt_id stream, identity replica, std::uint32_t replica_count, time_point now);
-  /// Schedules a move to any replica within `window`.
+  /// Schedules `stream` to move off its old connection, to any replica, at a random time within `window`.
   void on_connection_replaced(attempt_id stream, duration window, time_point now);
 
   bool has_moves() const { return !moves_.empty(); }
-  /// Removes and returns the moves that are due. Their streams may have ended in the meantime.
+  /// Removes and returns the scheduled stream migrations that are due. A stream may have ended since its
+  /// migration was scheduled.
   std::vector<move> take_due(time_point now);
 
  private:
   duration window_;
   random_source random_;
-  std::unordered_map<std::uint64_t, move> moves_;  // by attempt
+  std::unordered_map<std::uint64_t, move> moves_;  // keyed by attempt ID
 };
 
 }  // namespace troupe::streaming

@@ -1,5 +1,6 @@
-// What a caller has sent of its stream, on the event loop: gathered for the link, and kept as long as another
-// replica may have to read it from the beginning.
+// The send and replay buffer of a client stream. It batches outgoing frames for the connection, and retains a
+// copy of the start of the stream so that a retry can replay it to another replica. It is used only on the
+// event loop.
 #pragma once
 
 #include <cstddef>
@@ -12,54 +13,58 @@ namespace troupe::streaming {
 
 class replay_buffer {
  public:
-  /// What is sent before any credit but the first has come: an upload of so much is repeated as any call.
-  static constexpr std::size_t kept_max = stream_window::first;
+  /// A client stream can be replayed to another replica, and thus retried like a unary call, until it has
+  /// sent about this many bytes. The limit equals the initial flow-control window.
+  static constexpr std::size_t max_retained_bytes = stream_window::default_initial_size;
 
-  /// Whether anything was sent.
-  bool is_any() const { return is_any_; }
-  /// Whether all that was sent is here.
-  bool is_whole() const { return is_whole_; }
+  /// Returns true if any frame has been added.
+  bool has_frames() const { return has_frames_; }
+  /// Returns true if all frames are still retained, so that the stream can be replayed.
+  bool is_replayable() const { return is_replayable_; }
 
-  /// One frame, for a reader that is there: `send(frames)` gets what is to leave now.
+  /// Queues a frame for sending, and keeps a copy for replay if the stream is still within
+  /// `max_retained_bytes`. Calls `send(frames)` whenever a batch is full.
   template <class Send>
   void add(std::vector<std::byte> frame, Send&& send) {
-    if (kept_.size() >= kept_max) forget();
-    keep(frame);
-    if (leaving_.size() + frame.size() > batch_bytes) flush(send);
-    if (leaving_.empty())
-      leaving_ = std::move(frame);
+    if (retained_.size() >= max_retained_bytes) discard_retained();
+    retain(frame);
+    if (batch_.size() + frame.size() > max_batch_bytes) flush(send);
+    if (batch_.empty())
+      batch_ = std::move(frame);
     else
-      leaving_.insert(leaving_.end(), frame.begin(), frame.end());
-    if (leaving_.size() >= batch_bytes) flush(send);
+      batch_.insert(batch_.end(), frame.begin(), frame.end());
+    if (batch_.size() >= max_batch_bytes) flush(send);
   }
-  /// The same for the next reader, whoever that will be.
-  void keep(const std::vector<std::byte>& frame) {
-    is_any_ = true;
-    if (is_whole_) kept_.insert(kept_.end(), frame.begin(), frame.end());
+  /// Retains a frame for replay without sending it. Used while the stream is failing over and has no replica.
+  void retain(const std::vector<std::byte>& frame) {
+    has_frames_ = true;
+    if (is_replayable_) retained_.insert(retained_.end(), frame.begin(), frame.end());
   }
   template <class Send>
   void flush(Send&& send) {
-    if (!leaving_.empty()) send(std::exchange(leaving_, {}));
+    if (!batch_.empty()) send(std::exchange(batch_, {}));
   }
-  /// It will not be sent again, whatever comes.
-  void forget() {
-    is_whole_ = false;
-    kept_ = {};
+  /// Drops the frames that were kept for replaying the stream to another replica, which makes a replay
+  /// impossible.
+  void discard_retained() {
+    is_replayable_ = false;
+    retained_ = {};
   }
-  /// Empties the buffer and returns the frames that were sent, to be added again for another replica.
-  /// REQUIRES: is_whole.
+  /// Empties the buffer and returns the saved copy of the stream's frames. To replay the stream to another
+  /// replica, the caller adds them to the buffer again.
+  /// REQUIRES: `is_replayable()`.
   std::vector<std::byte> take_for_replay() {
-    leaving_ = {};
-    return std::exchange(kept_, {});
+    batch_ = {};
+    return std::exchange(retained_, {});
   }
 
  private:
-  static constexpr std::size_t batch_bytes = 16u << 10;
+  static constexpr std::size_t max_batch_bytes = 16u << 10;
 
-  std::vector<std::byte> kept_;
-  std::vector<std::byte> leaving_;
-  bool is_any_ = false;
-  bool is_whole_ = true;
+  std::vector<std::byte> retained_;
+  std::vector<std::byte> batch_;
+  bool has_frames_ = false;
+  bool is_replayable_ = true;
 };
 
 }  // namespace troupe::streaming

@@ -1,6 +1,6 @@
-// When a stream whose replica was lost is asked of another one: at once, and with growing pauses where
-// nothing comes of it. Where several were lost without a single item between, the stream itself may be what
-// ends them: then it is given up.
+// The backoff for resuming a stream after its replica is lost. The first resumption is immediate, and the
+// delay then grows exponentially until an item arrives. After several losses without an item the stream
+// fails, because it may be what crashes the replicas.
 #pragma once
 
 #include <chrono>
@@ -12,25 +12,28 @@ namespace troupe::streaming {
 
 class resume_backoff {
  public:
-  static constexpr unsigned losses_max = 4;  // one after the other
+  /// The most times in a row that a stream is resumed after losing its replica.
+  static constexpr unsigned max_losses = 4;
 
-  /// An item has come.
-  void progressed() { losses_ = 0; }
-  /// Its replica is lost. How long to wait; none: not again.
-  std::optional<duration> lost(time_point now) {
-    if (now - last_ > sound) losses_ = 0;
-    last_ = now;
-    if (losses_ == losses_max) return std::nullopt;
-    return losses_++ == 0 ? duration{0} : first_pause * (1u << (losses_ - 2));
+  /// Resets the backoff when an item arrives.
+  void on_progress() { losses_ = 0; }
+  /// Records the loss of the stream's replica. Returns the delay before resuming, or `nullopt` if the stream
+  /// should fail.
+  std::optional<duration> on_lost(time_point now) {
+    if (now - last_loss_ > reset_interval) losses_ = 0;
+    last_loss_ = now;
+    if (losses_ == max_losses) return std::nullopt;
+    return losses_++ == 0 ? duration{0} : initial_delay * (1u << (losses_ - 2));
   }
 
  private:
-  static constexpr duration first_pause = std::chrono::milliseconds(100);
-  /// Whoever held it for so long did not end by it.
-  static constexpr duration sound = std::chrono::seconds(10);
+  static constexpr duration initial_delay = std::chrono::milliseconds(100);
+  /// If the stream loses its replica twice, but further apart than this, the stream is assumed not to be the
+  /// cause, and the backoff is reset.
+  static constexpr duration reset_interval = std::chrono::seconds(10);
 
   unsigned losses_ = 0;
-  time_point last_{};
+  time_point last_loss_{};
 };
 
 }  // namespace troupe::streaming

@@ -11,17 +11,20 @@ void resumption_policy::on_open(const stream_traits& traits) {
 
 bool resumption_policy::can_resume(upload_state upload) const {
   if (upload == upload_state::discarded) return false;
-  // Replaying an upload would produce the items that were already received a second time.
+  // Sending the client's items again would make the new replica repeat the response items that the client has
+  // already received.
   if (upload == upload_state::buffered && items_ > 0) return false;
-  return traits_.has_position || (items_ == 0 && traits_.is_repeatable);
+  return traits_.has_position || (items_ == 0 && traits_.is_idempotent);
 }
 
 resume_decision resumption_policy::on_lost(upload_state upload, time_point now) {
-  if (upload == upload_state::discarded && traits_.is_repeatable)
-    return {std::nullopt, "more than 256 KiB had been sent, which is not kept for another replica"};
+  if (upload == upload_state::discarded && traits_.is_idempotent)
+    return {std::nullopt,
+            "the stream cannot be replayed to another replica because more than 256 KiB had been sent, which "
+            "is all that the caller keeps for a replay"};
   if (!can_resume(upload)) return {};
-  if (const auto delay = backoff_.lost(now)) return {delay, {}};
-  return {std::nullopt, "it was lost again and again without an item between"};
+  if (const auto delay = backoff_.on_lost(now)) return {delay, {}};
+  return {std::nullopt, "the stream was interrupted repeatedly without receiving an item"};
 }
 
 std::optional<duration> resumption_policy::on_resume_failed(code status, bool was_rebalancing,
@@ -29,7 +32,7 @@ std::optional<duration> resumption_policy::on_resume_failed(code status, bool wa
   const bool is_transient =
       status == code::unavailable || status == code::deadline_exceeded || status == code::resource_exhausted;
   if (!is_transient && !was_rebalancing) return std::nullopt;
-  return backoff_.lost(now);
+  return backoff_.on_lost(now);
 }
 
 bool resumption_policy::check_idle(bool sender_has_credit, time_point now) {

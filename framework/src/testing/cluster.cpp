@@ -19,281 +19,292 @@ namespace troupe::testing {
 
 namespace {
 
-constexpr std::size_t nodes_max = 250;
-constexpr duration welcome_within = 60s;
+constexpr std::size_t max_nodes = 250;
+constexpr duration discovery_timeout = 60s;
 
 }  // namespace
 
-/// While it lives this thread may wait for nodes, also in a turn of one of `run`'s users.
+/// A scope guard for functions that access the nodes. While it exists, a simulation postpones its random
+/// faults. It also allows blocking calls such as `node::members`, even inside a coroutine started by `run`.
 class cluster::operation {
  public:
-  explicit operation(cluster& on) : on_(on) {
-    if (std::this_thread::get_id() != on.thread_)
-      throw std::logic_error("a cluster is for the thread that made it, and not for handlers");
-    net::os_interface::here().before_blocking([] { return true; });  // which refuses a simulated handler
-    ++on_.operations_;
+  explicit operation(cluster& owner) : cluster_(owner) {
+    if (std::this_thread::get_id() != owner.owner_thread_)
+      throw std::logic_error(
+          "a test cluster must be used from the thread that created it, and not from a handler");
+    // This call does not block. It is made only because it throws if a handler in a simulated node is
+    // running.
+    net::os_interface::current().before_blocking([] { return true; });
+    ++cluster_.operations_;
   }
-  ~operation() { let_faults_come(); }
+  ~operation() { allow_faults(); }
 
-  /// What is left of it concerns one node, which is not up.
-  void let_faults_come() { on_.operations_ -= std::exchange(is_counted_, false); }
+  /// Allows random faults again before this guard is destroyed. Afterwards, the operation may access only a
+  /// node that is starting or stopping, because faults never target such a node.
+  void allow_faults() { cluster_.operations_ -= std::exchange(is_counted_, false); }
 
  private:
-  cluster& on_;
+  cluster& cluster_;
   bool is_counted_ = true;
-  runtime::run_queue::scope no_turn_{nullptr};
+  runtime::run_queue::scope outside_actor_{nullptr};
 };
 
-// Addresses of its own on loopback, so that nobody takes a node's port while it is down.
+// Each process uses its own loopback subnet, so that no other process can take a node's port while the node
+// is down.
 cluster::cluster(std::uint64_t seed)
     : store(open_store("memory")),
       random(seed),
       subnet(fmt::format("127.{}.{}.", 1 + ::getpid() / 256 % 254, ::getpid() % 256)),
-      journal_(std::make_shared<test_log>()) {
+      log_(std::make_shared<test_log>()) {
   options.allow_faults = true;
 }
 
 cluster::~cluster() {
-  if (caller_ && (std::uncaught_exceptions() > exceptions_before_ || (has_failed && has_failed())))
+  if (client_node_ && (std::uncaught_exceptions() > exceptions_before_ || (has_failed && has_failed())))
     std::cerr << *this;
   kill_all();
 }
 
 void cluster::kill_all() {
-  for (std::size_t which = 0; which < size(); ++which)
-    if (is_running(which)) kill(which);
-  if (caller_) node_test_peer(*std::exchange(caller_, nullptr)).kill();
+  for (std::size_t index = 0; index < size(); ++index)
+    if (is_running(index)) kill(index);
+  if (client_node_) node_test_peer(*std::exchange(client_node_, nullptr)).kill();
 }
 
 // --- Nodes ---------------------------------------------------------------------------------------------
 
-std::string cluster::group_for(std::string_view service) {
+std::string cluster::default_group(std::string_view service) {
   std::string group(service.substr(service.rfind('.') + 1));
-  for (auto& each : group) each = static_cast<char>(std::tolower(each));
+  for (auto& c : group) c = static_cast<char>(std::tolower(c));
   return group;
 }
 
-std::size_t cluster::checked(std::size_t which) const {
-  if (which < size()) return which;
+std::size_t cluster::checked_index(std::size_t index) const {
+  if (index < size()) return index;
   throw std::out_of_range(
-      fmt::format("there is no node {}: this cluster has {}, counted from 0", which, size()));
+      fmt::format("node index {} is out of range: the cluster has {} nodes, indexed from 0", index, size()));
 }
 
-const std::string& cluster::name(std::size_t which) const { return places_[checked(which)].name; }
-bool cluster::is_running(std::size_t which) const { return places_[checked(which)].running != nullptr; }
-bool cluster::is_up(std::size_t which) const {
-  return is_running(which) && places_[which].is_set_up && !places_[which].is_frozen;
+const std::string& cluster::name(std::size_t index) const { return slots_[checked_index(index)].name; }
+bool cluster::is_running(std::size_t index) const { return slots_[checked_index(index)].running != nullptr; }
+bool cluster::is_up(std::size_t index) const {
+  return is_running(index) && slots_[index].is_set_up && !slots_[index].is_frozen;
 }
 
-void cluster::require_running(std::size_t which) const {
-  if (!is_running(which)) throw std::logic_error(name(which) + " does not run: restart it first");
+void cluster::require_running(std::size_t index) const {
+  if (!is_running(index)) throw std::logic_error(name(index) + " is not running; restart it first");
 }
 
-node& cluster::operator[](std::size_t which) {
-  require_running(which);
-  if (places_[which].is_frozen)
-    throw std::logic_error(name(which) + " is frozen, and would not answer: thaw it first");
-  return *places_[which].running;
+node& cluster::operator[](std::size_t index) {
+  require_running(index);
+  if (slots_[index].is_frozen)
+    throw std::logic_error(name(index) + " is frozen and cannot respond; thaw it first");
+  return *slots_[index].running;
 }
 
-node& cluster::caller() {
-  if (!caller_) {
-    auto wanted = options_of("test", options);
-    wanted.role = membership::role::observer;
-    wanted.listen = subnet + "254:0";
-    caller_ = make_node(wanted);
+node& cluster::client_node() {
+  if (!client_node_) {
+    auto node_config = make_options("test", options);
+    node_config.role = membership::role::observer;
+    node_config.listen = subnet + "254:0";
+    client_node_ = make_node(node_config);
   }
-  return *caller_;
+  return *client_node_;
 }
 
-node_options cluster::options_of(const std::string& node_called, node_options wanted) const {
-  wanted.name = node_called;
-  wanted.log.sink = journal_->sink_of(node_called);
-  wanted.connections.unix_sockets = false;
-  for (const auto& other : places_)
-    if (other.address && other.name != node_called) wanted.join.push_back(to_string(other.address));
-  return wanted;
+node_options cluster::make_options(const std::string& own_name, node_options node_config) const {
+  node_config.name = own_name;
+  node_config.log.sink = log_->make_sink(own_name);
+  node_config.connections.unix_sockets = false;
+  for (const auto& other : slots_)
+    if (other.address && other.name != own_name) node_config.join.push_back(to_string(other.address));
+  return node_config;
 }
 
-std::unique_ptr<node> cluster::make_node(const node_options& wanted) {
-  return std::make_unique<node>(wanted);
+std::unique_ptr<node> cluster::make_node(const node_options& node_config) {
+  return std::make_unique<node>(node_config);
 }
 
 cluster::nodes cluster::add(const std::string& group, std::size_t count,
                             const std::function<void(node&)>& setup) {
-  if (count > nodes_max - size())
-    throw std::length_error(fmt::format("a test has {} nodes at most", nodes_max));
+  if (count > max_nodes - size())
+    throw std::length_error(fmt::format("a test cluster can have at most {} nodes", max_nodes));
   auto number =
-      std::count_if(places_.begin(), places_.end(), [&](const place& each) { return each.group == group; });
+      std::count_if(slots_.begin(), slots_.end(), [&](const node_slot& slot) { return slot.group == group; });
   nodes added;
   while (added.size() < count) {
     added.push_back(size());
-    places_.push_back({fmt::format("{}-{}", group, ++number), group, setup,
-                       parse_endpoint(fmt::format("{}{}:0", subnet, size() + 1)).value(), options});
+    slots_.push_back({fmt::format("{}-{}", group, ++number), group, setup,
+                      parse_endpoint(fmt::format("{}{}:0", subnet, size() + 1)).value(), options});
     start(added.back());
-    if (caller_) node_test_peer(*caller_).join({to_string(places_.back().address)});
+    if (client_node_) node_test_peer(*client_node_).join({to_string(slots_.back().address)});
   }
-  await_welcome();
+  wait_for_discovery();
   return added;
 }
 
-void cluster::start(std::size_t which) {
-  operation busy(*this);
-  auto& it = places_[which];
-  auto wanted = options_of(it.name, it.options);
-  wanted.listen = to_string(it.address);
-  // It looks for the others once the faults of its ways are in place.
-  const auto seeds = it.faults.empty() ? std::vector<std::string>() : std::exchange(wanted.join, {});
-  it.is_set_up = false;
-  it.running = make_node(wanted);
-  it.address = it.running->address();
-  for (std::size_t from = 0; from < size() && !it.faults.empty(); ++from) apply_faults(from, which);
-  if (!seeds.empty()) node_test_peer(*it.running).join(seeds);
-  busy.let_faults_come();
+void cluster::start(std::size_t index) {
+  operation guard(*this);
+  auto& slot = slots_[index];
+  auto node_config = make_options(slot.name, slot.options);
+  node_config.listen = to_string(slot.address);
+  // If network faults are configured for the node, let it join the cluster only after they are in effect.
+  const auto seeds = slot.faults.empty() ? std::vector<std::string>() : std::exchange(node_config.join, {});
+  slot.is_set_up = false;
+  slot.running = make_node(node_config);
+  slot.address = slot.running->address();
+  for (std::size_t from = 0; from < size() && !slot.faults.empty(); ++from) apply_faults(from, index);
+  if (!seeds.empty()) node_test_peer(*slot.running).join(seeds);
+  guard.allow_faults();
   try {
-    it.setup(*it.running);
+    slot.setup(*slot.running);
   } catch (...) {
-    drain(which);
+    drain(index);
     throw;
   }
-  it.running->mark_ready();
-  it.is_set_up = true;
+  slot.running->mark_ready();
+  slot.is_set_up = true;
 }
 
-bool cluster::all_agree(absent those) {
-  const operation busy(*this);
-  const auto is_there = [](const place& it) { return it.running && !it.is_frozen; };
-  const auto sees_all = [&](const node& observer) {
+bool cluster::views_agree(down_nodes requirement) {
+  const operation guard(*this);
+  const auto is_active = [](const node_slot& slot) { return slot.running && !slot.is_frozen; };
+  const auto has_current_view = [&](const node& observer) {
     const auto members = observer.members();
-    return std::all_of(places_.begin(), places_.end(), [&](const place& it) {
-      const auto seen = std::find_if(members.begin(), members.end(),
-                                     [&](const auto& each) { return each.name == it.name; });
-      if (seen == members.end()) return !is_there(it);
-      if (!is_there(it))
-        return those == absent::ignored || seen->state == membership::state::dead ||
-               seen->state == membership::state::left;
-      return seen->id == it.running->self() && seen->state == membership::state::alive &&
-             seen->mode == membership::mode::ready;
+    return std::all_of(slots_.begin(), slots_.end(), [&](const node_slot& slot) {
+      const auto entry = std::find_if(members.begin(), members.end(),
+                                      [&](const auto& member) { return member.name == slot.name; });
+      if (entry == members.end()) return !is_active(slot);
+      if (!is_active(slot))
+        return requirement == down_nodes::ignored || entry->state == membership::state::dead ||
+               entry->state == membership::state::left;
+      return entry->id == slot.running->self() && entry->state == membership::state::alive &&
+             entry->mode == membership::mode::ready;
     });
   };
-  return sees_all(caller()) && std::all_of(places_.begin(), places_.end(), [&](const place& it) {
-           return !is_there(it) || sees_all(*it.running);
+  return has_current_view(client_node()) &&
+         std::all_of(slots_.begin(), slots_.end(), [&](const node_slot& slot) {
+           return !is_active(slot) || has_current_view(*slot.running);
          });
 }
 
-bool cluster::has_converged() { return all_agree(absent::noticed); }
+bool cluster::has_converged() { return views_agree(down_nodes::detected); }
 
-void cluster::await_welcome() {
-  const operation busy(*this);
-  if (std::any_of(places_.begin(), places_.end(), [](const place& it) { return !it.faults.empty(); })) return;
-  if (!poll([this] { return all_agree(absent::ignored); }, welcome_within))
-    throw start_error({code::unavailable, "the nodes have not found each other within " +
-                                              format_duration(welcome_within) + ": see their log"});
+void cluster::wait_for_discovery() {
+  const operation guard(*this);
+  if (std::any_of(slots_.begin(), slots_.end(), [](const node_slot& slot) { return !slot.faults.empty(); }))
+    return;
+  if (!poll([this] { return views_agree(down_nodes::ignored); }, discovery_timeout))
+    throw start_error({code::unavailable, "the nodes did not discover each other within " +
+                                              format_duration(discovery_timeout) +
+                                              "; see the cluster's log"});
 }
 
 // --- Faults --------------------------------------------------------------------------------------------
 
-void cluster::kill(std::size_t which) {
-  const operation busy(*this);
-  require_running(which);
-  log_event(which, "is killed");
-  halt(which, halt_mode::killed);
-  places_[which].is_frozen = false;
-  node_test_peer(*std::exchange(places_[which].running, nullptr)).kill();
+void cluster::kill(std::size_t index) {
+  const operation guard(*this);
+  require_running(index);
+  log_event(index, "killed");
+  halt(index, halt_mode::killed);
+  slots_[index].is_frozen = false;
+  node_test_peer(*std::exchange(slots_[index].running, nullptr)).kill();
 }
 
-void cluster::drain(std::size_t which) {
-  operation busy(*this);
-  thaw(which);
-  log_event(which, "is drained");
-  busy.let_faults_come();
-  std::exchange(places_[which].running, nullptr)->stop();
+void cluster::drain(std::size_t index) {
+  operation guard(*this);
+  thaw(index);
+  log_event(index, "draining");
+  guard.allow_faults();
+  std::exchange(slots_[index].running, nullptr)->stop();
 }
 
-void cluster::restart(std::size_t which) {
-  if (is_running(which)) drain(which);
-  start(which);
-  await_welcome();
+void cluster::restart(std::size_t index) {
+  if (is_running(index)) drain(index);
+  start(index);
+  wait_for_discovery();
 }
 
-void cluster::freeze(std::size_t which) {
-  const operation busy(*this);
-  require_running(which);
-  if (places_[which].is_frozen) return;
-  halt(which, halt_mode::paused);
-  places_[which].is_frozen = true;
-  log_event(which, "is frozen");
+void cluster::freeze(std::size_t index) {
+  const operation guard(*this);
+  require_running(index);
+  if (slots_[index].is_frozen) return;
+  halt(index, halt_mode::paused);
+  slots_[index].is_frozen = true;
+  log_event(index, "frozen");
 }
 
-void cluster::thaw(std::size_t which) {
-  const operation busy(*this);
-  require_running(which);
-  if (!places_[which].is_frozen) return;
-  log_event(which, "thaws");
-  halt(which, halt_mode::running);
-  places_[which].is_frozen = false;
+void cluster::thaw(std::size_t index) {
+  const operation guard(*this);
+  require_running(index);
+  if (!slots_[index].is_frozen) return;
+  log_event(index, "thawed");
+  halt(index, halt_mode::running);
+  slots_[index].is_frozen = false;
 }
 
-void cluster::halt(std::size_t which, halt_mode how) {
-  auto& it = places_[which];
-  auto& loop = node_test_peer(*it.running).loop();
-  if (!it.is_frozen) {
-    it.thawed = {};
-    std::promise<void> stands;
-    const auto standing = stands.get_future();
-    loop.post([stands = std::move(stands), thawed = it.thawed.get_future()]() mutable {
-      stands.set_value();
-      thawed.wait();
+void cluster::halt(std::size_t index, halt_mode mode) {
+  auto& slot = slots_[index];
+  auto& loop = node_test_peer(*slot.running).loop();
+  if (!slot.is_frozen) {
+    slot.thaw_signal = {};
+    std::promise<void> paused;
+    const auto paused_future = paused.get_future();
+    loop.post([paused = std::move(paused), thaw_future = slot.thaw_signal.get_future()]() mutable {
+      paused.set_value();
+      thaw_future.wait();
     });
-    standing.wait();
+    paused_future.wait();
   }
-  if (how == halt_mode::paused) return;
-  if (how == halt_mode::killed) {  // what has come meanwhile is not read any more
-    for (const auto& other : places_) loop.faults().set(other.name, other.address, {.drop_percent = 100});
-    if (caller_) loop.faults().set(caller_->name(), caller_->address(), {.drop_percent = 100});
+  if (mode == halt_mode::paused) return;
+  if (mode == halt_mode::killed) {  // discard the traffic that arrived while the node was paused
+    for (const auto& other : slots_) loop.faults().set(other.name, other.address, {.drop_percent = 100});
+    if (client_node_) loop.faults().set(client_node_->name(), client_node_->address(), {.drop_percent = 100});
   }
-  it.thawed.set_value();
+  slot.thaw_signal.set_value();
 }
 
 network_fault cluster::apply_faults(std::size_t from, std::size_t to) {
-  const auto& it = places_[to];
+  const auto& slot = slots_[to];
   network_fault worst;
-  for (const auto& [way, how] : it.faults)
-    if (way.first == from)
-      worst = {std::max(worst.delay, how.delay), std::max(worst.drop_percent, how.drop_percent)};
-  if (!it.running) return worst;
-  auto& loop = node_test_peer(*it.running).loop();
-  loop.post([&loop, sender = name(from), address = places_[from].address, worst] {
+  for (const auto& [key, layer_fault] : slot.faults)
+    if (key.first == from)
+      worst = {std::max(worst.delay, layer_fault.delay),
+               std::max(worst.drop_percent, layer_fault.drop_percent)};
+  if (!slot.running) return worst;
+  auto& loop = node_test_peer(*slot.running).loop();
+  loop.post([&loop, sender = name(from), address = slots_[from].address, worst] {
     loop.faults().set(sender, address, worst);
   });
-  if (!it.is_frozen) node_test_peer(*it.running).await_loop();
+  if (!slot.is_frozen) node_test_peer(*slot.running).await_loop();
   return worst;
 }
 
-void cluster::set_fault_layer(std::size_t from, std::size_t to, std::size_t layer, const network_fault& how) {
-  const operation busy(*this);
-  auto& faults = places_[checked(to)].faults;
-  faults.erase({checked(from), layer});
-  if (how != network_fault{}) faults[{from, layer}] = how;
-  const auto all = apply_faults(from, to);
-  if (all == network_fault{}) return log_event(to, "hears " + name(from) + " again");
-  if (all.is_cut()) return log_event(to, "is cut off from " + name(from));
-  log_event(to, fmt::format("hears {} after {}, and loses {}%", name(from), format_duration(all.delay),
-                            all.drop_percent));
+void cluster::set_fault_layer(std::size_t from, std::size_t to, std::size_t layer,
+                              const network_fault& injected) {
+  const operation guard(*this);
+  auto& faults = slots_[checked_index(to)].faults;
+  faults.erase({checked_index(from), layer});
+  if (injected != network_fault{}) faults[{from, layer}] = injected;
+  const auto combined = apply_faults(from, to);
+  if (combined == network_fault{}) return log_event(to, "traffic from " + name(from) + " restored");
+  if (combined.is_cut()) return log_event(to, "traffic from " + name(from) + " dropped");
+  log_event(to, fmt::format("traffic from {} delayed by {} with {}% loss", name(from),
+                            format_duration(combined.delay), combined.drop_percent));
 }
 
-void cluster::partition(const nodes& these, const nodes& those) {
-  for (const auto one : these)
-    for (const auto other : those) {
-      cut(one, other);
-      cut(other, one);
+void cluster::partition(const nodes& first_side, const nodes& second_side) {
+  for (const auto first : first_side)
+    for (const auto second : second_side) {
+      cut(first, second);
+      cut(second, first);
     }
 }
 
 void cluster::heal() {
   for (std::size_t to = 0; to < size(); ++to)
     for (std::size_t from = 0; from < size(); ++from)
-      if (places_[to].faults.contains({from, 0})) impair(from, to, {});
+      if (slots_[to].faults.contains({from, 0})) impair(from, to, {});
 }
 
 // --- Time ----------------------------------------------------------------------------------------------
@@ -302,63 +313,64 @@ time_point cluster::now() const { return runtime::now(); }
 
 void cluster::wait(duration time) { runtime::sleep_for(time); }
 
-bool cluster::poll(const std::function<bool()>& is_so, duration limit) {
-  const runtime::run_queue::scope no_turn(nullptr);
-  return runtime::poll_until(is_so, limit, 10ms);
+bool cluster::poll(const std::function<bool()>& condition, duration timeout) {
+  const runtime::run_queue::scope outside_actor(nullptr);
+  return runtime::poll_until(condition, timeout, 10ms);
 }
 
 task<> cluster::sleep(duration time) {
-  co_await ask<bool>([this, time](auto wake) {
-    node_test_peer(caller()).port().after(time, nullptr, [wake] { wake(true); });
+  co_await await_callback<bool>([this, time](auto wake) {
+    node_test_peer(client_node()).channel().run_after(time, nullptr, [wake] { wake(true); });
   });
 }
 
 void cluster::run(std::size_t users, const std::function<task<>(std::size_t)>& user) {
-  (void)caller();
+  (void)client_node();
   const auto turns = std::make_shared<runtime::run_queue>();
-  std::vector<task<>> all;
+  std::vector<task<>> tasks;
   KJ_DEFER({
-    const runtime::run_queue::scope here(turns);
+    const runtime::run_queue::scope turn_scope(turns);
     turns->items().close();
-    all.clear();
+    tasks.clear();
   });
   for (std::size_t i = 0; i < users; ++i) {
-    all.push_back(user(i));
-    turns->post([&all, i] { all[i].start(); });
+    tasks.push_back(user(i));
+    turns->post([&tasks, i] { tasks[i].start(); });
   }
-  std::exception_ptr thrown;
+  std::exception_ptr exception;
   if (users > 0)
     run_turns(*turns, [&] {
-      const runtime::run_queue::scope here(turns);
-      std::vector<runtime::run_queue::item> taken;
-      turns->items().take(taken);
-      for (auto& each : taken) runtime::run_queue::go_on(each);
-      for (const auto& each : all)
-        if (!thrown) thrown = each.failure();
-      return thrown || std::all_of(all.begin(), all.end(), [](const task<>& each) { return each.done(); });
+      const runtime::run_queue::scope turn_scope(turns);
+      std::vector<runtime::run_queue::item> pending;
+      turns->items().take(pending);
+      for (auto& turn : pending) runtime::run_queue::run_continuation(turn);
+      for (const auto& user_task : tasks)
+        if (!exception) exception = user_task.failure();
+      return exception || std::all_of(tasks.begin(), tasks.end(),
+                                      [](const task<>& user_task) { return user_task.done(); });
     });
-  if (thrown) std::rethrow_exception(thrown);
+  if (exception) std::rethrow_exception(exception);
 }
 
-void cluster::run_turns(runtime::run_queue& turns, const std::function<bool()>& take) {
-  const auto bell = std::make_shared<std::atomic<int>>();
-  turns.items().open([bell] {
-    ++*bell;
-    bell->notify_one();
+void cluster::run_turns(runtime::run_queue& turns, const std::function<bool()>& run_pending) {
+  const auto wakeups = std::make_shared<std::atomic<int>>();
+  turns.items().open([wakeups] {
+    ++*wakeups;
+    wakeups->notify_one();
   });
-  for (int rung = *bell; !take(); rung = *bell) bell->wait(rung);
+  for (int seen_wakeups = *wakeups; !run_pending(); seen_wakeups = *wakeups) wakeups->wait(seen_wakeups);
 }
 
-// --- The log -------------------------------------------------------------------------------------------
+// --- Log -----------------------------------------------------------------------------------------------
 
-void cluster::log_event(std::size_t which, std::string what) {
-  journal_->add(name(which), "--- " + std::move(what));
+void cluster::log_event(std::size_t index, std::string message) {
+  log_->add(name(index), "--- " + std::move(message));
 }
 
-std::string cluster::log(std::string_view whose) const { return journal_->text(whose); }
+std::string cluster::log(std::string_view name_pattern) const { return log_->format(name_pattern); }
 
-std::ostream& operator<<(std::ostream& to, const cluster& of) {
-  return to << "the log of its nodes:\n" << of.log();
+std::ostream& operator<<(std::ostream& out, const cluster& test_cluster) {
+  return out << "cluster log:\n" << test_cluster.log();
 }
 
 }  // namespace troupe::testing

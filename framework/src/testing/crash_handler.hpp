@@ -1,19 +1,21 @@
-// A line for stderr, should this thread crash: a simulation that aborts still tells its seed.
+// Prints a message to stderr if the current thread crashes, so that a simulation that aborts still reports
+// the random seed that reproduces the crash.
 #pragma once
 
 #include <string>
 
 namespace troupe::testing {
 
-/// While it lives. Afterwards the signal goes to whoever had it before: a test library, a sanitizer.
+/// Handles fatal signals for the lifetime of this object. After printing, it passes the signal on to the
+/// previous handler, such as that of a test framework or a sanitizer.
 class crash_handler {
  public:
-  explicit crash_handler(std::string line);
+  explicit crash_handler(std::string message);
   crash_handler(const crash_handler&) = delete;
   ~crash_handler();
 
  private:
-  std::string line_;
+  std::string message_;
 };
 
 }  // namespace troupe::testing

@@ -20,193 +20,203 @@ using net::readiness;
 
 constexpr std::size_t window_bytes = 256u << 10;
 
-duration draw_way(random_source& random) {
-  const bool is_held_up = random.below(100) == 0;
-  return 50us + std::chrono::microseconds(random.below(is_held_up ? 5000 : 250));
+duration random_latency(random_source& random) {
+  const bool is_spike = random.below(100) == 0;
+  return 50us + std::chrono::microseconds(random.below(is_spike ? 5000 : 250));
 }
 
 }  // namespace
 
 // --- Descriptors ---------------------------------------------------------------------------------------
 
-network::descriptor& network::open(process& of) {
+network::descriptor& network::open(process& owner) {
   const int fd = next_fd_++;
-  return open_.emplace(fd, descriptor{fd, &of}).first->second;
+  return descriptors_.emplace(fd, descriptor{fd, &owner}).first->second;
 }
 
 network::descriptor* network::find(int fd) {
-  const auto found = open_.find(fd);
-  return found != open_.end() ? &found->second : nullptr;
+  const auto found = descriptors_.find(fd);
+  return found != descriptors_.end() ? &found->second : nullptr;
 }
 
 void network::close(int fd) {
-  auto it = std::move(open_.extract(fd).mapped());
-  for (const auto& each : it.arrived)
-    if (has(each.accepted)) close(each.accepted);
-  if (has(it.peer)) travel(it, it.peer, [](descriptor& peer) { peer.now = descriptor::phase::ended; });
+  auto entry = std::move(descriptors_.extract(fd).mapped());
+  for (const auto& pending : entry.received)
+    if (is_simulated(pending.accepted)) close(pending.accepted);
+  if (is_simulated(entry.peer))
+    deliver(entry, entry.peer, [](descriptor& peer) { peer.state = descriptor::phase::closed; });
 }
 
-void network::watch(net::watched_fd& which, readiness what, bool wanted) {
-  auto& it = open_.at(which.fd());
-  it.watcher = &which;
-  (what == readiness::readable ? it.wants_to_read : it.wants_to_write) = wanted;
-  poll(it);
+void network::watch(net::watched_fd& watcher, readiness event, bool enabled) {
+  auto& entry = descriptors_.at(watcher.fd());
+  entry.watcher = &watcher;
+  (event == readiness::readable ? entry.wants_read : entry.wants_write) = enabled;
+  poll(entry);
 }
 
-bool network::is_to_tell(const descriptor& it, readiness what) {
-  if (it.of->is_killed || it.now == descriptor::phase::connecting) return false;
-  const bool is_over = it.now != descriptor::phase::open;
-  return what == readiness::readable ? it.wants_to_read && (is_over || !it.arrived.empty())
-                                     : it.wants_to_write && (is_over || it.unread < window_bytes);
+bool network::should_notify(const descriptor& entry, readiness event) {
+  if (entry.owner->is_killed || entry.state == descriptor::phase::connecting) return false;
+  const bool is_closed = entry.state != descriptor::phase::open;
+  return event == readiness::readable ? entry.wants_read && (is_closed || !entry.received.empty())
+                                      : entry.wants_write && (is_closed || entry.unread_bytes < window_bytes);
 }
 
-/// Level-triggered, as the real event loop is.
-void network::poll(descriptor& it) {
-  if (!is_to_tell(it, readiness::readable) && !is_to_tell(it, readiness::writable)) return;
-  if (std::exchange(it.has_turn, true)) return;
-  world_.post(*it.of, [this, fd = it.fd] {
-    auto* const ready = find(fd);  // a watcher is deleted in a turn of its own
+/// If the descriptor is readable or writable, schedules a notification of its watcher. Notifications are
+/// level-triggered, as in the real event loop.
+void network::poll(descriptor& entry) {
+  if (!should_notify(entry, readiness::readable) && !should_notify(entry, readiness::writable)) return;
+  if (std::exchange(entry.is_poll_scheduled, true)) return;
+  scheduler_.post(*entry.owner, [this, fd = entry.fd] {
+    // A watcher is never deleted from inside its own callback, so `ready` stays valid in the loop below.
+    auto* const ready = find(fd);
     if (ready == nullptr) return;
-    for (const auto what : {readiness::readable, readiness::writable})
-      if (is_to_tell(*ready, what)) ready->watcher->handle_event(operation_of(what));
-    ready->has_turn = false;
+    for (const auto event : {readiness::readable, readiness::writable})
+      if (should_notify(*ready, event)) ready->watcher->handle_event(to_caf_operation(event));
+    ready->is_poll_scheduled = false;
     poll(*ready);
   });
 }
 
-std::optional<network::arrival> network::take(int fd) {
-  auto& arrived = open_.at(fd).arrived;
-  if (arrived.empty()) return std::nullopt;
-  auto first = std::move(arrived.front());
-  arrived.pop_front();
+std::optional<network::arrival> network::receive(int fd) {
+  auto& queue = descriptors_.at(fd).received;
+  if (queue.empty()) return std::nullopt;
+  auto first = std::move(queue.front());
+  queue.pop_front();
   return first;
 }
 
-// --- Alarms --------------------------------------------------------------------------------------------
+// --- Timers --------------------------------------------------------------------------------------------
 
-void network::set_alarm(int alarm, time_point when) {
-  auto& it = open_.at(alarm);
-  it.rings_at = when;
-  it.arrived.clear();
-  world_.plan(when, [this, alarm] {
-    auto* const due = find(alarm);
-    if (due == nullptr || due->rings_at > world_.now()) return;
-    due->rings_at = never;
-    due->arrived.emplace_back();
+void network::arm_timer(int timer_fd, time_point deadline) {
+  auto& entry = descriptors_.at(timer_fd);
+  entry.expires_at = deadline;
+  entry.received.clear();
+  scheduler_.schedule_at(deadline, [this, timer_fd] {
+    auto* const due = find(timer_fd);
+    if (due == nullptr || due->expires_at > scheduler_.now()) return;
+    due->expires_at = never;
+    due->received.emplace_back();
     poll(*due);
   });
 }
 
-bool network::take_ring(int alarm) { return take(alarm).has_value(); }
+bool network::consume_expiration(int timer_fd) { return receive(timer_fd).has_value(); }
 
 // --- Packets -------------------------------------------------------------------------------------------
 
-void network::travel(descriptor& from, int to, std::function<void(descriptor&)> what) {
-  auto arrives = world_.now() + draw_way(from.of->random);
-  if (has(from.peer)) arrives = from.last_arrives = std::max(arrives, from.last_arrives);
-  world_.plan(arrives, [this, to, what = std::move(what)] {
-    auto* const there = find(to);
-    if (there == nullptr) return;
-    what(*there);
-    poll(*there);
+void network::deliver(descriptor& from, int to, std::function<void(descriptor&)> on_arrival) {
+  auto arrival_time = scheduler_.now() + random_latency(from.owner->random);
+  if (is_simulated(from.peer)) arrival_time = from.last_arrival = std::max(arrival_time, from.last_arrival);
+  scheduler_.schedule_at(arrival_time, [this, to, on_arrival = std::move(on_arrival)] {
+    auto* const receiver = find(to);
+    if (receiver == nullptr) return;
+    on_arrival(*receiver);
+    poll(*receiver);
   });
 }
 
-std::size_t network::carry(descriptor& from, int to, std::span<const iovec> pieces, std::size_t bytes_max) {
+std::size_t network::transmit(descriptor& from, int to, std::span<const iovec> buffers,
+                              std::size_t max_bytes) {
   arrival sent{.from = from.address};
-  for (const auto& each : pieces)
-    sent.bytes.append(static_cast<const char*>(each.iov_base),
-                      std::min(each.iov_len, bytes_max - sent.bytes.size()));
+  for (const auto& buffer : buffers)
+    sent.bytes.append(static_cast<const char*>(buffer.iov_base),
+                      std::min(buffer.iov_len, max_bytes - sent.bytes.size()));
   const auto size = sent.bytes.size();
   const auto* const receiver = find(to);
-  if (receiver == nullptr || from.of->is_killed || size == 0) return size;
-  if (world_.trace != nullptr)
-    world_.tell(*from.of, fmt::format("{} {} bytes to {}: {:016x}", has(from.peer) ? "writes" : "gossips",
-                                      size, receiver->of->name, hash_of(sent.bytes)));
-  travel(from, to,
-         [sent = std::move(sent)](descriptor& there) mutable { there.arrived.push_back(std::move(sent)); });
+  if (receiver == nullptr || from.owner->is_killed || size == 0) return size;
+  if (scheduler_.trace != nullptr)
+    scheduler_.add_trace(
+        *from.owner, fmt::format("{} {} bytes to {}: {:016x}", is_simulated(from.peer) ? "writes" : "sends",
+                                 size, receiver->owner->name, hash_of(sent.bytes)));
+  deliver(from, to, [sent = std::move(sent)](descriptor& target) mutable {
+    target.received.push_back(std::move(sent));
+  });
   return size;
 }
 
-result<net::listening_sockets> network::listen(endpoint where) {
-  if (where.port == 0) where.port = 7000;  // each node has an address of its own
-  auto& bound = ports_[where];
-  if (find(bound.tcp) != nullptr) return error{code::already_exists, to_string(where) + " is still in use"};
-  bound = {open(*world_.current).fd, open(*world_.current).fd};
-  find(bound.udp)->address = where;
-  return net::listening_sockets{net::owned_fd(bound.tcp), net::owned_fd(bound.udp), where};
+result<net::listening_sockets> network::listen(endpoint address) {
+  if (address.port == 0) address.port = 7000;  // cannot conflict, because each node has its own address
+  auto& bound = ports_[address];
+  if (find(bound.tcp) != nullptr)
+    return error{code::already_exists, to_string(address) + " is already in use"};
+  bound = {open(*scheduler_.current).fd, open(*scheduler_.current).fd};
+  find(bound.udp)->address = address;
+  return net::listening_sockets{net::owned_fd(bound.tcp), net::owned_fd(bound.udp), address};
 }
 
 void network::send(int udp, const endpoint& to, std::span<const iovec> packet) {
-  carry(open_.at(udp), ports_[to].udp, packet, window_bytes);
+  transmit(descriptors_.at(udp), ports_[to].udp, packet, window_bytes);
 }
 
 // --- Streams -------------------------------------------------------------------------------------------
 
 int network::connect(const endpoint& to) {
-  auto& it = open(*world_.current);
-  it.now = descriptor::phase::connecting;
-  travel(it, it.fd, [this, to](descriptor& dialling) {
-    auto* const door = find(ports_[to].tcp);
-    dialling.now = door != nullptr ? descriptor::phase::open : descriptor::phase::refused;
-    if (door == nullptr) return;
-    auto& accepted = open(*door->of);
-    accepted.peer = dialling.fd;
-    dialling.peer = accepted.fd;
-    door->arrived.push_back(
-        {.from = {to.address, static_cast<std::uint16_t>(dialling.fd)}, .accepted = accepted.fd});
-    poll(*door);
+  auto& entry = open(*scheduler_.current);
+  entry.state = descriptor::phase::connecting;
+  deliver(entry, entry.fd, [this, to](descriptor& client) {
+    auto* const listener = find(ports_[to].tcp);
+    client.state = listener != nullptr ? descriptor::phase::open : descriptor::phase::refused;
+    if (listener == nullptr) return;
+    auto& accepted = open(*listener->owner);
+    accepted.peer = client.fd;
+    client.peer = accepted.fd;
+    listener->received.push_back(
+        {.from = {to.address, static_cast<std::uint16_t>(client.fd)}, .accepted = accepted.fd});
+    poll(*listener);
   });
-  return it.fd;
+  return entry.fd;
 }
 
 class network::stream final : public net::transport_socket {
  public:
-  stream(network& in, descriptor& it) : in_(in), it_(it) {}
+  stream(network& owner, descriptor& entry) : network_(owner), socket_(entry) {}
 
   io_result establish() override {
-    if (it_.now == phase::connecting) return {status::want_write};
-    return {it_.now == phase::refused ? status::failed : status::ok};
+    if (socket_.state == phase::connecting) return {status::want_write};
+    return {socket_.state == phase::refused ? status::failed : status::ok};
   }
 
-  io_result read(std::span<std::byte> into) override {
-    if (it_.arrived.empty()) return {it_.now == phase::ended ? status::closed : status::want_read};
-    std::size_t got = 0;
-    while (got < into.size() && !it_.arrived.empty()) {
-      auto& first = it_.arrived.front().bytes;
-      const auto some = std::min(into.size() - got, first.size());
-      std::memcpy(into.data() + got, first.data(), some);
-      got += some;
-      if (first.erase(0, some).empty()) it_.arrived.pop_front();
+  io_result read(std::span<std::byte> buffer) override {
+    if (socket_.received.empty())
+      return {socket_.state == phase::closed ? status::closed : status::want_read};
+    std::size_t total = 0;
+    while (total < buffer.size() && !socket_.received.empty()) {
+      auto& first = socket_.received.front().bytes;
+      const auto count = std::min(buffer.size() - total, first.size());
+      std::memcpy(buffer.data() + total, first.data(), count);
+      total += count;
+      if (first.erase(0, count).empty()) socket_.received.pop_front();
     }
-    if (auto* const writer = in_.find(it_.peer)) {
-      writer->unread -= got;
-      in_.poll(*writer);
+    if (auto* const writer = network_.find(socket_.peer)) {
+      writer->unread_bytes -= total;
+      network_.poll(*writer);
     }
-    return {status::ok, got};
+    return {status::ok, total};
   }
 
-  io_result write(std::span<const iovec> pieces) override {
-    if (it_.unread == window_bytes) return {it_.now == phase::ended ? status::failed : status::want_write};
-    const auto taken = in_.carry(it_, it_.peer, pieces, window_bytes - it_.unread);
-    it_.unread += taken;
-    return {status::ok, taken};
+  io_result write(std::span<const iovec> buffers) override {
+    if (socket_.unread_bytes == window_bytes)
+      return {socket_.state == phase::closed ? status::failed : status::want_write};
+    const auto written =
+        network_.transmit(socket_, socket_.peer, buffers, window_bytes - socket_.unread_bytes);
+    socket_.unread_bytes += written;
+    return {status::ok, written};
   }
 
-  std::string problem() const override {
-    return net::describe_errno(it_.now == phase::refused ? ECONNREFUSED : ECONNRESET);
+  std::string failure_reason() const override {
+    return net::describe_errno(socket_.state == phase::refused ? ECONNREFUSED : ECONNRESET);
   }
 
  private:
   using phase = descriptor::phase;
   using status = io_result::status;
 
-  network& in_;
-  descriptor& it_;
+  network& network_;
+  descriptor& socket_;
 };
 
-std::unique_ptr<net::transport_socket> network::bytes_of(int fd) {
-  return std::make_unique<stream>(*this, open_.at(fd));
+std::unique_ptr<net::transport_socket> network::make_transport(int fd) {
+  return std::make_unique<stream>(*this, descriptors_.at(fd));
 }
 
 }  // namespace troupe::testing

@@ -1,7 +1,9 @@
-// The sockets and alarms of a simulation, by descriptors that no process of Linux has.
+// The simulated network: in-memory sockets and timers, with descriptor numbers too high to collide with real
+// ones.
 //
-// It is a good network: all arrives, a stream's bytes in their order, mostly within 0.3 ms and now and then
-// after some ms. Faults are the nodes' own, as in real time: see net/network_fault_injector.hpp.
+// The network itself is reliable. It loses nothing and keeps each stream's bytes in order. Latency is usually
+// below 0.3 ms, and occasionally a few milliseconds. Network faults are injected inside the nodes, as they
+// are outside a simulation.
 #pragma once
 
 #include <cstddef>
@@ -18,68 +20,69 @@
 
 namespace troupe::testing {
 
-/// Members as those of net::os_interface. What is opened belongs to the world's current process.
+/// Implements the socket and timer functions of `net::os_interface` in memory. A new descriptor belongs to
+/// the simulated process that is currently running.
 class network {
  public:
-  explicit network(sim_scheduler& in) : world_(in) {}
+  explicit network(sim_scheduler& scheduler) : scheduler_(scheduler) {}
 
-  static bool has(int fd) { return fd >= first_fd; }
-  void watch(net::watched_fd& which, net::readiness what, bool wanted);
+  static bool is_simulated(int fd) { return fd >= first_fd; }
+  void watch(net::watched_fd& watcher, net::readiness event, bool enabled);
   void close(int fd);
 
-  int make_alarm() { return open(*world_.current).fd; }
-  void set_alarm(int alarm, time_point when);
-  bool take_ring(int alarm);
+  int create_timer() { return open(*scheduler_.current).fd; }
+  void arm_timer(int timer_fd, time_point deadline);
+  bool consume_expiration(int timer_fd);
 
-  result<net::listening_sockets> listen(endpoint where);
+  result<net::listening_sockets> listen(endpoint address);
   int connect(const endpoint& to);
-  std::unique_ptr<net::transport_socket> bytes_of(int fd);
+  std::unique_ptr<net::transport_socket> make_transport(int fd);
   void send(int udp, const endpoint& to, std::span<const iovec> packet);
 
-  /// A packet, some of a stream, or a connection to accept.
+  /// An entry in a receive queue: a datagram, a chunk of a stream, a connection to accept, or a timer expiry.
   struct arrival {
     std::string bytes;
     endpoint from;
     int accepted = -1;
   };
-  std::optional<arrival> take(int fd);
+  std::optional<arrival> receive(int fd);
 
  private:
   static constexpr int first_fd = 1 << 30;
 
   struct descriptor {
     int fd;
-    process* of;
+    process* owner;
     net::watched_fd* watcher = nullptr;
-    bool wants_to_read = false, wants_to_write = false;
-    bool has_turn = false;
-    std::list<arrival> arrived;
-    endpoint address;             // that it listens on
-    time_point rings_at = never;  // of an alarm
+    bool wants_read = false, wants_write = false;
+    bool is_poll_scheduled = false;
+    std::list<arrival> received;
+    endpoint address;               // the bound address of a UDP socket
+    time_point expires_at = never;  // used by timers only
 
-    // Of a stream:
-    enum class phase : std::uint8_t { connecting, refused, open, ended } now = phase::open;
+    // Used by stream sockets only.
+    enum class phase : std::uint8_t { connecting, refused, open, closed } state = phase::open;
     int peer = -1;
-    std::size_t unread = 0;  // bytes that it has written
-    time_point last_arrives{};
+    std::size_t unread_bytes = 0;  // bytes written that the peer has not read yet
+    time_point last_arrival{};
   };
-  struct port {
+  struct bound_sockets {
     int tcp = -1, udp = -1;
   };
   class stream;
 
-  descriptor& open(process& of);
+  descriptor& open(process& owner);
   descriptor* find(int fd);
-  static bool is_to_tell(const descriptor& it, net::readiness what);
-  void poll(descriptor& it);
-  /// `what` is done to `to` when it gets there, if that is still open.
-  void travel(descriptor& from, int to, std::function<void(descriptor&)> what);
-  std::size_t carry(descriptor& from, int to, std::span<const iovec> pieces, std::size_t bytes_max);
+  static bool should_notify(const descriptor& entry, net::readiness event);
+  void poll(descriptor& entry);
+  /// Calls `on_arrival` on descriptor `to` after a random latency, unless it has been closed by then.
+  void deliver(descriptor& from, int to, std::function<void(descriptor&)> on_arrival);
+  std::size_t transmit(descriptor& from, int to, std::span<const iovec> buffers, std::size_t max_bytes);
 
-  sim_scheduler& world_;
+  sim_scheduler& scheduler_;
   int next_fd_ = first_fd;
-  std::map<int, descriptor> open_;
-  std::map<endpoint, port> ports_;
+  std::map<int, descriptor> descriptors_;
+  std::map<endpoint, bound_sockets> ports_;
 };
 
 }  // namespace troupe::testing

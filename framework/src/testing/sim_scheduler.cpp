@@ -11,44 +11,46 @@
 
 namespace troupe::testing {
 
-void sim_scheduler::post(process& on, std::function<void()> turn) {
-  on.turns.push_back(std::move(turn));
-  plan_turn(on);
+void sim_scheduler::post(process& target, std::function<void()> turn) {
+  target.turns.push_back(std::move(turn));
+  schedule_turn(target);
 }
 
-void sim_scheduler::thaw(process& which) {
-  which.is_frozen = false;
-  plan_turn(which);
+void sim_scheduler::thaw(process& target) {
+  target.is_frozen = false;
+  schedule_turn(target);
 }
 
-void sim_scheduler::plan_turn(process& on) {
-  constexpr std::uint32_t turn_nanos_max = 10'000;
-  if (on.turns.empty() || std::exchange(on.has_planned_turn, true)) return;
-  plan(now_ + on.slower + duration(on.random.below(turn_nanos_max)), [this, &on] { take_turn(on); });
+void sim_scheduler::schedule_turn(process& target) {
+  constexpr std::uint32_t max_turn_nanos = 10'000;
+  if (target.turns.empty() || std::exchange(target.is_turn_scheduled, true)) return;
+  schedule_at(now_ + target.turn_delay + duration(target.random.below(max_turn_nanos)),
+              [this, &target] { run_turn(target); });
 }
 
-void sim_scheduler::take_turn(process& on) {
-  on.has_planned_turn = false;
-  if (on.is_frozen) return;
-  const auto turn = std::move(on.turns.front());
-  on.turns.pop_front();
-  current = &on;
+void sim_scheduler::run_turn(process& target) {
+  target.is_turn_scheduled = false;
+  if (target.is_frozen) return;
+  const auto turn = std::move(target.turns.front());
+  target.turns.pop_front();
+  current = &target;
   is_in_turn_ = true;
   KJ_DEFER(is_in_turn_ = false);
   turn();
-  plan_turn(on);
+  schedule_turn(target);
   if (after_turn) after_turn();
 }
 
-void sim_scheduler::run_until(const std::function<bool()>& is_over, duration limit) {
+void sim_scheduler::run_until(const std::function<bool()>& is_done, duration limit) {
   if (is_in_turn_)
-    throw std::runtime_error("handlers, continuations and invariants must not block: co_await it");
-  const runtime::run_queue::scope no_turn(nullptr);
-  auto* const waiting = current;
-  KJ_DEFER(current = waiting);
-  for (const auto began = now_; !is_over();) {
-    if (events_.empty() || events_.begin()->first - began > limit)
-      throw std::runtime_error("the test waits for something that has not come within " +
+    throw std::runtime_error(
+        "handlers, callbacks and invariants must not block in a simulation; use co_await instead");
+  const runtime::run_queue::scope outside_actor(nullptr);
+  auto* const previous = current;
+  KJ_DEFER(current = previous);
+  for (const auto started = now_; !is_done();) {
+    if (events_.empty() || events_.begin()->first - started > limit)
+      throw std::runtime_error("the test is stuck: the operation that it waits for did not finish within " +
                                format_duration(limit));
     auto next = events_.extract(events_.begin());
     now_ = std::max(now_, next.key());
@@ -58,9 +60,9 @@ void sim_scheduler::run_until(const std::function<bool()>& is_over, duration lim
   }
 }
 
-void sim_scheduler::tell(const process& who, std::string_view what) const {
+void sim_scheduler::add_trace(const process& source, std::string_view message) const {
   if (trace != nullptr)
-    *trace += std::to_string(steps_) + "\t" + timed_line(now_ - beginning, who.name, what);
+    *trace += std::to_string(steps_) + "\t" + timed_line(now_ - start_time, source.name, message);
 }
 
 }  // namespace troupe::testing

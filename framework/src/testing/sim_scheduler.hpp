@@ -1,7 +1,9 @@
-// The time of a simulation, and the processes that take turns in it, all on one thread.
+// The discrete-event scheduler of a simulation. It owns the virtual clock and runs all simulated processes on
+// one thread. A process runs in turns, each of which is one job of its event loop.
 //
-// What happens next is the earliest event, and of equals the one that was planned first. Each turn takes a
-// random time, and so does each packet (network.hpp): that is how seeds differ in what overtakes what.
+// Events run in time order, and simultaneous events in the order in which they were scheduled. Each turn and
+// each packet (see network.hpp) gets a random delay, so different random seeds produce different
+// interleavings.
 #pragma once
 
 #include <cstdint>
@@ -17,52 +19,57 @@
 
 namespace troupe::testing {
 
-/// One life of a node.
+/// One simulated process instance of a node. A restart creates a new one.
 struct process {
   std::string name;
-  random_source random;  // its own, so that a fault less changes little else
-  duration slower{0};    // each turn
-  duration skew{0};      // of its wall clock
+  /// Each process has its own random number generator, so that removing a fault from a failing run changes
+  /// the behavior of other processes as little as possible.
+  random_source random;
+  duration turn_delay{0};  // extra delay before each job, to simulate a slow node
+  duration clock_skew{0};  // offset of the wall clock
   bool is_frozen = false;
-  bool is_killed = false;  // it has turns only to clean up, and no alarms and sockets
+  bool is_killed = false;  // if true, queued jobs still run to clean up, but timers and sockets are dead
 
   std::deque<std::function<void()>> turns;
-  bool has_planned_turn = false;
+  bool is_turn_scheduled = false;
 };
 
 class sim_scheduler {
  public:
-  /// A wait without a limit of its own that takes longer is taken to be for ever.
-  static constexpr duration wait_max = 1h;
-  static constexpr time_point beginning{24h};
+  /// The default limit of `run_until`, in virtual time. A test that waits longer is considered stuck.
+  static constexpr duration max_wait = 1h;
+  static constexpr time_point start_time{24h};
 
   time_point now() const { return now_; }
-  /// Takes a moment, so that who spins until a time comes to an end.
+  /// Returns the time and advances it slightly, so that a loop that spins on the clock terminates.
   time_point read_clock() { return now_ += 20ns; }
   std::uint64_t steps() const { return steps_; }
 
-  /// Between the turns of processes: `what` may wait.
-  void plan(time_point at, std::function<void()> what) { events_.emplace(at, std::move(what)); }
-  /// After the turns that it has already.
-  void post(process& on, std::function<void()> turn);
-  void thaw(process& which);
-  /// Whose turn it is, or who is being started; null: the test's.
+  /// Schedules `action` to run at `time`. It runs outside any simulated process, so it may block.
+  void schedule_at(time_point time, std::function<void()> action) {
+    events_.emplace(time, std::move(action));
+  }
+  /// Queues a job (`turn`) on the event loop of the process `target`.
+  void post(process& target, std::function<void()> turn);
+  void thaw(process& target);
+  /// The simulated process that is running or being started. Null while the test's own code runs.
   process* current = nullptr;
-  /// Called after each turn.
+  /// Called after each job that a simulated process runs.
   std::function<void()> after_turn;
 
-  /// Throws std::runtime_error after `limit`, and in a turn.
-  void run_until(const std::function<bool()>& is_over, duration limit = wait_max);
+  /// Runs events until `is_done` returns true. Throws `std::runtime_error` if that takes longer than `limit`
+  /// in virtual time, or if called from inside a simulated process.
+  void run_until(const std::function<bool()>& is_done, duration limit = max_wait);
 
-  /// Where lines are added; null: nowhere.
+  /// The string to which `add_trace` appends lines. Null if tracing is off.
   std::string* trace = nullptr;
-  void tell(const process& who, std::string_view what) const;
+  void add_trace(const process& source, std::string_view message) const;
 
  private:
-  void plan_turn(process& on);
-  void take_turn(process& on);
+  void schedule_turn(process& target);
+  void run_turn(process& target);
 
-  time_point now_ = beginning;
+  time_point now_ = start_time;
   std::uint64_t steps_ = 0;
   bool is_in_turn_ = false;
   std::multimap<time_point, std::function<void()>> events_;

@@ -13,130 +13,134 @@ namespace troupe::testing {
 
 namespace {
 
-std::uint64_t number_in(std::string_view text, const char* wanted) {
+std::uint64_t parse_number(std::string_view text, const char* hint) {
   std::uint64_t number = 0;
-  const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (problem != std::errc() || end != text.data() + text.size())
-    throw std::invalid_argument(fmt::format("'{}' is no number: {}", text, wanted));
+  const auto [end, status] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (status != std::errc() || end != text.data() + text.size())
+    throw std::invalid_argument(fmt::format("'{}' is not a number: {}", text, hint));
   return number;
 }
 
-run_plan read_plan(std::string_view text) {
-  constexpr auto wanted = "a replay is a seed, 417, or a seed and faults, 417:2,5";
+run_plan parse_plan(std::string_view text) {
+  constexpr auto hint = "a replay plan is a seed (417) or a seed with fault numbers (417:2,5)";
   const auto colon = text.find(':');
-  run_plan plan{.seed = number_in(text.substr(0, colon), wanted), .is_traced = true};
+  run_plan plan{.seed = parse_number(text.substr(0, colon), hint), .is_traced = true};
   if (colon == std::string_view::npos) return plan;
   plan.faults.emplace();
   std::istringstream faults{std::string(text.substr(colon + 1))};
-  for (std::string each; std::getline(faults, each, ',');) plan.faults->insert(number_in(each, wanted));
+  for (std::string number; std::getline(faults, number, ',');)
+    plan.faults->insert(parse_number(number, hint));
   return plan;
 }
 
-/// Leaves out all faults, then halves, quarters and so on, where it still fails alike (delta debugging:
-/// Zeller and Hildebrandt 2002).
-run_plan shrink(run_plan plan, run_record failed, const simulation::test& what) {
-  for (auto at_once = failed.faults.size(); at_once > 0; at_once /= 2)
+/// Minimizes the faults of a failing run by delta debugging (Zeller and Hildebrandt, 2002). It tries to
+/// remove all faults, then each half, each quarter and so on, and keeps a removal if the same check still
+/// fails.
+run_plan shrink(run_plan plan, run_record failed, const simulation::test& test) {
+  for (auto chunk_size = failed.faults.size(); chunk_size > 0; chunk_size /= 2)
     for (std::size_t first = 0; first < failed.faults.size();) {
-      run_plan fewer{plan.seed, std::set<std::size_t>()};
+      run_plan candidate{plan.seed, std::set<std::size_t>()};
       for (std::size_t i = 0; const auto& [number, line] : failed.faults) {
-        if (i < first || i >= first + at_once) fewer.faults->insert(number);
+        if (i < first || i >= first + chunk_size) candidate.faults->insert(number);
         ++i;
       }
-      auto tried = simulation::run_once(fewer, what);
-      if (!tried.failure || tried.failure_origin != failed.failure_origin) {
-        first += at_once;
+      auto record = simulation::run_once(candidate, test);
+      if (!record.failure || record.failure_origin != failed.failure_origin) {
+        first += chunk_size;
         continue;
       }
-      plan = std::move(fewer);
-      failed = std::move(tried);
+      plan = std::move(candidate);
+      failed = std::move(record);
     }
   return plan;
 }
 
-/// Empty where there is none.
-std::string first_difference(const run_record& one, const run_record& other) {
-  const auto whole = [](const run_record& of) {
-    return of.trace + of.log + of.failure.value_or("it passes");
+/// Returns the first line in which the two runs differ, or an empty string if they are identical.
+std::string first_difference(const run_record& first, const run_record& second) {
+  const auto transcript = [](const run_record& record) {
+    return record.trace + record.log + record.failure.value_or("passed");
   };
-  std::istringstream these(whole(one)), those(whole(other));
-  while (these || those) {
-    std::string mine, theirs;
-    std::getline(these, mine);
-    std::getline(those, theirs);
-    if (mine != theirs) return "\n  once: " + mine + "\n  then: " + theirs;
+  std::istringstream first_lines(transcript(first)), second_lines(transcript(second));
+  while (first_lines || second_lines) {
+    std::string first_line, second_line;
+    std::getline(first_lines, first_line);
+    std::getline(second_lines, second_line);
+    if (first_line != second_line) return "\n  run 1: " + first_line + "\n  run 2: " + second_line;
   }
   return {};
 }
 
-run_record perform_twice(run_plan plan, const simulation::test& what) {
+run_record run_twice(run_plan plan, const simulation::test& test) {
   plan.is_traced = true;
-  auto first = simulation::run_once(plan, what);
-  if (const auto differs = first_difference(first, simulation::run_once(plan, what)); !differs.empty())
+  auto first = simulation::run_once(plan, test);
+  if (const auto difference = first_difference(first, simulation::run_once(plan, test)); !difference.empty())
     first.failure =
-        "the test does not repeat itself. Look for a clock of std::chrono, a random device, a static "
-        "variable, or an order by addresses, just before this:" +
-        differs;
+        "the test is not deterministic: two runs with the same seed differed. Look for a std::chrono clock, "
+        "a random device, a static variable or an ordering by address just before this difference:" +
+        difference;
   return first;
 }
 
 std::string_view last_lines(std::string_view text, int count) {
-  auto from = text.size();
-  for (; from > 0; --from)
-    if (text[from - 1] == '\n' && count-- == 0) break;
-  return text.substr(from);
+  auto start = text.size();
+  for (; start > 0; --start)
+    if (text[start - 1] == '\n' && count-- == 0) break;
+  return text.substr(start);
 }
 
 }  // namespace
 
-simulation_result replay(std::string_view plan, const simulation::test& what) {
-  auto run = simulation::run_once(read_plan(plan), what);
+simulation_result replay(std::string_view plan, const simulation::test& test) {
+  auto run = simulation::run_once(parse_plan(plan), test);
   return {1, run.elapsed, std::string(plan), std::move(run)};
 }
 
-simulation_result simulate(std::uint64_t seeds, const simulation::test& what) {
+simulation_result simulate(std::uint64_t seeds, const simulation::test& test) {
   if (const auto* const plan = std::getenv("TROUPE_REPLAY")) {
-    auto again = replay(plan, what);
+    auto replayed = replay(plan, test);
     if (const auto* const file = std::getenv("TROUPE_TRACE");
-        file && !(std::ofstream(file) << again.run.trace << again.run.log))
-      throw std::invalid_argument(fmt::format("TROUPE_TRACE: {} cannot be written", file));
-    return again;
+        file && !(std::ofstream(file) << replayed.run.trace << replayed.run.log))
+      throw std::invalid_argument(fmt::format("TROUPE_TRACE: cannot write {}", file));
+    return replayed;
   }
-  if (const auto* const said = std::getenv("TROUPE_SEEDS"))
-    seeds = number_in(said, "TROUPE_SEEDS says how many");
-  if (seeds == 0) throw std::invalid_argument("without a seed nothing is tried: 1 at least");
-  simulation_result all;
-  while (all && all.seeds_run < seeds) {
-    run_plan plan{++all.seeds_run};
-    all.run = plan.seed == 1 ? perform_twice(plan, what) : simulation::run_once(plan, what);
-    all.simulated_time += all.run.elapsed;
-    if (all.run.used_real_thread) {
-      all.run.failure =
-          "another thread has woken a node, which no seed repeats: use troupe::on_thread instead of "
-          "std::thread, and a store in memory";
-    } else if (!all) {
-      plan = shrink(plan, all.run, what);
-      if (auto least = perform_twice(plan, what); least.failure)
-        all.run = std::move(least);
+  if (const auto* const seed_count = std::getenv("TROUPE_SEEDS"))
+    seeds = parse_number(seed_count, "set TROUPE_SEEDS to the number of seeds to run");
+  if (seeds == 0) throw std::invalid_argument("the number of seeds must be at least 1");
+  simulation_result summary;
+  while (summary && summary.seeds_run < seeds) {
+    run_plan plan{++summary.seeds_run};
+    summary.run = plan.seed == 1 ? run_twice(plan, test) : simulation::run_once(plan, test);
+    summary.simulated_time += summary.run.elapsed;
+    if (summary.run.used_real_thread) {
+      summary.run.failure =
+          "a real thread woke a node, so the run is not reproducible; use troupe::on_thread instead of "
+          "std::thread, and keep actor state in an in-memory store";
+    } else if (!summary) {
+      plan = shrink(plan, summary.run, test);
+      if (auto minimal = run_twice(plan, test); minimal.failure)
+        summary.run = std::move(minimal);
       else
-        *all.run.failure +=
-            "\n  It passed when it was run again: something outlives a run, or is not simulated.";
+        *summary.run.failure +=
+            "\n  The same plan passed when rerun, so the failure depends on state that outlives a run or is "
+            "not simulated.";
     }
-    all.plan = plan.to_string();
+    summary.plan = plan.to_string();
   }
-  return all;
+  return summary;
 }
 
-std::ostream& operator<<(std::ostream& to, const simulation_result& of) {
-  if (of)
-    return to << fmt::format("{} seeds passed, {:.0f} simulated seconds", of.seeds_run,
-                             to_seconds(of.simulated_time));
-  to << fmt::format("seed {} fails at step {}, after {:.6f} s: {}\n", read_plan(of.plan).seed, of.run.steps,
-                    to_seconds(of.run.elapsed), *of.run.failure);
-  if (!of.run.failure_origin.empty()) to << "Found by " << of.run.failure_origin << "\n";
-  to << (of.run.faults.empty() ? "It takes no random fault.\n" : "The faults that it takes:\n");
-  for (const auto& [number, line] : of.run.faults) to << line;
-  return to << "The end of the log:\n"
-            << last_lines(of.run.log, 20) << "Again: TROUPE_REPLAY=" << of.plan << "\n";
+std::ostream& operator<<(std::ostream& out, const simulation_result& outcome) {
+  if (outcome)
+    return out << fmt::format("{} seeds passed, {:.0f} simulated seconds", outcome.seeds_run,
+                              to_seconds(outcome.simulated_time));
+  out << fmt::format("seed {} failed at step {}, after {:.6f} s: {}\n", parse_plan(outcome.plan).seed,
+                     outcome.run.steps, to_seconds(outcome.run.elapsed), *outcome.run.failure);
+  if (!outcome.run.failure_origin.empty()) out << "Origin: " << outcome.run.failure_origin << "\n";
+  out << (outcome.run.faults.empty() ? "No random fault is needed to reproduce it.\n"
+                                     : "Faults needed to reproduce it:\n");
+  for (const auto& [number, line] : outcome.run.faults) out << line;
+  return out << "End of the log:\n"
+             << last_lines(outcome.run.log, 20) << "To reproduce: TROUPE_REPLAY=" << outcome.plan << "\n";
 }
 
 }  // namespace troupe::testing

@@ -1,5 +1,6 @@
-// A world and its network, as nodes see them: the kernel of the thread that has made it, for as long as it
-// lives. Their actors are CAF's, of one system without threads.
+// The simulated operating system: a `net::os_interface` backed by the simulation's scheduler and network. It
+// replaces the real one on the creating thread for the lifetime of the object. All nodes share one CAF actor
+// system that has no threads.
 #pragma once
 
 #include <atomic>
@@ -24,59 +25,59 @@ class simulated_kernel final : public net::os_interface {
   explicit simulated_kernel(std::uint64_t seed);
   ~simulated_kernel();
 
-  testing::sim_scheduler& world() { return world_; }
-  /// It lives as long as this.
+  testing::sim_scheduler& scheduler() { return scheduler_; }
+  /// Creates a process, which lives as long as this kernel.
   process& add_process(const std::string& name);
-  /// When all nodes have ended: runs what they have left behind.
-  void finish_turns();
-  /// Whether another thread has given a node something to do. That is done, but when is no matter of the
-  /// seed.
-  bool has_met_thread() const { return has_met_thread_; }
+  /// Runs the simulation until no process has queued jobs. Call it after all nodes have stopped.
+  void drain_turns();
+  /// Returns true if a thread outside the simulation has posted work to a node. The work still runs, but at
+  /// an unpredictable time, so the run is not reproducible.
+  bool used_real_thread() const { return used_real_thread_; }
 
-  time_point now() override { return world_.read_clock(); }
-  duration wall(reading how) override;
-  net::owned_fd make_alarm() override { return net::owned_fd(network_.make_alarm()); }
-  void set_alarm(int alarm, time_point when) override { network_.set_alarm(alarm, when); }
-  bool take_ring(int alarm) override { return network_.take_ring(alarm); }
+  time_point now() override { return scheduler_.read_clock(); }
+  duration wall_time(clock_precision mode) override;
+  net::owned_fd create_timer() override { return net::owned_fd(network_.create_timer()); }
+  void arm_timer(int alarm, time_point deadline) override { network_.arm_timer(alarm, deadline); }
+  bool consume_expiration(int alarm) override { return network_.consume_expiration(alarm); }
 
-  result<net::listening_sockets> listen(const endpoint& where) override;
+  result<net::listening_sockets> listen(const endpoint& address) override;
   result<net::owned_fd> connect(const endpoint& to) override { return net::owned_fd(network_.connect(to)); }
   net::owned_fd accept(int listening, net::socket_address& peer) override;
   int send(int udp, std::span<mmsghdr> packets) override;
   int receive(int udp, std::span<mmsghdr> packets) override;
-  std::unique_ptr<net::transport_socket> bytes_of(int fd, net::side) override {
-    return network_.bytes_of(fd);
+  std::unique_ptr<net::transport_socket> make_transport(int fd, net::side) override {
+    return network_.make_transport(fd);
   }
-  void watch(net::watched_fd& which, net::readiness what, bool wanted) override {
-    network_.watch(which, what, wanted);
+  void watch(net::watched_fd& watcher, net::readiness event, bool enabled) override {
+    network_.watch(watcher, event, enabled);
   }
-  void close(int fd) override { network::has(fd) ? network_.close(fd) : real_.close(fd); }
+  void close(int fd) override { network::is_simulated(fd) ? network_.close(fd) : real_os_.close(fd); }
 
-  net::loop_backend* lend_loop() override;
+  net::loop_backend* simulated_loop() override;
   void sleep(duration time) override;
-  void before_blocking(const std::function<bool()>& is_over) override {
-    run_until(is_over, testing::sim_scheduler::wait_max);
+  void before_blocking(const std::function<bool()>& is_done) override {
+    run_until(is_done, testing::sim_scheduler::max_wait);
   }
 
-  /// As soon as may be, between turns. From any thread.
-  void soon(std::function<void()> what);
+  /// Runs `action` as soon as possible, outside any simulated process. Thread-safe.
+  void post(std::function<void()> action);
 
  private:
-  class lent_loop;
+  class virtual_time_loop;
 
-  void run_until(const std::function<bool()>& is_over, duration limit);
+  void run_until(const std::function<bool()>& is_done, duration limit);
 
-  os_interface& real_;
+  os_interface& real_os_;
   std::uint64_t seed_;
   caf::actor_system_config config_;
   caf::actor_system system_;
   std::list<process> processes_;
-  std::list<lent_loop> loops_;
-  testing::sim_scheduler world_;
-  network network_{world_};
+  std::list<virtual_time_loop> loops_;
+  testing::sim_scheduler scheduler_;
+  network network_{scheduler_};
 
-  std::atomic<bool> has_met_thread_ = false;
-  runtime::inbox<std::function<void()>> from_threads_;
+  std::atomic<bool> used_real_thread_ = false;
+  runtime::inbox<std::function<void()>> cross_thread_actions_;
 };
 
 }  // namespace troupe::testing

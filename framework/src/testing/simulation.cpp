@@ -15,11 +15,13 @@ namespace troupe::testing {
 
 namespace {
 
-constexpr auto denial = "it does not hold that ";
+constexpr auto check_failed_prefix = "check failed: ";
 
-duration up_to(duration most, random_source& dice) { return from_seconds(to_seconds(most) * dice.uniform()); }
-std::size_t one_below(std::size_t count, random_source& dice) {
-  return dice.below(static_cast<std::uint32_t>(count));
+duration random_duration(duration limit, random_source& rng) {
+  return from_seconds(to_seconds(limit) * rng.uniform());
+}
+std::size_t random_index(std::size_t count, random_source& rng) {
+  return rng.below(static_cast<std::uint32_t>(count));
 }
 
 }  // namespace
@@ -28,225 +30,237 @@ std::string run_plan::to_string() const {
   return faults ? fmt::format("{}:{}", seed, fmt::join(*faults, ",")) : std::to_string(seed);
 }
 
-run_record simulation::run_once(const run_plan& plan, const test& what) {
-  const crash_handler at_a_crash("A simulation has crashed. Again: TROUPE_REPLAY=" + plan.to_string() + "\n");
+run_record simulation::run_once(const run_plan& plan, const test& body) {
+  const crash_handler crash_guard("The simulation crashed. To reproduce: TROUPE_REPLAY=" + plan.to_string() +
+                                  "\n");
   simulated_kernel kernel(plan.seed);
-  simulation it(kernel, plan);
+  simulation sim(kernel, plan);
   try {
-    what(it);
-    it.conclude(std::nullopt);
+    body(sim);
+    sim.record_outcome(std::nullopt);
   } catch (...) {
-    it.conclude("the test " + threw(), "an exception");
+    sim.record_outcome("the test " + describe_current_exception(), "an exception");
   }
-  it.concluded_->used_real_thread = kernel.has_met_thread();
-  return *it.concluded_;
+  sim.outcome_->used_real_thread = kernel.used_real_thread();
+  return *sim.outcome_;
 }
 
-simulation::simulation(simulated_kernel& on, const run_plan& plan)
-    : cluster(plan.seed), kernel_(on), plan_(plan) {
+simulation::simulation(simulated_kernel& kernel, const run_plan& plan)
+    : cluster(plan.seed), kernel_(kernel), plan_(plan) {
   subnet = "127.0.0.";
-  if (plan.is_traced) kernel_.world().trace = &record_.trace;
-  kernel_.world().after_turn = [this] { ask_invariants(); };
+  if (plan.is_traced) kernel_.scheduler().trace = &record_.trace;
+  kernel_.scheduler().after_turn = [this] { check_invariants(); };
 }
 
 simulation::~simulation() {
   has_returned_ = true;
-  for (const auto& [called, each] : processes_) each->is_killed = true;
+  for (const auto& [process_name, instance] : processes_) instance->is_killed = true;
   kill_all();
-  kernel_.finish_turns();
-  while (!kept_.empty()) kept_.pop_back();
+  kernel_.drain_turns();
+  while (!fixtures_.empty()) fixtures_.pop_back();
 }
 
-// --- Its nodes -----------------------------------------------------------------------------------------
+// --- Nodes ---------------------------------------------------------------------------------------------
 
-std::unique_ptr<node> simulation::make_node(const node_options& wanted) {
-  const auto& http = wanted.gateway;
-  if (!(http.listen + http.rpc_listen + http.metrics_listen + http.otlp_endpoint).empty())
-    throw std::logic_error("a gateway has a thread and real sockets: test it in a testing::cluster");
-  auto& born = kernel_.add_process(wanted.name);
-  if (const auto* const before = std::exchange(processes_[wanted.name], &born)) born.skew = before->skew;
-  kernel_.world().current = &born;
-  KJ_DEFER(kernel_.world().current = nullptr);
-  return cluster::make_node(wanted);
+std::unique_ptr<node> simulation::make_node(const node_options& node_config) {
+  const auto& gateway_config = node_config.gateway;
+  if (!(gateway_config.listen + gateway_config.rpc_listen + gateway_config.metrics_listen +
+        gateway_config.otlp_endpoint)
+           .empty())
+    throw std::logic_error(
+        "a gateway needs a real thread and sockets and cannot be simulated; test it in a testing::cluster");
+  auto& instance = kernel_.add_process(node_config.name);
+  if (const auto* const previous = std::exchange(processes_[node_config.name], &instance))
+    instance.clock_skew = previous->clock_skew;
+  kernel_.scheduler().current = &instance;
+  KJ_DEFER(kernel_.scheduler().current = nullptr);
+  return cluster::make_node(node_config);
 }
 
-void simulation::halt(std::size_t which, halt_mode how) {
-  auto& it = process_of(which);
-  it.is_killed = how == halt_mode::killed;
-  if (it.is_killed) it.slower = 0s;
-  if (how == halt_mode::paused)
-    it.is_frozen = true;
+void simulation::halt(std::size_t index, halt_mode mode) {
+  auto& instance = process_of(index);
+  instance.is_killed = mode == halt_mode::killed;
+  if (instance.is_killed) instance.turn_delay = 0s;
+  if (mode == halt_mode::paused)
+    instance.is_frozen = true;
   else
-    kernel_.world().thaw(it);
+    kernel_.scheduler().thaw(instance);
 }
 
-void simulation::slow_down(std::size_t which, duration by) {
-  process_of(which).slower = std::max<duration>(by, 0s);
-  log_event(which, "takes " + format_duration(by) + " more for each turn");
+void simulation::slow_down(std::size_t index, duration amount) {
+  process_of(index).turn_delay = std::max<duration>(amount, 0s);
+  log_event(index, "delay for each event loop job set to " + format_duration(amount));
 }
 
-void simulation::skew_clock(std::size_t which, duration by) {
-  process_of(which).skew = by;
-  log_event(which, fmt::format("has a clock that is {:+.3f} s off", to_seconds(by)));
+void simulation::skew_clock(std::size_t index, duration amount) {
+  process_of(index).clock_skew = amount;
+  log_event(index, fmt::format("wall clock offset set to {:+.3f} s", to_seconds(amount)));
 }
 
-// As events, so that users go on while a node is drained.
-void simulation::run_turns(runtime::run_queue& turns, const std::function<bool()>& take) {
-  const auto is_over = std::make_shared<bool>();
-  KJ_DEFER(*is_over = true);
-  std::uint64_t taken = 0;
-  turns.items().open([this, is_over, &take, &taken] {
-    kernel_.soon([is_over, &take, &taken] {
-      if (*is_over) return;
-      ++taken;
-      *is_over = take();
+// Runs the test's coroutines as scheduler events, so that they keep running while a node is being drained.
+void simulation::run_turns(runtime::run_queue& turns, const std::function<bool()>& run_pending) {
+  const auto is_done = std::make_shared<bool>();
+  KJ_DEFER(*is_done = true);
+  std::uint64_t batches_run = 0;
+  turns.items().open([this, is_done, &run_pending, &batches_run] {
+    kernel_.post([is_done, &run_pending, &batches_run] {
+      if (*is_done) return;
+      ++batches_run;
+      *is_done = run_pending();
     });
   });
-  while (!*is_over) kernel_.before_blocking([&, before = taken] { return taken > before; });
+  while (!*is_done) kernel_.before_blocking([&, previous = batches_run] { return batches_run > previous; });
 }
 
-// --- Its verdict ---------------------------------------------------------------------------------------
+// --- Checks and invariants -----------------------------------------------------------------------------
 
-void simulation::invariant(std::string what, std::function<bool()> holds) {
-  invariants_.emplace_back(std::move(what), std::move(holds));
+void simulation::invariant(std::string description, std::function<bool()> condition) {
+  invariants_.emplace_back(std::move(description), std::move(condition));
 }
 
-void simulation::ask_invariants() {
-  for (const auto& [what, holds] : invariants_) {
+void simulation::check_invariants() {
+  for (const auto& [description, condition] : invariants_) {
     try {
-      if (!concluded_ && !holds()) conclude(denial + what, "the invariant that " + what);
+      if (!outcome_ && !condition())
+        record_outcome(check_failed_prefix + description, "invariant '" + description + "'");
     } catch (...) {
-      conclude("it " + threw(), "the invariant that " + what);
+      record_outcome("an invariant " + describe_current_exception(), "invariant '" + description + "'");
     }
   }
 }
 
-void simulation::fail(const std::string& what, std::string where) {
-  conclude(denial + what, std::move(where));
-  throw std::runtime_error(denial + what);
+void simulation::fail(const std::string& description, std::string location) {
+  record_outcome(check_failed_prefix + description, std::move(location));
+  throw std::runtime_error(check_failed_prefix + description);
 }
 
-void simulation::conclude(std::optional<std::string> problem, std::string origin) {
-  if (concluded_) return;
-  auto& in = kernel_.world();
-  in.trace = nullptr;
-  if (problem || plan_.is_traced) record_.log = log();
-  record_.failure = std::move(problem);
+void simulation::record_outcome(std::optional<std::string> failure, std::string origin) {
+  if (outcome_) return;
+  auto& scheduler = kernel_.scheduler();
+  scheduler.trace = nullptr;
+  if (failure || plan_.is_traced) record_.log = log();
+  record_.failure = std::move(failure);
   record_.failure_origin = std::move(origin);
-  record_.steps = in.steps();
-  record_.elapsed = in.now() - sim_scheduler::beginning;
-  concluded_ = std::exchange(record_, {});
+  record_.steps = scheduler.steps();
+  record_.elapsed = scheduler.now() - sim_scheduler::start_time;
+  outcome_ = std::exchange(record_, {});
 }
 
-// --- Faults at random ----------------------------------------------------------------------------------
+// --- Random faults -------------------------------------------------------------------------------------
 
-struct simulation::drawn_fault {
-  std::string what;
+struct simulation::planned_fault {
+  std::string description;
   std::function<void()> begin, end;
 };
 
-void simulation::start_faults(fault_options how) {
-  if (how.kinds.empty() || size() == 0 || how.mean_interval < 1ms)
-    throw std::logic_error("fault_options needs nodes, kinds of faults, and 1 ms at least between two");
-  for (const auto each : how.nodes) (void)name(each);
-  disturbance_ = std::make_shared<const fault_options>(std::move(how));
-  plan_fault(disturbance_);
+void simulation::start_faults(fault_options config) {
+  if (config.kinds.empty() || size() == 0 || config.mean_interval < 1ms)
+    throw std::logic_error(
+        "start_faults() needs at least one node, at least one fault kind, and a mean_interval of 1 ms or "
+        "more");
+  for (const auto index : config.nodes) (void)name(index);
+  fault_config_ = std::make_shared<const fault_options>(std::move(config));
+  schedule_next_fault(fault_config_);
 }
 
 void simulation::stop_faults() {
-  disturbance_ = nullptr;
-  kernel_.before_blocking([this] { return victims_.empty() || concluded_; });
+  fault_config_ = nullptr;
+  kernel_.before_blocking([this] { return victims_.empty() || outcome_; });
   check(eventually([this] { return has_converged(); }, 5min), "the nodes converge after the last fault");
 }
 
-void simulation::after(duration wait, std::function<void()> what) {
-  kernel_.world().plan(kernel_.world().now() + wait, [this, what = std::move(what)] {
+void simulation::run_after(duration delay, std::function<void()> action) {
+  kernel_.scheduler().schedule_at(kernel_.scheduler().now() + delay, [this, action = std::move(action)] {
     try {
-      if (!has_returned_) is_busy() ? after(1ms, what) : what();
-    } catch (...) {  // whoever waits now has nothing to do with it
-      conclude("a random fault, or the restart after it, " + threw(), "a fault");
+      if (!has_returned_) is_busy() ? run_after(1ms, action) : action();
+    } catch (...) {  // record the exception here, or it would surface in an unrelated wait of the test
+      record_outcome("a random fault or the recovery from it " + describe_current_exception(), "a fault");
     }
   });
 }
 
-// Each has dice of its own: it is the same one whichever of the others take place.
-void simulation::plan_fault(const std::shared_ptr<const fault_options>& of) {
-  const auto number = ++faults_drawn_;
-  random_source dice(mix(plan_.seed) + number);
-  const auto wait = up_to(2 * of->mean_interval, dice);
-  after(wait, [this, of, number, dice]() mutable {
-    if (of != disturbance_) return;
-    plan_fault(of);
-    const auto victim =
-        of->nodes.empty() ? one_below(size(), dice) : of->nodes[one_below(of->nodes.size(), dice)];
+// Schedules a random fault, which in turn schedules the next one. Each fault has its own random number
+// generator, so that it stays the same when `simulate` removes other faults to minimize a failure.
+void simulation::schedule_next_fault(const std::shared_ptr<const fault_options>& config) {
+  const auto number = ++fault_count_;
+  random_source rng(mix(plan_.seed) + number);
+  const auto delay = random_duration(2 * config->mean_interval, rng);
+  run_after(delay, [this, config, number, rng]() mutable {
+    if (config != fault_config_) return;
+    schedule_next_fault(config);
+    const auto victim = config->nodes.empty() ? random_index(size(), rng)
+                                              : config->nodes[random_index(config->nodes.size(), rng)];
     if (plan_.faults && !plan_.faults->contains(number)) return;
     if (!is_up(victim) || !victims_.insert(victim).second) return;
-    const auto lasts = from_seconds(to_seconds(of->max_duration) * std::exp2(-5 * dice.uniform()));
-    const auto drawn = draw(of->kinds[one_below(of->kinds.size(), dice)], victim, dice);
-    record_.faults[number] = timed_line(now() - sim_scheduler::beginning, name(victim),
-                                        drawn.what + ", for " + format_duration(lasts));
-    drawn.begin();
-    after(lasts, [this, victim, end = drawn.end] {
+    const auto fault_duration =
+        from_seconds(to_seconds(config->max_duration) * std::exp2(-5 * rng.uniform()));
+    const auto planned = make_fault(config->kinds[random_index(config->kinds.size(), rng)], victim, rng);
+    record_.faults[number] = timed_line(now() - sim_scheduler::start_time, name(victim),
+                                        planned.description + ", for " + format_duration(fault_duration));
+    planned.begin();
+    run_after(fault_duration, [this, victim, end = planned.end] {
       end();
       victims_.erase(victim);
     });
   });
 }
 
-simulation::drawn_fault simulation::draw(fault kind, std::size_t victim, random_source& dice) {
+simulation::planned_fault simulation::make_fault(fault kind, std::size_t victim, random_source& rng) {
   nodes others;
-  for (std::size_t each = 0; each < size(); ++each)
-    if (each != victim) others.push_back(each);
-  std::vector<std::pair<std::size_t, std::size_t>> ways;
-  const auto start_again = [=, this] {
+  for (std::size_t index = 0; index < size(); ++index)
+    if (index != victim) others.push_back(index);
+  std::vector<std::pair<std::size_t, std::size_t>> paths;
+  const auto restart_victim = [=, this] {
     if (!is_running(victim)) start(victim);
   };
   switch (kind) {
     case fault::kill:
-      return {"is killed", [=, this] { kill(victim); }, start_again};
+      return {"killed", [=, this] { kill(victim); }, restart_victim};
     case fault::drain:
-      return {"is drained", [=, this] { drain(victim); }, start_again};
+      return {"drained", [=, this] { drain(victim); }, restart_victim};
     case fault::freeze:
-      return {"is frozen", [=, this] { freeze(victim); },
+      return {"frozen", [=, this] { freeze(victim); },
               [=, this] {
                 if (is_running(victim)) thaw(victim);
               }};
     case fault::slow:
-      return {"is slow", [=, this, by = up_to(20ms, dice)] { slow_down(victim, by); },
+      return {"slowed down", [=, this, amount = random_duration(20ms, rng)] { slow_down(victim, amount); },
               [=, this] { slow_down(victim, 0s); }};
     case fault::clock_skew:
-      return {"has a wrong clock", [=, this, by = up_to(2min, dice) - 1min] { skew_clock(victim, by); },
+      return {"wall clock skewed",
+              [=, this, amount = random_duration(2min, rng) - 1min] { skew_clock(victim, amount); },
               [=, this] { skew_clock(victim, 0s); }};
     case fault::lossy_network:
-      for (const auto each : others) ways.emplace_back(each, victim);
-      return on_ways(victim, "hears badly", ways, {up_to(300ms, dice), dice.below(31)});
+      for (const auto sender : others) paths.emplace_back(sender, victim);
+      return make_network_fault(victim, "inbound traffic degraded", paths,
+                                {random_duration(300ms, rng), rng.below(31)});
     case fault::cut:
-      dice.sample(others, 1);
-      for (const auto each : others) ways.emplace_back(each, victim);
-      return on_ways(victim, "does not hear " + names_of(others), ways, {.drop_percent = 100});
+      rng.sample(others, 1);
+      for (const auto sender : others) paths.emplace_back(sender, victim);
+      return make_network_fault(victim, "cut off from " + join_names(others), paths, {.drop_percent = 100});
     case fault::partition:
       break;
   }
-  dice.sample(others, others.size() - one_below((size() + 1) / 2, dice));
+  rng.sample(others, others.size() - random_index((size() + 1) / 2, rng));
   for (std::size_t near = 0; near < size(); ++near)
     if (std::find(others.begin(), others.end(), near) == others.end())
-      for (const auto far : others) ways.insert(ways.end(), {{near, far}, {far, near}});
-  return on_ways(victim, "and the rest are parted from " + names_of(others), ways, {.drop_percent = 100});
+      for (const auto far : others) paths.insert(paths.end(), {{near, far}, {far, near}});
+  return make_network_fault(victim, "partitioned from " + join_names(others), paths, {.drop_percent = 100});
 }
 
-simulation::drawn_fault simulation::on_ways(std::size_t victim, std::string what,
-                                            const std::vector<std::pair<std::size_t, std::size_t>>& ways,
-                                            network_fault how) {
-  const auto set = [this, victim, ways](const network_fault& to_be) {
-    for (const auto& [from, to] : ways) set_fault_layer(from, to, 1 + victim, to_be);
+simulation::planned_fault simulation::make_network_fault(
+    std::size_t victim, std::string description,
+    const std::vector<std::pair<std::size_t, std::size_t>>& paths, network_fault injected) {
+  const auto apply = [this, victim, paths](const network_fault& value) {
+    for (const auto& [from, to] : paths) set_fault_layer(from, to, 1 + victim, value);
   };
-  return {std::move(what), [set, how] { set(how); }, [set] { set({}); }};
+  return {std::move(description), [apply, injected] { apply(injected); }, [apply] { apply({}); }};
 }
 
-std::string simulation::names_of(const nodes& some) const {
-  std::string all;
-  for (const auto each : some) all += (all.empty() ? "" : " and ") + name(each);
-  return all.empty() ? "nobody" : all;
+std::string simulation::join_names(const nodes& indexes) const {
+  std::string names;
+  for (const auto index : indexes) names += (names.empty() ? "" : " and ") + name(index);
+  return names.empty() ? "no other node" : names;
 }
 
 }  // namespace troupe::testing

@@ -1,4 +1,5 @@
-// What the nodes of a test have logged, and what was done to them, in one order. From any thread.
+// The combined log of a test cluster: the log messages of all nodes and the injected faults, in one sequence.
+// Thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -14,27 +15,28 @@
 
 namespace troupe::testing {
 
-/// "  12.003417 cart-1       what\n", with the seconds since a test began.
-std::string timed_line(duration at, std::string_view who, std::string_view what);
+/// Formats a log line such as "  12.003417 cart-1       message\n". `elapsed` is the time since the test
+/// started.
+std::string timed_line(duration elapsed, std::string_view source, std::string_view message);
 
 class test_log : public std::enable_shared_from_this<test_log> {
  public:
-  static constexpr std::size_t lines_max = 10'000;  // the last ones
+  static constexpr std::size_t max_lines = 10'000;  // older lines are dropped
 
   test_log();
-  void add(std::string who, std::string what);
-  /// For log_options::sink.
-  spdlog::sink_ptr sink_of(std::string node);
-  /// Of those whose names match the pattern.
-  std::string text(std::string_view whose) const;
+  void add(std::string source, std::string message);
+  /// Returns a sink for `log_options::sink` that adds the messages of `node` to this log.
+  spdlog::sink_ptr make_sink(std::string node);
+  /// Returns the lines of the nodes whose names match the glob `name_pattern`.
+  std::string format(std::string_view name_pattern) const;
 
  private:
   struct line {
-    duration at;
-    std::string who, what;
+    duration elapsed;
+    std::string source, message;
   };
 
-  time_point began_;
+  time_point started_;
   mutable std::mutex mutex_;
   std::deque<line> lines_;
 };

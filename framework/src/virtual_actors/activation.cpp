@@ -7,54 +7,58 @@
 
 namespace troupe::virtual_actors {
 
-activation::activation(const runtime_context& in, totals& counted, actor_key key, sharding::shard of,
-                       sharding::term during)
-    : in_(in), counted_(counted), key_(std::move(key)), shard_(of), term_(during) {}
+activation::activation(const runtime_context& runtime, actor_totals& counters, actor_key key,
+                       sharding::shard shard_id, sharding::term owner_term)
+    : runtime_(runtime), counters_(counters), key_(std::move(key)), shard_(shard_id), term_(owner_term) {}
 
 activation::~activation() {
-  // Tasks refer to the object, and that to all the rest.
+  // Destroy the spawned tasks first, because they refer to the user's object. Destroy the object next,
+  // because it refers to the other members.
   if (cold_) cold_->spawned.clear();
   object_.reset();
 }
 
-std::string activation::name() const { return in_.service + " '" + printable(key_.text) + "'"; }
-
-void activation::end(std::string why) {
-  if (!ending_) ending_ = std::make_unique<std::string>(std::move(why));
+std::string activation::name() const {
+  return runtime_.service + " '" + escape_control_characters(key_.text) + "'";
 }
 
-activation::extras& activation::cold_fields() {
-  if (!cold_) cold_ = std::make_unique<extras>();
+void activation::end(std::string reason) {
+  if (!end_reason_) end_reason_ = std::make_unique<std::string>(std::move(reason));
+}
+
+activation::cold_state& activation::cold_fields() {
+  if (!cold_) cold_ = std::make_unique<cold_state>();
   return *cold_;
 }
 
-void activation::require_turn(const char* what) const {
-  if (notes.is_busy) return;
+void activation::require_turn(const char* operation) const {
+  if (scheduling.is_busy) return;
   throw application_error(code::failed_precondition,
-                          name() + " can " + what + " only in a handler or a hook");
+                          name() + " can " + operation + " only in a handler or a hook");
 }
 
-// --- Its state -----------------------------------------------------------------------------------------
+// --- State ---------------------------------------------------------------------------------------------
 
 task<result<void>> activation::load() {
-  storage::row wanted{in_.service, key_.text};
-  const auto found = co_await in_.load(wanted);
-  if (!found) co_return found.error();
-  if (found->version == 0) co_return result<void>();
-  auto read = actor_record::read(found->bytes);
-  if (!read) co_return read.error();
-  if (in_.options.consistency != consistency::none && read->get().getTerm() > term_)
-    co_return error{code::unavailable, "a later owner has saved it"};
-  record_ = std::move(*read);
-  version_ = found->version;
-  if (found->due != 0) cold_fields().reminders = record_.reminders();
-  co_return record_.check_type(*in_.actors.state);
+  storage::row query{runtime_.service, key_.text};
+  const auto stored_row = co_await runtime_.load(query);
+  if (!stored_row) co_return stored_row.error();
+  if (stored_row->version == 0) co_return result<void>();
+  auto parsed = actor_record::parse(stored_row->bytes);
+  if (!parsed) co_return parsed.error();
+  if (runtime_.options.consistency != consistency::none && parsed->get().getTerm() > term_)
+    co_return error{code::unavailable,
+                    "this node no longer owns the actor: a newer owner has already saved the actor's state"};
+  record_ = std::move(*parsed);
+  version_ = stored_row->version;
+  if (stored_row->due != 0) cold_fields().reminders = record_.reminders();
+  co_return record_.check_type(*runtime_.actors.state);
 }
 
 task<> activation::activate() {
-  object_ = in_.actors.make(key_, *this);
-  object_->home_ = this;
-  ++counted_.activations;
+  object_ = runtime_.actors.make(key_, *this);
+  object_->activation_ = this;
+  ++counters_.activations;
   co_await object_->on_activate();
   is_active_ = true;
 }
@@ -66,109 +70,122 @@ task<> activation::save(const std::function<void(capnp::AnyPointer::Builder)>& c
   root.getState().set(state());
   change(root.getState());
   root.setTerm(term_);
-  root.setSavedAt(in_.wall());
-  root.setSchemaId(in_.actors.state->getProto().getId());
-  if (cold_) write(root, cold_->reminders);
-  auto next = actor_record::of(draft);
-  if (!next) throw application_error(next.error().code, name() + ": " + next.error().message);
+  root.setSavedAt(runtime_.wall_micros());
+  root.setSchemaId(runtime_.actors.state->getProto().getId());
+  if (cold_) write_reminders(root, cold_->reminders);
+  auto new_record = actor_record::from_builder(draft);
+  if (!new_record)
+    throw application_error(new_record.error().code, name() + ": " + new_record.error().message);
   if (cold_) cold_->reminders_changed = false;
-  return commit(std::move(*next), version_);
+  return commit(std::move(*new_record), version_);
 }
 
-task<> activation::commit(actor_record next, std::uint64_t based_on) {
-  if (ending_) throw application_error(code::unavailable, *ending_);
-  if (based_on != version_ || std::exchange(is_saving_, true))
-    throw application_error(code::failed_precondition, name() + " saves twice at once: await each save");
-  storage::row wanted{
-      in_.service, key_.text, version_ + 1, shard_, first_due(next.get()), std::string(next.bytes())};
-  const auto outcome = co_await in_.save(wanted);
+task<> activation::commit(actor_record new_record, std::uint64_t expected_version) {
+  if (end_reason_) throw application_error(code::unavailable, *end_reason_);
+  if (expected_version != version_ || std::exchange(is_saving_, true))
+    throw application_error(
+        code::failed_precondition,
+        name() + " started two saves concurrently; await each save before starting the next");
+  storage::row new_row{runtime_.service,
+                       key_.text,
+                       version_ + 1,
+                       shard_,
+                       earliest_reminder(new_record.get()),
+                       std::string(new_record.bytes())};
+  const auto outcome = co_await runtime_.save(new_row);
   is_saving_ = false;
   if (!outcome || *outcome == storage::save_result::conflict) {
-    ++(outcome ? counted_.save_conflicts : counted_.failed_saves);
-    if (!outcome) in_.complain(outcome.error().message);
-    end(outcome ? "another owner has saved it meanwhile" : outcome.error().message);
-    throw application_error(code::unavailable, *ending_);
+    ++(outcome ? counters_.save_conflicts : counters_.failed_saves);
+    if (!outcome) runtime_.log_error(outcome.error().message);
+    end(outcome ? "save conflict: another owner saved the actor's state first" : outcome.error().message);
+    throw application_error(code::unavailable, *end_reason_);
   }
-  ++counted_.saves;
+  ++counters_.saves;
   ++version_;
-  superseded_.push_back(std::exchange(record_, std::move(next)));
+  superseded_.push_back(std::exchange(record_, std::move(new_record)));
 }
 
 void activation::end_turn() {
-  if (is_saving_) end("a save was not awaited to its end");
+  if (is_saving_) end("a handler or hook finished while its save was still in progress; co_await the save");
   superseded_.clear();
   if (!has_unsaved_reminders()) return;
   auto unsaved = std::exchange(cold_->reminders, record_.reminders());
-  for (auto& [called, each] : cold_->reminders.by_name) each.not_before = unsaved.by_name[called].not_before;
+  for (auto& [reminder_name, reminder] : cold_->reminders.by_name)
+    reminder.not_before = unsaved.by_name[reminder_name].not_before;
   cold_->reminders_changed = false;
 }
 
-// --- Its alarms ----------------------------------------------------------------------------------------
+// --- Timers and reminders ------------------------------------------------------------------------------
 
-void activation::set_timer(std::string_view name, std::optional<schedule> when) {
+void activation::set_timer(std::string_view name, std::optional<schedule> timing) {
   require_turn("set a timer");
-  cold_fields().timers.set(name, when, timer_clock());
+  cold_fields().timers.set(name, timing, timer_clock());
 }
 
-void activation::set_reminder(std::string_view name, std::optional<schedule> when) {
+void activation::set_reminder(std::string_view name, std::optional<schedule> timing) {
   require_turn("set a reminder");
-  if (!in_.actors.state)
-    throw application_error(code::failed_precondition,
-                            "reminders are kept with the state, and " + in_.service + " has no State");
-  // It may be this very reminder that activates it, and would be put off each time.
-  if (!is_active_ && when && cold_fields().reminders.by_name.contains(name)) return;
-  if (cold_fields().reminders.set(name, when, in_.wall())) cold_->reminders_changed = true;
+  if (!runtime_.actors.state)
+    throw application_error(code::failed_precondition, "reminders are stored with the actor's state, but " +
+                                                           runtime_.service +
+                                                           " does not declare a State type");
+  // Ignore an attempt by `on_activate` to reschedule an existing reminder. If the actor was loaded in order
+  // to fire that reminder, the reminder would be postponed every time and never fire.
+  if (!is_active_ && timing && cold_fields().reminders.by_name.contains(name)) return;
+  if (cold_fields().reminders.set(name, timing, runtime_.wall_micros())) cold_->reminders_changed = true;
 }
 
 time_point activation::next_alarm() const {
   if (!cold_) return never;
-  const auto now = in_.now();
-  const auto next_of = [now](const timer_set& all, std::uint64_t clock) {
-    const auto* const first = all.first();
-    if (first == nullptr) return never;
-    const auto left = std::max(first->second.next_try(), clock) - clock;
-    return now + std::chrono::microseconds(std::min(left, to_micros(24h)));  // then it is asked again
+  const auto now = runtime_.now();
+  const auto next_due_time = [now](const timer_set& timers, std::uint64_t clock) {
+    const auto* const earliest_timer = timers.earliest();
+    if (earliest_timer == nullptr) return never;
+    const auto remaining = std::max(earliest_timer->second.next_attempt(), clock) - clock;
+    // Cap the delay at one day. The alarm is recomputed when it fires.
+    return now + std::chrono::microseconds(std::min(remaining, to_micros(24h)));
   };
   if (!cold_->spawned.empty()) return now;
-  return std::min(next_of(cold_->timers, timer_clock()), next_of(cold_->reminders, in_.wall()));
+  return std::min(next_due_time(cold_->timers, timer_clock()),
+                  next_due_time(cold_->reminders, runtime_.wall_micros()));
 }
 
-task<> activation::fire() {
+task<> activation::run_next_due() {
   if (!cold_) co_return;
   if (!cold_->spawned.empty()) {
-    auto next = std::move(cold_->spawned.front());
+    auto work = std::move(cold_->spawned.front());
     cold_->spawned.pop_front();
-    co_return co_await std::move(next);
+    co_return co_await std::move(work);
   }
-  // The later one first, so that a timer that is always due keeps no reminder from firing.
-  const auto lateness = [](const timer_set& all, std::uint64_t clock) -> std::optional<std::uint64_t> {
-    const auto* const first = all.first();
-    if (first == nullptr || first->second.next_try() > clock) return std::nullopt;
-    return clock - first->second.next_try();
+  // Run the earliest timer or the earliest reminder, whichever is more overdue, so that a timer that is
+  // always due cannot starve the reminders.
+  const auto lateness = [](const timer_set& timers, std::uint64_t clock) -> std::optional<std::uint64_t> {
+    const auto* const earliest_timer = timers.earliest();
+    if (earliest_timer == nullptr || earliest_timer->second.next_attempt() > clock) return std::nullopt;
+    return clock - earliest_timer->second.next_attempt();
   };
-  const auto now = timer_clock(), wall = in_.wall();
-  const auto of_timer = lateness(cold_->timers, now);
-  if (lateness(cold_->reminders, wall) > of_timer) co_return co_await fire_reminder(wall);
-  if (!of_timer) co_return;
-  const auto due = *cold_->timers.first();
-  cold_->timers.pass(due, now);
-  if (due.second.fires(now)) co_await object_->on_timer(due.first);
+  const auto now = timer_clock(), wall_now = runtime_.wall_micros();
+  const auto timer_lateness = lateness(cold_->timers, now);
+  if (lateness(cold_->reminders, wall_now) > timer_lateness) co_return co_await fire_reminder(wall_now);
+  if (!timer_lateness) co_return;
+  const auto due = *cold_->timers.earliest();
+  cold_->timers.advance(due, now);
+  if (due.second.should_fire(now)) co_await object_->on_timer(due.first);
 }
 
-task<> activation::fire_reminder(std::uint64_t wall) {
-  const auto due = *cold_->reminders.first();
+task<> activation::fire_reminder(std::uint64_t wall_now) {
+  const auto due = *cold_->reminders.earliest();
   try {
-    if (due.second.fires(wall)) {
-      ++counted_.reminders;
+    if (due.second.should_fire(wall_now)) {
+      ++counters_.reminders;
       co_await object_->on_reminder(due.first);
     }
   } catch (...) {
-    const auto pause = std::clamp((wall - due.second.due) / 2, to_micros(1s), to_micros(1min));
-    cold_->reminders.by_name[due.first].not_before = in_.wall() + pause;
-    cold_->reminders_changed = true;  // back to those that are saved, at the turn's end
+    const auto backoff = std::clamp((wall_now - due.second.due) / 2, to_micros(1s), to_micros(1min));
+    cold_->reminders.by_name[due.first].not_before = runtime_.wall_micros() + backoff;
+    cold_->reminders_changed = true;  // makes `end_turn` undo the failed hook's unsaved reminder changes
     throw;
   }
-  if (cold_->reminders.pass(due, wall)) cold_->reminders_changed = true;
+  if (cold_->reminders.advance(due, wall_now)) cold_->reminders_changed = true;
 }
 
 }  // namespace troupe::virtual_actors

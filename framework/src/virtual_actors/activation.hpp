@@ -1,7 +1,9 @@
-// One key's object in this node's memory, with the row that it stands on.
+// An activation is the in-memory instance of one virtual actor: the user's object, its saved state, and its
+// timers and reminders.
 //
-// Each save compares the version that was read or saved last. Where that fails, or nobody knows whether it
-// did, this activation does not know the state any more, and has ended: the next call makes another.
+// Saves use optimistic concurrency control: each one is a compare-and-set against the version that was last
+// loaded or saved. If a save conflicts or its outcome is unknown, the in-memory state may be stale. The
+// activation then ends, and the next call creates a new one.
 #pragma once
 
 #include <list>
@@ -17,94 +19,104 @@ namespace troupe::virtual_actors {
 
 class activation final : public activation_context {
  public:
-  /// `in` and `counted` must outlive it.
-  activation(const runtime_context& in, totals& counted, actor_key key, sharding::shard of,
-             sharding::term during);
+  /// `runtime` and `counters` must outlive the activation.
+  activation(const runtime_context& runtime, actor_totals& counters, actor_key key, sharding::shard shard_id,
+             sharding::term owner_term);
   activation(const activation&) = delete;
   ~activation();
 
   const actor_key& key() const { return key_; }
   sharding::shard shard() const { return shard_; }
   std::uint64_t version() const { return version_; }
-  /// "bank.Account 'ann'"
+  /// Returns a name for messages, such as "bank.Account 'ann'".
   std::string name() const;
   std::string_view record() const { return record_.bytes(); }
   std::size_t state_bytes() const { return record_.bytes().size(); }
-  /// Null until it is activated.
+  /// Returns the user's object, or null if `activate` has not created it yet.
   virtual_actor* object() const { return object_.get(); }
 
-  // --- In a turn ---------------------------------------------------------------------------------------
+  // --- Operations within a turn (one call or timer, with exclusive access to the actor) ----------------
 
-  /// Errors: unavailable, where the store is, or a later owner has saved; data_loss; failed_precondition.
+  /// Loads the virtual actor's state from the store. Fails with `unavailable` if the store is unavailable, or
+  /// if a replica that has since taken over the actor has saved the state. Fails with `data_loss` if the row
+  /// is corrupt, and with `failed_precondition` if the state has a different type.
   task<result<void>> load();
-  /// Makes the object, and runs its hook. Throws what they do.
+  /// Constructs the application's actor object and runs its `on_activate` hook. Exceptions from either step
+  /// propagate to the caller.
   task<> activate();
-  /// One of the timers, reminders and spawned tasks that are due, if any is. Throws what that does.
-  task<> fire();
-  bool has_saved() const { return !superseded_.empty(); }
+  /// Runs one spawned task, timer or reminder, if any is due. Propagates its exceptions.
+  task<> run_next_due();
+  bool has_saved_in_turn() const { return !superseded_.empty(); }
   bool has_unsaved_reminders() const { return cold_ && cold_->reminders_changed; }
   task<> save_reminders() {
     return save([](capnp::AnyPointer::Builder) {});
   }
-  /// Last. What was not saved is forgotten.
+  /// Cleans up after a call or timer has run (a turn), and discards unsaved changes to reminders. Must be
+  /// called at the end of every turn.
   void end_turn();
 
-  /// When there is something to fire.
+  /// Returns the time at which a spawned task, timer or reminder is next due, or `never`.
   time_point next_alarm() const;
-  /// Nothing is saved or answered any more. The first reason counts.
-  void end(std::string why);
-  /// Why it has ended; null while it has not.
-  const std::string* ending() const { return ending_.get(); }
+  /// Marks the activation as ended, so that it can no longer save state or respond to calls. If this is
+  /// called more than once, the first `reason` is kept.
+  void end(std::string reason);
+  /// Returns the reason that was passed to `end` when this in-memory instance of the actor was shut down, or
+  /// null if `end` has not been called.
+  const std::string* end_reason() const { return end_reason_.get(); }
 
   capnp::AnyPointer::Reader state() const override { return record_.get().getState(); }
   task<> save(const std::function<void(capnp::AnyPointer::Builder)>& change) override;
-  void set_timer(std::string_view name, std::optional<schedule> when) override;
-  void set_reminder(std::string_view name, std::optional<schedule> when) override;
-  void spawn(task<> what) override { cold_fields().spawned.push_back(std::move(what)); }
+  void set_timer(std::string_view name, std::optional<schedule> timing) override;
+  void set_reminder(std::string_view name, std::optional<schedule> timing) override;
+  void spawn(task<> work) override { cold_fields().spawned.push_back(std::move(work)); }
 
-  /// The activation table's.
-  struct entry {
-    bool is_busy = false;
-    bool is_held = false;    // it gets no further turn while its shard is closing
-    bool is_listed = true;   // it counts as live, and `by_use` holds
-    bool is_firing = false;  // a turn for its alarm waits, or is under way
-    wait_list waiting;
-    std::list<activation*>::iterator by_use;
-    time_point used{};
-    time_point moved{};  // `used`, when it got its place in `by_use`
-    time_point turn_began{};
+  /// The state that `activation_table` and `activation_manager` keep in order to schedule this virtual
+  /// actor's calls, timers and deactivation.
+  struct scheduling_state {
+    bool is_busy = false;    // a call, timer or hook is running
+    bool is_held = false;    // no new call may start, because the shard is being handed off
+    bool is_listed = true;   // is in the LRU list and is counted in `actor_totals::live`
+    bool is_firing = false;  // a timer, reminder or spawned task is queued or running
+    wait_list waiters;
+    std::list<activation*>::iterator lru_position;
+    time_point last_used{};
+    time_point lru_updated{};  // the value of `last_used` when `lru_position` last changed
+    time_point turn_started{};
     time_point alarm = never;
     std::uint64_t calls = 0;
-    std::size_t bytes = 0;  // as counted
-  } notes;
+    std::size_t accounted_bytes = 0;  // what this actor adds to `actor_totals::bytes`
+  } scheduling;
 
  private:
-  /// What most actors never have.
-  struct extras {
+  /// State that most actors never need. It is allocated on first use, so that each actor in memory stays
+  /// small.
+  struct cold_state {
     timer_set timers, reminders;
     bool reminders_changed = false;
     std::list<task<>> spawned;
   };
 
-  extras& cold_fields();
-  void require_turn(const char* what) const;
-  task<> commit(actor_record next, std::uint64_t based_on);
-  task<> fire_reminder(std::uint64_t wall);
-  std::uint64_t timer_clock() const { return to_micros(in_.now().time_since_epoch()); }
+  cold_state& cold_fields();
+  void require_turn(const char* operation) const;
+  task<> commit(actor_record new_record, std::uint64_t expected_version);
+  task<> fire_reminder(std::uint64_t wall_now);
+  std::uint64_t timer_clock() const { return to_micros(runtime_.now().time_since_epoch()); }
 
-  const runtime_context& in_;
-  totals& counted_;
+  const runtime_context& runtime_;
+  actor_totals& counters_;
   actor_key key_;
   sharding::shard shard_;
   bool is_saving_ = false;
-  bool is_active_ = false;  // its hook has ended
+  bool is_active_ = false;  // `on_activate` has completed
   sharding::term term_;
   std::uint64_t version_ = 0;
   actor_record record_;
-  std::list<actor_record> superseded_;  // in this turn, which may still read them
-  std::unique_ptr<std::string> ending_;
+  /// Old records that saves have replaced during the current call. They are kept until the call ends, because
+  /// the handler may still hold Cap'n Proto readers that point into them.
+  std::list<actor_record> superseded_;
+  std::unique_ptr<std::string> end_reason_;
   std::unique_ptr<virtual_actor> object_;
-  std::unique_ptr<extras> cold_;
+  std::unique_ptr<cold_state> cold_;
 };
 
 }  // namespace troupe::virtual_actors

@@ -12,239 +12,255 @@ namespace troupe::virtual_actors {
 
 namespace {
 
-constexpr const char* unwanted = "nobody waits for it any more";
+constexpr const char* caller_gone_reason = "the call was cancelled or its deadline passed";
 constexpr duration tick_interval = 50ms;
 constexpr duration busy_tick_interval = 5ms;
-constexpr std::size_t background_tasks_max = 4096;  // suspended at the same time
-constexpr int background_batch = 256;               // tasks started before calls get to run again
+constexpr std::size_t max_background_tasks = 4096;  // limits the tasks that are suspended at one time
+constexpr int background_batch_size = 256;          // the most tasks to start at once, so calls can still run
 
 }  // namespace
 
-activation_manager::activation_manager(runtime_context in, std::function<void(const totals&)> counted)
-    : in_(std::move(in)),
-      tell_(std::move(counted)),
-      table_(in_, counted_),
-      coordinator_(in_,
+activation_manager::activation_manager(runtime_context actor_context,
+                                       std::function<void(const actor_totals&)> on_totals)
+    : runtime_(std::move(actor_context)),
+      on_totals_(std::move(on_totals)),
+      table_(runtime_, counters_),
+      coordinator_(runtime_,
                    [this](const std::vector<sharding::shard>& lost) {
                      for (const auto shard : lost)
-                       handoffs_.drop_all(shard, "its key has been given to another owner");
-                     wake_by(in_.now());
+                       handoffs_.drop_all(shard, "its shard was reassigned to another owner");
+                     schedule_tick_by(runtime_.now());
                    }),
-      handoffs_(in_, counted_, table_, coordinator_,
-                [this](activation_ptr actor) { start(deactivate(std::move(actor))); }),
+      handoffs_(runtime_, counters_, table_, coordinator_,
+                [this](activation_ptr actor) { start_background_task(deactivate(std::move(actor))); }),
       reminders_(
-          in_, coordinator_, [this](const storage::row& row) { on_reminder_due(row); },
+          runtime_, coordinator_, [this](const storage::row& row) { on_reminder_due(row); },
           [this] { return has_capacity(); }) {
-  wake_by(in_.now());
+  schedule_tick_by(runtime_.now());
 }
 
-task<turn_outcome> activation_manager::take(const turn& what, time_point now) {
-  auto actor = coordinator_.serves(what.shard, now) ? table_.find(what.shard, what.key.text) : nullptr;
-  const bool waits =
-      !actor || handoffs_.holds_turn(*actor, what.awaited_since) || std::exchange(actor->notes.is_busy, true);
-  if (waits) {
-    auto entered = co_await enter(what, now);
-    if (auto* const elsewhere = std::get_if<redirection>(&entered)) co_return std::move(*elsewhere);
-    actor = std::get<activation_ptr>(std::move(entered));
-    now = in_.now();
+task<turn_outcome> activation_manager::run_turn(const turn& request, time_point now) {
+  auto actor =
+      coordinator_.serves(request.shard, now) ? table_.find(request.shard, request.key.text) : nullptr;
+  const bool must_wait = !actor || handoffs_.blocks_turn(*actor, request.chain_started) ||
+                         std::exchange(actor->scheduling.is_busy, true);
+  if (must_wait) {
+    auto acquired = co_await acquire(request, now);
+    if (auto* const redirect = std::get_if<redirection>(&acquired)) co_return std::move(*redirect);
+    actor = std::get<activation_ptr>(std::move(acquired));
+    now = runtime_.now();
   }
-  actor->notes.turn_began = now;
-  if (what.is_wanted) table_.note_call(*actor, now);
+  actor->scheduling.turn_started = now;
+  if (request.is_awaited) table_.record_call(*actor, now);
 
   std::exception_ptr thrown;
-  bool is_sound = actor->object() != nullptr;
+  bool is_usable = actor->object() != nullptr;
   try {
-    if (!is_sound) {
-      auto elsewhere = co_await activate(*actor);
-      if (!elsewhere && what.is_wanted && !what.is_wanted(in_.now())) elsewhere = {in_.self, unwanted};
-      if (elsewhere) {
+    if (!is_usable) {
+      auto redirect = co_await activate(*actor);
+      if (!redirect && request.is_awaited && !request.is_awaited(runtime_.now()))
+        redirect = {runtime_.self, caller_gone_reason};
+      if (redirect) {
         release(actor);
-        co_return std::move(*elsewhere);
+        co_return std::move(*redirect);
       }
-      is_sound = true;
+      is_usable = true;
     }
-    co_await what.work(*actor);
+    co_await request.work(*actor);
     if (actor->has_unsaved_reminders()) co_await actor->save_reminders();
-  } catch (const restart_service& wanted) {
-    is_sound = false;
+  } catch (const restart_service& restart) {
+    is_usable = false;
     thrown = std::make_exception_ptr(
-        application_error(code::internal, actor->name() + " is made anew: " + wanted.what()));
+        application_error(code::internal, actor->name() + " is being restarted: " + restart.what()));
   } catch (...) {
     thrown = std::current_exception();
   }
 
-  if (waits && what.usual != nullptr) *what.usual += (in_.now() - now - *what.usual) / 4;
+  if (must_wait && request.mean_duration != nullptr)
+    *request.mean_duration += (runtime_.now() - now - *request.mean_duration) / 4;
 
-  // An error tells of the state as much as results do.
-  const auto did = actor->has_saved() ? sharding::access_mode::save : sharding::access_mode::read;
-  while (leases().needs_lease(did) && !leases().may_answer(did, in_.now()) && !actor->ending()) {
-    if (!what.is_wanted || !what.is_wanted(in_.now()))
-      actor->end("the store has not renewed its owner's lease");
-    co_await coordinator_.news();
+  // Before responding, wait until this replica has a valid lease on the actor's shard, because another
+  // replica may own the actor by now. Error responses wait too, since they can also reveal stale state.
+  const auto access = actor->has_saved_in_turn() ? sharding::access_mode::save : sharding::access_mode::read;
+  while (leases().needs_lease(access) && !leases().may_respond(access, runtime_.now()) &&
+         !actor->end_reason()) {
+    if (!request.is_awaited || !request.is_awaited(runtime_.now()))
+      actor->end("the owner could not renew its lease with the store");
+    co_await coordinator_.wait_for_update();
   }
-  const bool is_void = actor->ending() != nullptr;
-  if (!is_sound) actor->end("it has failed");
+  const bool is_abandoned = actor->end_reason() != nullptr;
+  if (!is_usable) actor->end("the activation failed");
   release(actor);
-  if (is_void) {
+  if (is_abandoned) {
     coordinator_.refresh_directory();
-    co_return abandoned{actor->name() + ": " + *actor->ending()};
+    co_return abandoned{actor->name() + ": " + *actor->end_reason()};
   }
   if (thrown) std::rethrow_exception(thrown);
   co_return done{};
 }
 
-task<std::variant<activation_ptr, redirection>> activation_manager::enter(const turn& what, time_point now) {
-  for (;; now = in_.now()) {
-    if (what.is_wanted && !what.is_wanted(now)) co_return redirection{in_.self, unwanted};
-    if (!coordinator_.serves(what.shard, now)) {
-      auto elsewhere = co_await coordinator_.admit(what.shard);
-      if (!elsewhere) continue;
-      counted_.redirected += what.is_wanted != nullptr;
-      co_return std::move(*elsewhere);
+task<std::variant<activation_ptr, redirection>> activation_manager::acquire(const turn& request,
+                                                                            time_point now) {
+  for (;; now = runtime_.now()) {
+    if (request.is_awaited && !request.is_awaited(now))
+      co_return redirection{runtime_.self, caller_gone_reason};
+    if (!coordinator_.serves(request.shard, now)) {
+      auto redirect = co_await coordinator_.admit(request.shard);
+      if (!redirect) continue;
+      counters_.redirected += request.is_awaited != nullptr;
+      co_return std::move(*redirect);
     }
-    auto actor = table_.find(what.shard, what.key.text);
-    if (!actor) actor = table_.add(what.key, what.shard, leases().term_of(what.shard), now);
-    if (handoffs_.holds_turn(*actor, what.awaited_since)) co_return coordinator_.redirect(what.shard, now);
-    if (!std::exchange(actor->notes.is_busy, true)) co_return actor;
-    const bool has_turn = co_await wait_for(actor, what, now);
+    auto actor = table_.find(request.shard, request.key.text);
+    if (!actor) actor = table_.add(request.key, request.shard, leases().term_of(request.shard), now);
+    if (handoffs_.blocks_turn(*actor, request.chain_started))
+      co_return coordinator_.redirect(request.shard, now);
+    if (!std::exchange(actor->scheduling.is_busy, true)) co_return actor;
+    const bool has_turn = co_await wait_for_turn(actor, request, now);
     if (!has_turn) continue;
-    if (coordinator_.serves(what.shard, in_.now()) && !handoffs_.holds_turn(*actor, what.awaited_since))
+    if (coordinator_.serves(request.shard, runtime_.now()) &&
+        !handoffs_.blocks_turn(*actor, request.chain_started))
       co_return actor;
     release(actor);
   }
 }
 
-task<bool> activation_manager::wait_for(const activation_ptr& actor, const turn& what, time_point now) {
-  constexpr duration hangs_after = 10s;
-  auto& line = actor->notes.waiting;
-  const auto overloaded = [&](const char* why) {
-    return application_error(code::resource_exhausted, std::to_string(line.size()) +
-                                                           " other calls wait for " + actor->name() + why +
-                                                           "; this attempt was rejected");
+task<bool> activation_manager::wait_for_turn(const activation_ptr& actor, const turn& request,
+                                             time_point now) {
+  constexpr duration stuck_turn_threshold = 10s;
+  auto& queue = actor->scheduling.waiters;
+  const auto overload_error = [&](const char* detail) {
+    return application_error(code::resource_exhausted, std::to_string(queue.size()) +
+                                                           " other calls are queued for " + actor->name() +
+                                                           detail + "; this attempt was rejected");
   };
-  if (const auto busy = now - actor->notes.turn_began; busy >= hangs_after)
-    in_.complain("calls wait for '" + actor->key().text + "', whose turn began " + format_duration(busy) +
-                 " ago");
-  if (what.is_wanted && line.size() >= in_.options.max_queued_calls)
-    throw overloaded(" (hosting.actors.max_queued_calls)");
-  co_await line.wait();
-  if (actor->ending()) co_return false;
-  // Else all of a long line would be executed just too late.
-  const auto needed = what.usual != nullptr && line.size() > 0 ? 2 * *what.usual : 0s;
-  if (!what.is_wanted || what.is_wanted(in_.now() + needed)) co_return true;
+  if (const auto turn_elapsed = now - actor->scheduling.turn_started; turn_elapsed >= stuck_turn_threshold)
+    runtime_.log_error("calls are queued for actor '" + actor->key().text +
+                       "', whose current handler or hook started " + format_duration(turn_elapsed) + " ago");
+  if (request.is_awaited && queue.size() >= runtime_.options.max_queued_calls)
+    throw overload_error(" (hosting.actors.max_queued_calls)");
+  co_await queue.wait();
+  if (actor->end_reason()) co_return false;
+  // Reject a call that would probably miss its deadline. Otherwise every call in a long queue would run, and
+  // finish just too late.
+  const auto time_needed =
+      request.mean_duration != nullptr && queue.size() > 0 ? 2 * *request.mean_duration : 0s;
+  if (!request.is_awaited || request.is_awaited(runtime_.now() + time_needed)) co_return true;
   release(actor);
-  throw overloaded(", and too little time was left for this one");
+  throw overload_error(", and this call would miss its deadline");
 }
 
 task<std::optional<redirection>> activation_manager::activate(activation& actor) {
-  collect_idle(in_.now());
-  if (in_.actors.state) {
+  collect_idle(runtime_.now());
+  if (runtime_.actors.state) {
     const auto loaded = co_await actor.load();
     if (!loaded && loaded.error().code != code::unavailable)
       throw application_error(loaded.error().code, actor.name() + ": " + loaded.error().message);
     if (!loaded) actor.end(loaded.error().message);
   }
-  if (actor.ending()) co_return redirection{{}, actor.name() + " cannot be activated: " + *actor.ending()};
+  if (actor.end_reason())
+    co_return redirection{{}, actor.name() + " cannot be activated: " + *actor.end_reason()};
   co_await actor.activate();
   if (actor.has_unsaved_reminders()) co_await actor.save_reminders();
   co_return std::nullopt;
 }
 
-/// The next one that waits has its turn from now on.
 void activation_manager::release(const activation_ptr& actor) {
   actor->end_turn();
-  if (actor->ending()) table_.remove(actor);
+  if (actor->end_reason()) table_.remove(actor);
   table_.update(*actor, actor->next_alarm());
-  wake_by(actor->notes.alarm);
-  actor->notes.is_busy = actor->notes.waiting.wake_one();
-  if (leases().phase_of(actor->shard()) != sharding::phase::open) wake_by(in_.now());
+  schedule_tick_by(actor->scheduling.alarm);
+  actor->scheduling.is_busy = actor->scheduling.waiters.wake_one();
+  if (leases().phase_of(actor->shard()) != sharding::phase::open) schedule_tick_by(runtime_.now());
 }
 
-void activation_manager::wake_by(time_point at) {
-  if (at >= next_tick_) return;
-  next_tick_ = at;
-  in_.after(at - in_.now(), [this, at] {
-    if (at == next_tick_) tick();
+void activation_manager::schedule_tick_by(time_point deadline) {
+  if (deadline >= next_tick_) return;
+  next_tick_ = deadline;
+  runtime_.run_after(deadline - runtime_.now(), [this, deadline] {
+    if (deadline == next_tick_) tick();
   });
 }
 
 void activation_manager::tick() {
-  const auto now = in_.now();
+  const auto now = runtime_.now();
   next_tick_ = never;
-  background_tasks_.remove_if([](const task<>& each) { return each.done(); });
-  const bool is_moving = handoffs_.tick(now);
+  background_tasks_.remove_if([](const task<>& work) { return work.done(); });
+  const bool is_handing_off = handoffs_.tick(now);
   coordinator_.tick(now);
-  for (int i = 0; i < background_batch && table_.next_alarm() <= now && has_capacity(); ++i)
-    if (auto& due = table_.take_alarm(); !std::exchange(due.notes.is_firing, true))
-      start(fire_timer(due.key(), due.shard()));
+  for (int i = 0; i < background_batch_size && table_.next_alarm() <= now && has_capacity(); ++i)
+    if (auto& due = table_.pop_alarm(); !std::exchange(due.scheduling.is_firing, true))
+      start_background_task(fire_timer(due.key(), due.shard()));
   collect_idle(now);
   reminders_.tick(now);
-  counted_.trouble = coordinator_.trouble(now);
-  if (tell_) tell_(counted_);
-  if (left_ && coordinator_.has_left()) std::exchange(left_, nullptr)();
-  const bool is_busy = is_moving || left_ || !has_capacity() || table_.next_to_leave(now) != nullptr;
+  counters_.health_problem = coordinator_.health_problem(now);
+  if (on_totals_) on_totals_(counters_);
+  if (on_left_ && coordinator_.has_left()) std::exchange(on_left_, nullptr)();
+  const bool is_busy =
+      is_handing_off || on_left_ || !has_capacity() || table_.next_to_deactivate(now) != nullptr;
   const auto next_tick = now + (is_busy ? busy_tick_interval : tick_interval);
-  wake_by(std::min(next_tick, has_capacity() ? table_.next_alarm() : never));
+  schedule_tick_by(std::min(next_tick, has_capacity() ? table_.next_alarm() : never));
 }
 
-void activation_manager::start(task<> work) {
+void activation_manager::start_background_task(task<> work) {
   work.start();
   if (!work.done()) background_tasks_.push_back(std::move(work));
 }
 
-bool activation_manager::has_capacity() const { return background_tasks_.size() < background_tasks_max; }
+bool activation_manager::has_capacity() const { return background_tasks_.size() < max_background_tasks; }
 
-void activation_manager::leave(std::function<void()> left) {
-  left_ = std::move(left);
+void activation_manager::leave(std::function<void()> on_left) {
+  on_left_ = std::move(on_left);
   coordinator_.leases().leave();
   coordinator_.refresh_directory();
 }
 
 void activation_manager::collect_idle(time_point now) {
-  for (int i = 0; i < background_batch && has_capacity(); ++i) {
-    auto idlest = table_.next_to_leave(now);
-    if (!idlest) return;
-    start(deactivate(std::move(idlest)));
+  for (int i = 0; i < background_batch_size && has_capacity(); ++i) {
+    auto victim = table_.next_to_deactivate(now);
+    if (!victim) return;
+    start_background_task(deactivate(std::move(victim)));
   }
 }
 
 task<> activation_manager::deactivate(activation_ptr actor) {
-  actor->notes.is_busy = true;
-  actor->notes.turn_began = in_.now();
+  actor->scheduling.is_busy = true;
+  actor->scheduling.turn_started = runtime_.now();
   table_.unlist(*actor);
   try {
     co_await actor->object()->on_deactivate();
     if (actor->has_unsaved_reminders()) co_await actor->save_reminders();
   } catch (...) {
-    in_.complain("on_deactivate() of '" + actor->key().text + "' " + threw());
+    runtime_.log_error("on_deactivate() of '" + actor->key().text + "' " + describe_current_exception());
   }
-  actor->end("it has left");
+  actor->end("the actor was deactivated");
   release(actor);
 }
 
-task<> activation_manager::fire_timer(actor_key key, sharding::shard in) {
-  const turn alarm{std::move(key), in, [](activation& actor) { return actor.fire(); }};
-  duration pause{0};
+task<> activation_manager::fire_timer(actor_key key, sharding::shard shard) {
+  const turn alarm{std::move(key), shard, [](activation& actor) { return actor.run_next_due(); }};
+  duration retry_delay{0};
   try {
-    const auto outcome = co_await take(alarm, in_.now());
-    if (std::holds_alternative<redirection>(outcome)) pause = tick_interval;
+    const auto outcome = co_await run_turn(alarm, runtime_.now());
+    if (std::holds_alternative<redirection>(outcome)) retry_delay = tick_interval;
   } catch (...) {
-    in_.complain("a timer, reminder or task of '" + alarm.key.text + "' " + threw());
+    runtime_.log_error("a timer, reminder or task of '" + alarm.key.text + "' " +
+                       describe_current_exception());
   }
-  const auto actor = table_.find(in, alarm.key.text);
+  const auto actor = table_.find(shard, alarm.key.text);
   if (!actor) co_return;
-  actor->notes.is_firing = false;
-  table_.update(*actor, std::max(actor->next_alarm(), in_.now() + pause));
-  wake_by(actor->notes.alarm);
+  actor->scheduling.is_firing = false;
+  table_.update(*actor, std::max(actor->next_alarm(), runtime_.now() + retry_delay));
+  schedule_tick_by(actor->scheduling.alarm);
 }
 
 void activation_manager::on_reminder_due(const storage::row& row) {
   const auto actor = table_.find(row.shard, row.key);
   if (!actor) {
-    start(fire_timer({row.key}, row.shard));
-  } else if (!actor->notes.is_busy) {
-    if (row.version > actor->version()) actor->end("a former owner's save has come late");
-    release(actor);  // recomputes the alarm, in case the wall clock was changed
+    start_background_task(fire_timer({row.key}, row.shard));
+  } else if (!actor->scheduling.is_busy) {
+    if (row.version > actor->version())
+      actor->end("a previous owner's save was committed after this node loaded the actor's state");
+    release(actor);  // reschedules the actor's timers, in case the wall clock was changed
   }
 }
 

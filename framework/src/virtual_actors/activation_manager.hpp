@@ -1,8 +1,10 @@
-// The activation manager runs the virtual actors of one service on one node, on that service's actor.
+// The activation manager runs the virtual actors of one service on one node. It is single-threaded: all of
+// its code runs on the run queue of the service that hosts the actors. See concepts/virtual-actors.md.
 //
-// A call waits until this replica serves its shard (shard_coordinator.hpp) and its actor is free. The actor
-// is activated if necessary. The response is sent only if the activation has not ended and the lease holds.
-// A periodic tick fires timers, deactivates idle actors, and drives the handoff_manager and reminder_service.
+// A call waits until this replica serves the target actor's shard (shard_coordinator.hpp) and the actor is
+// free. The actor is activated (loaded into memory) if necessary. The response is sent only if that in-memory
+// instance is still valid, and so is this replica's lease on the shard. A periodic tick fires timers,
+// deactivates idle actors, and drives the `handoff_manager` and the `reminder_service`.
 #pragma once
 
 #include <functional>
@@ -18,70 +20,83 @@
 
 namespace troupe::virtual_actors {
 
+/// A turn is one run of `work`, such as a call's handler or a timer, with exclusive access to one actor.
 struct turn {
   actor_key key;
   sharding::shard shard = 0;
   std::function<task<>(activation&)> work;
-  /// Whether its caller waits until then. Null: it is no call, and its actor stays as idle as it is.
-  std::function<bool(time_point)> is_wanted;
-  /// The average duration of such turns, updated by the manager. If null, the turn starts however late.
-  duration* usual = nullptr;
-  /// Where a handler waits for it: when the outermost call of its chain was made.
-  time_point awaited_since = never;
+  /// Returns true if the caller will still be waiting for the response at the given time. Null for work that
+  /// has no caller, such as a timer. Such work does not reset the actor's idle timeout.
+  std::function<bool(time_point)> is_awaited;
+  /// Points to the moving average of the called method's execution time. The `activation_manager` updates the
+  /// average, and uses it to reject queued calls that would miss their deadline. May be null.
+  duration* mean_duration = nullptr;
+  /// For a nested call (one made by a handler), the time at which the outermost call started. Otherwise
+  /// `never`.
+  time_point chain_started = never;
 };
 
 struct done {};
-/// It was begun, and what it says must not be believed.
+/// The work started, but its result must be discarded because the actor's in-memory instance became invalid,
+/// for example after a save conflict.
 struct abandoned {
-  std::string why;
+  std::string reason;
 };
 using turn_outcome = std::variant<done, redirection, abandoned>;
 
 class activation_manager {
  public:
-  /// `counted` is told of the totals, every 50 ms at least.
-  explicit activation_manager(runtime_context in, std::function<void(const totals&)> counted = {});
+  /// `on_totals` is called with the current statistics at least every 50 ms.
+  explicit activation_manager(runtime_context actor_context,
+                              std::function<void(const actor_totals&)> on_totals = {});
   activation_manager(const activation_manager&) = delete;
 
-  /// `what` must outlive the task. Throws what its work throws; application_error where its actor cannot be
-  /// activated, or too many wait for it.
-  task<turn_outcome> take(const turn& what, time_point now);
-  /// Hands all actors over, and tells when that is done.
-  void leave(std::function<void()> left);
-  /// Runs a task that nobody awaits, and that throws nothing.
-  void start(task<> work);
+  /// Runs `request.work` with exclusive access to the virtual actor, first loading (activating) the actor if
+  /// it is not in memory. `request` must outlive the task. Propagates exceptions from the work. Throws
+  /// `application_error` if the actor cannot be activated or is overloaded.
+  task<turn_outcome> run_turn(const turn& request, time_point now);
+  /// Hands off all actors to other replicas, and then calls `on_left`.
+  void leave(std::function<void()> on_left);
+  /// Starts `work` and keeps it alive until it completes. The task must not throw.
+  void start_background_task(task<> work);
 
-  const runtime_context& in() const { return in_; }
+  const runtime_context& runtime() const { return runtime_; }
   const sharding::shard_lease_manager& leases() const { return coordinator_.leases(); }
   const activation_table& table() const { return table_; }
-  /// As shard_coordinator::admit.
-  auto admit(sharding::shard which) { return coordinator_.admit(which); }
+  /// Waits until this replica serves `shard`. If it cannot serve the shard, returns a `redirection` that
+  /// tells the caller which node to try next. See `shard_coordinator::admit`.
+  auto admit(sharding::shard shard) { return coordinator_.admit(shard); }
 
  private:
-  /// The actor of that key, whose turn has begun.
-  task<std::variant<activation_ptr, redirection>> enter(const turn& what, time_point now);
-  /// False where the actor has ended instead. Throws application_error where too many wait.
-  task<bool> wait_for(const activation_ptr& actor, const turn& what, time_point now);
+  /// Waits for exclusive access to the actor and returns it marked as busy. If this replica cannot run the
+  /// call, returns a `redirection` that tells the caller which node to try next.
+  task<std::variant<activation_ptr, redirection>> acquire(const turn& request, time_point now);
+  /// Waits in the busy actor's queue until `request` may run. Returns false if the actor's in-memory instance
+  /// ends first. Throws `application_error` if the queue is full or the caller's deadline is too close.
+  task<bool> wait_for_turn(const activation_ptr& actor, const turn& request, time_point now);
   task<std::optional<redirection>> activate(activation& actor);
+  /// Gives up exclusive access to the actor and passes it to the next queued call, if there is one.
   void release(const activation_ptr& actor);
 
-  void wake_by(time_point at);
+  void schedule_tick_by(time_point deadline);
   void tick();
-  /// Whether another background task may start.
+  /// Returns true if fewer than `max_background_tasks` background tasks are running, so that another may
+  /// start.
   bool has_capacity() const;
   void collect_idle(time_point now);
-  /// REQUIRES: no turn of it is under way.
+  /// Runs the actor's `on_deactivate` hook and removes the actor from memory.
+  /// REQUIRES: `actor` is not busy.
   task<> deactivate(activation_ptr actor);
-  task<> fire_timer(actor_key key, sharding::shard in);
+  task<> fire_timer(actor_key key, sharding::shard shard);
   void on_reminder_due(const storage::row& row);
 
-  runtime_context in_;
-  std::function<void(const totals&)> tell_;
-  totals counted_;
+  runtime_context runtime_;
+  std::function<void(const actor_totals&)> on_totals_;
+  actor_totals counters_;
   activation_table table_;
   shard_coordinator coordinator_;
   handoff_manager handoffs_;
-  std::function<void()> left_;
+  std::function<void()> on_left_;
   time_point next_tick_ = never;
   std::list<task<>> background_tasks_;
   reminder_service reminders_;

@@ -13,93 +13,102 @@ namespace troupe::virtual_actors {
 
 namespace {
 
-void rank(std::vector<activation_stats::entry>& among, const activation_stats::entry& one,
-          std::uint64_t activation_stats::entry::*by, std::size_t most) {
-  const auto place =
-      std::partition_point(among.begin(), among.end(), [&](const auto& each) { return each.*by >= one.*by; });
-  if (place == among.end() && among.size() == most) return;
-  among.insert(place, one);
-  if (among.size() > most) among.pop_back();
+// Inserts `candidate` into `ranking`, which is sorted by `field` in descending order and has at most `limit`
+// entries.
+void insert_ranked(std::vector<activation_stats::entry>& ranking, const activation_stats::entry& candidate,
+                   std::uint64_t activation_stats::entry::*field, std::size_t limit) {
+  const auto position = std::partition_point(
+      ranking.begin(), ranking.end(), [&](const auto& ranked) { return ranked.*field >= candidate.*field; });
+  if (position == ranking.end() && ranking.size() == limit) return;
+  ranking.insert(position, candidate);
+  if (ranking.size() > limit) ranking.pop_back();
 }
 
-capnp::Type key_type(const interface_descriptor& of) {
-  const std::string any(of.methods.front().name);
-  const auto params = of.schema().getMethodByName(any.c_str()).getParamType();
-  return wire::affinity_search().in(params).front().path.back().getType();
+capnp::Type key_type(const interface_descriptor& interface) {
+  const std::string method_name(interface.methods.front().name);
+  const auto params = interface.schema().getMethodByName(method_name.c_str()).getParamType();
+  return wire::affinity_search().find_keys(params).front().path.back().getType();
 }
 
-using placed_key = std::pair<std::string, sharding::shard>;
-placed_key place_key(auto value) {
+using key_and_shard = std::pair<std::string, sharding::shard>;
+key_and_shard to_key_and_shard(auto value) {
   return {actor_key_of(value).text, sharding::shard_of(affinity_of(value))};
 }
 
 template <class Number>
-result<placed_key> read_number(const std::string& written) {
+result<key_and_shard> parse_numeric_key(const std::string& key_text) {
   Number number = 0;
-  std::from_chars(written.data(), written.data() + written.size(), number);
-  if (actor_key_of(number).text == written) return place_key(number);
-  return error{code::invalid_argument, "the keys of this service are numbers, and '" + written + "' is none"};
+  std::from_chars(key_text.data(), key_text.data() + key_text.size(), number);
+  if (actor_key_of(number).text == key_text) return to_key_and_shard(number);
+  return error{code::invalid_argument, "invalid key '" + key_text + "'; this service has numeric keys"};
 }
 
-result<placed_key> read_key(const std::string& written, capnp::Type type) {
-  const capnp::Text::Reader text(written.c_str(), written.size());
-  if (type.isText()) return place_key(text);
+result<key_and_shard> parse_key(const std::string& key_text, capnp::Type type) {
+  const capnp::Text::Reader text(key_text.c_str(), key_text.size());
+  if (type.isText()) return to_key_and_shard(text);
   if (type.isData()) {
     const auto bytes = kj::decodeBase64(text);
     if (bytes.hadErrors)
-      return error{code::invalid_argument, "the keys of this service are written in base64"};
-    return place_key(capnp::Data::Reader(bytes.asPtr()));
+      return error{code::invalid_argument,
+                   "invalid key; this service has binary keys, which must be written in base64"};
+    return to_key_and_shard(capnp::Data::Reader(bytes.asPtr()));
   }
-  if (type.isBool() && (written == "true" || written == "false")) return place_key(written == "true");
+  if (type.isBool() && (key_text == "true" || key_text == "false"))
+    return to_key_and_shard(key_text == "true");
   if (type.isEnum())
-    for (const auto each : type.asEnum().getEnumerants())
-      if (each.getProto().getName() == text) return place_key(each.getOrdinal());
-  return written.starts_with('-') ? read_number<std::int64_t>(written) : read_number<std::uint64_t>(written);
+    for (const auto enumerant : type.asEnum().getEnumerants())
+      if (enumerant.getProto().getName() == text) return to_key_and_shard(enumerant.getOrdinal());
+  return key_text.starts_with('-') ? parse_numeric_key<std::int64_t>(key_text)
+                                   : parse_numeric_key<std::uint64_t>(key_text);
 }
 
 }  // namespace
 
-task<activation_stats> collect_activation_stats(const activation_manager& of,
-                                                const interface_descriptor& interface, std::size_t most) {
-  activation_stats found;
-  for (sharding::shard which = 0; which < of.in().shards; ++which) {
-    for (const auto& each : of.table().all_of(which)) {
-      const activation_stats::entry one{each->key().text, each->notes.calls, each->state_bytes()};
-      rank(found.busiest, one, &activation_stats::entry::calls, most);
-      rank(found.largest, one, &activation_stats::entry::bytes, most);
+task<activation_stats> collect_activation_stats(const activation_manager& manager,
+                                                const interface_descriptor& interface, std::size_t limit) {
+  activation_stats stats;
+  for (sharding::shard shard = 0; shard < manager.runtime().shards; ++shard) {
+    for (const auto& actor : manager.table().list_shard(shard)) {
+      const activation_stats::entry candidate{actor->key().text, actor->scheduling.calls,
+                                              actor->state_bytes()};
+      insert_ranked(stats.busiest, candidate, &activation_stats::entry::calls, limit);
+      insert_ranked(stats.largest, candidate, &activation_stats::entry::bytes, limit);
     }
-    if (of.table().has_any(which)) co_await ask<bool>([](auto next_turn) { next_turn(true); });
+    if (manager.table().has_any(shard)) co_await await_callback<bool>([](auto resume) { resume(true); });
   }
   if (key_type(interface).isData())
-    for (auto* const ranked : {&found.busiest, &found.largest})
-      for (auto& each : *ranked)
-        each.key = kj::encodeBase64(kj::arrayPtr(each.key.data(), each.key.size()).asBytes()).cStr();
-  co_return found;
+    for (auto* const ranking : {&stats.busiest, &stats.largest})
+      for (auto& ranked : *ranking)
+        ranked.key = kj::encodeBase64(kj::arrayPtr(ranked.key.data(), ranked.key.size()).asBytes()).cStr();
+  co_return stats;
 }
 
-task<result<whereabouts>> locate(activation_manager& in, const interface_descriptor& interface,
-                                 std::string written) {
-  const auto placed = read_key(written, key_type(interface));
-  if (!placed) co_return placed.error();
-  const auto& [key, shard] = *placed;
-  co_await in.admit(shard);  // for what the directory says now
-  storage::row wanted{in.in().service, key};
-  const auto found = co_await in.in().load(wanted);
-  if (!found) co_return found.error();
-  auto saved = found->version != 0 ? actor_record::read(found->bytes) : actor_record();
-  if (!saved) co_return saved.error();
-  const auto& held = in.leases().known().shards[shard];
-  const auto live = in.table().find(shard, key);
-  co_return whereabouts{.shard = shard,
-                        .owner = in.leases().name_of(held.holder),
-                        .former = in.leases().name_of(held.former),
-                        .since = held.term,
-                        .is_live = live != nullptr,
-                        .busy = live && live->notes.is_busy ? in.in().now() - live->notes.turn_began : 0s,
-                        .waiting = live ? live->notes.waiting.size() : 0,
-                        .version = found->version,
-                        .saved = std::make_shared<actor_record>(std::move(*saved)),
-                        .type = in.in().actors.state};
+task<result<actor_location>> locate(activation_manager& manager, const interface_descriptor& interface,
+                                    std::string key_text) {
+  const auto parsed = parse_key(key_text, key_type(interface));
+  if (!parsed) co_return parsed.error();
+  const auto& [key, shard] = *parsed;
+  // If this replica does not serve the shard, `admit` refreshes the cached table of shard owners.
+  co_await manager.admit(shard);
+  storage::row query{manager.runtime().service, key};
+  const auto stored_row = co_await manager.runtime().load(query);
+  if (!stored_row) co_return stored_row.error();
+  auto parsed_record = stored_row->version != 0 ? actor_record::parse(stored_row->bytes) : actor_record();
+  if (!parsed_record) co_return parsed_record.error();
+  const auto& assignment = manager.leases().current_directory().shards[shard];
+  const auto actor = manager.table().find(shard, key);
+  co_return actor_location{.shard = shard,
+                           .owner = manager.leases().name_of(assignment.owner),
+                           .previous_owner = manager.leases().name_of(assignment.previous_owner),
+                           .owned_since = assignment.term,
+                           .is_live = actor != nullptr,
+                           .turn_elapsed = actor && actor->scheduling.is_busy
+                                               ? manager.runtime().now() - actor->scheduling.turn_started
+                                               : 0s,
+                           .queued_calls = actor ? actor->scheduling.waiters.size() : 0,
+                           .version = stored_row->version,
+                           .record = std::make_shared<actor_record>(std::move(*parsed_record)),
+                           .state_schema = manager.runtime().actors.state};
 }
 
 }  // namespace troupe::virtual_actors

@@ -1,5 +1,6 @@
-// What people ask a replica about its virtual actors. No actor is activated by it. Keys are written as in
-// JSON without its quotes: Data in base64, an enumerant by its name or its number.
+// Queries about a replica's virtual actors, for the commands `troupe actors` and `troupe locate`. The queries
+// never load (activate) an actor. An actor's key is formatted as in JSON but without quotes: a Cap'n Proto
+// `Data` key in base64, and an enum key by name or number.
 #pragma once
 
 #include <memory>
@@ -13,30 +14,32 @@ namespace troupe::virtual_actors {
 struct activation_stats {
   struct entry {
     std::string key;
-    std::uint64_t calls = 0;  // since it was activated
-    std::uint64_t bytes = 0;  // of its row
+    std::uint64_t calls = 0;  // calls received since the actor was activated
+    std::uint64_t bytes = 0;  // size of the stored record
   };
-  std::vector<entry> busiest, largest;  // of those that live here, the first first
+  std::vector<entry> busiest, largest;  // the top actors by `calls` and by `bytes`, in descending order
 };
-/// So many of each. Calls go on meanwhile.
-task<activation_stats> collect_activation_stats(const activation_manager& of,
-                                                const interface_descriptor& interface, std::size_t most);
+/// Returns the `limit` busiest and the `limit` largest active actors on this node. Yields between shards so
+/// that calls keep running.
+task<activation_stats> collect_activation_stats(const activation_manager& manager,
+                                                const interface_descriptor& interface, std::size_t limit);
 
-/// Of one key.
-struct whereabouts {
+/// The ownership and the state of one actor.
+struct actor_location {
   sharding::shard shard = 0;
-  std::string owner, former;  // nodes' names; empty: none
-  std::uint64_t since = 0;    // microseconds since 1970
-  bool is_live = false;       // on this node
-  duration busy{0};           // for how long its turn there has been under way
-  std::size_t waiting = 0;
+  std::string owner, previous_owner;  // node names; empty if there is none
+  std::uint64_t owned_since = 0;      // microseconds since the Unix epoch
+  bool is_live = false;               // the actor is active on this node
+  duration turn_elapsed{0};           // how long its current call or timer has been running here
+  std::size_t queued_calls = 0;
   std::uint64_t version = 0;
-  std::shared_ptr<const actor_record> saved;
-  std::optional<capnp::StructSchema> type;  // that its state should have
+  std::shared_ptr<const actor_record> record;
+  std::optional<capnp::StructSchema> state_schema;  // the expected type of the state
 };
-/// Errors: invalid_argument where `written` is no key of `interface`; the store's;
-/// data_loss.
-task<result<whereabouts>> locate(activation_manager& in, const interface_descriptor& interface,
-                                 std::string written);
+/// Looks up the owner and the state of the virtual actor with the key `key_text`. Fails with
+/// `invalid_argument` if that is not a valid key for `interface`, with `data_loss` if the actor's stored
+/// record is corrupt, or with the store's error.
+task<result<actor_location>> locate(activation_manager& manager, const interface_descriptor& interface,
+                                    std::string key_text);
 
 }  // namespace troupe::virtual_actors

@@ -8,113 +8,118 @@ namespace troupe::virtual_actors {
 
 namespace {
 
-/// With more activations, the order of use is updated only now and then, because each update is a cache miss.
-constexpr std::size_t exact_order_below = 4096;
+/// The LRU order is exact below this number of virtual actors in memory. From this number on, it is
+/// approximate, to avoid cache misses.
+constexpr std::size_t exact_lru_limit = 4096;
 
 std::string_view key_of(std::string_view key) { return key; }
-std::string_view key_of(const activation_ptr& of) { return of->key().text; }
+std::string_view key_of(const activation_ptr& actor) { return actor->key().text; }
 
 struct key_hash {
-  std::size_t operator()(const auto& of) const { return std::hash<std::string_view>()(key_of(of)); }
+  std::size_t operator()(const auto& value) const { return std::hash<std::string_view>()(key_of(value)); }
 };
-struct same_key {
+struct key_equal {
   using is_transparent = void;
-  bool operator()(const auto& one, const auto& other) const { return key_of(one) == key_of(other); }
+  bool operator()(const auto& left, const auto& right) const { return key_of(left) == key_of(right); }
 };
 
 }  // namespace
 
-/// Open addressing, with the hashes in the slots.
-struct activation_table::by_key
-    : tsl::robin_set<activation_ptr, key_hash, same_key, std::allocator<activation_ptr>, true> {};
+/// An open-addressing hash set that stores each hash in its slot.
+struct activation_table::shard_table
+    : tsl::robin_set<activation_ptr, key_hash, key_equal, std::allocator<activation_ptr>, true> {};
 
-activation_table::activation_table(const runtime_context& in, totals& counted)
-    : in_(in), counted_(counted), shards_(in.shards) {}
+activation_table::activation_table(const runtime_context& runtime, actor_totals& counters)
+    : runtime_(runtime), counters_(counters), shards_(runtime.shards) {}
 
 activation_table::~activation_table() = default;
 
-bool activation_table::has_any(sharding::shard in) const { return !shards_[in].empty(); }
+bool activation_table::has_any(sharding::shard shard) const { return !shards_[shard].empty(); }
 
-activation_ptr activation_table::find(sharding::shard in, std::string_view key) const {
-  const auto found = shards_[in].find(key);
-  return found != shards_[in].end() ? *found : nullptr;
+activation_ptr activation_table::find(sharding::shard shard, std::string_view key) const {
+  const auto found = shards_[shard].find(key);
+  return found != shards_[shard].end() ? *found : nullptr;
 }
 
-std::vector<activation_ptr> activation_table::all_of(sharding::shard which) const {
-  return {shards_[which].begin(), shards_[which].end()};
+std::vector<activation_ptr> activation_table::list_shard(sharding::shard shard) const {
+  return {shards_[shard].begin(), shards_[shard].end()};
 }
 
-activation_ptr activation_table::add(const actor_key& key, sharding::shard in, sharding::term during,
+activation_ptr activation_table::add(const actor_key& key, sharding::shard shard, sharding::term owner_term,
                                      time_point now) {
-  auto made = std::make_shared<activation>(in_, counted_, key, in, during);
-  shards_[in].insert(made);
-  made->notes.by_use = by_use_.insert(by_use_.end(), made.get());
-  made->notes.used = made->notes.moved = now;
-  ++counted_.live;
-  return made;
+  auto actor = std::make_shared<activation>(runtime_, counters_, key, shard, owner_term);
+  shards_[shard].insert(actor);
+  actor->scheduling.lru_position = lru_.insert(lru_.end(), actor.get());
+  actor->scheduling.last_used = actor->scheduling.lru_updated = now;
+  ++counters_.live;
+  return actor;
 }
 
-void activation_table::note_call(activation& of, time_point now) {
-  ++of.notes.calls;
-  of.notes.used = now;
-  // To move it is to wait for its neighbours' memory: among many that is done once in a while.
-  if (counted_.live < exact_order_below || now - of.notes.moved >= in_.options.idle_timeout / 8)
-    move_back(of);
+void activation_table::record_call(activation& actor, time_point now) {
+  ++actor.scheduling.calls;
+  actor.scheduling.last_used = now;
+  // Moving an actor in the LRU list touches its neighbors, which causes cache misses if there are many
+  // actors. In that case, move it at most once per eighth of the idle timeout.
+  if (counters_.live < exact_lru_limit ||
+      now - actor.scheduling.lru_updated >= runtime_.options.idle_timeout / 8)
+    move_to_lru_back(actor);
 }
 
-void activation_table::move_back(activation& of) {
-  of.notes.moved = of.notes.used;
-  by_use_.splice(by_use_.end(), by_use_, of.notes.by_use);
+void activation_table::move_to_lru_back(activation& actor) {
+  actor.scheduling.lru_updated = actor.scheduling.last_used;
+  lru_.splice(lru_.end(), lru_, actor.scheduling.lru_position);
 }
 
-void activation_table::update(activation& which, time_point alarm) {
-  constexpr std::size_t entries_bytes = 160;  // in the tables here, and the allocator's
-  if (!which.notes.is_listed) return;
-  const auto bytes = sizeof(activation) + entries_bytes + in_.actors.object_bytes + which.key().text.size() +
-                     which.state_bytes();
-  counted_.bytes += bytes - std::exchange(which.notes.bytes, bytes);
-  set_alarm(which, alarm);
+void activation_table::update(activation& actor, time_point alarm) {
+  constexpr std::size_t overhead_bytes = 160;  // estimate for the index entries and the allocator
+  if (!actor.scheduling.is_listed) return;
+  const auto bytes = sizeof(activation) + overhead_bytes + runtime_.actors.object_bytes +
+                     actor.key().text.size() + actor.state_bytes();
+  counters_.bytes += bytes - std::exchange(actor.scheduling.accounted_bytes, bytes);
+  set_alarm(actor, alarm);
 }
 
-void activation_table::unlist(activation& which) {
-  if (!std::exchange(which.notes.is_listed, false)) return;
-  by_use_.erase(which.notes.by_use);
-  set_alarm(which, never);
-  --counted_.live;
-  counted_.bytes -= which.notes.bytes;
+void activation_table::unlist(activation& actor) {
+  if (!std::exchange(actor.scheduling.is_listed, false)) return;
+  lru_.erase(actor.scheduling.lru_position);
+  set_alarm(actor, never);
+  --counters_.live;
+  counters_.bytes -= actor.scheduling.accounted_bytes;
 }
 
-void activation_table::remove(const activation_ptr& which) {
-  unlist(*which);
-  which->notes.waiting.wake_all();
-  if (find(which->shard(), which->key().text) == which) shards_[which->shard()].erase(which);
+void activation_table::remove(const activation_ptr& actor) {
+  unlist(*actor);
+  actor->scheduling.waiters.wake_all();
+  if (find(actor->shard(), actor->key().text) == actor) shards_[actor->shard()].erase(actor);
 }
 
-activation_ptr activation_table::next_to_leave(time_point now) {
-  const bool is_full =
-      counted_.live > in_.options.max_activations || counted_.bytes > in_.options.max_memory_bytes;
-  int chances = 64;  // for those that were called since they got their places
-  for (auto place = by_use_.begin(); place != by_use_.end();) {
-    auto& each = **place++;
-    if (!is_full && now - each.notes.used < in_.options.idle_timeout) break;
-    if (is_full && each.notes.used > each.notes.moved && chances-- > 0)
-      move_back(each);
-    else if (!each.notes.is_busy)
-      return find(each.shard(), each.key().text);
+activation_ptr activation_table::next_to_deactivate(time_point now) {
+  const bool is_full = counters_.live > runtime_.options.max_activations ||
+                       counters_.bytes > runtime_.options.max_memory_bytes;
+  // When the table is full, up to this many actors are spared eviction because they have been used since
+  // their position in the LRU list was last updated.
+  int second_chances = 64;
+  for (auto position = lru_.begin(); position != lru_.end();) {
+    auto& actor = **position++;
+    if (!is_full && now - actor.scheduling.last_used < runtime_.options.idle_timeout) break;
+    if (is_full && actor.scheduling.last_used > actor.scheduling.lru_updated && second_chances-- > 0)
+      move_to_lru_back(actor);
+    else if (!actor.scheduling.is_busy)
+      return find(actor.shard(), actor.key().text);
   }
   return nullptr;
 }
 
-activation& activation_table::take_alarm() {
-  auto& first = *alarms_.begin()->second;
-  set_alarm(first, never);
-  return first;
+activation& activation_table::pop_alarm() {
+  auto& actor = *alarms_.begin()->second;
+  set_alarm(actor, never);
+  return actor;
 }
 
-void activation_table::set_alarm(activation& of, time_point at) {
-  if (of.notes.alarm != never) alarms_.erase({of.notes.alarm, &of});
-  of.notes.alarm = at;
-  if (at != never) alarms_.emplace(at, &of);
+void activation_table::set_alarm(activation& actor, time_point alarm) {
+  if (actor.scheduling.alarm != never) alarms_.erase({actor.scheduling.alarm, &actor});
+  actor.scheduling.alarm = alarm;
+  if (alarm != never) alarms_.emplace(alarm, &actor);
 }
 
 }  // namespace troupe::virtual_actors

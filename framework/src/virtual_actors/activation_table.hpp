@@ -1,8 +1,10 @@
-// The activations of one service on one node: by shard and key, by their last call, and by their next alarm.
-// A table for each shard, so that none is large when it grows.
+// The activation table indexes the in-memory actors (activations) of one service on one node in three ways:
+// by shard and key, by last use (LRU) and by the time of the next timer (alarm). Each shard has its own hash
+// table, which keeps rehashing pauses short.
 //
-// Of a million, hardly any is in the processor's cache, and each wait for memory costs a tenth of a call. So
-// a call follows few pointers one after the other, and what can be fetched side by side is.
+// With a million activations, almost every lookup misses the CPU cache, and each miss costs about a tenth of
+// the time of a whole call. The layout therefore minimizes pointer chasing, so that the CPU can overlap the
+// remaining misses.
 #pragma once
 
 #include <list>
@@ -17,54 +19,63 @@
 
 namespace troupe::virtual_actors {
 
-/// Shared with its turn, which may outlast its place in the table.
+/// A pointer to the in-memory instance of a virtual actor (an activation). It is shared because a running
+/// call must keep the instance alive even if the table removes it meanwhile.
 using activation_ptr = std::shared_ptr<activation>;
 
 class activation_table {
  public:
-  /// Both must outlive it.
-  activation_table(const runtime_context& in, totals& counted);
+  /// `runtime` and `counters` must outlive the table.
+  activation_table(const runtime_context& runtime, actor_totals& counters);
   ~activation_table();
 
-  /// Null where there is none.
-  activation_ptr find(sharding::shard in, std::string_view key) const;
-  std::vector<activation_ptr> all_of(sharding::shard which) const;
-  bool has_any(sharding::shard in) const;
+  /// Returns the in-memory instance of the virtual actor `key`, or null if that actor is not loaded.
+  activation_ptr find(sharding::shard shard, std::string_view key) const;
+  std::vector<activation_ptr> list_shard(sharding::shard shard) const;
+  bool has_any(sharding::shard shard) const;
 
-  /// REQUIRES: there is none of that key.
-  activation_ptr add(const actor_key& key, sharding::shard in, sharding::term during, time_point now);
-  void note_call(activation& of, time_point now);
-  /// After a turn: its size, and when it is due.
-  void update(activation& which, time_point alarm);
-  /// It is on its way out: it is found by its key alone, and does not count.
-  void unlist(activation& which);
-  /// If it is still there. Those that wait for it are woken, without a turn. REQUIRES: it has ended.
-  void remove(const activation_ptr& which);
+  /// Creates the in-memory instance (activation) of the virtual actor `key`, and adds it to the table.
+  /// REQUIRES: the table has no instance for `key`.
+  activation_ptr add(const actor_key& key, sharding::shard shard, sharding::term owner_term, time_point now);
+  void record_call(activation& actor, time_point now);
+  /// Recomputes the memory usage of `actor`, and records `alarm` as the time at which its next timer is due.
+  void update(activation& actor, time_point alarm);
+  /// Removes an actor that is being unloaded from memory from the LRU list, the timer index and the table's
+  /// totals. `find` still returns the actor.
+  void unlist(activation& actor);
+  /// Removes `actor` if it is still in the table, and wakes the calls queued for it so that they look the
+  /// actor up again.
+  /// REQUIRES: `end` has been called on `actor`.
+  void remove(const activation_ptr& actor);
 
-  /// The idlest without a turn, where it is idle or there are too many; else null.
-  activation_ptr next_to_leave(time_point now);
+  /// Returns the least recently used virtual actor that is not busy, provided that it has exceeded the idle
+  /// timeout or that the table is over its limits. Otherwise returns null.
+  activation_ptr next_to_deactivate(time_point now);
   time_point next_alarm() const { return alarms_.empty() ? never : alarms_.begin()->first; }
-  /// The one of that alarm, which it has no more. REQUIRES: there is one.
-  activation& take_alarm();
+  /// Removes the earliest scheduled wake-up (alarm), and returns the in-memory actor that it belongs to.
+  /// REQUIRES: there is an alarm.
+  activation& pop_alarm();
 
  private:
-  /// By key where times are equal, and not by address: a simulation repeats itself.
-  struct earlier {
-    bool operator()(const auto& one, const auto& other) const {
-      return std::tie(one.first, one.second->key().text) < std::tie(other.first, other.second->key().text);
+  /// Orders alarms by time. Ties are broken by actor key, not by pointer, to keep simulations deterministic.
+  struct alarm_order {
+    bool operator()(const auto& left, const auto& right) const {
+      return std::tie(left.first, left.second->key().text) < std::tie(right.first, right.second->key().text);
     }
   };
 
-  struct by_key;
+  struct shard_table;
 
-  void move_back(activation& of);
-  void set_alarm(activation& of, time_point at);
+  void move_to_lru_back(activation& actor);
+  void set_alarm(activation& actor, time_point alarm);
 
-  const runtime_context& in_;
-  totals& counted_;
-  std::vector<by_key> shards_;
-  std::list<activation*> by_use_;  // the idlest first, to within an eighth of `idle_timeout`
-  std::set<std::pair<time_point, activation*>, earlier> alarms_;
+  const runtime_context& runtime_;
+  actor_totals& counters_;
+  std::vector<shard_table> shards_;
+  /// The actors, least recently used first. An actor's position may be out of date by up to `idle_timeout` /
+  /// 8.
+  std::list<activation*> lru_;
+  std::set<std::pair<time_point, activation*>, alarm_order> alarms_;
 };
 
 }  // namespace troupe::virtual_actors

@@ -5,8 +5,8 @@
 
 namespace troupe::virtual_actors {
 
-handoff_manager::handoff_manager(const runtime_context& runtime, totals& counters, activation_table& table,
-                                 shard_coordinator& coordinator,
+handoff_manager::handoff_manager(const runtime_context& runtime, actor_totals& counters,
+                                 activation_table& table, shard_coordinator& coordinator,
                                  std::function<void(activation_ptr)> deactivate)
     : runtime_(runtime),
       counters_(counters),
@@ -17,7 +17,7 @@ handoff_manager::handoff_manager(const runtime_context& runtime, totals& counter
 
 bool handoff_manager::tick(time_point now) {
   auto& leases = coordinator_.leases();
-  const bool is_moving = leases.pace(now, [this](auto shard) { return table_.has_any(shard); });
+  const bool is_moving = leases.pace_handoffs(now, [this](auto shard) { return table_.has_any(shard); });
   counters_.shards = 0;
   for (sharding::shard shard = 0; shard < runtime_.shards; ++shard) {
     counters_.shards += leases.term_of(shard) != 0;
@@ -26,15 +26,20 @@ bool handoff_manager::tick(time_point now) {
   return is_moving;
 }
 
-bool handoff_manager::holds_turn(const activation& actor, time_point awaited_since) const {
-  constexpr duration transit_time = 10ms;  // the age of a call chain excludes its time on the network
-  // A call chain that began before the hold may pass, because a held actor may be waiting for it.
-  return actor.notes.is_held && coordinator_.leases().phase_of(actor.shard()) == sharding::phase::closing &&
-         awaited_since - transit_time > waiting_since_[actor.shard()];
+bool handoff_manager::blocks_turn(const activation& actor, time_point chain_started) const {
+  // `chain_started`, the estimated start of the outermost call, does not account for time spent in the
+  // network. This margin corrects for that.
+  constexpr duration transit_time = 10ms;
+  // An actor that is about to move to another replica accepts no new calls (`is_held`). The exception is a
+  // nested call whose outermost call started before the actor was blocked, because a running call that the
+  // move is waiting for may depend on it.
+  return actor.scheduling.is_held &&
+         coordinator_.leases().phase_of(actor.shard()) == sharding::phase::closing &&
+         chain_started - transit_time > waiting_since_[actor.shard()];
 }
 
 void handoff_manager::drop_all(sharding::shard shard, const char* reason) {
-  for (const auto& actor : table_.all_of(shard)) {
+  for (const auto& actor : table_.list_shard(shard)) {
     actor->end(reason);
     table_.remove(actor);
   }
@@ -42,40 +47,45 @@ void handoff_manager::drop_all(sharding::shard shard, const char* reason) {
 
 void handoff_manager::hand_off(sharding::shard shard, time_point now) {
   using sharding::phase;
-  constexpr duration deactivation_timeout = 5s;  // then the shard moves although hooks are still running
+  // After this timeout, the shard is handed off even if `on_deactivate` hooks are still running.
+  constexpr duration deactivation_timeout = 5s;
   auto& leases = coordinator_.leases();
   if (leases.phase_of(shard) == phase::open) waiting_since_[shard] = never;
   if (leases.phase_of(shard) == phase::closing && quiesce(shard, now)) {
-    leases.advance(shard);
+    leases.advance_phase(shard);
     waiting_since_[shard] = now;
-    for (auto& actor : table_.all_of(shard)) {
+    for (auto& actor : table_.list_shard(shard)) {
       ++counters_.handoffs;
       deactivate_(std::move(actor));
     }
   }
   if (leases.phase_of(shard) != phase::emptying) return;
-  if (now >= waiting_since_[shard] + deactivation_timeout) drop_all(shard, "it took too long to deactivate");
+  if (now >= waiting_since_[shard] + deactivation_timeout)
+    drop_all(shard, "deactivation timed out during a handoff");
   if (table_.has_any(shard)) return;
-  leases.advance(shard);
+  leases.advance_phase(shard);
   coordinator_.refresh_directory_soon();
 }
 
-// A long turn may be waiting for another actor of the same shard. So only the busy actors are held, and the
-// others may start turns until the held ones finish. The actors that are busy at that point are held next.
+// Brings the shard's actors to rest for a handoff to another node, and returns true once none is busy.
+// Blocking new calls to all of them at once could deadlock, because a running call may be waiting for another
+// actor in the same shard. So this works in rounds: it blocks (`is_held`) only the actors that are busy,
+// waits for them to finish, and then also blocks the actors that have become busy meanwhile.
 bool handoff_manager::quiesce(sharding::shard shard, time_point now) {
   constexpr duration long_turn = 10ms;
-  const auto actors = table_.all_of(shard);
+  const auto actors = table_.list_shard(shard);
   const bool is_first_round = waiting_since_[shard] == never;
   const auto is_held_and_busy = [](const auto& actor) {
-    return actor->notes.is_held && actor->notes.is_busy;
+    return actor->scheduling.is_held && actor->scheduling.is_busy;
   };
   if (is_first_round || std::none_of(actors.begin(), actors.end(), is_held_and_busy)) {
     waiting_since_[shard] = now;
     for (const auto& actor : actors)
-      actor->notes.is_held = actor->notes.is_busy || (actor->notes.is_held && !is_first_round);
+      actor->scheduling.is_held = actor->scheduling.is_busy || (actor->scheduling.is_held && !is_first_round);
   }
   coordinator_.leases().allow_turns_while_closing(shard, now - waiting_since_[shard] >= long_turn);
-  return std::none_of(actors.begin(), actors.end(), [](const auto& actor) { return actor->notes.is_busy; });
+  return std::none_of(actors.begin(), actors.end(),
+                      [](const auto& actor) { return actor->scheduling.is_busy; });
 }
 
 }  // namespace troupe::virtual_actors

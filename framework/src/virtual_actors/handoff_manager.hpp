@@ -1,7 +1,7 @@
-// The handoff manager empties the shards that move to another replica.
+// The handoff manager drains the shards (groups of virtual actors) that are moving to another replica.
 //
-// The shard_lease_manager decides when a shard closes. The handoff manager then waits until no turn is
-// running in the shard, deactivates its actors, and reports that the shard can be released.
+// The `shard_lease_manager` decides when a shard starts to move. The handoff manager then waits until none of
+// the shard's actors is busy, removes them from memory, and reports that this replica can give up the shard.
 #pragma once
 
 #include <functional>
@@ -16,27 +16,32 @@ namespace troupe::virtual_actors {
 class handoff_manager {
  public:
   /// The references must outlive this object. `deactivate` starts the deactivation of an actor.
-  handoff_manager(const runtime_context& runtime, totals& counters, activation_table& table,
+  handoff_manager(const runtime_context& runtime, actor_totals& counters, activation_table& table,
                   shard_coordinator& coordinator, std::function<void(activation_ptr)> deactivate);
 
-  /// Advances every handoff and counts the owned shards. Returns true if a shard has yet to move.
+  /// Advances the handoff of every shard that is moving to another replica, and updates the count of shards
+  /// that this replica owns. Returns true if any shard still has to move.
   bool tick(time_point now);
-  /// Whether a new turn of `actor` must not start because its shard is closing. See turn::awaited_since.
-  bool holds_turn(const activation& actor, time_point awaited_since) const;
-  /// Ends the shard's activations without running their hooks. Running turns finish, but are abandoned.
+  /// Returns true if a new call or timer of `actor` must not start, because its shard is being handed off to
+  /// another replica. For a call made by another handler, `chain_started` is when the outermost call started.
+  /// Otherwise it is `never`.
+  bool blocks_turn(const activation& actor, time_point chain_started) const;
+  /// Drops the shard's actors from memory without running `on_deactivate`. Running calls finish, but their
+  /// results are discarded.
   void drop_all(sharding::shard shard, const char* reason);
 
  private:
   void hand_off(sharding::shard shard, time_point now);
-  /// Holds the busy actors of a closing shard. Returns true if no turn is running in the shard.
+  /// Blocks new calls to the busy actors of a shard that is being handed off. Returns true once none of the
+  /// shard's actors is busy.
   bool quiesce(sharding::shard shard, time_point now);
 
   const runtime_context& runtime_;
-  totals& counters_;
+  actor_totals& counters_;
   activation_table& table_;
   shard_coordinator& coordinator_;
   std::function<void(activation_ptr)> deactivate_;
-  std::vector<time_point> waiting_since_;  // by shard: when the wait for running turns or hooks began
+  std::vector<time_point> waiting_since_;  // per shard: when the wait for running calls or hooks began
 };
 
 }  // namespace troupe::virtual_actors

@@ -9,25 +9,28 @@
 
 namespace troupe::virtual_actors {
 
-void activation_manager_handle::post(std::function<void(activation_manager&)> what) const {
+void activation_manager_handle::post(std::function<void(activation_manager&)> callback) const {
   const std::lock_guard lock(mutex_);
-  if (turns_) turns_->post([to = manager_, what = std::move(what)] { what(*to); });
+  if (run_queue_)
+    run_queue_->post([manager = manager_, callback = std::move(callback)] { callback(*manager); });
 }
 
-totals activation_manager_handle::counted() const {
+actor_totals activation_manager_handle::counters() const {
   const std::lock_guard lock(mutex_);
-  return counted_;
+  return counters_;
 }
 
-host::host(const interface_descriptor& of, runtime_context in,
-           const std::shared_ptr<activation_manager_handle>& port)
-    : interface_(of), usual_(of.methods.size()), manager_(std::move(in), [port](const totals& counted) {
-        const std::lock_guard lock(port->mutex_);
-        port->counted_ = counted;
+host::host(const interface_descriptor& descriptor, runtime_context actor_context,
+           const std::shared_ptr<activation_manager_handle>& handle)
+    : interface_(descriptor),
+      mean_durations_(descriptor.methods.size()),
+      manager_(std::move(actor_context), [handle](const actor_totals& counters) {
+        const std::lock_guard lock(handle->mutex_);
+        handle->counters_ = counters;
       }) {
-  const std::lock_guard lock(port->mutex_);
-  port->turns_ = runtime::run_queue::current();
-  port->manager_ = &manager_;
+  const std::lock_guard lock(handle->mutex_);
+  handle->run_queue_ = runtime::run_queue::current();
+  handle->manager_ = &manager_;
 }
 
 task<> host::dispatch(context& ctx, std::uint64_t interface_id, std::uint16_t ordinal,
@@ -38,29 +41,31 @@ task<> host::dispatch(context& ctx, std::uint64_t interface_id, std::uint16_t or
 
 task<> host::serve(context& ctx, const method_descriptor& method) {
   auto& request = internal::context_access::request(ctx);
-  const turn call{.key = method.key(request.params()),
-                  .shard = sharding::shard_of(method.affinity(request.params())),
-                  .work =
-                      [&ctx, &method](activation& actor) {
-                        internal::context_access::set_activation(ctx, &actor);
-                        return actor.object()->dispatch(ctx, method.interface_id, method.ordinal,
-                                                        internal::context_access::request(ctx).params(),
-                                                        internal::context_access::request(ctx).results());
-                      },
-                  .is_wanted = [&ctx](time_point now) { return !ctx.cancelled() && now < ctx.deadline(); },
-                  .usual = &usual_[static_cast<std::size_t>(&method - interface_.methods.data())],
-                  .awaited_since = request.chain().empty() ? never : request.chain_began()};
+  const turn call{
+      .key = method.key(request.params()),
+      .shard = sharding::shard_of(method.affinity(request.params())),
+      .work =
+          [&ctx, &method](activation& actor) {
+            internal::context_access::set_activation(ctx, &actor);
+            return actor.object()->dispatch(ctx, method.interface_id, method.ordinal,
+                                            internal::context_access::request(ctx).params(),
+                                            internal::context_access::request(ctx).results());
+          },
+      .is_awaited = [&ctx](time_point now) { return !ctx.cancelled() && now < ctx.deadline(); },
+      .mean_duration = &mean_durations_[static_cast<std::size_t>(&method - interface_.methods.data())],
+      .chain_started = request.chain().empty() ? never : request.chain_start()};
   if (call.key.text.size() > actor_key::max_bytes)
-    co_return ctx.fail(code::invalid_argument, "the key has " + std::to_string(call.key.text.size()) +
-                                                   " bytes, and may have " +
+    co_return ctx.fail(code::invalid_argument, "the actor key has " + std::to_string(call.key.text.size()) +
+                                                   " bytes, but the limit is " +
                                                    std::to_string(actor_key::max_bytes));
-  KJ_DEFER(internal::context_access::set_activation(
-      ctx, nullptr));  // interceptors have it when the actor may be gone
-  const auto outcome = co_await manager_.take(call, request.began());
-  if (const auto* const elsewhere = std::get_if<redirection>(&outcome))
-    request.redirect(elsewhere->owner, elsewhere->why);
-  else if (const auto* const lost = std::get_if<abandoned>(&outcome))
-    request.abandon(lost->why);
+  // On exit, clear the pointer from `ctx` to the actor's in-memory instance. Interceptors still use `ctx`
+  // afterwards, when that instance may have been destroyed.
+  KJ_DEFER(internal::context_access::set_activation(ctx, nullptr));
+  const auto outcome = co_await manager_.run_turn(call, request.execution_start());
+  if (const auto* const redirect = std::get_if<redirection>(&outcome))
+    request.redirect_to_owner(redirect->owner, redirect->reason);
+  else if (const auto* const abandonment = std::get_if<abandoned>(&outcome))
+    request.abandon(abandonment->reason);
 }
 
 }  // namespace troupe::virtual_actors

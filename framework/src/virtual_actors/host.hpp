@@ -1,5 +1,6 @@
-// The service that hosts virtual actors. It passes each request to an activation manager. To the node it is
-// an ordinary service, so admission, interceptors, statistics and placement apply as usual.
+// The service that hosts virtual actors. It passes each request to the `activation_manager`, which manages
+// the actors in memory. The node treats it as an ordinary service, so admission control, interceptors,
+// statistics and thread placement all apply.
 #pragma once
 
 #include <functional>
@@ -11,26 +12,30 @@
 
 namespace troupe::virtual_actors {
 
-/// A thread-safe handle to a host's activation manager. If the host restarts, it refers to the new manager.
+/// A thread-safe handle to the activation manager of a virtual actor service. If the service restarts, the
+/// handle refers to the new manager.
 class activation_manager_handle {
  public:
-  /// Runs `what` in one of its turns; never, where there is no host now.
-  void post(std::function<void(activation_manager&)> what) const;
-  totals counted() const;
+  /// Posts `callback` to the service's run queue. The callback is dropped if the service is not running.
+  void post(std::function<void(activation_manager&)> callback) const;
+  /// Returns the statistics of the service's virtual actors. They are a snapshot that is refreshed
+  /// periodically.
+  actor_totals counters() const;
 
  private:
   friend class host;
 
   mutable std::mutex mutex_;
-  std::shared_ptr<runtime::run_queue> turns_;  // closed before the manager is destroyed
+  /// The service's run queue. It is closed before `manager_` is destroyed.
+  std::shared_ptr<runtime::run_queue> run_queue_;
   activation_manager* manager_ = nullptr;
-  totals counted_;
+  actor_totals counters_;
 };
 
 class host final : public service {
  public:
-  host(const interface_descriptor& of, runtime_context in,
-       const std::shared_ptr<activation_manager_handle>& port);
+  host(const interface_descriptor& descriptor, runtime_context actor_context,
+       const std::shared_ptr<activation_manager_handle>& handle);
 
   const interface_descriptor& interface() const override { return interface_; }
   task<> dispatch(context& ctx, std::uint64_t interface_id, std::uint16_t ordinal,
@@ -40,7 +45,7 @@ class host final : public service {
   task<> serve(context& ctx, const method_descriptor& method);
 
   const interface_descriptor& interface_;
-  std::vector<duration> usual_;  // by method
+  std::vector<duration> mean_durations_;  // indexed by method
   activation_manager manager_;
 };
 

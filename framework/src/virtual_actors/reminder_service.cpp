@@ -29,19 +29,20 @@ void reminder_service::tick(time_point now) {
 }
 
 task<> reminder_service::scan() {
-  storage::scan_range query{.due = {{runtime_.service, runtime_.wall() + to_micros(2 * scan_interval)}}};
+  storage::scan_range query{
+      .due = {{runtime_.service, runtime_.wall_micros() + to_micros(2 * scan_interval)}}};
   const auto now = runtime_.now();
   for (sharding::shard shard = 0; shard < runtime_.shards; ++shard)
     query.due->shards += coordinator_.serves(shard, now) ? '1' : '0';
   for (;;) {
-    const auto page = co_await ask<result<std::vector<storage::row>>>(
+    const auto page = co_await await_callback<result<std::vector<storage::row>>>(
         [this, &query](auto on_page) { runtime_.store->scan(query, std::move(on_page)); });
-    if (!page) co_return runtime_.complain(page.error().message);
+    if (!page) co_return runtime_.log_error(page.error().message);
     for (const auto& row : *page)
       if (row.shard < runtime_.shards) on_due_(row);
     if (page->size() < query.limit) co_return;
     query.after = page->back();
-    while (!has_capacity_()) co_await coordinator_.news();
+    while (!has_capacity_()) co_await coordinator_.wait_for_update();
   }
 }
 

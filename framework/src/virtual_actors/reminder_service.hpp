@@ -1,6 +1,8 @@
-// The reminder service scans the store once a second for actors that have a reminder due soon.
+// The reminder service scans the store once a second for virtual actors that have a reminder (a persistent
+// timer) due soon.
 //
-// An active actor fires its own reminders (activation.hpp). The scan finds the actors that are not in memory.
+// An actor that is in memory fires its own reminders (activation.hpp). The scan exists to find the other
+// actors.
 #pragma once
 
 #include <functional>
@@ -12,13 +14,15 @@ namespace troupe::virtual_actors {
 
 class reminder_service {
  public:
-  /// The references must outlive this object. `on_due` receives each row found in a shard that this replica
-  /// serves. The scan pauses between pages while `has_capacity` returns false.
+  /// Creates a service that scans the store for reminders (persistent timers) that are due soon. `on_due` is
+  /// called with the stored row of each such actor whose shard this replica serves. A scan pauses between
+  /// pages of rows while `has_capacity` returns false. `runtime` and `coordinator` must outlive this object.
   reminder_service(const runtime_context& runtime, shard_coordinator& coordinator,
                    std::function<void(const storage::row&)> on_due, std::function<bool()> has_capacity);
   reminder_service(const reminder_service&) = delete;
 
-  /// Starts a scan if one is due and the previous one has finished.
+  /// Starts a scan of the store for actors whose reminders are due soon, if it is time for one and the
+  /// previous scan has finished.
   void tick(time_point now);
 
  private:

@@ -1,4 +1,5 @@
-// All that the virtual actors of one service on one node know of the world. A simulation gives them another.
+// The dependencies of one service's virtual actors on one node: configuration, clocks, scheduling,
+// membership, storage and logging. They are injected so that a simulation can replace them.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +13,7 @@
 
 #include "api/callback_awaiter.hpp"
 #include "virtual_actors/sharding/membership_snapshot.hpp"
-#include "virtual_actors/sharding/shards.hpp"
+#include "virtual_actors/sharding/shard_placement.hpp"
 
 namespace troupe::virtual_actors {
 
@@ -20,39 +21,43 @@ struct runtime_context {
   std::string service;
   node_id self;
   actor_class actors;
-  sharding::options options;  // with a `max_memory_bytes`
+  sharding::options options;  // `max_memory_bytes` is the effective limit here, even if configured as 0
   std::shared_ptr<storage::store> store;
   std::uint32_t shards = sharding::shard_count;
   std::string cluster;
 
   std::function<time_point()> now;
-  std::function<std::uint64_t()> wall;  // microseconds since 1970
-  /// Runs it in a turn of the service's actor.
-  std::function<void(duration, std::function<void()>)> after;
-  /// Tells it on any thread.
-  std::function<void(std::function<void(sharding::membership_snapshot)>)> ask_view;
-  /// Of what goes wrong, for the log.
-  std::function<void(const std::string&)> complain;
+  std::function<std::uint64_t()> wall_micros;  // microseconds since the Unix epoch
+  /// Runs a callback after a delay, on the run queue of the service that hosts the actors.
+  std::function<void(duration, std::function<void()>)> run_after;
+  /// Requests a membership snapshot. The callback may run on any thread.
+  std::function<void(std::function<void(sharding::membership_snapshot)>)> fetch_membership;
+  /// Logs an error. Messages may be dropped by rate limiting.
+  std::function<void(const std::string&)> log_error;
 
-  // The store's, to be awaited. They move from their argument then.
-  auto load(storage::row& known) const {
-    return ask<result<storage::row>>([&](auto take) { store->load(std::move(known), std::move(take)); });
+  // Awaitable versions of the store's operations. They move from their argument when they are awaited.
+  auto load(storage::row& query) const {
+    return await_callback<result<storage::row>>(
+        [&](auto on_done) { store->load(std::move(query), std::move(on_done)); });
   }
-  auto save(storage::row& next) const {
-    return ask<result<storage::save_result>>(
-        [&](auto take) { store->save(std::move(next), std::move(take)); });
+  auto save(storage::row& new_row) const {
+    return await_callback<result<storage::save_result>>(
+        [&](auto on_done) { store->save(std::move(new_row), std::move(on_done)); });
   }
 };
 
-/// Of one service on one node.
-struct totals {
-  // Now:
+/// The statistics of one service's virtual actors on one node.
+struct actor_totals {
+  // Gauges: the active actors, their memory in bytes, and the shards that this replica owns.
   std::uint64_t live = 0, bytes = 0, shards = 0;
-  std::string trouble;  // as shard_coordinator::trouble
-  // Since its start:
+  /// A problem with shard ownership that needs an operator's attention if it persists, or empty if there is
+  /// none. See `shard_coordinator::health_problem`.
+  std::string health_problem;
+  // Counts since the service started.
   std::uint64_t activations = 0, saves = 0, save_conflicts = 0, failed_saves = 0, reminders = 0;
-  std::uint64_t handoffs = 0;    // actors
-  std::uint64_t redirected = 0;  // calls
+  std::uint64_t handoffs = 0;  // actors unloaded because they moved to another replica
+  /// Calls returned unexecuted because this replica did not serve the actor's shard.
+  std::uint64_t redirected = 0;
 };
 
 }  // namespace troupe::virtual_actors

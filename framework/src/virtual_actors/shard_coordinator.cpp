@@ -9,33 +9,35 @@ namespace troupe::virtual_actors {
 
 using sharding::shard_status;
 
-shard_coordinator::shard_coordinator(const runtime_context& in,
-                                     std::function<void(const std::vector<sharding::shard>&)> changed)
-    : in_(in), changed_(std::move(changed)), leases_(in.self, in.wall(), in.options, in.shards) {}
+shard_coordinator::shard_coordinator(const runtime_context& runtime,
+                                     std::function<void(const std::vector<sharding::shard>&)> on_change)
+    : runtime_(runtime),
+      on_change_(std::move(on_change)),
+      leases_(runtime.self, runtime.wall_micros(), runtime.options, runtime.shards) {}
 
 void shard_coordinator::tick(time_point now) {
-  waiting_.wake_all();
+  waiters_.wake_all();
   if (needs_refresh_) refresh_directory();
-  if (now < next_look_ || !watching_.done()) return;
-  next_look_ = now + std::min<duration>(in_.options.lease / 5, leases_.is_enrolled() ? 200ms : 50ms);
-  watching_ = watch_members();
-  watching_.start();
+  if (now < next_poll_ || !polling_.done()) return;
+  next_poll_ = now + std::min<duration>(runtime_.options.lease / 5, leases_.is_enrolled() ? 200ms : 50ms);
+  polling_ = poll_membership();
+  polling_.start();
 }
 
-task<> shard_coordinator::watch_members() {
-  auto seen =
-      co_await ask<sharding::membership_snapshot>([this](auto take) { in_.ask_view(std::move(take)); });
-  leases_.see(std::move(seen), in_.now());
-  tell_trouble(in_.now());
+task<> shard_coordinator::poll_membership() {
+  auto snapshot = co_await await_callback<sharding::membership_snapshot>(
+      [this](auto on_snapshot) { runtime_.fetch_membership(std::move(on_snapshot)); });
+  leases_.update_membership(std::move(snapshot), runtime_.now());
+  log_persistent_problem(runtime_.now());
   refresh_directory();
 }
 
-void shard_coordinator::tell_trouble(time_point now) {
-  const auto why = leases_.trouble(now);
-  next_complaint_ = why.empty() ? never : next_complaint_ == never ? now + 3s : next_complaint_;
-  if (now < next_complaint_) return;
-  next_complaint_ = now + 1min;
-  in_.complain("keys may not be served by this node: " + why);
+void shard_coordinator::log_persistent_problem(time_point now) {
+  const auto problem = leases_.health_problem(now);
+  next_problem_log_ = problem.empty() ? never : next_problem_log_ == never ? now + 3s : next_problem_log_;
+  if (now < next_problem_log_) return;
+  next_problem_log_ = now + 1min;
+  runtime_.log_error("this node may be unable to serve its actors: " + problem);
 }
 
 // --- The directory -------------------------------------------------------------------------------------
@@ -49,96 +51,107 @@ void shard_coordinator::refresh_directory() {
 
 task<> shard_coordinator::refresh_while_needed() {
   while (std::exchange(needs_refresh_, false)) {
-    const auto done = co_await read();
-    problem_ = done ? unwritten_ : done.error().message;
-    if (!done) in_.complain(problem_);
-    // Reads renew the lease, and go on while a write hangs.
-    if (done && writing_.done()) (writing_ = write()).start();
-    waiting_.wake_all();
+    const auto status = co_await read_directory();
+    store_error_ = status ? write_error_ : status.error().message;
+    if (!status) runtime_.log_error(store_error_);
+    // Do not await the write. Reading the shard directory renews this replica's lease on its shards, so the
+    // reads must continue even if a write hangs.
+    if (status && writing_.done()) (writing_ = write_directory()).start();
+    waiters_.wake_all();
   }
 }
 
 storage::row shard_coordinator::directory_row() const {
-  return {.service = in_.service + std::string(directory_suffix), .version = version_};
+  return {.service = runtime_.service + std::string(directory_suffix), .version = version_};
 }
 
-task<result<void>> shard_coordinator::read() {
-  const auto asked = in_.now();
-  const auto known = version_;
-  result<storage::row> found = directory_row();
-  if (in_.options.consistency != consistency::none) found = co_await in_.load(*found);
-  if (!found) co_return found.error();
-  if (known != version_) co_return result<void>();  // a write has overtaken it, and has it read again
-  if (found->version != version_) {
-    auto stored = found->version != 0
-                      ? read_directory(found->bytes, in_.shards)
-                      : sharding::directory{.shards = std::vector<sharding::holding>(in_.shards)};
+task<result<void>> shard_coordinator::read_directory() {
+  const auto started = runtime_.now();
+  const auto version_before = version_;
+  result<storage::row> stored_row = directory_row();
+  if (runtime_.options.consistency != consistency::none) stored_row = co_await runtime_.load(*stored_row);
+  if (!stored_row) co_return stored_row.error();
+  // This replica wrote the directory during the read, so discard the result. The write triggers a new read.
+  if (version_before != version_) co_return result<void>();
+  if (stored_row->version != version_) {
+    auto stored =
+        stored_row->version != 0
+            ? parse_directory(stored_row->bytes, runtime_.shards)
+            : sharding::directory{.shards = std::vector<sharding::shard_assignment>(runtime_.shards)};
     if (!stored)
-      co_return error{code::data_loss, "the directory: " + stored.error().message + "; delete the row of " +
-                                           found->service + ", which is made anew"};
-    if (!stored->replicas.empty() && stored->cluster != in_.cluster)
-      co_return error{code::failed_precondition, "its store is in use by the cluster " + stored->cluster +
-                                                     "; if that is gone, delete the row of " +
-                                                     found->service};
-    version_ = found->version;
-    changed_(leases_.learn(std::move(*stored), asked, in_.now()));
+      co_return error{code::data_loss, "cannot read the shard directory (the table of actor owners): " +
+                                           stored.error().message + "; delete the actor store's row for " +
+                                           stored_row->service + " to recreate it"};
+    if (!stored->replicas.empty() && stored->cluster != runtime_.cluster)
+      co_return error{code::failed_precondition,
+                      "the actor store is in use by cluster " + stored->cluster +
+                          "; if that cluster no longer exists, delete the store's row for " +
+                          stored_row->service};
+    version_ = stored_row->version;
+    on_change_(leases_.update_directory(std::move(*stored), started, runtime_.now()));
   }
-  leases_.confirm(asked);
-  known_as_of_ = asked;
+  leases_.renew_lease(started);
+  last_read_started_ = started;
   co_return result<void>();
 }
 
-task<> shard_coordinator::write() {
-  const auto asked = in_.now();
-  auto wanted = leases_.proposal(asked, in_.wall());
-  if (!wanted) co_return unwritten_.clear();
-  wanted->cluster = in_.cluster;
-  if (in_.options.consistency != consistency::none) {
-    auto next = directory_row();
-    const auto based_on = next.version++;
-    next.bytes = bytes_of(*wanted);
-    const auto outcome = co_await in_.save(next);
-    problem_ = unwritten_ = outcome ? "" : outcome.error().message;
-    if (!outcome) co_return in_.complain(problem_);
-    if (*outcome == storage::save_result::conflict || version_ != based_on) co_return refresh_directory();
+task<> shard_coordinator::write_directory() {
+  const auto started = runtime_.now();
+  auto proposed = leases_.propose_directory(started, runtime_.wall_micros());
+  if (!proposed) co_return write_error_.clear();
+  proposed->cluster = runtime_.cluster;
+  if (runtime_.options.consistency != consistency::none) {
+    auto new_row = directory_row();
+    const auto expected_version = new_row.version++;
+    new_row.bytes = serialize_directory(*proposed);
+    const auto outcome = co_await runtime_.save(new_row);
+    store_error_ = write_error_ = outcome ? "" : outcome.error().message;
+    if (!outcome) co_return runtime_.log_error(store_error_);
+    if (*outcome == storage::save_result::conflict || version_ != expected_version)
+      co_return refresh_directory();
     ++version_;
   }
-  changed_(leases_.learn(std::move(*wanted), asked, in_.now()));
-  waiting_.wake_all();
-  refresh_directory();  // one change may call for the next
+  on_change_(leases_.update_directory(std::move(*proposed), started, runtime_.now()));
+  waiters_.wake_all();
+  refresh_directory();  // the new directory may require a further change
 }
 
 // --- Calls ---------------------------------------------------------------------------------------------
 
-task<std::optional<redirection>> shard_coordinator::admit(sharding::shard which) {
-  // What takes longer is waited for at the caller, where it takes no room of this service's.
-  constexpr duration patience = 100ms;
-  const auto came = in_.now();
-  for (auto now = came; !serves(which, now); now = in_.now()) {
-    if (now - came >= patience || !problem_.empty()) co_return redirect(which, now);
-    if (leases_.standing_of(which, now) != shard_status::waiting) {
-      // Its caller may know better: the former holder has just sent it here.
-      if ((known_as_of_ >= came && writing_.done()) || in_.options.consistency == consistency::none)
-        co_return redirect(which, now);
-      if (known_as_of_ < came) refresh_directory();
+task<std::optional<redirection>> shard_coordinator::admit(sharding::shard shard) {
+  // A call waits at most this long for this replica to serve its shard. It is then sent back to the caller to
+  // be retried, so that it does not tie up this service's capacity.
+  constexpr duration max_wait = 100ms;
+  const auto arrived = runtime_.now();
+  for (auto now = arrived; !serves(shard, now); now = runtime_.now()) {
+    if (now - arrived >= max_wait || !store_error_.empty()) co_return redirect(shard, now);
+    if (leases_.status_of(shard, now) != shard_status::waiting) {
+      // The shard's previous owner may have just sent the caller here, so this replica's copy of the shard
+      // directory may be stale. Send the caller elsewhere only if the directory was read again after the call
+      // arrived.
+      if ((last_read_started_ >= arrived && writing_.done()) ||
+          runtime_.options.consistency == consistency::none)
+        co_return redirect(shard, now);
+      if (last_read_started_ < arrived) refresh_directory();
     }
-    co_await news();
+    co_await wait_for_update();
   }
   co_return std::nullopt;
 }
 
-redirection shard_coordinator::redirect(sharding::shard which, time_point now) const {
-  const auto holder = leases_.known().shards[which].holder;
-  const auto stands = leases_.standing_of(which, now);
-  const std::string unsure = "not sure to own the key: ";
-  if (!problem_.empty()) return {stands == shard_status::elsewhere ? holder : node_id{}, unsure + problem_};
-  if (stands == shard_status::elsewhere)
-    return {holder, leases_.is_outnumbered(now) ? unsure + leases_.doubt(now)
-                                                : "moved: the key is " + leases_.name_of(holder) + "'s"};
-  if (stands == shard_status::unsure) return {{}, unsure + leases_.doubt(now)};
-  if (!leases_.may_answer(sharding::access_mode::read, now))
-    return {{}, unsure + "the store has not renewed its lease"};
-  return {holder, "the key is being handed over"};
+redirection shard_coordinator::redirect(sharding::shard shard, time_point now) const {
+  const auto owner = leases_.current_directory().shards[shard].owner;
+  const auto status = leases_.status_of(shard, now);
+  const std::string uncertain_prefix = "cannot confirm ownership of the key: ";
+  if (!store_error_.empty())
+    return {status == shard_status::owned_elsewhere ? owner : node_id{}, uncertain_prefix + store_error_};
+  if (status == shard_status::owned_elsewhere)
+    return {owner, leases_.is_in_minority(now) ? uncertain_prefix + leases_.uncertainty_reason(now)
+                                               : "moved: the key is owned by " + leases_.name_of(owner)};
+  if (status == shard_status::uncertain) return {{}, uncertain_prefix + leases_.uncertainty_reason(now)};
+  if (!leases_.may_respond(sharding::access_mode::read, now))
+    return {{}, uncertain_prefix + "this node could not renew its lease with the store"};
+  return {owner, "the key is being handed off"};
 }
 
 }  // namespace troupe::virtual_actors

@@ -1,5 +1,6 @@
-// The shard coordinator does the I/O for a shard_lease_manager. It fetches the membership snapshot, reads and
-// writes the shard directory, and holds calls while the owner of their shard is unclear.
+// The shard coordinator does the I/O for a `shard_lease_manager`, which decides which shards (groups of
+// virtual actors) this replica may serve. It fetches membership snapshots, reads and writes the stored table
+// of shard owners (the directory), and makes calls wait while the owner of their shard is uncertain.
 #pragma once
 
 #include <functional>
@@ -12,61 +13,73 @@
 
 namespace troupe::virtual_actors {
 
-/// Why a call is not executed here, or not now.
+/// The response to a call that this replica cannot execute, at least not now.
 struct redirection {
-  node_id owner;  // this node, too; nobody: it is not known
-  std::string why;
+  node_id owner;  // the node to try next, which may be this one; unset if the owner is unknown
+  std::string reason;
 };
 
 class shard_coordinator {
  public:
-  /// `in` must outlive it. `changed` is told of each new directory, with the shards whose term here is over.
-  shard_coordinator(const runtime_context& in,
-                    std::function<void(const std::vector<sharding::shard>&)> changed);
+  /// `on_change` is called for each new version of the shard directory, which records the owner of each
+  /// shard. It receives the shards that this replica has lost, including any that the replica has since
+  /// regained. `runtime` must outlive this object.
+  shard_coordinator(const runtime_context& runtime,
+                    std::function<void(const std::vector<sharding::shard>&)> on_change);
 
   sharding::shard_lease_manager& leases() { return leases_; }
   const sharding::shard_lease_manager& leases() const { return leases_; }
-  bool serves(sharding::shard which, time_point now) const {
-    return leases_.standing_of(which, now) == sharding::shard_status::serving;
+  bool serves(sharding::shard shard, time_point now) const {
+    return leases_.status_of(shard, now) == sharding::shard_status::serving;
   }
 
-  /// Every 50 ms at least.
+  /// Wakes waiting calls, and polls membership and the directory when due. Must be called at least every 50
+  /// ms.
   void tick(time_point now);
-  /// Reads the directory, and writes what is to be written; once more, where it is at that already.
+  /// Reads the shard directory (the table of which replica owns each shard) from the store, and writes it
+  /// back if this replica has changes to make. If a refresh is already running, another one follows it.
   void refresh_directory();
-  /// The same at the next tick, for all that has changed by then.
+  /// Schedules `refresh_directory` for the next tick, so that several changes of shard ownership share one
+  /// write to the store.
   void refresh_directory_soon() { needs_refresh_ = true; }
-  /// And is not about to have enrolled.
+  /// Returns true if this replica has removed itself from the shard directory and has no write in flight that
+  /// could add it again.
   bool has_left() const { return leases_.has_left() && writing_.done(); }
-  /// Why keys may not be served, as the end of a sentence; empty: all is well.
-  std::string trouble(time_point now) const { return problem_.empty() ? leases_.trouble(now) : problem_; }
-  /// Until the next tick, or the next word of the store.
-  auto news() { return waiting_.wait(); }
-  /// Ends without a redirection when the shard is served, and with one after about 100 ms.
-  task<std::optional<redirection>> admit(sharding::shard which);
-  /// What a call is told that is not let in.
-  redirection redirect(sharding::shard which, time_point now) const;
+  /// Describes a problem that may prevent this replica from serving calls to virtual actors, such as a
+  /// failing store. Returns an empty string if there is none.
+  std::string health_problem(time_point now) const {
+    return store_error_.empty() ? leases_.health_problem(now) : store_error_;
+  }
+  /// Returns an awaitable that completes when `tick` next runs or the store next responds, whichever is
+  /// first.
+  auto wait_for_update() { return waiters_.wait(); }
+  /// Waits until this replica serves `shard`, and then returns nullopt. Instead returns where to retry the
+  /// call (a `redirection`) if another replica owns the shard, if the store is failing, or if the wait
+  /// exceeds about 100 ms.
+  task<std::optional<redirection>> admit(sharding::shard shard);
+  /// Returns where to retry a call that this replica cannot execute for `shard`, and the reason.
+  redirection redirect(sharding::shard shard, time_point now) const;
 
  private:
-  task<> watch_members();
+  task<> poll_membership();
   task<> refresh_while_needed();
-  task<result<void>> read();
-  task<> write();
+  task<result<void>> read_directory();
+  task<> write_directory();
   storage::row directory_row() const;
-  void tell_trouble(time_point now);
+  void log_persistent_problem(time_point now);
 
-  const runtime_context& in_;
-  std::function<void(const std::vector<sharding::shard>&)> changed_;
+  const runtime_context& runtime_;
+  std::function<void(const std::vector<sharding::shard>&)> on_change_;
   sharding::shard_lease_manager leases_;
-  std::uint64_t version_ = 0;  // of the directory's row
-  time_point known_as_of_{};
-  time_point next_look_{};
-  time_point next_complaint_ = never;
+  std::uint64_t version_ = 0;  // the version of the store's row that holds the shard directory
+  time_point last_read_started_{};
+  time_point next_poll_{};
+  time_point next_problem_log_ = never;
   bool needs_refresh_ = false;
-  std::string problem_;    // of the store, the last time
-  std::string unwritten_;  // why the last write has failed
-  wait_list waiting_;
-  task<> watching_, refreshing_, writing_;
+  std::string store_error_;  // the latest error from the store; empty if there is none
+  std::string write_error_;  // the error of the last write; empty if it succeeded
+  wait_list waiters_;
+  task<> polling_, refreshing_, writing_;
 };
 
 }  // namespace troupe::virtual_actors

@@ -1,4 +1,5 @@
-// The timers, or the reminders, of one actor. Times are microseconds, of whichever clock.
+// A set of named timers, used for both the timers and the reminders of one actor. All times are in
+// microseconds, on a clock that the caller chooses.
 #pragma once
 
 #include <cstdint>
@@ -11,29 +12,33 @@
 
 namespace troupe::virtual_actors {
 
-struct appointment {
+struct scheduled_timer {
   std::uint64_t due = 0;
-  std::uint64_t every = 0;
+  std::uint64_t period = 0;  // 0 for a one-shot timer
   troupe::missed_policy missed = missed_policy::coalesce;
-  std::uint64_t not_before = 0;  // after it has failed
+  std::uint64_t not_before = 0;  // the end of the backoff after a failure
 
-  std::uint64_t next_try() const { return std::max(due, not_before); }
-  /// False where it is skipped. REQUIRES: it is due.
-  bool fires(std::uint64_t now) const;
+  std::uint64_t next_attempt() const { return std::max(due, not_before); }
+  /// Returns false if this occurrence is so late that `missed_policy::skip` drops it.
+  /// REQUIRES: the timer is due.
+  bool should_fire(std::uint64_t now) const;
 
-  friend bool operator==(const appointment&, const appointment&) = default;
+  friend bool operator==(const scheduled_timer&, const scheduled_timer&) = default;
 };
 
 struct timer_set {
-  using entry = std::pair<const std::string, appointment>;
-  std::map<std::string, appointment, std::less<>> by_name;
+  using entry = std::pair<const std::string, scheduled_timer>;
+  std::map<std::string, scheduled_timer, std::less<>> by_name;
 
-  /// Without a schedule it is cancelled. False where that changes nothing.
-  bool set(std::string_view name, std::optional<schedule> when, std::uint64_t now);
-  /// What is tried next; null where there is nothing.
-  const entry* first() const;
-  /// It was fired, or skipped, at `now`. False where it was set anew or cancelled meanwhile, which stands.
-  bool pass(const entry& fired, std::uint64_t now);
+  /// Sets the timer `name`, or cancels it if `timing` is empty. Returns false if there was no timer to
+  /// cancel.
+  bool set(std::string_view name, std::optional<schedule> timing, std::uint64_t now);
+  /// Returns the timer with the earliest next attempt, or null if the set is empty.
+  const entry* earliest() const;
+  /// Moves the timer `fired`, which was fired or skipped at `now`, to its next occurrence, or removes it if
+  /// it is one-shot. `fired` is a copy made before the timer's handler ran. Does nothing and returns false if
+  /// the timer has been reset or cancelled since.
+  bool advance(const entry& fired, std::uint64_t now);
 };
 
 }  // namespace troupe::virtual_actors

@@ -1,5 +1,6 @@
-// Coroutines of one service that wait to be woken, first come, first served. Each goes on in a turn of its
-// own. Unlike async_mutex it allocates nothing while nobody waits: each of a million actors has one.
+// A FIFO queue of suspended coroutines that belong to one service. A woken coroutine is posted to the
+// service's run queue instead of being resumed inline. Unlike `async_mutex`, an empty list allocates nothing,
+// which matters because every active virtual actor has one.
 #pragma once
 
 #include <functional>
@@ -13,30 +14,30 @@ namespace troupe::virtual_actors {
 class wait_list {
  public:
   auto wait() {
-    struct awaiter : internal::seldom_resumable {
-      explicit awaiter(wait_list& where) : in(where) {}
+    struct awaiter : internal::lazy_resumable {
+      explicit awaiter(wait_list& owner) : list(owner) {}
       bool await_ready() const noexcept { return false; }
-      void await_suspend(std::coroutine_handle<> handler) { in.waiting_.emplace_back(suspend(handler)); }
+      void await_suspend(std::coroutine_handle<> handler) { list.waiters_.emplace_back(suspend(handler)); }
       void await_resume() const noexcept {}
-      wait_list& in;
+      wait_list& list;
     };
     return awaiter(*this);
   }
 
-  /// False where nobody waits.
+  /// Wakes the first waiter. Returns false if there is none.
   bool wake_one() {
-    if (waiting_.empty()) return false;
-    runtime::run_queue::current()->post(std::move(waiting_.front()));
-    waiting_.pop_front();
+    if (waiters_.empty()) return false;
+    runtime::run_queue::current()->post(std::move(waiters_.front()));
+    waiters_.pop_front();
     return true;
   }
   void wake_all() {
     while (wake_one()) continue;
   }
-  std::size_t size() const { return waiting_.size(); }
+  std::size_t size() const { return waiters_.size(); }
 
  private:
-  std::list<std::function<void()>> waiting_;
+  std::list<std::function<void()>> waiters_;
 };
 
 }  // namespace troupe::virtual_actors

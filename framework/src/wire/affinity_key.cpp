@@ -12,82 +12,83 @@ namespace {
 
 using field = capnp::StructSchema::Field;
 
-bool is_marked(field one) {
-  return find_annotation(one.getProto().getAnnotations(), affinity_annotation.id).has_value();
+bool is_marked(field member) {
+  return find_annotation(member.getProto().getAnnotations(), affinity_annotation.id).has_value();
 }
 
-bool is_in_union(field one) {
-  return one.getProto().getDiscriminantValue() != capnp::schema::Field::NO_DISCRIMINANT;
+bool is_in_union(field member) {
+  return member.getProto().getDiscriminantValue() != capnp::schema::Field::NO_DISCRIMINANT;
 }
 
-/// A struct with what is in it, the nearest first. Each type is entered once, so recursive ones end, and a
-/// schema that a stranger wrote costs no stack.
-class inside {
+/// A breadth-first traversal of a struct and its nested types. Each type is visited once, so recursive types
+/// terminate. It is iterative, so an untrusted schema cannot overflow the stack.
+class struct_traversal {
  public:
-  explicit inside(capnp::StructSchema root) : entered_{root.getProto().getId()}, places_{{root, {}, 0}} {}
+  explicit struct_traversal(capnp::StructSchema root)
+      : visited_{root.getProto().getId()}, nodes_{{root, {}, 0}} {}
 
-  std::size_t size() const { return places_.size(); }
-  capnp::StructSchema type(std::size_t place) const { return places_[place].type; }
-  void enter(std::size_t place, field by) {
-    const auto type = by.getType().asStruct();
-    if (entered_.insert(type.getProto().getId()).second) places_.push_back({type, by, place});
+  std::size_t size() const { return nodes_.size(); }
+  capnp::StructSchema type(std::size_t index) const { return nodes_[index].type; }
+  void enqueue(std::size_t index, field member) {
+    const auto type = member.getType().asStruct();
+    if (visited_.insert(type.getProto().getId()).second) nodes_.push_back({type, member, index});
   }
-  marked_field marked(std::size_t place, field one) const {
-    marked_field made{{one}, is_in_union(one)};
-    for (; place > 0; place = places_[place].outer) {
-      made.path.push_back(*places_[place].by);
-      made.in_union |= is_in_union(made.path.back());
+  marked_field path_to(std::size_t index, field member) const {
+    marked_field key_field{{member}, is_in_union(member)};
+    for (; index > 0; index = nodes_[index].parent) {
+      key_field.path.push_back(*nodes_[index].parent_field);
+      key_field.in_union |= is_in_union(key_field.path.back());
     }
-    std::reverse(made.path.begin(), made.path.end());
-    return made;
+    std::reverse(key_field.path.begin(), key_field.path.end());
+    return key_field;
   }
-  std::set<std::uint64_t>& entered() { return entered_; }
+  std::set<std::uint64_t>& visited() { return visited_; }
 
  private:
-  struct found {
+  struct node {
     capnp::StructSchema type;
-    std::optional<field> by;  // none for the root
-    std::size_t outer;
+    std::optional<field> parent_field;  // Empty for the root.
+    std::size_t parent;
   };
-  std::set<std::uint64_t> entered_;
-  std::vector<found> places_;
+  std::set<std::uint64_t> visited_;
+  std::vector<node> nodes_;
 };
 
 }  // namespace
 
 std::string marked_field::name() const {
   std::string text;
-  for (const auto one : path) {
+  for (const auto member : path) {
     if (!text.empty()) text += ".";
-    text += one.getProto().getName().cStr();
+    text += member.getProto().getName().cStr();
   }
   return text;
 }
 
-std::vector<marked_field> marked_fields(capnp::StructSchema in) {
-  std::vector<marked_field> all;
-  inside groups(in);
+std::vector<marked_field> marked_fields(capnp::StructSchema schema) {
+  std::vector<marked_field> fields;
+  struct_traversal groups(schema);
   for (std::size_t i = 0; i < groups.size(); ++i)
-    for (const auto one : groups.type(i).getFields())
-      if (one.getProto().isGroup())
-        groups.enter(i, one);
-      else if (is_marked(one))
-        all.push_back(groups.marked(i, one));
-  return all;
+    for (const auto member : groups.type(i).getFields())
+      if (member.getProto().isGroup())
+        groups.enqueue(i, member);
+      else if (is_marked(member))
+        fields.push_back(groups.path_to(i, member));
+  return fields;
 }
 
-std::vector<marked_field> affinity_search::in(capnp::StructSchema params) {
-  if (auto own = marked_fields(params); !own.empty()) return own;
-  inside structs(params);
+std::vector<marked_field> affinity_search::find_keys(capnp::StructSchema params) {
+  if (auto direct_keys = marked_fields(params); !direct_keys.empty()) return direct_keys;
+  struct_traversal structs(params);
   for (std::size_t i = 0; i < structs.size(); ++i)
-    for (const auto one : structs.type(i).getFields()) {
-      if (is_in_union(one)) continue;
-      if (is_marked(one)) return {structs.marked(i, one)};
-      if (!one.getType().isStruct()) continue;
-      const auto type = one.getType().asStruct().getProto();
-      if (!type.getIsGeneric() && !without_.contains(type.getId())) structs.enter(i, one);
+    for (const auto member : structs.type(i).getFields()) {
+      if (is_in_union(member)) continue;
+      if (is_marked(member)) return {structs.path_to(i, member)};
+      if (!member.getType().isStruct()) continue;
+      const auto type = member.getType().asStruct().getProto();
+      if (!type.getIsGeneric() && !keyless_structs_.contains(type.getId())) structs.enqueue(i, member);
     }
-  without_.merge(structs.entered());
+  keyless_structs_.merge(structs.visited());
   return {};
 }
 

@@ -1,4 +1,4 @@
-// Which field of a method's parameters is its affinity key ($Troupe.affinityKey).
+// Finds the field of a method's parameters that is marked with `$Troupe.affinityKey`.
 #pragma once
 
 #include <cstdint>
@@ -10,29 +10,32 @@
 
 namespace troupe::wire {
 
-/// A field that is marked as the affinity key.
+/// A parameter field that is annotated with `$Troupe.affinityKey`, so that calls are routed by its value.
 struct marked_field {
-  std::vector<capnp::StructSchema::Field>
-      path;               // the groups and structs that it is in, then itself; never empty
-  bool in_union = false;  // it, or what it is in
+  /// The enclosing groups and struct fields, outermost first, followed by the marked field. Never empty.
+  std::vector<capnp::StructSchema::Field> path;
+  bool in_union = false;  // True if any field on the path is a union member.
 
-  /// "owner.id"
+  /// Returns the dotted path, such as "owner.id".
   std::string name() const;
 };
 
-/// Those of a struct itself, its groups included.
-std::vector<marked_field> marked_fields(capnp::StructSchema in);
+/// Returns the `$Troupe.affinityKey` fields of a struct and its groups, without descending into other
+/// structs.
+std::vector<marked_field> marked_fields(capnp::StructSchema schema);
 
-/// Looks for the keys of methods, one after the other: what no key is in is looked through once.
+/// Finds the parameter field that holds a method's affinity key, by which calls are routed. Reuse one object
+/// for many methods: it remembers the structs that contain no key, and searches each only once.
 class affinity_search {
  public:
-  /// The marked parameters: more than one is one too many, and the first one counts. Where there is none, the
-  /// nearest marked field of the structs that are parameters, as `id` is in `rename(user :User, ...)`; not in
-  /// generic ones, in lists, or in what may be absent.
-  std::vector<marked_field> in(capnp::StructSchema params);
+  /// Returns the parameters that are marked `$Troupe.affinityKey`. Marking several is a schema error; callers
+  /// use the first. If no parameter is marked, returns the least deeply nested marked field inside a struct
+  /// parameter, such as `User.id` for `rename(user :User)`. That search skips generic structs, lists and
+  /// union members.
+  std::vector<marked_field> find_keys(capnp::StructSchema params);
 
  private:
-  std::set<std::uint64_t> without_;  // structs: no key is in them, nor in what they hold
+  std::set<std::uint64_t> keyless_structs_;  // Ids of structs that contain no key at any depth.
 };
 
 }  // namespace troupe::wire

@@ -1,8 +1,7 @@
-// What the annotations of idl/troupe/annotations.capnp say in a schema, as values. The only reader of them:
-// the schema compiler's plugin and calls by reflection stand on it, so they cannot come apart.
+// Reads the annotations of idl/troupe/annotations.capnp from a schema. The code generator and the reflection
+// client both use these functions, so they always interpret a schema in the same way.
 //
-// Readers here throw no exception of their own; a message that makes no sense throws kj::Exception, as
-// everywhere.
+// The functions throw `kj::Exception` only if the schema message is malformed.
 #pragma once
 
 #include <cstdint>
@@ -20,9 +19,10 @@ namespace troupe::wire {
 
 using annotation_list = capnp::List<capnp::schema::Annotation>::Reader;
 
-/// An annotation that is none of rpc::declared_traits(), which callers act on.
+/// The name and id of an annotation. Annotations that set a method's call behavior, such as its timeout, are
+/// described by `rpc::method_traits` instead.
 struct known_annotation {
-  std::string_view name;  // "policy", as in $Troupe.policy
+  std::string_view name;  // For example, "policy" for `$Troupe.policy`.
   std::uint64_t id;
 };
 inline constexpr known_annotation service_annotation{"service", 0xd9eb6aa6f10dbf6b};
@@ -33,30 +33,33 @@ inline constexpr known_annotation affinity_annotation{"affinityKey", 0xc7e1f5a90
 inline constexpr known_annotation secret_annotation{"secret", 0xf2a6c48d19e7b053};
 inline constexpr known_annotation position_annotation{"position", 0xbe80c9d9db3ad7e7};
 inline constexpr known_annotation resume_annotation{"resumeAfter", 0xd8b263f893015a2f};
-/// Of the marker `Stream`, which stands beside them.
+/// The id of the marker interface `Troupe.Stream`.
 inline constexpr std::uint64_t stream_id = 0xdb8741535e6fd749;
 
-/// The first of that id; none where there is none.
-std::optional<capnp::schema::Value::Reader> find_annotation(annotation_list in, std::uint64_t id);
-/// Its text; none where it is not there or is no text. A view of the schema.
-std::optional<std::string_view> text_annotation(annotation_list in, std::uint64_t id);
-/// More often than once?
-bool is_repeated(annotation_list in, std::uint64_t id);
+/// Returns the value of the first annotation with this id, or nullopt if there is none.
+std::optional<capnp::schema::Value::Reader> find_annotation(annotation_list annotations, std::uint64_t id);
+/// Returns the annotation's string value, or nullopt if it is absent or not a string. The view points into
+/// the schema.
+std::optional<std::string_view> text_annotation(annotation_list annotations, std::uint64_t id);
+/// Returns true if the annotation occurs more than once.
+bool is_repeated(annotation_list annotations, std::uint64_t id);
 
-/// The name of the policy that an interface declares, rpc::owner_policy too; empty: none.
-std::string_view declared_policy(annotation_list of_interface);
+/// Returns the load-balancing policy that an interface declares, `rpc::owner_policy` for virtual actors, or
+/// an empty string if it declares none.
+std::string_view declared_policy(annotation_list interface_annotations);
 
-/// Of a field that is a stream: what its items are. None for any other field.
-std::optional<capnp::Type> item_type(capnp::StructSchema::Field of);
+/// Returns the item type of a stream field, or nullopt if the field is not a stream.
+std::optional<capnp::Type> item_type(capnp::StructSchema::Field field);
 
-/// The traits that a method's own annotations declare, else those of the interface that declares it, else the
-/// defaults. What is wrong leaves the next of these.
-struct declaration_of_traits {
+/// The result of `read_traits`: a method's call settings (traits), such as its timeout and idempotency. An
+/// annotation on the method overrides one on its interface, which overrides the default. An invalid value is
+/// ignored and reported in one of the error lists.
+struct parsed_traits {
   rpc::method_traits traits;
-  /// Whole sentences that begin with the annotation's name, by where it is said.
-  std::vector<std::string> problems_of_interface;
-  std::vector<std::string> problems_of_method;
+  /// Error messages, grouped by where the annotation is written. Each starts with the annotation's name.
+  std::vector<std::string> interface_errors;
+  std::vector<std::string> method_errors;
 };
-declaration_of_traits read_traits(annotation_list of_interface, annotation_list of_method);
+parsed_traits read_traits(annotation_list interface_annotations, annotation_list method_annotations);
 
 }  // namespace troupe::wire

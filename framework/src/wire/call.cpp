@@ -13,62 +13,65 @@ namespace troupe::wire {
 
 namespace {
 
-/// Far beyond any sane deadline, and small enough that adding it to a time cannot overflow.
-constexpr std::uint64_t remaining_micros_max = to_micros(time_allowed_max);
-constexpr std::uint64_t age_micros_max = ~std::uint32_t{0};
+/// Received timeouts are capped at this value, so that adding one to a time point cannot overflow.
+constexpr std::uint64_t max_remaining_micros = to_micros(max_timeout);
+constexpr std::uint64_t max_chain_age_micros = ~std::uint32_t{0};
 
-/// Releases that say nothing mean the usual.
-std::uint32_t credit_of(std::uint32_t said) { return said != 0 ? said : streaming::stream_window::first; }
-
-rpc::trace_context read(idl::Trace::Reader from) {
-  return {from.getHigh(), from.getLow(), from.getSpan(), from.getFlags()};
+/// Decodes a stream's initial flow-control credit. A value of 0 means the default window size. Older releases
+/// always send 0.
+std::uint32_t credit_or_default(std::uint32_t wire_credit) {
+  return wire_credit != 0 ? wire_credit : streaming::stream_window::default_initial_size;
 }
 
-request_head read(idl::Request::Reader from) {
-  return {.method = {view_of(from.getService()), from.getInterfaceId(), from.getMethod()},
-          .attempt = {.attempt = {from.getAttemptId()},
-                      .call = {from.getCallId()},
-                      .number = from.getAttempt(),
-                      .criticality = rpc::criticality_from_wire(from.getCriticality()),
-                      .bounce_at = from.getRedirectThreshold(),
+rpc::trace_context read(idl::Trace::Reader reader) {
+  return {reader.getHigh(), reader.getLow(), reader.getSpan(), reader.getFlags()};
+}
+
+request_head read(idl::Request::Reader reader) {
+  return {.method = {view_of(reader.getService()), reader.getInterfaceId(), reader.getMethod()},
+          .attempt = {.attempt = {reader.getAttemptId()},
+                      .call = {reader.getCallId()},
+                      .number = reader.getAttempt(),
+                      .criticality = rpc::criticality_from_wire(reader.getCriticality()),
+                      .redirect_threshold = reader.getRedirectThreshold(),
                       .remaining = std::chrono::microseconds(
-                          std::min<std::uint64_t>(from.getRemainingMicros(), remaining_micros_max)),
-                      .stream_credit = credit_of(from.getStreamCredit()),
-                      .sent = from.getSentMicros(),
-                      .age = std::chrono::microseconds(from.getChainAgeMicros()),
-                      .comes_back = from.getAdmitCycle()},
-          .chain = view_of(from.getChain()),
-          .origin = from.getOriginHash(),
-          .level = {from.getSheddingPriority()},
-          .on_behalf_of = from.hasOnBehalfOf() ? view_of(from.getOnBehalfOf()) : std::string_view(),
-          .trace = read(from.getTrace()),
-          .params = from.getParams()};
+                          std::min<std::uint64_t>(reader.getRemainingMicros(), max_remaining_micros)),
+                      .stream_credit = credit_or_default(reader.getStreamCredit()),
+                      .sent_micros = reader.getSentMicros(),
+                      .chain_age = std::chrono::microseconds(reader.getChainAgeMicros()),
+                      .admit_cycle = reader.getAdmitCycle()},
+          .chain = view_of(reader.getChain()),
+          .origin_hash = reader.getOriginHash(),
+          .shedding_priority = {reader.getSheddingPriority()},
+          .on_behalf_of = reader.hasOnBehalfOf() ? view_of(reader.getOnBehalfOf()) : std::string_view(),
+          .trace = read(reader.getTrace()),
+          .params = reader.getParams()};
 }
 
-failure read(idl::Failure::Reader from) {
-  const auto said = code_from_wire(from.getCode());
-  return {.code = said == code::ok ? code::unknown : said,
-          .how = from.getAbandoned()    ? ending::abandoned
-                 : from.getExecuted()   ? ending::executed
-                 : from.getRedirected() ? ending::bounced
-                                        : ending::refused,
-          .advice = from.getNoRetry() ? rpc::retry_advice::do_not_retry : rpc::retry_advice::may_retry,
-          .text = view_of(from.getMessage()),
-          .owner = {from.getOwner()}};
+failure read(idl::Failure::Reader reader) {
+  const auto status_code = code_from_wire(reader.getCode());
+  return {.code = status_code == code::ok ? code::unknown : status_code,
+          .status = reader.getAbandoned()    ? execution_status::abandoned
+                    : reader.getExecuted()   ? execution_status::executed
+                    : reader.getRedirected() ? execution_status::redirected
+                                             : execution_status::rejected,
+          .advice = reader.getNoRetry() ? rpc::retry_advice::do_not_retry : rpc::retry_advice::may_retry,
+          .message = view_of(reader.getMessage()),
+          .owner = {reader.getOwner()}};
 }
 
 }  // namespace
 
 // --- Requests ------------------------------------------------------------------------------------------
 
-void request_envelope::begin(const method_address& to) {
+void request_envelope::begin(const method_address& method) {
   request_ = message_.initRoot<idl::Frame>().initRequest();
-  request_.setInterfaceId(to.interface_id);
-  request_.setMethod(to.ordinal);
-  fill(request_.initService(size_of(to.service)), to.service);
+  request_.setInterfaceId(method.interface_id);
+  request_.setMethod(method.ordinal);
+  fill(request_.initService(size_of(method.service)), method.service);
 }
 
-void request_envelope::begin_as(const request_envelope& other) {
+void request_envelope::begin_copy(const request_envelope& other) {
   auto frame = message_.initRoot<idl::Frame>();
   frame.setRequest(other.request_.asReader());
   request_ = frame.getRequest();
@@ -82,8 +85,8 @@ void request_envelope::set_metadata(std::span<const std::pair<std::string, std::
   }
 }
 
-void request_envelope::set_first_caller(std::string_view who) {
-  fill(request_.initOriginIdentity(size_of(who)), who);
+void request_envelope::set_origin_identity(std::string_view origin_identity) {
+  fill(request_.initOriginIdentity(size_of(origin_identity)), origin_identity);
 }
 
 std::uint64_t request_envelope::origin_hash() const {
@@ -97,52 +100,53 @@ void request_envelope::set_on_behalf_of(std::string_view principal) {
   fill(request_.initOnBehalfOf(size_of(principal)), principal);
 }
 
-std::string_view request_envelope::set_chain(std::string_view above, std::string_view last,
+std::string_view request_envelope::set_chain(std::string_view parent_chain, std::string_view service,
                                              std::uint16_t origin) {
   request_.setOriginHash(origin);
-  const auto blank = above.empty() ? 0u : 1u;
-  auto text = request_.initChain(size_of(above) + blank + size_of(last));
-  auto* end = std::copy(above.begin(), above.end(), text.begin());
-  if (blank > 0) *end++ = ' ';
-  std::copy(last.begin(), last.end(), end);
+  const auto separator_size = parent_chain.empty() ? 0u : 1u;
+  auto text = request_.initChain(size_of(parent_chain) + separator_size + size_of(service));
+  auto* end = std::copy(parent_chain.begin(), parent_chain.end(), text.begin());
+  if (separator_size > 0) *end++ = ' ';
+  std::copy(service.begin(), service.end(), end);
   return {text.begin(), text.size()};
 }
 
-void request_envelope::stamp(const attempt_head& what, const rpc::trace_context& trace) {
-  request_.setAttemptId(what.attempt.value);
-  request_.setCallId(what.call.value);
-  request_.setAttempt(what.number);
-  request_.setCriticality(static_cast<std::uint8_t>(what.criticality));
-  request_.setRedirectThreshold(what.bounce_at);
-  request_.setRemainingMicros(std::max<std::uint64_t>(to_micros(what.remaining), 1));
-  request_.setStreamCredit(what.stream_credit);
-  request_.setSentMicros(what.sent);
-  request_.setChainAgeMicros(static_cast<std::uint32_t>(std::min(to_micros(what.age), age_micros_max)));
-  request_.setAdmitCycle(what.comes_back);
-  auto traced = request_.getTrace();
-  traced.setHigh(trace.high);
-  traced.setLow(trace.low);
-  traced.setSpan(trace.span);
-  traced.setFlags(trace.flags);
+void request_envelope::stamp(const attempt_head& head, const rpc::trace_context& trace) {
+  request_.setAttemptId(head.attempt.value);
+  request_.setCallId(head.call.value);
+  request_.setAttempt(head.number);
+  request_.setCriticality(static_cast<std::uint8_t>(head.criticality));
+  request_.setRedirectThreshold(head.redirect_threshold);
+  request_.setRemainingMicros(std::max<std::uint64_t>(to_micros(head.remaining), 1));
+  request_.setStreamCredit(head.stream_credit);
+  request_.setSentMicros(head.sent_micros);
+  request_.setChainAgeMicros(
+      static_cast<std::uint32_t>(std::min(to_micros(head.chain_age), max_chain_age_micros)));
+  request_.setAdmitCycle(head.admit_cycle);
+  auto trace_builder = request_.getTrace();
+  trace_builder.setHigh(trace.high);
+  trace_builder.setLow(trace.low);
+  trace_builder.setSpan(trace.span);
+  trace_builder.setFlags(trace.flags);
 }
 
-result<request_head> read_request(const message& from) {
+result<request_head> read_request(const message& source) {
   request_head head;
-  const auto whole = catching_kj("a request that cannot be read", [&] { head = head_of(from); });
-  if (!whole) return whole.error();
+  const auto status = catch_kj_errors("malformed request", [&] { head = read_request_head(source); });
+  if (!status) return status.error();
   return head;
 }
 
-request_head head_of(const message& from) { return read(from.root().getRequest()); }
+request_head read_request_head(const message& source) { return read(source.root().getRequest()); }
 
-std::string_view first_caller_of(const message& from) {
-  return view_of(from.root().getRequest().getOriginIdentity());
+std::string_view read_origin_identity(const message& source) {
+  return view_of(source.root().getRequest().getOriginIdentity());
 }
 
-std::string_view metadata_of(const message& from, std::string_view key) {
-  const auto entries = from.root().getRequest().getMetadata();
-  if (entries.size() > from.bytes() / sizeof(capnp::word))
-    return {};  // of nothing: they would cost time only
+std::string_view read_metadata(const message& source, std::string_view key) {
+  const auto entries = source.root().getRequest().getMetadata();
+  // Only zero-sized entries can outnumber the message's words. Skip such a list, which may be huge.
+  if (entries.size() > source.bytes() / sizeof(capnp::word)) return {};
   for (const auto entry : entries)
     if (view_of(entry.getKey()) == key) return view_of(entry.getValue());
   return {};
@@ -154,47 +158,49 @@ reply_envelope::reply_envelope()
     : message_(kj::arrayPtr(scratch_.data(), scratch_.size())),
       reply_(message_.initRoot<idl::Frame>().initReply()) {}
 
-void reply_envelope::fail(const failure& what) {
-  auto said = reply_.initFailure();
-  said.setCode(static_cast<std::uint16_t>(what.code));
-  said.setExecuted(what.how == ending::executed || what.how == ending::abandoned);
-  said.setAbandoned(what.how == ending::abandoned);
-  said.setRedirected(what.how == ending::bounced);
-  said.setNoRetry(what.advice == rpc::retry_advice::do_not_retry);
-  said.setOwner(what.owner.value);
-  fill(said.initMessage(size_of(what.text)), what.text);
+void reply_envelope::fail(const failure& details) {
+  auto builder = reply_.initFailure();
+  builder.setCode(static_cast<std::uint16_t>(details.code));
+  builder.setExecuted(details.status == execution_status::executed ||
+                      details.status == execution_status::abandoned);
+  builder.setAbandoned(details.status == execution_status::abandoned);
+  builder.setRedirected(details.status == execution_status::redirected);
+  builder.setNoRetry(details.advice == rpc::retry_advice::do_not_retry);
+  builder.setOwner(details.owner.value);
+  fill(builder.initMessage(size_of(details.message)), details.message);
 }
 
-void reply_envelope::set_load(const rpc::load_report& what) {
-  write(reply_.hasLoad() ? reply_.getLoad() : reply_.initLoad(), what);
+void reply_envelope::set_load(const rpc::load_report& report) {
+  write(reply_.hasLoad() ? reply_.getLoad() : reply_.initLoad(), report);
 }
 
 std::optional<failure> reply_envelope::failed() {
-  const auto said = reply_.asReader();
-  if (!said.isFailure()) return std::nullopt;
-  return read(said.getFailure());
+  const auto reader = reply_.asReader();
+  if (!reader.isFailure()) return std::nullopt;
+  return read(reader.getFailure());
 }
 
 rpc::load_report reply_envelope::load() { return read(reply_.asReader().getLoad()); }
 
-result<reply> read_reply(const message& from) {
-  result<reply> said(reply{});
-  const auto whole = catching_kj("a reply that cannot be read", [&] {
-    const auto root = from.root().getReply();
-    said->attempt = {root.getAttemptId()};
-    said->load = read(root.getLoad());
-    said->opens = root.getOpensStream();
-    said->stream_credit = credit_of(root.getStreamCredit());
+result<reply> read_reply(const message& source) {
+  result<reply> parsed(reply{});
+  const auto status = catch_kj_errors("malformed reply", [&] {
+    const auto root = source.root().getReply();
+    parsed->attempt = {root.getAttemptId()};
+    parsed->load = read(root.getLoad());
+    parsed->opens_stream = root.getOpensStream();
+    parsed->stream_credit = credit_or_default(root.getStreamCredit());
     if (root.isFailure())
-      said->failed = read(root.getFailure());
-    else if (from.defect() != message_defect::none && !said->opens)
-      said->failed =
-          failure{.code = code::data_loss, .how = ending::executed, .text = describe(from.defect())};
+      parsed->failed = read(root.getFailure());
+    else if (source.defect() != message_defect::none && !parsed->opens_stream)
+      parsed->failed = failure{.code = code::data_loss,
+                               .status = execution_status::executed,
+                               .message = describe(source.defect())};
     else
-      said->results = root.getResults();
+      parsed->results = root.getResults();
   });
-  if (!whole) return whole.error();
-  return said;
+  if (!status) return status.error();
+  return parsed;
 }
 
 }  // namespace troupe::wire

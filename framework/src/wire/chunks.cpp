@@ -9,127 +9,138 @@
 
 namespace troupe::wire {
 
-// --- Out -----------------------------------------------------------------------------------------------
+// --- Writing -------------------------------------------------------------------------------------------
 
-void chunk_writer::add(capnp::MessageBuilder& message, std::shared_ptr<const void> hold, std::uint64_t tag) {
-  auto made = std::make_unique<outgoing>();
-  made->tag = tag;
-  made->hold = std::move(hold);
-  made->number = ++last_number_;
-  append_preamble(made->first, message);
+void chunk_writer::add(capnp::MessageBuilder& message, std::shared_ptr<const void> keepalive,
+                       std::uint64_t tag) {
+  auto entry = std::make_unique<outgoing_message>();
+  entry->tag = tag;
+  entry->keepalive = std::move(keepalive);
+  entry->number = ++last_number_;
+  append_preamble(entry->first_segment, message);
   const auto segments = message.getSegmentsForOutput();
   const auto bytes_of = [](const auto& segment) {
     const auto bytes = segment.asBytes();
     return std::span(reinterpret_cast<const std::byte*>(bytes.begin()), bytes.size());
   };
   const auto first = bytes_of(segments[0]);
-  made->first.insert(made->first.end(), first.begin(), first.end());
-  made->left.reserve(segments.size());
-  made->left.push_back(std::span<const std::byte>(made->first).subspan(header_bytes));
-  for (std::size_t i = 1; i < segments.size(); ++i) made->left.push_back(bytes_of(segments[i]));
-  for (const auto& each : made->left) made->bytes += each.size();
-  made->words = static_cast<std::uint32_t>(made->bytes / sizeof(capnp::word));
-  bytes_ += made->bytes;
-  waiting_.emplace(made->bytes, std::move(made));
+  entry->first_segment.insert(entry->first_segment.end(), first.begin(), first.end());
+  entry->pieces.reserve(segments.size());
+  entry->pieces.push_back(std::span<const std::byte>(entry->first_segment).subspan(header_bytes));
+  for (std::size_t i = 1; i < segments.size(); ++i) entry->pieces.push_back(bytes_of(segments[i]));
+  for (const auto& piece : entry->pieces) entry->bytes += piece.size();
+  entry->words = static_cast<std::uint32_t>(entry->bytes / sizeof(capnp::word));
+  bytes_ += entry->bytes;
+  waiting_.emplace(entry->bytes, std::move(entry));
 }
 
-bool chunk_writer::withdraw(std::uint64_t tag, std::vector<std::byte>& out) {
+bool chunk_writer::cancel(std::uint64_t tag, std::vector<std::byte>& output) {
   const auto waiting = std::find_if(waiting_.begin(), waiting_.end(),
-                                    [tag](const auto& each) { return each.second->tag == tag; });
+                                    [tag](const auto& queued) { return queued.second->tag == tag; });
   if (waiting != waiting_.end()) {
     bytes_ -= waiting->first;
     waiting_.erase(waiting);
     return true;
   }
-  const auto found = std::find_if(begun_.begin(), begun_.end(),
-                                  [tag](const outgoing_ptr& each) { return each->tag == tag; });
-  if (found == begun_.end()) return false;
-  const auto gone = std::move(*found);
-  begun_.erase(found);
-  bytes_ -= gone->bytes;
-  const std::array<std::uint32_t, 4> word = {1, chunk_magic, gone->number, 0};
-  const auto bytes = std::as_bytes(std::span(word));
-  out.insert(out.end(), bytes.begin(), bytes.end());
+  const auto found = std::find_if(started_.begin(), started_.end(),
+                                  [tag](const outgoing_ptr& queued) { return queued->tag == tag; });
+  if (found == started_.end()) return false;
+  const auto cancelled = std::move(*found);
+  started_.erase(found);
+  bytes_ -= cancelled->bytes;
+  const std::array<std::uint32_t, 4> abort_chunk = {1, chunk_magic, cancelled->number, 0};
+  const auto bytes = std::as_bytes(std::span(abort_chunk));
+  output.insert(output.end(), bytes.begin(), bytes.end());
   return true;
 }
 
-std::vector<chunk_writer::outgoing_ptr>::iterator chunk_writer::next_in_turn() {
-  const auto shortest = std::min_element(begun_.begin(), begun_.end(),
+std::vector<chunk_writer::outgoing_ptr>::iterator chunk_writer::select_message() {
+  const auto shortest = std::min_element(started_.begin(), started_.end(),
                                          [](const auto& a, const auto& b) { return a->bytes < b->bytes; });
-  const bool may_begin = !waiting_.empty() && begun_.size() < chunked_messages_max - chunked_items_max;
-  if (!may_begin || (shortest != begun_.end() && (*shortest)->bytes <= waiting_.begin()->first))
+  const bool can_start = !waiting_.empty() && started_.size() < max_chunked_messages - max_chunked_items;
+  if (!can_start || (shortest != started_.end() && (*shortest)->bytes <= waiting_.begin()->first))
     return shortest;
-  begun_.push_back(std::move(waiting_.extract(waiting_.begin()).mapped()));
-  return begun_.end() - 1;
+  started_.push_back(std::move(waiting_.extract(waiting_.begin()).mapped()));
+  return started_.end() - 1;
 }
 
-void chunk_writer::fill(write_batch& offer) {
-  const auto& of = **next_in_turn();
-  auto next = of.next;
-  auto from = of.left[next];
-  for (auto left = of.bytes; left > 0 && offer.takes_chunk();) {
-    offer.begin_chunk(of.number, of.words);
-    for (auto room = next_share(left); room > 0 && offer.takes_piece();) {
-      while (from.empty()) from = of.left[++next];
-      const auto size = std::min(room, from.size());
-      offer.add(from.first(size));
-      from = from.subspan(size);
-      room -= size;
-      left -= size;
+void chunk_writer::fill(write_batch& batch) {
+  const auto& message = **select_message();
+  auto next = message.next_piece;
+  auto piece = message.pieces[next];
+  for (auto remaining = message.bytes; remaining > 0 && batch.can_add_chunk();) {
+    batch.begin_chunk(message.number, message.words);
+    for (auto payload_left = next_payload_size(remaining); payload_left > 0 && batch.can_add_piece();) {
+      while (piece.empty()) piece = message.pieces[++next];
+      const auto size = std::min(payload_left, piece.size());
+      batch.add(piece.first(size));
+      piece = piece.subspan(size);
+      payload_left -= size;
+      remaining -= size;
     }
   }
 }
 
-void chunk_writer::pass(const write_batch& offer) {
-  const auto chosen = next_in_turn();  // the same as for `fill`: nothing has changed
-  auto& of = **chosen;
-  auto gone = offer.bytes();
-  bytes_ -= gone;
-  of.bytes -= gone;
-  if (of.bytes == 0) return void(begun_.erase(chosen));
-  while (gone >= of.left[of.next].size()) gone -= of.left[of.next++].size();
-  of.left[of.next] = of.left[of.next].subspan(gone);
+void chunk_writer::consume(const write_batch& batch) {
+  // `select_message` returns the message from which `fill` built `batch`, because the queue has not changed
+  // since.
+  const auto chosen = select_message();
+  auto& message = **chosen;
+  auto sent_bytes = batch.bytes();
+  bytes_ -= sent_bytes;
+  message.bytes -= sent_bytes;
+  if (message.bytes == 0) return void(started_.erase(chosen));
+  while (sent_bytes >= message.pieces[message.next_piece].size())
+    sent_bytes -= message.pieces[message.next_piece++].size();
+  message.pieces[message.next_piece] = message.pieces[message.next_piece].subspan(sent_bytes);
 }
 
-// --- In ------------------------------------------------------------------------------------------------
+// --- Reading -------------------------------------------------------------------------------------------
 
-result<std::size_t> chunk_reader::begin(const head& what) {
-  const auto found = std::find_if(messages_.begin(), messages_.end(),
-                                  [&](const incoming& each) { return each.number == what.number; });
-  if (what.message == 0 && what.words == 1) {
+result<std::size_t> chunk_reader::begin(const chunk_header& header) {
+  const auto found = std::find_if(messages_.begin(), messages_.end(), [&](const partial_message& message) {
+    return message.number == header.number;
+  });
+  if (header.message_words == 0 && header.words == 1) {
     if (found == messages_.end()) return std::size_t{0};
-    if (!found->is_discarded) bytes_ -= found->fill;
+    if (!found->is_discarded) bytes_ -= found->received_bytes;
     messages_.erase(found);
     return std::size_t{0};
   }
-  const auto size = (std::size_t{what.words} - 1) * sizeof(capnp::word);
-  const auto whole = std::size_t{what.message} * sizeof(capnp::word);
-  const auto known = found == messages_.end() ? 0 : found->fill;
-  const bool fits = what.words > 1 && size <= whole_bytes_max - chunk_head_bytes && known + size <= whole &&
-                    (found == messages_.end() || found->size == whole);
-  if (!fits) return error{code::invalid_argument, "a chunk does not fit into its message"};
+  const auto size = (std::size_t{header.words} - 1) * sizeof(capnp::word);
+  const auto message_size = std::size_t{header.message_words} * sizeof(capnp::word);
+  const auto received = found == messages_.end() ? 0 : found->received_bytes;
+  const bool is_valid = header.words > 1 && size <= max_unchunked_bytes - chunk_header_bytes &&
+                        received + size <= message_size &&
+                        (found == messages_.end() || found->size == message_size);
+  if (!is_valid)
+    return error{code::invalid_argument,
+                 "invalid chunk: its size is out of range or inconsistent with its message"};
   current_ = static_cast<std::size_t>(found - messages_.begin());
   if (found != messages_.end()) return size;
-  if (what.message > limits_.max_message_words())
-    return error{code::resource_exhausted, "a message takes " + describe_oversize(what.message, limits_)};
-  if (messages_.size() == chunked_messages_max)
-    return error{code::invalid_argument, "too many long messages at once"};
-  // The kernel gives the memory of it page by page, as its bytes come.
-  messages_.push_back({.number = what.number, .size = whole, .slab = allocate_receive_buffer(what.message)});
+  if (header.message_words > limits_.max_message_words())
+    return error{code::resource_exhausted,
+                 "the message size is " + describe_oversize(header.message_words, limits_)};
+  if (messages_.size() == max_chunked_messages)
+    return error{code::invalid_argument, "the peer has too many incomplete chunked messages"};
+  // Allocate the full size now. This is cheap, because pages become resident only as the bytes arrive.
+  messages_.push_back(
+      {.number = header.number, .size = message_size, .slab = allocate_receive_buffer(header.message_words)});
   return size;
 }
 
-std::span<std::byte> chunk_reader::room(std::size_t most) {
-  const auto& in = messages_[current_];
-  return {in.bytes() + (in.is_discarded ? 0 : in.fill), std::min(most, in.size - in.fill)};
+std::span<std::byte> chunk_reader::read_buffer(std::size_t max_bytes) {
+  const auto& message = messages_[current_];
+  return {message.bytes() + (message.is_discarded ? 0 : message.received_bytes),
+          std::min(max_bytes, message.size - message.received_bytes)};
 }
 
-std::optional<frame> chunk_reader::took(std::size_t size) {
-  auto& into = messages_[current_];
-  into.fill += size;
-  if (!into.is_discarded) bytes_ += size;
-  if (into.fill < into.size) return std::nullopt;
-  auto complete = std::move(into);
+std::optional<frame> chunk_reader::commit(std::size_t size) {
+  auto& message = messages_[current_];
+  message.received_bytes += size;
+  if (!message.is_discarded) bytes_ += size;
+  if (message.received_bytes < message.size) return std::nullopt;
+  auto complete = std::move(message);
   messages_.erase(messages_.begin() + static_cast<std::ptrdiff_t>(current_));
   if (complete.is_discarded) return std::nullopt;
   bytes_ -= complete.size;
@@ -139,12 +150,14 @@ std::optional<frame> chunk_reader::took(std::size_t size) {
 
 void chunk_reader::filter(const partial_message_filter& keep) {
   for (auto& message : messages_) {
-    if (message.is_discarded || keep({message.slab.get(), message.fill / sizeof(capnp::word)}, message.size))
+    if (message.is_discarded ||
+        keep({message.slab.get(), message.received_bytes / sizeof(capnp::word)}, message.size))
       continue;
-    // It holds the longest chunk's content and the head of the next chunk, which may be read with it.
-    message.slab = allocate_receive_buffer(whole_bytes_max / sizeof(capnp::word));
+    // Replace the message's buffer by a small one, into which its remaining chunks are read and ignored. It
+    // fits the largest chunk payload plus the next chunk's header, which may arrive in the same read.
+    message.slab = allocate_receive_buffer(max_unchunked_bytes / sizeof(capnp::word));
     message.is_discarded = true;
-    bytes_ -= message.fill;
+    bytes_ -= message.received_bytes;
   }
 }
 

@@ -1,8 +1,8 @@
-// Long messages in pieces, so that no short one waits behind them on a link: idl/troupe/call.capnp is the
-// specification.
+// Splits large messages into chunks and reassembles them, so that they do not cause head-of-line blocking for
+// small messages. idl/troupe/call.capnp is the specification.
 //
-// They leave from where they lie, the one with the least left first, and each comes together in memory of its
-// own size.
+// The writer sends chunks directly from the message's segments, and serves the message with the fewest
+// remaining bytes first. The reader reassembles each message in a buffer of its exact size.
 #pragma once
 
 #include <cstddef>
@@ -22,105 +22,110 @@
 
 namespace troupe::wire {
 
-/// "TRC1": the second half of a chunk's header, in place of `frame_magic`.
+/// "TRC1". A chunk header has this value in place of `frame_magic`.
 inline constexpr std::uint32_t chunk_magic = 0x54524331;
-/// A chunk, header included, of which others follow.
+/// The size of a chunk, including its header. Only the last chunk of a message can be larger.
 inline constexpr std::size_t chunk_bytes = 64 << 10;
-/// A longer frame travels in chunks, the last of which is as long at most: what a short message waits for. So
-/// the envelope of a body of 64 KiB, or of four times that, gets no chunk of its own.
-inline constexpr std::size_t whole_bytes_max = chunk_bytes + (4u << 10);
-/// The header of a chunk and the word behind it.
-inline constexpr std::size_t chunk_head_bytes = 16;
-/// Of a message, the next chunk's share when so many bytes are left.
-constexpr std::size_t next_share(std::size_t left) {
-  return left <= whole_bytes_max - chunk_head_bytes ? left : chunk_bytes - chunk_head_bytes;
+/// Frames larger than this are sent in chunks. A message's last chunk can also be this large, so a small
+/// message waits behind at most this many bytes. The extra 4 KiB let a 64 KiB or 256 KiB payload carry its
+/// request or reply header without an additional chunk.
+inline constexpr std::size_t max_unchunked_bytes = chunk_bytes + (4u << 10);
+/// The size of a chunk header, which is a frame header followed by the message's number and length.
+inline constexpr std::size_t chunk_header_bytes = 16;
+/// Returns the payload size of the next chunk of a message that has `remaining` unsent bytes.
+constexpr std::size_t next_payload_size(std::size_t remaining) {
+  return remaining <= max_unchunked_bytes - chunk_header_bytes ? remaining : chunk_bytes - chunk_header_bytes;
 }
-/// Of one direction of a link: so many messages have come in part; others wait to begin.
-inline constexpr std::size_t chunked_messages_max = 8;
-/// Of these, a stream's item (stream_scheduler.hpp).
-inline constexpr std::size_t chunked_items_max = 1;
+/// The maximum number of partially sent messages in each direction of a connection. Further messages wait.
+inline constexpr std::size_t max_chunked_messages = 8;
+/// How many of the `max_chunked_messages` are reserved for large stream items (stream_scheduler.hpp).
+inline constexpr std::size_t max_chunked_items = 1;
 
-/// Messages on their way out.
+/// Queues outgoing large messages and splits them into chunks.
 class chunk_writer {
  public:
-  /// `hold` keeps the message until it has left. It may change in its first segment alone, which is copied: a
-  /// call is stamped anew for each attempt. `tag` names it for `withdraw`.
-  void add(capnp::MessageBuilder& message, std::shared_ptr<const void> hold, std::uint64_t tag);
-  /// What is left of it does not leave; `out` gets what the peer must be told. False: it is not here any
-  /// more.
-  bool withdraw(std::uint64_t tag, std::vector<std::byte>& out);
+  /// Queues a message. `keepalive` is held until the message has been sent, and `tag` identifies it for
+  /// `cancel`. The first segment is copied, so the caller may modify it, as a retry does when it rewrites the
+  /// per-attempt fields. The other segments are sent in place and must not change.
+  void add(capnp::MessageBuilder& message, std::shared_ptr<const void> keepalive, std::uint64_t tag);
+  /// Discards the unsent part of a message. If part of it was already sent, appends a chunk to `output` that
+  /// tells the peer to discard that part. Returns false if the message is no longer queued.
+  bool cancel(std::uint64_t tag, std::vector<std::byte>& output);
 
-  bool empty() const { return begun_.empty() && waiting_.empty(); }
-  /// That have not left.
+  bool empty() const { return started_.empty() && waiting_.empty(); }
+  /// The number of unsent bytes.
   std::size_t bytes() const { return bytes_; }
 
-  /// The next chunks of the message whose turn it is. REQUIRES: not empty; `pass` is called next.
-  void fill(write_batch& offer);
-  /// What is still of that offer has left, and its bytes lie there no more.
-  void pass(const write_batch& offer);
+  /// Chooses the message with the fewest unsent bytes, and adds its next chunks to `batch`. REQUIRES: The
+  /// writer is not empty, and `consume` is the next function that is called on it.
+  void fill(write_batch& batch);
+  /// Marks the chunks in `batch` as sent; call `batch.trim_to_written` first. May free the chunks' memory.
+  void consume(const write_batch& batch);
 
  private:
-  struct outgoing {
+  struct outgoing_message {
     std::uint64_t tag = 0;
-    std::shared_ptr<const void> hold;
-    std::uint32_t number = 0;                      // on the link
-    std::uint32_t words = 0;                       // in all
-    std::size_t bytes = 0;                         // that are left
-    std::vector<std::byte> first;                  // the segment table and the first segment
-    std::vector<std::span<const std::byte>> left;  // in order, from `next` on
-    std::size_t next = 0;
+    std::shared_ptr<const void> keepalive;
+    std::uint32_t number = 0;                        // Identifies the message on the connection.
+    std::uint32_t words = 0;                         // The message's total size in 8-byte words.
+    std::size_t bytes = 0;                           // The number of unsent bytes.
+    std::vector<std::byte> first_segment;            // A copy of the segment table and the first segment.
+    std::vector<std::span<const std::byte>> pieces;  // The data. Pieces before `next_piece` are already sent.
+    std::size_t next_piece = 0;
   };
-  using outgoing_ptr = std::unique_ptr<outgoing>;
+  using outgoing_ptr = std::unique_ptr<outgoing_message>;
 
-  /// The one that goes on; where it has not begun yet, it does.
-  std::vector<outgoing_ptr>::iterator next_in_turn();
+  /// Returns the message to send next, which is the one with the fewest unsent bytes. A message in `waiting_`
+  /// is considered only if `started_` has space, and is moved there if it is chosen.
+  std::vector<outgoing_ptr>::iterator select_message();
 
-  std::vector<outgoing_ptr> begun_;                   // all but chunked_items_max
-  std::multimap<std::size_t, outgoing_ptr> waiting_;  // by their bytes, the first of a size first
+  /// The messages whose sending has begun. At most `max_chunked_messages - max_chunked_items`.
+  std::vector<outgoing_ptr> started_;
+  std::multimap<std::size_t, outgoing_ptr> waiting_;  // Ordered by size, and then by arrival.
   std::uint32_t last_number_ = 0;
   std::size_t bytes_ = 0;
 };
 
-/// Messages that come in chunks.
+/// Reassembles incoming chunks into frames.
 class chunk_reader {
  public:
   explicit chunk_reader(const frame_limits& limits) : limits_(limits) {}
 
-  /// Of the header and the word behind it.
-  struct head {
-    std::uint32_t words = 0;    // of the chunk, that word included
-    std::uint32_t number = 0;   // of the message
-    std::uint32_t message = 0;  // its words; 0: nothing more of it comes
+  /// The fields of a chunk header.
+  struct chunk_header {
+    std::uint32_t words = 0;          // The chunk's length in words, excluding the first 8 header bytes.
+    std::uint32_t number = 0;         // Identifies the message.
+    std::uint32_t message_words = 0;  // The message's total length in words, or 0 to abort the message.
   };
-  /// A chunk begins. Gives the bytes that belong to it. Errors, after which the link must close:
-  /// invalid_argument, resource_exhausted for a message over the limit.
-  result<std::size_t> begin(const head& what);
-  /// Where they belong: `most` of them, or fewer.
-  std::span<std::byte> room(std::size_t most);
-  /// So many of them were put there. The message, where it is whole.
-  std::optional<frame> took(std::size_t size);
-  /// Of messages that are not whole yet.
+  /// Starts a chunk and returns its payload size in bytes. Returns `resource_exhausted` if the message
+  /// exceeds the size limit, and `invalid_argument` for a protocol violation. After an error, the connection
+  /// must be closed.
+  result<std::size_t> begin(const chunk_header& header);
+  /// Returns the buffer for the next bytes of the current message. It has at most `max_bytes` bytes.
+  std::span<std::byte> read_buffer(std::size_t max_bytes);
+  /// Records that `size` bytes were written to `read_buffer`. Returns the message if it is now complete.
+  std::optional<frame> commit(std::size_t size);
+  /// The number of bytes received for incomplete messages.
   std::size_t bytes() const { return bytes_; }
   /// Discards each partial message for which `keep` returns false: its memory is freed, its remaining chunks
   /// are skipped, and it never becomes a frame. `keep` must not use this reader.
   void filter(const partial_message_filter& keep);
 
  private:
-  struct incoming {
+  struct partial_message {
     std::uint32_t number = 0;
-    // In bytes:
-    std::size_t size = 0;  // in all
-    std::size_t fill = 0;
+    std::size_t size = 0;  // The total size in bytes.
+    std::size_t received_bytes = 0;
     std::shared_ptr<capnp::word[]> slab;
-    bool is_discarded = false;  // then `slab` holds one chunk, and `bytes_` does not count the message
+    bool is_discarded = false;  // If true, `slab` is scratch space for skipping the remaining chunks.
 
     std::byte* bytes() const { return reinterpret_cast<std::byte*>(slab.get()); }
   };
 
   frame_limits limits_;
-  std::vector<incoming> messages_;
-  std::size_t bytes_ = 0;    // that have come of them
-  std::size_t current_ = 0;  // which of them the chunk belongs to
+  std::vector<partial_message> messages_;
+  std::size_t bytes_ = 0;
+  std::size_t current_ = 0;  // The index in `messages_` of the current chunk's message.
 };
 
 }  // namespace troupe::wire

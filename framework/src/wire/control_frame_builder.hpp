@@ -1,4 +1,6 @@
-// A frame that is built to be sent at once: `link.send(wire::control_frame_builder(wire::pong{7}), ...)`.
+// Builds a small frame as a temporary, for sending immediately:
+//
+//   connection.send(wire::control_frame_builder(wire::pong{7}), ...);
 #pragma once
 
 #include <array>
@@ -7,13 +9,14 @@
 
 namespace troupe::wire {
 
-/// Of anything that the codec can `write`. What is short needs no allocation.
+/// Builds a frame from a payload of any type that has a `write` overload. Messages of up to 512 bytes need no
+/// allocation.
 class control_frame_builder {
  public:
-  template <class What>
-  explicit control_frame_builder(const What& what)
+  template <class Payload>
+  explicit control_frame_builder(const Payload& payload)
       : scratch_{}, message_(kj::arrayPtr(scratch_.data(), scratch_.size())) {
-    write(message_, what);
+    write(message_, payload);
   }
   control_frame_builder(const control_frame_builder&) = delete;
   control_frame_builder& operator=(const control_frame_builder&) = delete;
@@ -21,7 +24,7 @@ class control_frame_builder {
   operator capnp::MessageBuilder&() { return message_; }
 
  private:
-  std::array<capnp::word, 64> scratch_;  // Cap'n Proto wants it zeroed
+  std::array<capnp::word, 64> scratch_;  // Cap'n Proto requires it to be zeroed.
   capnp::MallocMessageBuilder message_;
 };
 

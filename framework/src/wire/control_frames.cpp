@@ -9,59 +9,63 @@ namespace troupe::wire {
 
 namespace {
 
-/// Runs `read`, which gives a Value and may throw KJ's exceptions.
+/// Returns the result of `read`, or an error prefixed with `context` if it throws a `kj::Exception`.
 template <class Value, class Read>
-result<Value> whole(std::string_view what, Read&& read) {
+result<Value> try_read(std::string_view context, Read&& read) {
   Value value;
-  const auto fine = catching_kj(what, [&] { value = read(); });
-  if (!fine) return fine.error();
+  const auto status = catch_kj_errors(context, [&] { value = read(); });
+  if (!status) return status.error();
   return value;
 }
 
 }  // namespace
 
-void write(capnp::MessageBuilder& to, const cancel& what) {
-  to.initRoot<idl::Frame>().setCancel(what.attempt.value);
+void write(capnp::MessageBuilder& builder, const cancel& payload) {
+  builder.initRoot<idl::Frame>().setCancel(payload.attempt.value);
 }
 
-cancel read_cancel(const message& from) { return {attempt_id{from.root().getCancel()}}; }
+cancel read_cancel(const message& source) { return {attempt_id{source.root().getCancel()}}; }
 
-void write(capnp::MessageBuilder& to, const ping& what) { to.initRoot<idl::Frame>().setPing(what.number); }
-
-ping read_ping(const message& from) { return {from.root().getPing()}; }
-
-void write(capnp::MessageBuilder& to, const pong& what) { to.initRoot<idl::Frame>().setPong(what.number); }
-
-pong read_pong(const message& from) { return {from.root().getPong()}; }
-
-void write(capnp::MessageBuilder& to, const go_away& what) {
-  fill(to.initRoot<idl::Frame>().initGoAway(size_of(what.why)), what.why);
+void write(capnp::MessageBuilder& builder, const ping& payload) {
+  builder.initRoot<idl::Frame>().setPing(payload.number);
 }
 
-result<go_away> read_go_away(const message& from) {
-  return whole<go_away>("a farewell that cannot be read",
-                        [&] { return go_away{reason_in(from.root().getGoAway())}; });
+ping read_ping(const message& source) { return {source.root().getPing()}; }
+
+void write(capnp::MessageBuilder& builder, const pong& payload) {
+  builder.initRoot<idl::Frame>().setPong(payload.number);
 }
 
-void write(capnp::MessageBuilder& to, const load_query& what) {
-  fill(to.initRoot<idl::Frame>().initLoadQuery().initService(size_of(what.service)), what.service);
+pong read_pong(const message& source) { return {source.root().getPong()}; }
+
+void write(capnp::MessageBuilder& builder, const go_away& payload) {
+  fill(builder.initRoot<idl::Frame>().initGoAway(size_of(payload.reason)), payload.reason);
 }
 
-result<load_query> read_load_query(const message& from) {
-  return whole<load_query>("a load query that cannot be read",
-                           [&] { return load_query{view_of(from.root().getLoadQuery().getService())}; });
+result<go_away> read_go_away(const message& source) {
+  return try_read<go_away>("malformed goAway frame",
+                           [&] { return go_away{read_reason(source.root().getGoAway())}; });
 }
 
-void write(capnp::MessageBuilder& to, const load_answer& what) {
-  auto answer = to.initRoot<idl::Frame>().initLoadResponse();
-  fill(answer.initService(size_of(what.service)), what.service);
-  write(answer.initLoad(), what.load);
+void write(capnp::MessageBuilder& builder, const load_query& payload) {
+  fill(builder.initRoot<idl::Frame>().initLoadQuery().initService(size_of(payload.service)), payload.service);
 }
 
-result<load_answer> read_load_answer(const message& from) {
-  return whole<load_answer>("a load answer that cannot be read", [&] {
-    const auto answer = from.root().getLoadResponse();
-    return load_answer{view_of(answer.getService()), read(answer.getLoad())};
+result<load_query> read_load_query(const message& source) {
+  return try_read<load_query>("malformed load query",
+                              [&] { return load_query{view_of(source.root().getLoadQuery().getService())}; });
+}
+
+void write(capnp::MessageBuilder& builder, const load_response& payload) {
+  auto response = builder.initRoot<idl::Frame>().initLoadResponse();
+  fill(response.initService(size_of(payload.service)), payload.service);
+  write(response.initLoad(), payload.load);
+}
+
+result<load_response> read_load_response(const message& source) {
+  return try_read<load_response>("malformed load response", [&] {
+    const auto response = source.root().getLoadResponse();
+    return load_response{view_of(response.getService()), read(response.getLoad())};
   });
 }
 

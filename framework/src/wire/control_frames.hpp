@@ -1,7 +1,7 @@
-// The short frames of a link beside calls: cancels, pings, asking for load, and the word that a node will
-// stop. idl/troupe/call.capnp is the specification.
+// The codec for control frames: cancellations, keepalive pings, load queries and shutdown notices.
+// idl/troupe/call.capnp is the specification.
 //
-// Texts and bytes that are read point into the message, and live as long.
+// String views returned by the read functions point into the message and are valid for its lifetime.
 #pragma once
 
 #include <cstdint>
@@ -18,43 +18,44 @@
 
 namespace troupe::wire {
 
-/// Nobody waits for the attempt's answer any more.
+/// Notifies the server that the caller no longer needs the response to an attempt.
 struct cancel {
   attempt_id attempt;
 };
 struct ping {
-  std::uint64_t number = 0;  // comes back in the pong
+  std::uint64_t number = 0;  // Echoed in the pong.
 };
 struct pong {
   std::uint64_t number = 0;
 };
-/// The accepting side will stop.
+/// Announces the server's graceful shutdown.
 struct go_away {
-  std::string_view why;  // read: cut at 1,024 bytes
+  std::string_view reason;  // Truncated to 1,024 bytes when read.
 };
-/// Only over a link with feature::load_queries.
+/// Requests a load report. Requires `feature::load_queries`.
 struct load_query {
   std::string_view service;
 };
-struct load_answer {
+struct load_response {
   std::string_view service;
   rpc::load_report load;
 };
 
-void write(capnp::MessageBuilder& to, const cancel& what);
-void write(capnp::MessageBuilder& to, const ping& what);
-void write(capnp::MessageBuilder& to, const pong& what);
-void write(capnp::MessageBuilder& to, const go_away& what);
-void write(capnp::MessageBuilder& to, const load_query& what);
-void write(capnp::MessageBuilder& to, const load_answer& what);
+void write(capnp::MessageBuilder& builder, const cancel& payload);
+void write(capnp::MessageBuilder& builder, const ping& payload);
+void write(capnp::MessageBuilder& builder, const pong& payload);
+void write(capnp::MessageBuilder& builder, const go_away& payload);
+void write(capnp::MessageBuilder& builder, const load_query& payload);
+void write(capnp::MessageBuilder& builder, const load_response& payload);
 
-// REQUIRES of all: `from` is of this kind. Errors: invalid_argument for one that cannot be read.
+// REQUIRES: `source` is a frame of the matching kind. The functions that can fail return `invalid_argument`
+// if the frame is malformed.
 
-cancel read_cancel(const message& from);
-ping read_ping(const message& from);
-pong read_pong(const message& from);
-result<go_away> read_go_away(const message& from);
-result<load_query> read_load_query(const message& from);
-result<load_answer> read_load_answer(const message& from);
+cancel read_cancel(const message& source);
+ping read_ping(const message& source);
+pong read_pong(const message& source);
+result<go_away> read_go_away(const message& source);
+result<load_query> read_load_query(const message& source);
+result<load_response> read_load_response(const message& source);
 
 }  // namespace troupe::wire

@@ -20,13 +20,13 @@ std::string_view to_string(feature value) {
   return "?";
 }
 
-std::string to_string(feature_set all) {
+std::string to_string(feature_set features) {
   std::string text;
   for (std::uint16_t number = 0; number < feature_count; ++number) {
-    const auto one = static_cast<feature>(number);
-    if (!all.has(one)) continue;
+    const auto candidate = static_cast<feature>(number);
+    if (!features.has(candidate)) continue;
     if (!text.empty()) text += ", ";
-    text += to_string(one);
+    text += to_string(candidate);
   }
   return text.empty() ? "none" : text;
 }

@@ -26,180 +26,191 @@ static_assert(static_cast<std::uint16_t>(feature::chunks) ==
 static_assert(static_cast<std::uint16_t>(feature::streams) ==
               static_cast<std::uint16_t>(idl::Feature::STREAMS));
 
-void write(idl::Identity::Builder to, const identity& who) {
-  to.setNode(who.node.value);
-  to.setEpoch(who.epoch.value);
+void write(idl::Identity::Builder builder, const identity& id) {
+  builder.setNode(id.node.value);
+  builder.setEpoch(id.epoch.value);
 }
 
-identity read(idl::Identity::Reader from) { return {node_id{from.getNode()}, epoch{from.getEpoch()}}; }
+identity read(idl::Identity::Reader reader) { return {node_id{reader.getNode()}, epoch{reader.getEpoch()}}; }
 
 template <class Struct>
-void write_features(Struct to, feature_set what) {
-  std::vector<idl::Feature> all;
+void write_features(Struct builder, feature_set features) {
+  std::vector<idl::Feature> wire_features;
   for (std::uint16_t number = 0; number < feature_count; ++number)
-    if (what.has(static_cast<feature>(number))) all.push_back(static_cast<idl::Feature>(number));
-  auto list = to.initFeatures(static_cast<capnp::uint>(all.size()));
-  for (capnp::uint i = 0; i < list.size(); ++i) list.set(i, all[i]);
+    if (features.has(static_cast<feature>(number)))
+      wire_features.push_back(static_cast<idl::Feature>(number));
+  auto list = builder.initFeatures(static_cast<capnp::uint>(wire_features.size()));
+  for (capnp::uint i = 0; i < list.size(); ++i) list.set(i, wire_features[i]);
 }
 
 template <class Struct>
-feature_set read_features(Struct from) {
-  if (!from.hasFeatures()) return feature_set::baseline();
-  feature_set known;
-  for (const auto each : from.getFeatures()) {
-    const auto number = static_cast<std::uint16_t>(each);
-    if (number < feature_count) known = known.with(static_cast<feature>(number));
+feature_set read_features(Struct reader) {
+  if (!reader.hasFeatures()) return feature_set::baseline();
+  feature_set features;
+  for (const auto wire_feature : reader.getFeatures()) {
+    const auto number = static_cast<std::uint16_t>(wire_feature);
+    if (number < feature_count) features = features.with(static_cast<feature>(number));
   }
-  return known;
+  return features;
 }
 
-result<std::string> read_cluster(capnp::Text::Reader from) {
-  if (from.size() == 0) return std::string();
-  return read_name(from, cluster_name_bytes_max, "a cluster's name");
+result<std::string> read_cluster(capnp::Text::Reader reader) {
+  if (reader.size() == 0) return std::string();
+  return read_name(reader, max_cluster_name_bytes, "the cluster name");
 }
 
-result<hello> read(idl::Hello::Reader from) {
-  hello what;
-  what.version = from.getVersion();
-  if (what.version != protocol_version) return what;
-  auto cluster = read_cluster(from.getCluster());
+result<hello> read(idl::Hello::Reader reader) {
+  hello parsed;
+  parsed.version = reader.getVersion();
+  if (parsed.version != protocol_version) return parsed;
+  auto cluster = read_cluster(reader.getCluster());
   if (!cluster) return cluster.error();
-  auto name = read_name(from.getName(), node_name_bytes_max, "a node's name");
+  auto name = read_name(reader.getName(), max_node_name_bytes, "the node name");
   if (!name) return name.error();
-  what.cluster = std::move(*cluster);
-  what.name = std::move(*name);
-  what.from = read(from.getFrom());
-  if (!what.from.node) return bad("a hello from nobody");
-  what.features = read_features(from);
-  return what;
+  parsed.cluster = std::move(*cluster);
+  parsed.name = std::move(*name);
+  parsed.from = read(reader.getFrom());
+  if (!parsed.from.node) return protocol_error("the handshake request has no node id");
+  parsed.features = read_features(reader);
+  return parsed;
 }
 
-result<welcome> read(idl::Welcome::Reader from) {
-  welcome what;
-  what.version = from.getVersion();
-  if (what.version != protocol_version) return what;
-  auto cluster = read_cluster(from.getCluster());
+result<welcome> read(idl::Welcome::Reader reader) {
+  welcome parsed;
+  parsed.version = reader.getVersion();
+  if (parsed.version != protocol_version) return parsed;
+  auto cluster = read_cluster(reader.getCluster());
   if (!cluster) return cluster.error();
-  auto name = read_name(from.getName(), node_name_bytes_max, "a node's name");
+  auto name = read_name(reader.getName(), max_node_name_bytes, "the node name");
   if (!name) return name.error();
-  what.cluster = std::move(*cluster);
-  what.name = std::move(*name);
-  what.from = read(from.getFrom());
-  if (!what.from.node) return bad("a welcome from nobody");
-  what.features = read_features(from);
-  return what;
+  parsed.cluster = std::move(*cluster);
+  parsed.name = std::move(*name);
+  parsed.from = read(reader.getFrom());
+  if (!parsed.from.node) return protocol_error("the handshake response has no node id");
+  parsed.features = read_features(reader);
+  return parsed;
 }
 
-error read(idl::Rejection::Reader from) {
-  const auto how = code_from_wire(from.getCode());
-  return {how == code::ok ? code::unknown : how, std::string(reason_in(from.getMessage()))};
+error read(idl::Rejection::Reader reader) {
+  const auto status_code = code_from_wire(reader.getCode());
+  return {status_code == code::ok ? code::unknown : status_code,
+          std::string(read_reason(reader.getMessage()))};
 }
 
-/// Nothing where both are the same.
-std::optional<error> compare_versions(const std::string& accepting, std::uint16_t theirs,
-                                      const std::string& connecting, std::uint16_t ours) {
-  if (theirs == ours) return std::nullopt;
-  const auto& older = theirs < ours ? accepting : connecting;
-  const auto& newer = theirs < ours ? connecting : accepting;
-  return error{code::failed_precondition, accepting + " speaks protocol version " + std::to_string(theirs) +
-                                              ", " + connecting + " version " + std::to_string(ours) +
-                                              ": bring " + older + " to the release of " + newer};
+/// Returns an error if the two protocol versions differ.
+std::optional<error> check_versions(const std::string& accepting, std::uint16_t accepting_version,
+                                    const std::string& connecting, std::uint16_t connecting_version) {
+  if (accepting_version == connecting_version) return std::nullopt;
+  const auto& older = accepting_version < connecting_version ? accepting : connecting;
+  const auto& newer = accepting_version < connecting_version ? connecting : accepting;
+  return error{code::failed_precondition, accepting + " uses protocol version " +
+                                              std::to_string(accepting_version) + ", but " + connecting +
+                                              " uses version " + std::to_string(connecting_version) +
+                                              "; upgrade " + older + " to the release of " + newer};
 }
 
-/// What a certificate says, against what its owner does.
-std::optional<error> compare_names(const principal& shown, const std::string& cluster,
-                                   const std::string& name, node_id id) {
+/// Returns an error if the cluster, name or id that a peer claims does not match its certificate.
+std::optional<error> check_certified_identity(const principal& certified, const std::string& cluster,
+                                              const std::string& name, node_id id) {
   if (!cluster.empty())
-    if (const auto same = check_same_cluster(shown, cluster); !same) return same.error();
-  const bool is_node = shown.kind == principal_kind::node;
-  if (is_node && shown.name != name)
+    if (const auto cluster_check = check_same_cluster(certified, cluster); !cluster_check)
+      return cluster_check.error();
+  const bool is_node = certified.kind == principal_kind::node;
+  if (is_node && certified.name != name)
+    return error{code::permission_denied, "node '" + name + "' presented the certificate of " +
+                                              to_string(certified) +
+                                              "; give each node its own certificate, and use a client "
+                                              "certificate for programs that only make calls"};
+  if (id !=
+      (is_node ? node_id_of(certified.cluster, name) : observer_id_of(certified.cluster, name, &certified)))
     return error{code::permission_denied,
-                 "node '" + name + "' shows the certificate of " + to_string(shown) +
-                     ": give each node its own (programs that only call: a client's)"};
-  if (id != (is_node ? node_id_of(shown.cluster, name) : observer_id_of(shown.cluster, name, &shown)))
-    return error{code::permission_denied,
-                 to_string(shown) + " claims to be another node than its certificate says"};
+                 to_string(certified) + " sent a node id that does not match its certificate"};
   return std::nullopt;
 }
 
 }  // namespace
 
-void write(capnp::MessageBuilder& to, const hello& what) {
-  auto said = to.initRoot<idl::Frame>().initHello();
-  said.setVersion(what.version);
-  fill(said.initCluster(size_of(what.cluster)), what.cluster);
-  fill(said.initName(size_of(what.name)), what.name);
-  write(said.getFrom(), what.from);
-  write_features(said, what.features);
+void write(capnp::MessageBuilder& builder, const hello& payload) {
+  auto fields = builder.initRoot<idl::Frame>().initHello();
+  fields.setVersion(payload.version);
+  fill(fields.initCluster(size_of(payload.cluster)), payload.cluster);
+  fill(fields.initName(size_of(payload.name)), payload.name);
+  write(fields.getFrom(), payload.from);
+  write_features(fields, payload.features);
 }
 
-result<hello> read_hello(const message& from) {
-  if (from.kind() != frame_kind::hello) return bad("the peer did not begin with a hello");
+result<hello> read_hello(const message& source) {
+  if (source.kind() != frame_kind::hello)
+    return protocol_error("the peer did not begin with a hello (the first handshake message)");
   result<hello> outcome{hello{}};
-  const auto whole =
-      catching_kj("a hello that cannot be read", [&] { outcome = read(from.root().getHello()); });
-  if (!whole) return whole.error();
+  const auto status = catch_kj_errors("malformed hello", [&] { outcome = read(source.root().getHello()); });
+  if (!status) return status.error();
   return outcome;
 }
 
-void write(capnp::MessageBuilder& to, const welcome& what) {
-  auto said = to.initRoot<idl::Frame>().initWelcome();
-  said.setVersion(what.version);
-  fill(said.initCluster(size_of(what.cluster)), what.cluster);
-  fill(said.initName(size_of(what.name)), what.name);
-  write(said.getFrom(), what.from);
-  write_features(said, what.features);
+void write(capnp::MessageBuilder& builder, const welcome& payload) {
+  auto fields = builder.initRoot<idl::Frame>().initWelcome();
+  fields.setVersion(payload.version);
+  fill(fields.initCluster(size_of(payload.cluster)), payload.cluster);
+  fill(fields.initName(size_of(payload.name)), payload.name);
+  write(fields.getFrom(), payload.from);
+  write_features(fields, payload.features);
 }
 
-void write(capnp::MessageBuilder& to, const refusal& what) {
-  auto said = to.initRoot<idl::Frame>().initRejection();
-  said.setCode(static_cast<std::uint16_t>(what.why.code));
-  fill(said.initMessage(size_of(what.why.message)), what.why.message);
+void write(capnp::MessageBuilder& builder, const rejection& payload) {
+  auto fields = builder.initRoot<idl::Frame>().initRejection();
+  fields.setCode(static_cast<std::uint16_t>(payload.reason.code));
+  fill(fields.initMessage(size_of(payload.reason.message)), payload.reason.message);
 }
 
-result<welcome> read_welcome(const message& from) {
-  result<welcome> outcome{bad("the peer did not answer hello with welcome")};
-  const auto whole = catching_kj("an answer to hello that cannot be read", [&] {
-    if (from.kind() == frame_kind::refusal) outcome = read(from.root().getRejection());
-    if (from.kind() == frame_kind::welcome) outcome = read(from.root().getWelcome());
+result<welcome> read_welcome(const message& source) {
+  result<welcome> outcome{protocol_error("the peer's first frame is not a handshake response")};
+  const auto status = catch_kj_errors("malformed handshake response", [&] {
+    if (source.kind() == frame_kind::rejection) outcome = read(source.root().getRejection());
+    if (source.kind() == frame_kind::welcome) outcome = read(source.root().getWelcome());
   });
-  if (!whole) return whole.error();
+  if (!status) return status.error();
   return outcome;
 }
 
-node_id observer_id_of(std::string_view cluster, std::string_view name, const principal* shown) {
-  const auto whose = shown == nullptr ? "observer" : shown->kind + ":" + shown->name;
-  return node_id_of(cluster, whose + " " + std::string(name));
+node_id observer_id_of(std::string_view cluster, std::string_view name, const principal* certified) {
+  const auto prefix = certified == nullptr ? "observer" : certified->kind + ":" + certified->name;
+  return node_id_of(cluster, prefix + " " + std::string(name));
 }
 
-result<feature_set> agree(const hello& caller, const hello& own, const principal* shown) {
-  if (const auto differ =
-          compare_versions("node " + own.name, own.version, "the calling node", caller.version))
-    return *differ;
-  if (!caller.cluster.empty() && caller.cluster != own.cluster)
-    return error{code::permission_denied, "node " + own.name + " belongs to cluster '" + own.cluster +
-                                              "', the caller to '" + caller.cluster +
-                                              "': check the address, or the cluster's name"};
-  if (shown != nullptr)
-    if (const auto differ = compare_names(*shown, own.cluster, caller.name, caller.from.node)) return *differ;
-  return caller.features & own.features;
+result<feature_set> negotiate(const hello& caller, const hello& local, const principal* certified) {
+  if (const auto mismatch =
+          check_versions("node " + local.name, local.version, "the calling node", caller.version))
+    return *mismatch;
+  if (!caller.cluster.empty() && caller.cluster != local.cluster)
+    return error{code::permission_denied, "node " + local.name + " belongs to cluster '" + local.cluster +
+                                              "', but the caller belongs to '" + caller.cluster +
+                                              "'; check the address and the cluster name"};
+  if (certified != nullptr)
+    if (const auto mismatch =
+            check_certified_identity(*certified, local.cluster, caller.name, caller.from.node))
+      return *mismatch;
+  return caller.features & local.features;
 }
 
-result<feature_set> agree(const welcome& answer, const hello& own, const principal* shown) {
-  if (const auto differ =
-          compare_versions("the node that answers", answer.version, "node " + own.name, own.version))
-    return *differ;
-  if (shown != nullptr) {
-    if (shown->kind != principal_kind::node)
-      return error{code::permission_denied,
-                   "who answers shows the certificate of " + to_string(*shown) + ", which is no node's"};
-    if (const auto differ = compare_names(*shown, own.cluster.empty() ? answer.cluster : own.cluster,
-                                          answer.name, answer.from.node))
-      return *differ;
+result<feature_set> negotiate(const welcome& response, const hello& local, const principal* certified) {
+  if (const auto mismatch =
+          check_versions("the remote node", response.version, "node " + local.name, local.version))
+    return *mismatch;
+  if (certified != nullptr) {
+    if (certified->kind != principal_kind::node)
+      return error{code::permission_denied, "the remote node presented the certificate of " +
+                                                to_string(*certified) + ", which is not a node certificate"};
+    if (const auto mismatch =
+            check_certified_identity(*certified, local.cluster.empty() ? response.cluster : local.cluster,
+                                     response.name, response.from.node))
+      return *mismatch;
   }
-  return answer.features & own.features;
+  return response.features & local.features;
 }
 
-welcome welcome_of(const hello& own) { return {own.version, own.from, own.name, own.features, own.cluster}; }
+welcome make_welcome(const hello& local) {
+  return {local.version, local.from, local.name, local.features, local.cluster};
+}
 
 }  // namespace troupe::wire

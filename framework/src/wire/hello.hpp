@@ -1,10 +1,11 @@
-// How two nodes introduce themselves on a new link, and what comes of it: `Hello`, `Welcome` and `Rejection`
-// of idl/troupe/call.capnp.
+// The connection handshake, which exchanges identities and negotiates features. `Hello`, `Welcome` and
+// `Rejection` in idl/troupe/call.capnp are the specification.
 //
-// The connecting side says hello; the other side compares it with its own (`agree`) and answers welcome, or
-// why not. The connecting side does the same with the welcome. What both then use is what both understand.
+// The dialing side sends a hello. The accepting side checks it with `negotiate`, and responds with a welcome
+// or a rejection. The dialing side then checks the welcome in the same way. The connection uses the features
+// that both sides support.
 //
-// Whoever connects is a stranger until its hello is read: every text of it has a bound.
+// A hello comes from an untrusted peer, so all of its strings are bounded.
 #pragma once
 
 #include <cstddef>
@@ -22,15 +23,16 @@
 
 namespace troupe::wire {
 
-/// Both sides must speak the same; raised for what no feature can express.
+/// The version of the wire protocol, which must be the same on both sides of a connection. Increase it only
+/// for changes that cannot be negotiated as a feature.
 inline constexpr std::uint16_t protocol_version = 2;
-/// No honest hello is longer.
-inline constexpr std::size_t hello_bytes_max = 4096;
+/// An upper bound on the size of a valid hello.
+inline constexpr std::size_t max_hello_bytes = 4096;
 
 struct hello {
   std::uint16_t version = protocol_version;
-  std::string cluster;  // empty: whatever cluster is there
-  identity from;        // somebody
+  std::string cluster;  // Empty to connect to any cluster.
+  identity from;        // The node id must not be 0.
   std::string name;
   feature_set features = feature_set::all();
 };
@@ -40,34 +42,40 @@ struct welcome {
   identity from;
   std::string name;
   feature_set features = feature_set::all();
-  std::string cluster;  // empty: an earlier release, which does not say it
+  std::string cluster;  // Empty if the peer is an older release.
 };
 
-struct refusal {
-  error why;
+struct rejection {
+  error reason;
 };
 
-void write(capnp::MessageBuilder& to, const hello& what);
-void write(capnp::MessageBuilder& to, const welcome& what);
-void write(capnp::MessageBuilder& to, const refusal& what);
+void write(capnp::MessageBuilder& builder, const hello& payload);
+void write(capnp::MessageBuilder& builder, const welcome& payload);
+void write(capnp::MessageBuilder& builder, const rejection& payload);
 
-/// Of another version only that is read. Errors: invalid_argument for a frame that is no hello, or is out of
-/// its bounds.
-result<hello> read_hello(const message& from);
-/// Errors: those of a hello; and what the peer refused us for, with its code.
-result<welcome> read_welcome(const message& from);
+/// Reads a hello. If the peer has a different protocol version, only `version` is set. Returns
+/// `invalid_argument` if the frame is not a hello or a field is invalid.
+result<hello> read_hello(const message& source);
+/// Reads a welcome, with the same rules as `read_hello`. If the peer sent a rejection instead, returns the
+/// peer's error.
+result<welcome> read_welcome(const message& source);
 
-/// Of a program that only calls, by its certificate if it has one. No node has a blank in its name, so it is
-/// never taken for one, nor for somebody else's program.
-node_id observer_id_of(std::string_view cluster, std::string_view name, const principal* shown = nullptr);
+/// Returns the node id of a client that is not a cluster member (an observer). The id is a hash of a string
+/// that contains a space. Node names never do, so the client cannot impersonate a node. If the client has a
+/// certificate, the id also depends on the identity `certified`, so clients cannot impersonate each other.
+node_id observer_id_of(std::string_view cluster, std::string_view name, const principal* certified = nullptr);
 
-/// What the two sides may use, by the accepting side: `own` is what it would say itself. Errors:
-/// failed_precondition for another version; permission_denied for another cluster, and where the peer's
-/// certificate, if it has one, says something else than it does. The text is for both.
-result<feature_set> agree(const hello& caller, const hello& own, const principal* shown = nullptr);
-/// The same by the connecting side. Who answers has a node's certificate, if any.
-result<feature_set> agree(const welcome& answer, const hello& own, const principal* shown = nullptr);
-/// What answers a hello that was agreed with.
-welcome welcome_of(const hello& own);
+/// Checks a peer's hello against this node's `local` hello, and returns the features that both support.
+/// `certified` is the identity in the peer's certificate, or null. Returns `failed_precondition` if the
+/// protocol versions differ, and `permission_denied` if the peer belongs to another cluster or its
+/// certificate contradicts its hello. The error message is meant to be shown on both sides.
+result<feature_set> negotiate(const hello& caller, const hello& local, const principal* certified = nullptr);
+/// Checks the server's `response` to this node's hello, and returns the features that both support. If the
+/// server has a certificate, it must be a node certificate that matches the response.
+result<feature_set> negotiate(const welcome& response, const hello& local,
+                              const principal* certified = nullptr);
+/// Returns the handshake response with which this node accepts a connection. `local` is this node's own
+/// handshake message.
+welcome make_welcome(const hello& local);
 
 }  // namespace troupe::wire

@@ -8,42 +8,42 @@ namespace troupe::wire {
 
 namespace {
 
-std::uint32_t micros(duration value) {
+std::uint32_t saturated_micros(duration value) {
   return static_cast<std::uint32_t>(std::min<std::uint64_t>(to_micros(value), UINT32_MAX));
 }
 
 }  // namespace
 
-void write(idl::Load::Builder to, const rpc::load_report& what) {
-  to.setInFlight(what.in_flight);
-  to.setConnectionInFlight(what.yours);
-  to.setWorkers(what.workers);
-  to.setLimit(what.limit);
-  to.setQueueMicros(micros(what.queue_delay));
-  to.setServiceMicros(micros(what.service_time));
-  to.setServiceAgeMicros(micros(what.service_age));
-  to.setSuspended(what.suspended);
-  to.setRequestQueueMicros(micros(what.spent.waited));
-  to.setRequestExecutionMicros(micros(what.spent.worked));
-  to.setRequestSuspendedMicros(micros(what.spent.awaited));
-  to.setOverloaded(what.has(rpc::load_flag::overloaded));
-  to.setDraining(what.has(rpc::load_flag::draining));
+void write(idl::Load::Builder builder, const rpc::load_report& report) {
+  builder.setInFlight(report.in_flight);
+  builder.setConnectionInFlight(report.caller_in_flight);
+  builder.setWorkers(report.workers);
+  builder.setLimit(report.limit);
+  builder.setQueueMicros(saturated_micros(report.queue_delay));
+  builder.setServiceMicros(saturated_micros(report.service_time));
+  builder.setServiceAgeMicros(saturated_micros(report.service_time_age));
+  builder.setSuspended(report.suspended);
+  builder.setRequestQueueMicros(saturated_micros(report.spent.queued));
+  builder.setRequestExecutionMicros(saturated_micros(report.spent.executing));
+  builder.setRequestSuspendedMicros(saturated_micros(report.spent.suspended));
+  builder.setOverloaded(report.has(rpc::load_flag::overloaded));
+  builder.setDraining(report.has(rpc::load_flag::draining));
 }
 
-rpc::load_report read(idl::Load::Reader from) {
-  const auto flags = (from.getOverloaded() ? 1u : 0u) | (from.getDraining() ? 2u : 0u);
-  return {.in_flight = from.getInFlight(),
-          .suspended = from.getSuspended(),
-          .yours = from.getConnectionInFlight(),
-          .workers = from.getWorkers(),
-          .limit = from.getLimit(),
-          .queue_delay = std::chrono::microseconds(from.getQueueMicros()),
-          .service_time = std::chrono::microseconds(from.getServiceMicros()),
-          .service_age = std::chrono::microseconds(from.getServiceAgeMicros()),
+rpc::load_report read(idl::Load::Reader reader) {
+  const auto flags = (reader.getOverloaded() ? 1u : 0u) | (reader.getDraining() ? 2u : 0u);
+  return {.in_flight = reader.getInFlight(),
+          .suspended = reader.getSuspended(),
+          .caller_in_flight = reader.getConnectionInFlight(),
+          .workers = reader.getWorkers(),
+          .limit = reader.getLimit(),
+          .queue_delay = std::chrono::microseconds(reader.getQueueMicros()),
+          .service_time = std::chrono::microseconds(reader.getServiceMicros()),
+          .service_time_age = std::chrono::microseconds(reader.getServiceAgeMicros()),
           .flags = static_cast<rpc::load_flag>(flags),
-          .spent = {.waited = std::chrono::microseconds(from.getRequestQueueMicros()),
-                    .worked = std::chrono::microseconds(from.getRequestExecutionMicros()),
-                    .awaited = std::chrono::microseconds(from.getRequestSuspendedMicros())}};
+          .spent = {.queued = std::chrono::microseconds(reader.getRequestQueueMicros()),
+                    .executing = std::chrono::microseconds(reader.getRequestExecutionMicros()),
+                    .suspended = std::chrono::microseconds(reader.getRequestSuspendedMicros())}};
 }
 
 }  // namespace troupe::wire

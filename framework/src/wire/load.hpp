@@ -1,4 +1,5 @@
-// The load report that replies and load answers carry: `Load` of idl/troupe/call.capnp. For the codec.
+// The codec for the load report in replies and load responses. `Load` in idl/troupe/call.capnp is the
+// specification.
 #pragma once
 
 #include <troupe/call.capnp.h>
@@ -6,8 +7,9 @@
 
 namespace troupe::wire {
 
-/// Durations travel as microseconds, at most 2^32 - 1; `age` does not travel.
-void write(idl::Load::Builder to, const rpc::load_report& what);
-rpc::load_report read(idl::Load::Reader from);
+/// Encodes `report`. Durations are written in microseconds and saturate at 2^32 - 1. The age of the report
+/// itself is not transmitted.
+void write(idl::Load::Builder builder, const rpc::load_report& report);
+rpc::load_report read(idl::Load::Reader reader);
 
 }  // namespace troupe::wire

@@ -10,17 +10,20 @@ namespace troupe::wire {
 
 namespace {
 
-/// Reading the envelope visits a few words several times.
-constexpr std::uint64_t envelope_reads = 1024;
+/// If a message fails validation, Cap'n Proto may traverse only as many words as the message has, plus this
+/// many. The extra words are needed because decoding the request or reply header reads some words more than
+/// once.
+constexpr std::uint64_t envelope_traversal_words = 1024;
 
 std::uint64_t traversal_limit(message_defect defect, std::size_t words) {
-  return defect == message_defect::none ? std::numeric_limits<std::uint64_t>::max() : words + envelope_reads;
+  return defect == message_defect::none ? std::numeric_limits<std::uint64_t>::max()
+                                        : words + envelope_traversal_words;
 }
 
 }  // namespace
 
-message::message(frame what, const frame_limits& limits)
-    : frame_(std::move(what)),
+message::message(frame received, const frame_limits& limits)
+    : frame_(std::move(received)),
       defect_(validate(frame_.words, limits.max_nesting_depth)),
       reader_(kj::arrayPtr(frame_.words.data(), frame_.words.size()),
               {.traversalLimitInWords = traversal_limit(defect_, frame_.words.size()),
@@ -34,7 +37,7 @@ frame_kind message::kind() const {
     case idl::Frame::WELCOME:
       return frame_kind::welcome;
     case idl::Frame::REJECTION:
-      return frame_kind::refusal;
+      return frame_kind::rejection;
     case idl::Frame::REQUEST:
       return frame_kind::request;
     case idl::Frame::REPLY:
@@ -52,7 +55,7 @@ frame_kind message::kind() const {
     case idl::Frame::LOAD_QUERY:
       return frame_kind::load_query;
     case idl::Frame::LOAD_RESPONSE:
-      return frame_kind::load_answer;
+      return frame_kind::load_response;
     case idl::Frame::ITEM:
       return frame_kind::item;
     case idl::Frame::CREDIT:
@@ -71,8 +74,8 @@ std::optional<attempt_id> peek_attempt(std::span<const capnp::word> received) {
   const kj::ArrayPtr<const capnp::word> segment(
       received.data() + table_words, std::min<std::size_t>(table[1], received.size() - table_words));
   std::optional<attempt_id> attempt;
-  // A malformed message is reported when it is complete.
-  (void)catching_kj("a partial message", [&] {
+  // Ignore errors here. A malformed message is reported once it has been received completely.
+  (void)catch_kj_errors("malformed partial message", [&] {
     capnp::SegmentArrayMessageReader reader(kj::arrayPtr(&segment, 1));
     const auto root = reader.getRoot<idl::Frame>();
     if (root.isReply()) attempt = attempt_id{root.getReply().getAttemptId()};

@@ -10,18 +10,18 @@ namespace troupe::wire {
 
 namespace {
 
-constexpr std::size_t heap_bytes_max = 64u << 20;
-/// Large buffers that came from malloc and are in use. It is global because the heap is.
+constexpr std::size_t max_heap_bytes = 64u << 20;
+/// The total size of the large buffers currently allocated with malloc, across all nodes in this process.
 std::atomic<std::size_t> heap_bytes{0};
 
 }  // namespace
 
 std::shared_ptr<capnp::word[]> allocate_receive_buffer(std::size_t words) {
   const auto bytes = words * sizeof(capnp::word);
-  if (bytes <= whole_bytes_max) return std::make_shared_for_overwrite<capnp::word[]>(words);
-  if (heap_bytes.load(std::memory_order_relaxed) + bytes > heap_bytes_max) {
+  if (bytes <= max_unchunked_bytes) return std::make_shared_for_overwrite<capnp::word[]>(words);
+  if (heap_bytes.load(std::memory_order_relaxed) + bytes > max_heap_bytes) {
     void* const mapped = ::mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-    // If the process has too many mappings, the heap may still have room.
+    // `mmap` can fail because the process has too many mappings. Fall back to the heap in that case.
     if (mapped != MAP_FAILED)
       return {static_cast<capnp::word*>(mapped), [bytes](capnp::word* buffer) { ::munmap(buffer, bytes); }};
   }

@@ -1,4 +1,4 @@
-// Memory for a message that is about to be received.
+// Allocates the buffers into which messages are received.
 #pragma once
 
 #include <cstddef>
@@ -9,11 +9,12 @@
 namespace troupe::wire {
 
 /// Returns uninitialized memory for `words` words. Its pages become resident as they are written.
+/// Thread-safe. Throws `std::bad_alloc`.
 ///
-/// malloc reuses freed memory, which is fast, but keeps it resident. A peer that announces many messages and
-/// completes them one by one would thus leave all of them resident. So large buffers take at most 64 MiB from
-/// malloc at a time, over the whole process. Further ones are mapped, and return to the kernel when they are
-/// freed. Thread-safe. Throws std::bad_alloc.
+/// malloc is fast because it reuses freed memory, but it keeps that memory resident. A peer that starts many
+/// large messages and completes them one by one could thus make all of their buffers resident. The process
+/// therefore takes at most 64 MiB of large buffers from malloc at a time. Further buffers use `mmap`, and are
+/// returned to the kernel when they are freed.
 std::shared_ptr<capnp::word[]> allocate_receive_buffer(std::size_t words);
 
 }  // namespace troupe::wire

@@ -8,83 +8,88 @@ namespace troupe::wire {
 
 namespace {
 
-/// So that they are no chunk_writer's.
+/// Each message that is sent in chunks has a number that identifies it. The numbers of stream items start at
+/// this value, so that they do not collide with those that `chunk_writer` gives to other messages.
 constexpr std::uint32_t first_number = 1u << 31;
 
 }  // namespace
 
 void stream_scheduler::add(std::uint64_t stream, std::vector<std::byte> frames) {
   bytes_ += frames.size();
-  const auto [at, fresh] = lanes_.try_emplace(stream);
-  at->second.waiting.push_back(std::move(frames));
-  if (fresh) at->second.turn = turns_.insert(turns_.end(), stream);
+  const auto [entry, inserted] = queues_.try_emplace(stream);
+  entry->second.waiting.push_back(std::move(frames));
+  if (inserted) entry->second.position = rotation_.insert(rotation_.end(), stream);
 }
 
-void stream_scheduler::drop(std::uint64_t stream, std::vector<std::byte>& out) {
-  const auto found = lanes_.find(stream);
-  if (found == lanes_.end()) return;
-  bytes_ += found->second.gone;
-  for (const auto& each : found->second.waiting) bytes_ -= each.size();
-  if (is_cutting_ && cut_ == stream) {
-    is_cutting_ = false;
-    const std::array<std::uint32_t, 4> word = {1, chunk_magic, first_number + last_number_, 0};
-    const auto bytes = std::as_bytes(std::span(word));
-    out.insert(out.end(), bytes.begin(), bytes.end());
+void stream_scheduler::drop(std::uint64_t stream, std::vector<std::byte>& output) {
+  const auto found = queues_.find(stream);
+  if (found == queues_.end()) return;
+  bytes_ += found->second.sent_bytes;
+  for (const auto& frames : found->second.waiting) bytes_ -= frames.size();
+  if (is_chunking_ && chunking_stream_ == stream) {
+    is_chunking_ = false;
+    const std::array<std::uint32_t, 4> abort_chunk = {1, chunk_magic, first_number + last_number_, 0};
+    const auto bytes = std::as_bytes(std::span(abort_chunk));
+    output.insert(output.end(), bytes.begin(), bytes.end());
   }
-  turns_.erase(found->second.turn);
-  lanes_.erase(found);
+  rotation_.erase(found->second.position);
+  queues_.erase(found);
 }
 
-/// Its next frame is a long one, and somebody else's is under way.
+/// Returns true if the stream must wait because its next frame is large and another stream's large frame is
+/// partially sent. Only one stream item can be sent in chunks at a time.
 bool stream_scheduler::is_blocked(std::uint64_t stream) const {
-  return is_cutting_ && cut_ != stream && lanes_.at(stream).waiting.front().size() > whole_bytes_max;
+  return is_chunking_ && chunking_stream_ != stream &&
+         queues_.at(stream).waiting.front().size() > max_unchunked_bytes;
 }
 
-bool stream_scheduler::goes_on(const write_batch& offer) const {
-  return offer.chunks() == 0 || (turns_.size() == 1 && offer.takes_chunk());
+bool stream_scheduler::can_add_chunk(const write_batch& batch) const {
+  return batch.chunk_count() == 0 || (rotation_.size() == 1 && batch.can_add_chunk());
 }
 
-void stream_scheduler::fill(write_batch& offer) {
-  while (is_blocked(turns_.front()))  // terminates: the lane with a partly sent frame is never blocked
-    turns_.splice(turns_.end(), turns_, turns_.begin());
-  auto& of = lanes_.at(turns_.front());
-  if (of.waiting.front().size() > whole_bytes_max) return cut(turns_.front(), of, offer);
-  for (const auto& each : of.waiting) {
-    if (each.size() > whole_bytes_max || !goes_on(offer)) return;
-    offer.add_frames(each);
+void stream_scheduler::fill(write_batch& batch) {
+  while (is_blocked(
+      rotation_.front()))  // Terminates because the stream with a partially sent frame is never blocked.
+    rotation_.splice(rotation_.end(), rotation_, rotation_.begin());
+  auto& queue = queues_.at(rotation_.front());
+  if (queue.waiting.front().size() > max_unchunked_bytes) return add_chunks(rotation_.front(), queue, batch);
+  for (const auto& frames : queue.waiting) {
+    if (frames.size() > max_unchunked_bytes || !can_add_chunk(batch)) return;
+    batch.add_frames(frames);
   }
 }
 
-void stream_scheduler::cut(std::uint64_t stream, lane& of, write_batch& offer) {
-  const std::span whole(std::as_const(of.waiting.front()));
-  if (of.gone == 0) {
-    of.gone = header_bytes;  // a chunk has another one
+void stream_scheduler::add_chunks(std::uint64_t stream, stream_queue& queue, write_batch& batch) {
+  const std::span large_frame(std::as_const(queue.waiting.front()));
+  if (queue.sent_bytes == 0) {
+    queue.sent_bytes = header_bytes;  // Skip the frame header, since chunks have their own.
     bytes_ -= header_bytes;
     ++last_number_;
-    cut_ = stream;
-    is_cutting_ = true;
+    chunking_stream_ = stream;
+    is_chunking_ = true;
   }
-  const auto words = static_cast<std::uint32_t>((whole.size() - header_bytes) / sizeof(capnp::word));
-  for (auto left = whole.subspan(of.gone); !left.empty() && goes_on(offer);) {
-    const auto size = next_share(left.size());
-    offer.begin_chunk(first_number + last_number_, words);
-    offer.add(left.first(size));
-    left = left.subspan(size);
+  const auto words = static_cast<std::uint32_t>((large_frame.size() - header_bytes) / sizeof(capnp::word));
+  for (auto remaining = large_frame.subspan(queue.sent_bytes); !remaining.empty() && can_add_chunk(batch);) {
+    const auto size = next_payload_size(remaining.size());
+    batch.begin_chunk(first_number + last_number_, words);
+    batch.add(remaining.first(size));
+    remaining = remaining.subspan(size);
   }
 }
 
-void stream_scheduler::pass(const write_batch& offer) {
-  const auto stream = turns_.front();
-  auto& of = lanes_.at(stream);
-  bytes_ -= offer.bytes();
-  of.gone += offer.bytes();
-  for (; !of.waiting.empty() && of.gone >= of.waiting.front().size(); of.waiting.pop_front()) {
-    of.gone -= of.waiting.front().size();
-    if (cut_ == stream) is_cutting_ = false;
+void stream_scheduler::consume(const write_batch& batch) {
+  const auto stream = rotation_.front();
+  auto& queue = queues_.at(stream);
+  bytes_ -= batch.bytes();
+  queue.sent_bytes += batch.bytes();
+  for (; !queue.waiting.empty() && queue.sent_bytes >= queue.waiting.front().size();
+       queue.waiting.pop_front()) {
+    queue.sent_bytes -= queue.waiting.front().size();
+    if (chunking_stream_ == stream) is_chunking_ = false;
   }
-  if (!of.waiting.empty()) return turns_.splice(turns_.end(), turns_, turns_.begin());
-  turns_.pop_front();
-  lanes_.erase(stream);
+  if (!queue.waiting.empty()) return rotation_.splice(rotation_.end(), rotation_, rotation_.begin());
+  rotation_.pop_front();
+  queues_.erase(stream);
 }
 
 }  // namespace troupe::wire

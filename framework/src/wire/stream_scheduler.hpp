@@ -1,7 +1,8 @@
-// What streams send on a link: each in its own order, and all of them in turn, a chunk at a time at most. So
-// a fast one delays nobody, and a long item neither.
+// A round-robin write scheduler for the streams on one connection, comparable to an HTTP/2 write scheduler.
 //
-// Short frames travel as they are, long ones in chunks (chunks.hpp).
+// Each stream's frames stay in order. While several streams have data, each sends at most one chunk per
+// round, so neither a fast stream nor a large item can starve the others. Small frames are sent whole, and
+// large frames are split into chunks (chunks.hpp).
 #pragma once
 
 #include <cstddef>
@@ -18,42 +19,46 @@ namespace troupe::wire {
 
 class stream_scheduler {
  public:
-  /// Whole frames, behind those that the stream has added before. REQUIRES: together they are no longer than
-  /// a chunk, or there is one alone.
+  /// Appends complete frames to a stream's queue. REQUIRES: `frames` is either a single frame or no larger
+  /// than a chunk.
   void add(std::uint64_t stream, std::vector<std::byte> frames);
-  /// What is left of the stream does not leave; `out` gets what the peer must be told.
-  void drop(std::uint64_t stream, std::vector<std::byte>& out);
+  /// Discards a stream's queued frames. If one was partially sent, appends a chunk to `output` that tells the
+  /// peer to discard the part that it has received.
+  void drop(std::uint64_t stream, std::vector<std::byte>& output);
 
-  bool empty() const { return turns_.empty(); }
-  /// That have not left.
+  bool empty() const { return rotation_.empty(); }
+  /// The number of unsent bytes.
   std::size_t bytes() const { return bytes_; }
-  /// Bytes in memory: those that have not been sent, and the sent part of an item that is being sent.
-  std::size_t held_bytes() const { return bytes_ + (is_cutting_ ? lanes_.at(cut_).gone : 0); }
+  /// The number of bytes held in memory: the unsent bytes, plus the sent part of a partially sent item.
+  std::size_t held_bytes() const {
+    return bytes_ + (is_chunking_ ? queues_.at(chunking_stream_).sent_bytes : 0);
+  }
 
-  /// What is next of the stream whose turn it is: one chunk, and more where no other stream waits. REQUIRES:
-  /// not empty; `pass` is called next.
-  void fill(write_batch& offer);
-  /// What is still of that offer has left, and its bytes lie there no more.
-  void pass(const write_batch& offer);
+  /// Adds to `batch` one chunk of the stream that is next in round-robin order, or several chunks if no other
+  /// stream is waiting.
+  /// REQUIRES: the scheduler is not empty, and `consume` is the next function called on it.
+  void fill(write_batch& batch);
+  /// Marks the chunks in `batch` as sent; call `batch.trim_to_written` first. May free the chunks' memory.
+  void consume(const write_batch& batch);
 
  private:
-  using part = std::vector<std::byte>;
-  struct lane {
-    std::deque<part> waiting;
-    std::size_t gone = 0;                     // bytes of the first one, where that goes in chunks
-    std::list<std::uint64_t>::iterator turn;  // in `turns_`
+  using frame_buffer = std::vector<std::byte>;
+  struct stream_queue {
+    std::deque<frame_buffer> waiting;
+    std::size_t sent_bytes = 0;                   // How much of `waiting.front()` has been sent in chunks.
+    std::list<std::uint64_t>::iterator position;  // This stream's position in `rotation_`.
   };
 
-  /// Of the first part of that lane, which is a long one.
-  void cut(std::uint64_t stream, lane& of, write_batch& offer);
-  bool goes_on(const write_batch& offer) const;
+  /// Adds chunks of the queue's first entry, which must be a large frame, to `batch`.
+  void add_chunks(std::uint64_t stream, stream_queue& queue, write_batch& batch);
+  bool can_add_chunk(const write_batch& batch) const;
   bool is_blocked(std::uint64_t stream) const;
 
-  // Not a hash table, because the peer chooses the keys.
-  std::map<std::uint64_t, lane> lanes_;  // that have something to send
-  std::list<std::uint64_t> turns_;       // of these, in their order
-  std::uint64_t cut_ = 0;                // whose item is going in chunks: one at a time
-  bool is_cutting_ = false;
+  // An ordered map, because the peer chooses the stream ids and could flood a hash table with collisions.
+  std::map<std::uint64_t, stream_queue> queues_;  // Only streams that have data to send.
+  std::list<std::uint64_t> rotation_;             // The keys of `queues_`, in round-robin order.
+  std::uint64_t chunking_stream_ = 0;  // The stream whose item is being chunked. There is at most one.
+  bool is_chunking_ = false;
   std::uint32_t last_number_ = 0;
   std::size_t bytes_ = 0;
 };

@@ -1,4 +1,4 @@
-// Cap'n Proto's texts as the standard library's, and what is wrong with a message that was read.
+// Conversions between Cap'n Proto `Text` and standard strings, and helpers for validating received strings.
 #pragma once
 
 #include <algorithm>
@@ -14,31 +14,32 @@
 
 namespace troupe::wire {
 
-/// The whole text, zero bytes within included.
+/// Copies the string, including any embedded zero bytes.
 inline std::string text_of(capnp::Text::Reader text) { return {text.begin(), text.size()}; }
-/// The same in place: as long as its message lives.
+/// Returns a view that is valid for the lifetime of the message.
 inline std::string_view view_of(capnp::Text::Reader text) { return {text.begin(), text.size()}; }
 
-/// Why a peer does something. A longer one is cut: it goes into logs.
-inline std::string_view reason_in(capnp::Text::Reader text) {
-  constexpr std::size_t bytes_max = 1024;
-  return view_of(text).substr(0, bytes_max);
+/// Returns a peer's error or shutdown message, truncated to 1,024 bytes because it will be logged.
+inline std::string_view read_reason(capnp::Text::Reader text) {
+  constexpr std::size_t max_bytes = 1024;
+  return view_of(text).substr(0, max_bytes);
 }
 
-inline error bad(std::string text) { return {code::invalid_argument, std::move(text)}; }
+inline error protocol_error(std::string text) { return {code::invalid_argument, std::move(text)}; }
 
-/// What is to be a name (base/name_validation.hpp): it gets into logs and onto terminals. `what` names it in
-/// the error: "a node's name".
-inline result<std::string> read_name(capnp::Text::Reader text, std::size_t bytes_max, const char* what) {
-  if (is_name(view_of(text), bytes_max)) return text_of(text);
-  return bad(std::string(what) + " is not 1 to " + std::to_string(bytes_max) + " characters of " +
-             std::string(name_characters));
+/// Reads and validates a name, which must be safe to print in logs and terminals. `label` describes the field
+/// in the error, for example "the node name".
+inline result<std::string> read_name(capnp::Text::Reader text, std::size_t max_bytes, const char* label) {
+  if (is_valid_name(view_of(text), max_bytes)) return text_of(text);
+  return protocol_error(std::string(label) + " must consist of 1 to " + std::to_string(max_bytes) +
+                        " characters from " + std::string(name_characters));
 }
 
-/// What an `init` of a text field is given, and what fills what it gives.
+/// Returns the length of `text` as the integer type that Cap'n Proto expects. To set a `Text` field from a
+/// string view, write `fill(builder.initName(size_of(name)), name)`.
 inline capnp::uint size_of(std::string_view text) { return static_cast<capnp::uint>(text.size()); }
-inline void fill(capnp::Text::Builder to, std::string_view from) {
-  std::copy(from.begin(), from.end(), to.begin());
+inline void fill(capnp::Text::Builder destination, std::string_view source) {
+  std::copy(source.begin(), source.end(), destination.begin());
 }
 
 }  // namespace troupe::wire

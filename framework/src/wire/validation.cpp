@@ -13,7 +13,7 @@ namespace {
 
 using segment_words = std::span<const capnp::word>;
 
-/// The fields of a pointer word.
+/// Decodes the fields of a Cap'n Proto pointer.
 class pointer_word {
  public:
   enum class type : std::uint8_t { structure, list, far, capability };
@@ -22,14 +22,14 @@ class pointer_word {
 
   bool is_null() const { return bits_ == 0; }
   type kind() const { return static_cast<type>(bits_ & 3); }
-  /// In words, from the end of the pointer to the object.
+  /// The distance in words from the end of the pointer to its object.
   std::int64_t offset() const { return static_cast<std::int32_t>(bits_) >> 2; }
 
   std::uint64_t data_words() const { return (bits_ >> 32) & 0xffff; }
   std::uint64_t pointer_count() const { return bits_ >> 48; }
 
   capnp::ElementSize element_size() const { return static_cast<capnp::ElementSize>((bits_ >> 32) & 7); }
-  /// In elements; for a list of structs, in words without the tag.
+  /// The number of elements. For a list of structs, it is instead the number of words, excluding the tag.
   std::uint64_t list_length() const { return bits_ >> 35; }
   /// The number of elements, if this is the tag of a list of structs.
   std::uint64_t tag_length() const { return static_cast<std::uint32_t>(bits_) >> 2; }
@@ -42,13 +42,14 @@ class pointer_word {
   std::uint64_t bits_ = 0;
 };
 
-/// Subtracts each object that it finds from the size of the message. The member functions return false once
-/// there is a defect.
+/// Traverses a message and subtracts the size of each object from a budget that starts at the message's size.
+/// The budget runs out only if objects are referenced more than once. The private member functions return
+/// false as soon as they find a defect.
 class pointer_walk {
  public:
   explicit pointer_walk(std::span<const segment_words> segments) : segments_(segments) {
     for (const auto segment : segments) words_left_ += segment.size();
-    empty_left_ = free_empty_elements + words_left_ * sizeof(capnp::word);
+    empty_elements_left_ = base_empty_element_budget + words_left_ * sizeof(capnp::word);
   }
 
   message_defect run(int max_nesting_depth) {
@@ -65,7 +66,9 @@ class pointer_walk {
     return false;
   }
 
-  /// A negative index has wrapped around, and is out of bounds as well.
+  /// Checks that the object at `index`, which is `words` words long, lies within `segment`. Also subtracts
+  /// its size from `words_left_`, to detect pointers that share data. A negative index wraps around and so
+  /// fails the bounds check.
   bool claim(segment_words segment, std::uint64_t index, std::uint64_t words) {
     if (index > segment.size() || words > segment.size() - index)
       return reject(message_defect::invalid_pointer);
@@ -75,12 +78,13 @@ class pointer_walk {
   }
 
   bool claim_empty(std::uint64_t elements) {
-    if (elements > empty_left_) return reject(message_defect::empty_elements);
-    empty_left_ -= elements;
+    if (elements > empty_elements_left_) return reject(message_defect::empty_elements);
+    empty_elements_left_ -= elements;
     return true;
   }
 
-  /// At depth 0 a reader can still read text and data, but no struct or list. Nothing deeper is reachable.
+  /// Validates `count` pointers starting at `first`. `depth` is the remaining nesting depth. Pointers at
+  /// depth 0 are still checked, because a Cap'n Proto reader can follow them to `Text` and `Data`.
   bool visit_pointers(segment_words segment, std::uint64_t first, std::uint64_t count, int depth) {
     if (depth < 0) return true;
     for (auto index = first; index < first + count; ++index) {
@@ -147,7 +151,7 @@ class pointer_walk {
 
   std::span<const segment_words> segments_;
   std::uint64_t words_left_ = 0;
-  std::uint64_t empty_left_ = 0;
+  std::uint64_t empty_elements_left_ = 0;
   message_defect defect_ = message_defect::none;
 };
 
@@ -160,7 +164,8 @@ std::string_view describe(message_defect defect) {
     case message_defect::invalid_pointer:
       return "the message contains a pointer that is malformed or out of bounds";
     case message_defect::aliased:
-      return "the message expands to more than its size on the wire; give each pointer its own copy of an "
+      return "the message expands to more than its size on the wire because several pointers refer to the "
+             "same data; give each pointer its own copy of an "
              "object";
     case message_defect::empty_elements:
       return "the message has far more zero-sized list elements than bytes; send a count instead of such a "
@@ -171,7 +176,7 @@ std::string_view describe(message_defect defect) {
 
 message_defect validate(capnp::MessageReader& message, int max_nesting_depth) {
   std::vector<segment_words> segments;
-  while (segments.size() < segments_max) {
+  while (segments.size() < max_segments) {
     const auto next = message.getSegment(static_cast<capnp::uint>(segments.size()));
     if (next.begin() == nullptr) break;
     segments.emplace_back(next.begin(), next.size());
@@ -181,14 +186,14 @@ message_defect validate(capnp::MessageReader& message, int max_nesting_depth) {
 
 message_defect validate(std::span<const capnp::word> framed, int max_nesting_depth) {
   if (framed.empty()) return message_defect::invalid_pointer;
-  std::array<std::uint32_t, 2> table{};  // the number of segments minus one, and the size of the first
+  std::array<std::uint32_t, 2> table{};  // The segment count minus one, and the size of the first segment.
   std::memcpy(table.data(), framed.data(), sizeof table);
   if (table[0] == 0 && table[1] < framed.size()) {
-    const auto only = framed.subspan(1, table[1]);
-    return pointer_walk({&only, 1}).run(max_nesting_depth);
+    const auto segment = framed.subspan(1, table[1]);
+    return pointer_walk({&segment, 1}).run(max_nesting_depth);
   }
   const auto segments = std::size_t{table[0]} + 1;
-  KJ_REQUIRE(segments <= segments_max, "it has too many segments", segments, segments_max);
+  KJ_REQUIRE(segments <= max_segments, "the message has too many segments", segments, max_segments);
   capnp::FlatArrayMessageReader message(kj::arrayPtr(framed.data(), framed.size()));
   return validate(message, max_nesting_depth);
 }

@@ -7,41 +7,41 @@
 namespace troupe::wire {
 
 void write_batch::add_frames(piece frames) {
-  all_[pieces_++] = frames;
-  each_[chunks_++] = {.bytes = frames.size(), .end = pieces_};
+  pieces_[piece_count_++] = frames;
+  chunks_[chunk_count_++] = {.bytes = frames.size(), .end = piece_count_};
 }
 
 void write_batch::begin_chunk(std::uint32_t number, std::uint32_t message_words) {
-  auto& begun = each_[chunks_++];
-  all_[pieces_++] = std::as_bytes(std::span(begun.head));
-  begun = {.head = {1, chunk_magic, number, message_words}, .end = pieces_};
+  auto& new_chunk = chunks_[chunk_count_++];
+  pieces_[piece_count_++] = std::as_bytes(std::span(new_chunk.header));
+  new_chunk = {.header = {1, chunk_magic, number, message_words}, .end = piece_count_};
 }
 
 void write_batch::add(piece words) {
-  auto& to = each_[chunks_ - 1];
-  all_[pieces_++] = words;
-  to.head[0] += static_cast<std::uint32_t>(words.size() / sizeof(capnp::word));
-  to.bytes += words.size();
-  to.end = pieces_;
+  auto& current_chunk = chunks_[chunk_count_ - 1];
+  pieces_[piece_count_++] = words;
+  current_chunk.header[0] += static_cast<std::uint32_t>(words.size() / sizeof(capnp::word));
+  current_chunk.bytes += words.size();
+  current_chunk.end = piece_count_;
 }
 
-void write_batch::keep_begun(std::size_t taken, std::vector<std::byte>& out) {
-  std::size_t begun = 0;
-  std::size_t at = 0;
+void write_batch::trim_to_written(std::size_t written, std::vector<std::byte>& output) {
+  std::size_t started_chunks = 0;
+  std::size_t piece_index = 0;
   do {
-    for (; at < each_[begun].end; ++at) {
-      const auto rest = all_[at].subspan(std::min(taken, all_[at].size()));
-      taken -= all_[at].size() - rest.size();
-      out.insert(out.end(), rest.begin(), rest.end());
+    for (; piece_index < chunks_[started_chunks].end; ++piece_index) {
+      const auto rest = pieces_[piece_index].subspan(std::min(written, pieces_[piece_index].size()));
+      written -= pieces_[piece_index].size() - rest.size();
+      output.insert(output.end(), rest.begin(), rest.end());
     }
-  } while (++begun < chunks_ && taken > 0);
-  chunks_ = begun;
-  pieces_ = at;
+  } while (++started_chunks < chunk_count_ && written > 0);
+  chunk_count_ = started_chunks;
+  piece_count_ = piece_index;
 }
 
 std::size_t write_batch::bytes() const {
   std::size_t sum = 0;
-  for (std::size_t i = 0; i < chunks_; ++i) sum += each_[i].bytes;
+  for (std::size_t i = 0; i < chunk_count_; ++i) sum += chunks_[i].bytes;
   return sum;
 }
 

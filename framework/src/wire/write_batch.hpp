@@ -1,5 +1,7 @@
-// Chunks that a connection is offered in one write. Those that it does not begin with stay where they are, so
-// a short message overtakes them as if they had never been offered.
+// A batch of chunks for one vectored write.
+//
+// If the socket accepts only part of the batch, the chunks that were not started stay queued in their
+// `chunk_writer` or `stream_scheduler`, so a small message can still be sent ahead of them.
 #pragma once
 
 #include <array>
@@ -13,46 +15,49 @@ namespace troupe::wire {
 class write_batch {
  public:
   using piece = std::span<const std::byte>;
-  static constexpr std::size_t chunks_max = 4;
-  /// Heads included. Many short segments make a short chunk.
-  static constexpr std::size_t pieces_max = 64;
+  static constexpr std::size_t max_chunks = 4;
+  /// The maximum number of I/O vectors, including chunk headers. A message with many small segments can reach
+  /// this limit first, which results in a smaller chunk.
+  static constexpr std::size_t max_pieces = 64;
 
-  /// Of so many chunks at most: 1 to `chunks_max`.
-  explicit write_batch(std::size_t most) : most_(most) {}
-  /// Its pieces point into it.
+  /// REQUIRES: `chunk_limit` is between 1 and `max_chunks`.
+  explicit write_batch(std::size_t chunk_limit) : chunk_limit_(chunk_limit) {}
+  /// Not copyable, because the spans in `pieces_` point to chunk headers stored in this object.
   write_batch(const write_batch&) = delete;
   write_batch& operator=(const write_batch&) = delete;
 
-  bool takes_chunk() const { return chunks_ < most_ && pieces_ + 2 <= pieces_max; }
-  bool takes_piece() const { return pieces_ < pieces_max; }
-  /// Whole frames, in place of a chunk. REQUIRES: takes_chunk.
+  bool can_add_chunk() const { return chunk_count_ < chunk_limit_ && piece_count_ + 2 <= max_pieces; }
+  bool can_add_piece() const { return piece_count_ < max_pieces; }
+  /// Adds one or more complete frames to the batch. Together they count as one chunk toward the batch's chunk
+  /// limit. REQUIRES: `can_add_chunk()`.
   void add_frames(piece frames);
-  /// Of the message of that number, which has so many words in all. REQUIRES: takes_chunk.
+  /// Starts a chunk of message `number`, whose total size is `message_words`. REQUIRES: `can_add_chunk()`.
   void begin_chunk(std::uint32_t number, std::uint32_t message_words);
-  /// To the chunk that was begun last: whole words. REQUIRES: takes_piece.
+  /// Appends whole words to the current chunk. REQUIRES: `can_add_piece()`.
   void add(piece words);
 
-  std::span<const piece> pieces() const { return {all_.data(), pieces_}; }
-  /// The connection has taken so many bytes. What is left of the chunk that they end in, or else of the first
-  /// one, is appended to `out`; the chunks behind it are not of this offer any more.
-  void keep_begun(std::size_t taken, std::vector<std::byte>& out);
+  std::span<const piece> pieces() const { return {pieces_.data(), piece_count_}; }
+  /// Records that the transport accepted `written` bytes. If a chunk was written only in part, appends its
+  /// remainder to `output`. Chunks of which nothing was written are removed from the batch, except that the
+  /// first chunk is always kept.
+  void trim_to_written(std::size_t written, std::vector<std::byte>& output);
 
-  std::size_t chunks() const { return chunks_; }
-  /// Of all of them, without their heads.
+  std::size_t chunk_count() const { return chunk_count_; }
+  /// The total payload size, excluding chunk headers.
   std::size_t bytes() const;
 
  private:
   struct chunk {
-    std::array<std::uint32_t, 4> head{};
+    std::array<std::uint32_t, 4> header{};
     std::size_t bytes = 0;
-    std::size_t end = 0;  // of its pieces
+    std::size_t end = 0;  // The index in `pieces_` after this chunk's last piece.
   };
 
-  std::size_t most_;
-  std::array<chunk, chunks_max> each_{};
-  std::size_t chunks_ = 0;
-  std::array<piece, pieces_max> all_{};
-  std::size_t pieces_ = 0;
+  std::size_t chunk_limit_;
+  std::array<chunk, max_chunks> chunks_{};
+  std::size_t chunk_count_ = 0;
+  std::array<piece, max_pieces> pieces_{};
+  std::size_t piece_count_ = 0;
 };
 
 }  // namespace troupe::wire

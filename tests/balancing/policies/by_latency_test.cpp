@@ -1,4 +1,4 @@
-// The expected latency alone decides.
+// Tests for the `by_latency` policy, which picks the replica with the lowest expected latency.
 #include <doctest/doctest.h>
 
 #include "balancing/policy_fixture.hpp"
@@ -7,18 +7,19 @@ using namespace troupe;
 using namespace troupe::balancing;
 using namespace troupe::balancing::test;
 
-TEST_CASE("by latency: the least expected time, with its queue, however busy") {
-  bench it(2, policy_kind::by_latency);
-  const rpc::load_report fast = report(3, 1, 10ms);  // two others' before ours: 30 ms
-  const rpc::load_report slow = report(1, 1, 100ms);
+TEST_CASE("by_latency picks the lowest expected latency including queueing even if that replica is busier") {
+  replica_set_fixture fixture(2, policy_kind::by_latency);
+  // Replica 0 needs 10 ms per request and has two requests queued ahead, so a call to it takes 30 ms.
+  const rpc::load_report fast = make_load_report(3, 1, 10ms);
+  const rpc::load_report slow = make_load_report(1, 1, 100ms);
   for (int i = 0; i < 10; ++i) {
-    it.serve(0, 30ms, outcome::success, &fast);
-    it.serve(1, 100ms, outcome::success, &slow);
+    fixture.complete_call(0, 30ms, outcome::success, &fast);
+    fixture.complete_call(1, 100ms, outcome::success, &slow);
   }
-  CHECK(it.picks(50)[0] == 50);
-  CHECK(it.seen().load(0) > it.seen().load(1));
+  CHECK(fixture.count_picks(50)[0] == 50);
+  CHECK(fixture.estimates().load(0) > fixture.estimates().load(1));
 }
 
-TEST_CASE("by latency: a new replica that does not answer gets one call") {
-  CHECK(lost_at_mute_newcomer(policy_kind::by_latency) == 1);
+TEST_CASE("by_latency sends only one call to a new replica that never responds") {
+  CHECK(count_calls_to_unresponsive_new_replica(policy_kind::by_latency) == 1);
 }

@@ -1,4 +1,4 @@
-// The load term alone decides.
+// Tests for the `by_load` policy, which picks the replica with the fewest requests per worker.
 #include <doctest/doctest.h>
 
 #include "balancing/policy_fixture.hpp"
@@ -7,21 +7,21 @@ using namespace troupe;
 using namespace troupe::balancing;
 using namespace troupe::balancing::test;
 
-TEST_CASE("by load: the least load per worker, whoever is fast or fails") {
-  bench it(3, policy_kind::by_load);
-  const rpc::load_report full = report(6, 4, 1ms);    // 1.5 each
-  const rpc::load_report empty = report(2, 1, 20ms);  // a second one would wait
-  const rpc::load_report wide = report(6, 8, 50ms);
+TEST_CASE("by_load picks the lowest load per worker regardless of latency") {
+  replica_set_fixture fixture(3, policy_kind::by_load);
+  const rpc::load_report busy = make_load_report(6, 4, 1ms);         // 1.5 requests per worker
+  const rpc::load_report one_worker = make_load_report(2, 1, 20ms);  // 2 requests per worker
+  const rpc::load_report many_workers = make_load_report(6, 8, 50ms);
   for (int i = 0; i < 10; ++i) {
-    it.serve(0, 1ms, outcome::success, &full);
-    it.serve(1, 20ms, outcome::success, &empty);
-    it.serve(2, 50ms, outcome::success, &wide);
+    fixture.complete_call(0, 1ms, outcome::success, &busy);
+    fixture.complete_call(1, 20ms, outcome::success, &one_worker);
+    fixture.complete_call(2, 50ms, outcome::success, &many_workers);
   }
   for (const replica_index i : {0u, 1u, 2u})
-    it.serve(i, 0s, outcome::withdrawn, i == 0 ? &full : i == 1 ? &empty : &wide);
-  CHECK(it.picks(50)[2] == 50);
+    fixture.complete_call(i, 0s, outcome::cancelled, i == 0 ? &busy : i == 1 ? &one_worker : &many_workers);
+  CHECK(fixture.count_picks(50)[2] == 50);
 }
 
-TEST_CASE("by load: a new replica that does not answer gets one call") {
-  CHECK(lost_at_mute_newcomer(policy_kind::by_load) == 1);
+TEST_CASE("by_load sends only one call to a new replica that never responds") {
+  CHECK(count_calls_to_unresponsive_new_replica(policy_kind::by_load) == 1);
 }

@@ -1,4 +1,4 @@
-// C3's cubic score, worked by hand.
+// Tests for the `c3` policy, which ranks replicas by service time multiplied by the cube of the queue length.
 #include <vector>
 
 #include <doctest/doctest.h>
@@ -9,18 +9,19 @@ using namespace troupe;
 using namespace troupe::balancing;
 using namespace troupe::balancing::test;
 
-TEST_CASE("c3: a queue counts by its cube, so a slower server with a shorter queue wins") {
-  bench it(2, policy_kind::c3);
+TEST_CASE("c3 cubes the queue length so that a slower replica with a shorter queue wins") {
+  replica_set_fixture fixture(2, policy_kind::c3);
   for (int i = 0; i < 20; ++i) {
-    it.serve(0, 10ms);
-    it.serve(1, 30ms);
+    fixture.complete_call(0, 10ms);
+    fixture.complete_call(1, 30ms);
   }
-  // 8 * 10 ms against 1 * 30 ms: the second call goes to the slower one, the third too (8 * 30 > 27 * 10).
+  // The first call goes to the fast replica 0. The second goes to the slow replica 1, because the score of
+  // replica 0 is now worse: 2^3 * 10 ms > 1^3 * 30 ms. From then on, the picks alternate.
   std::vector<replica_index> order;
-  for (int i = 0; i < 5; ++i) order.push_back(it.begin().replica);
+  for (int i = 0; i < 5; ++i) order.push_back(fixture.begin_attempt().replica);
   CHECK(order == std::vector<replica_index>{0, 1, 0, 1, 0});
 }
 
-TEST_CASE("c3: a new replica that does not answer gets one call") {
-  CHECK(lost_at_mute_newcomer(policy_kind::c3) == 1);
+TEST_CASE("c3 sends only one call to a new replica that never responds") {
+  CHECK(count_calls_to_unresponsive_new_replica(policy_kind::c3) == 1);
 }

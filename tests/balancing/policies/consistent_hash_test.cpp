@@ -1,4 +1,4 @@
-// Keys and their owners by multi-probe hashing: who leaves, who is tried next, and when a key is hot.
+// Tests for the `consistent_hash` policy (multi-probe hashing): key distribution, failover and bounded load.
 #include <map>
 #include <set>
 
@@ -10,35 +10,35 @@ using namespace troupe;
 using namespace troupe::balancing;
 using namespace troupe::balancing::test;
 
-TEST_CASE("consistent hashing") {
-  owned_keys it(policy_kind::consistent_hash);
+TEST_CASE("consistent_hash routes calls by affinity key") {
+  key_policy_fixture fixture(policy_kind::consistent_hash);
 
-  SUBCASE("gives each replica its part of the keys, always the same") {
-    CHECK(it.moved() == 0);
-    std::map<replica_index, int> share;
-    for (const auto& [key, who] : it.owners) ++share[who];
-    CHECK(share.size() == 10);
-    for (const auto& [who, count] : share) {
+  SUBCASE("each replica owns a stable and roughly equal share of the keys") {
+    CHECK(fixture.count_moved_keys() == 0);
+    std::map<replica_index, int> keys_per_replica;
+    for (const auto& [key, initial_owner] : fixture.owners) ++keys_per_replica[initial_owner];
+    CHECK(keys_per_replica.size() == 10);
+    for (const auto& [replica, count] : keys_per_replica) {
       CHECK(count > 140);
       CHECK(count < 260);
     }
   }
-  SUBCASE("moves only the keys of a replica that leaves, and moves them to many") {
-    it.replicas.remove(4);
-    std::set<replica_index> heirs;
-    for (const auto& [key, who] : it.owners) {
-      if (who == 4) {
-        heirs.insert(it.owner(key));
+  SUBCASE("removing a replica moves only its keys and spreads them over many replicas") {
+    fixture.replicas.remove(4);
+    std::set<replica_index> new_owners;
+    for (const auto& [key, initial_owner] : fixture.owners) {
+      if (initial_owner == 4) {
+        new_owners.insert(fixture.owner(key));
       } else {
-        CHECK(it.owner(key) == who);
+        CHECK(fixture.owner(key) == initial_owner);
       }
     }
-    CHECK(heirs.size() >= 6);
+    CHECK(new_owners.size() >= 6);
   }
-  SUBCASE("fails over in the same order everywhere") {
-    check_same_failover_everywhere(it, policy_kind::consistent_hash);
+  SUBCASE("all routers fail over to the same replica") {
+    check_same_failover_everywhere(fixture, policy_kind::consistent_hash);
   }
-  SUBCASE("keeps a key's requests together") { check_kept_together(it); }
-  SUBCASE("bounds the load") { check_bounded_load(it); }
-  SUBCASE("chooses by score without a key") { CHECK(it.picks(200).size() == 10); }
+  SUBCASE("a small burst of calls with one key stays with the owner") { check_burst_stays_at_owner(fixture); }
+  SUBCASE("a hot key spills over to other replicas") { check_bounded_load(fixture); }
+  SUBCASE("calls without a key are routed by score") { CHECK(fixture.count_picks(200).size() == 10); }
 }

@@ -1,4 +1,5 @@
-// The policy over the score: a key's owner, and ties. The score itself is in replica_set_test.cpp.
+// Tests for the `dynamic_score` policy: key affinity, tie breaking and new replicas. The score itself is
+// tested in replica_set_test.cpp.
 #include <cstdint>
 
 #include <doctest/doctest.h>
@@ -9,58 +10,59 @@ using namespace troupe;
 using namespace troupe::balancing;
 using namespace troupe::balancing::test;
 
-TEST_CASE("the dynamic score keeps a key at its owner until the owner is busier than the others") {
-  bench it(4);
-  it.warm();
-  pick_args what;
-  what.key = 99;
-  const replica_index owner = it.pick(what).replica;
-  for (int i = 0; i < 20; ++i) CHECK(it.pick(what).replica == owner);
-  for (int i = 0; i < 3; ++i) it.begin_at(owner);
-  CHECK(it.pick(what).replica != owner);
+TEST_CASE("dynamic_score keeps a key with its owner until the owner is busier than the others") {
+  replica_set_fixture fixture(4);
+  fixture.warm_up();
+  pick_args args;
+  args.key = 99;
+  const replica_index owner = fixture.pick(args).replica;
+  for (int i = 0; i < 20; ++i) CHECK(fixture.pick(args).replica == owner);
+  for (int i = 0; i < 3; ++i) fixture.begin_attempt_at(owner);
+  CHECK(fixture.pick(args).replica != owner);
 }
 
-TEST_CASE("a key leaves an owner that returns errors for four calls in five, although it is not ejected") {
-  bench fixture(4);
-  fixture.warm(10ms);
-  const replica_index owner = fixture.pick(keyed(99)).replica;
+TEST_CASE("a key leaves an owner that returns errors for four calls in five even if it is not ejected") {
+  replica_set_fixture fixture(4);
+  fixture.warm_up(10ms);
+  const replica_index owner = fixture.pick(args_with_key(99)).replica;
   for (int i = 0; i < 50; ++i)
     for (replica_index replica = 0; replica < 4; ++replica)
-      fixture.serve(replica, 10ms, replica == owner && i % 5 != 0 ? outcome::error : outcome::success);
-  CHECK(fixture.pick(keyed(99)).replica != owner);
-  CHECK_FALSE(fixture.seen().is_ejected(owner));
+      fixture.complete_call(replica, 10ms,
+                            replica == owner && i % 5 != 0 ? outcome::error : outcome::success);
+  CHECK(fixture.pick(args_with_key(99)).replica != owner);
+  CHECK_FALSE(fixture.estimates().is_ejected(owner));
 }
 
-TEST_CASE("equal scores are broken uniformly") {
-  bench it(5);
-  it.warm();
-  for (const auto& [who, count] : it.picks(5000)) {
+TEST_CASE("dynamic_score breaks ties uniformly at random") {
+  replica_set_fixture fixture(5);
+  fixture.warm_up();
+  for (const auto& [replica, count] : fixture.count_picks(5000)) {
     CHECK(count > 900);
     CHECK(count < 1100);
   }
 }
 
-TEST_CASE("the dynamic score gives a new replica that never responds at most two of 60 calls") {
-  CHECK(lost_at_mute_newcomer(policy_kind::dynamic_score) <= 2);
+TEST_CASE("dynamic_score sends at most two of 60 calls to a new replica that never responds") {
+  CHECK(count_calls_to_unresponsive_new_replica(policy_kind::dynamic_score) <= 2);
 }
 
-TEST_CASE("a replica whose first calls all await something gets its share of the others") {
-  bench it(2);
-  constexpr std::uint32_t polls = 7;
-  for (std::uint32_t i = 0; i < polls; ++i) (void)it.begin_at(1);
-  int there = 0;
+TEST_CASE("a replica whose first calls are all suspended still gets its share of later calls") {
+  replica_set_fixture fixture(2);
+  constexpr std::uint32_t long_polls = 7;
+  for (std::uint32_t i = 0; i < long_polls; ++i) (void)fixture.begin_attempt_at(1);
+  int picks_of_replica_1 = 0;
   for (int i = 0; i < 100; ++i) {
-    const picked_replica picked = it.begin();
-    there += picked.replica == 1 ? 1 : 0;
-    while (const auto whom = it.replicas.probe_due(it.random, it.now)) {
-      auto load = report(it.replicas.own_in_flight(*whom));
-      load.yours = load.in_flight;
-      load.suspended = *whom == 1 ? polls : 0;
-      it.replicas.probed(*whom, it.replicas.life_of(*whom), load, it.now);
+    const picked_replica picked = fixture.begin_attempt();
+    picks_of_replica_1 += picked.replica == 1 ? 1 : 0;
+    while (const auto target = fixture.replicas.next_probe_target(fixture.random, fixture.now)) {
+      auto load = make_load_report(fixture.replicas.local_in_flight(*target));
+      load.caller_in_flight = load.in_flight;
+      load.suspended = *target == 1 ? long_polls : 0;
+      fixture.replicas.on_probe_response(*target, fixture.replicas.generation_of(*target), load, fixture.now);
     }
-    const time_point started = it.now;
-    it.now += 1ms;
-    it.end(picked, started);
+    const time_point started = fixture.now;
+    fixture.now += 1ms;
+    fixture.end_attempt(picked, started);
   }
-  CHECK(there > 30);
+  CHECK(picks_of_replica_1 > 30);
 }

@@ -1,4 +1,4 @@
-// Two choices by load.
+// Tests for the `least_loaded` policy, which picks the less loaded of two random replicas.
 #include <doctest/doctest.h>
 
 #include "balancing/policy_fixture.hpp"
@@ -7,15 +7,15 @@ using namespace troupe;
 using namespace troupe::balancing;
 using namespace troupe::balancing::test;
 
-TEST_CASE("least loaded keeps in-flights even") {
-  bench least(4, policy_kind::least_loaded);
-  for (int i = 0; i < 400; ++i) least.begin();
-  for (replica_index who = 0; who < 4; ++who) {
-    CHECK(least.explained(who).in_flight >= 95);
-    CHECK(least.explained(who).in_flight <= 105);
+TEST_CASE("least_loaded spreads calls in flight evenly") {
+  replica_set_fixture fixture(4, policy_kind::least_loaded);
+  for (int i = 0; i < 400; ++i) fixture.begin_attempt();
+  for (replica_index replica = 0; replica < 4; ++replica) {
+    CHECK(fixture.explain_replica(replica).in_flight >= 95);
+    CHECK(fixture.explain_replica(replica).in_flight <= 105);
   }
 }
 
-TEST_CASE("least loaded gives a new replica that does not answer one call") {
-  CHECK(lost_at_mute_newcomer(policy_kind::least_loaded) == 1);
+TEST_CASE("least_loaded sends only one call to a new replica that never responds") {
+  CHECK(count_calls_to_unresponsive_new_replica(policy_kind::least_loaded) == 1);
 }

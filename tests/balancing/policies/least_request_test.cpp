@@ -1,4 +1,4 @@
-// Two choices by what this node has under way.
+// Tests for the `least_request` policy, which compares two random replicas by this router's calls in flight.
 #include <doctest/doctest.h>
 
 #include "balancing/policy_fixture.hpp"
@@ -7,15 +7,15 @@ using namespace troupe;
 using namespace troupe::balancing;
 using namespace troupe::balancing::test;
 
-TEST_CASE("least request keeps its own calls even, whatever the replicas say of theirs") {
-  bench own(4, policy_kind::least_request);
-  for (int i = 0; i < 400; ++i) own.begin();
-  for (replica_index who = 0; who < 4; ++who) {
-    CHECK(own.explained(who).in_flight >= 95);
-    CHECK(own.explained(who).in_flight <= 105);
+TEST_CASE("least_request spreads this router's calls in flight evenly") {
+  replica_set_fixture fixture(4, policy_kind::least_request);
+  for (int i = 0; i < 400; ++i) fixture.begin_attempt();
+  for (replica_index replica = 0; replica < 4; ++replica) {
+    CHECK(fixture.explain_replica(replica).in_flight >= 95);
+    CHECK(fixture.explain_replica(replica).in_flight <= 105);
   }
 }
 
-TEST_CASE("least request gives a new replica that does not answer one call") {
-  CHECK(lost_at_mute_newcomer(policy_kind::least_request) == 1);
+TEST_CASE("least_request sends only one call to a new replica that never responds") {
+  CHECK(count_calls_to_unresponsive_new_replica(policy_kind::least_request) == 1);
 }

@@ -1,4 +1,5 @@
-// Prequal's rule in small: who is hot, and who is the fastest of the cold.
+// Tests for the `prequal` policy, which excludes the most loaded ("hot") replicas and picks the fastest of
+// the rest.
 #include <doctest/doctest.h>
 
 #include "balancing/policy_fixture.hpp"
@@ -7,21 +8,22 @@ using namespace troupe;
 using namespace troupe::balancing;
 using namespace troupe::balancing::test;
 
-TEST_CASE("hot-cold lexicographic: the fastest of those that are not among the fullest") {
-  bench it(5, policy_kind::prequal);
+TEST_CASE("prequal picks the fastest replica that is not among the most loaded") {
+  replica_set_fixture fixture(5, policy_kind::prequal);
   for (int i = 0; i < 20; ++i) {
-    it.serve(0, 10ms);
-    for (const replica_index slower : {1u, 2u, 3u}) it.serve(slower, 30ms);
-    it.serve(4, 60ms);
+    fixture.complete_call(0, 10ms);
+    for (const replica_index slower : {1u, 2u, 3u}) fixture.complete_call(slower, 30ms);
+    fixture.complete_call(4, 60ms);
   }
-  CHECK(it.picks(50)[0] == 50);
-  it.begin_at(0);  // the only one with a call in flight: hot, though it would still be faster than 4
-  const auto share = it.picks(90);
-  CHECK(share.count(0) == 0);
-  CHECK(share.count(4) == 0);
-  CHECK(share.size() == 3);
+  CHECK(fixture.count_picks(50)[0] == 50);
+  // One call in flight makes replica 0 the most loaded ("hot") replica, so the policy must skip it.
+  fixture.begin_attempt_at(0);
+  const auto picks = fixture.count_picks(90);
+  CHECK(picks.count(0) == 0);
+  CHECK(picks.count(4) == 0);
+  CHECK(picks.size() == 3);
 }
 
-TEST_CASE("hot-cold lexicographic: a new replica that does not answer gets one call") {
-  CHECK(lost_at_mute_newcomer(policy_kind::prequal) == 1);
+TEST_CASE("prequal sends only one call to a new replica that never responds") {
+  CHECK(count_calls_to_unresponsive_new_replica(policy_kind::prequal) == 1);
 }

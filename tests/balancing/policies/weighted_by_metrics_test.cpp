@@ -1,4 +1,5 @@
-// Turns by weights that are measured: what each of the three quantities does to a share.
+// Tests for the `weighted_by_metrics` policy: weighted round robin with weights derived from each replica's
+// speed, capacity and success rate.
 #include <doctest/doctest.h>
 
 #include "balancing/replica_set_fixture.hpp"
@@ -7,41 +8,44 @@ using namespace troupe;
 using namespace troupe::balancing;
 using namespace troupe::balancing::test;
 
-TEST_CASE("weighted by metrics follows speed, capacity and success") {
-  SUBCASE("speed") {
-    bench it(2, policy_kind::weighted_by_metrics);
+TEST_CASE("weighted_by_metrics derives each replica's weight from its speed, capacity and success rate") {
+  SUBCASE("a faster replica gets proportionally more calls") {
+    replica_set_fixture fixture(2, policy_kind::weighted_by_metrics);
     for (int i = 0; i < 20; ++i) {
-      it.serve(0, 10ms);
-      it.serve(1, 30ms);
+      fixture.complete_call(0, 10ms);
+      fixture.complete_call(1, 30ms);
     }
-    it.now += 3s;  // warm; the difference is remembered in part
-    auto share = it.picks(1000);
-    const double slower = it.seen().relative_service_time(1) / it.seen().relative_service_time(0);
-    CHECK(share[0] > 500);
-    CHECK(static_cast<double>(share[0]) / share[1] == doctest::Approx(slower).epsilon(.05));
+    // Advance the clock past the end of slow start. The measured speed difference between the replicas decays
+    // meanwhile, so the test reads the expected ratio of picks from the load balancer's estimates.
+    fixture.now += 3s;
+    auto picks = fixture.count_picks(1000);
+    const double slowdown =
+        fixture.estimates().relative_service_time(1) / fixture.estimates().relative_service_time(0);
+    CHECK(picks[0] > 500);
+    CHECK(static_cast<double>(picks[0]) / picks[1] == doctest::Approx(slowdown).epsilon(.05));
   }
-  SUBCASE("capacity") {
-    bench it(2, policy_kind::weighted_by_metrics);
-    const rpc::load_report one = report(1, 1);
-    const rpc::load_report three = [] {
-      rpc::load_report more = report(1, 3);
-      more.limit = 3;
-      return more;
+  SUBCASE("a replica with three times the capacity gets three times the calls") {
+    replica_set_fixture fixture(2, policy_kind::weighted_by_metrics);
+    const rpc::load_report one_worker = make_load_report(1, 1);
+    const rpc::load_report three_workers = [] {
+      rpc::load_report load = make_load_report(1, 3);
+      load.limit = 3;
+      return load;
     }();
     for (int i = 0; i < 20; ++i) {
-      it.serve(0, 1ms, outcome::success, &one);
-      it.serve(1, 1ms, outcome::success, &three);
+      fixture.complete_call(0, 1ms, outcome::success, &one_worker);
+      fixture.complete_call(1, 1ms, outcome::success, &three_workers);
     }
-    it.now += 5s;
-    auto share = it.picks(400);
-    CHECK(share[1] == doctest::Approx(300).epsilon(.02));
+    fixture.now += 5s;
+    auto picks = fixture.count_picks(400);
+    CHECK(picks[1] == doctest::Approx(300).epsilon(.02));
   }
-  SUBCASE("success") {
-    bench it(2, policy_kind::weighted_by_metrics);
-    it.warm();
-    for (int i = 0; i < 4; ++i) it.serve(0, 1ms, outcome::failure);
-    auto share = it.picks(100);
-    CHECK(share[0] < 35);
-    CHECK(share[0] > 0);
+  SUBCASE("a failing replica gets fewer calls") {
+    replica_set_fixture fixture(2, policy_kind::weighted_by_metrics);
+    fixture.warm_up();
+    for (int i = 0; i < 4; ++i) fixture.complete_call(0, 1ms, outcome::failure);
+    auto picks = fixture.count_picks(100);
+    CHECK(picks[0] < 35);
+    CHECK(picks[0] > 0);
   }
 }

@@ -1,4 +1,4 @@
-// Turns by static weights.
+// Tests for the `weighted` policy: smooth weighted round robin with static weights.
 #include <algorithm>
 #include <vector>
 
@@ -10,17 +10,18 @@ using namespace troupe;
 using namespace troupe::balancing;
 using namespace troupe::balancing::test;
 
-TEST_CASE("weighted follows the weights exactly and without bursts") {
-  bench it(0, policy_kind::weighted);
-  it.add(500);
-  it.add(100);
-  it.add(100);
+TEST_CASE("the weighted policy follows the weights exactly and without bursts") {
+  replica_set_fixture fixture(0, policy_kind::weighted);
+  fixture.add_replica(500);
+  fixture.add_replica(100);
+  fixture.add_replica(100);
   std::vector<replica_index> order;
-  for (int i = 0; i < 70; ++i) order.push_back(it.pick().replica);
+  for (int i = 0; i < 70; ++i) order.push_back(fixture.pick().replica);
   CHECK(std::count(order.begin(), order.end(), 0u) == 50);
   CHECK(std::count(order.begin(), order.end(), 1u) == 10);
-  int run = 0;
-  int longest = 0;
-  for (replica_index who : order) longest = std::max(longest, run = who == 0 ? run + 1 : 0);
-  CHECK(longest <= 4);
+  int streak = 0;
+  int longest_streak = 0;
+  for (replica_index replica : order)
+    longest_streak = std::max(longest_streak, streak = replica == 0 ? streak + 1 : 0);
+  CHECK(longest_streak <= 4);
 }

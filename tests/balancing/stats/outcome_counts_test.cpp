@@ -1,4 +1,4 @@
-// How often a replica is thought to succeed, from how its calls end.
+// Tests for `outcome_counts`, which estimates a replica's success rate from the outcomes of its calls.
 #include "balancing/stats/outcome_counts.hpp"
 
 #include <doctest/doctest.h>
@@ -10,137 +10,136 @@ using namespace troupe::balancing;
 
 namespace {
 
-using end = outcome_counts::end;
+using outcome_kind = outcome_counts::outcome_kind;
 
-/// One replica, ten calls a second.
+/// The outcome counts of one replica that receives ten calls per second.
 struct counts_fixture {
-  void play(int calls, end how) {
-    for (int i = 0; i < calls; ++i) counts.count(how, at.seconds += .1);
+  void record_calls(int calls, outcome_kind kind) {
+    for (int i = 0; i < calls; ++i) counts.record(kind, baseline.now_seconds += .1);
   }
-  /// What is thought of it `later`, in seconds.
-  double success(double later = 0) const {
-    auto then = at;
-    then.seconds += later;
-    return counts.success(then, settings);
+  /// Returns the success rate that would be estimated after another `delay_seconds` without calls.
+  double success_rate(double delay_seconds = 0) const {
+    auto future_baseline = baseline;
+    future_baseline.now_seconds += delay_seconds;
+    return counts.success_rate(future_baseline, settings);
   }
 
   options settings;
   outcome_counts counts;
-  pick_baseline at{.seconds = 100};
+  pick_baseline baseline{.now_seconds = 100};
 };
 
 }  // namespace
 
-TEST_CASE("of whom nothing is known, what all are like is expected") {
-  counts_fixture it;
+TEST_CASE("a replica without outcomes is assumed to have the mean success rate") {
+  counts_fixture fixture;
   for (const double mean : {0., .3, 1.}) {
-    it.at.success = mean;
-    CHECK(it.success() == doctest::Approx(mean));
+    fixture.baseline.mean_success_rate = mean;
+    CHECK(fixture.success_rate() == doctest::Approx(mean));
   }
 }
 
-TEST_CASE("the share of successes is a share, and near the true one after many calls") {
-  counts_fixture it;
+TEST_CASE("the success rate stays between 0 and 1 and approaches the true rate") {
+  counts_fixture fixture;
   random_source random(5);
-  it.at.success = .5;
+  fixture.baseline.mean_success_rate = .5;
   for (int i = 0; i < 2000; ++i) {
-    it.play(1, random.uniform() < .7 ? end::success : end::failure);
-    REQUIRE(it.success() >= 0);
-    REQUIRE(it.success() <= 1);
+    fixture.record_calls(1, random.uniform() < .7 ? outcome_kind::success : outcome_kind::failure);
+    REQUIRE(fixture.success_rate() >= 0);
+    REQUIRE(fixture.success_rate() <= 1);
   }
-  CHECK(it.success() > .5);
-  CHECK(it.success() < .85);
+  CHECK(fixture.success_rate() > .5);
+  CHECK(fixture.success_rate() < .85);
 }
 
-TEST_CASE("what was seen of a replica is forgotten with time, in favour of what all are like") {
-  counts_fixture it;
-  it.at.success = .9;
-  it.play(100, end::failure);
-  CHECK(it.success() < .1);
-  CHECK(it.success(10) > it.success());
-  CHECK(it.success(60) > it.success(30));
-  CHECK(it.success(600) == doctest::Approx(.9).epsilon(.02));
+TEST_CASE("the success rate decays toward the mean of all replicas") {
+  counts_fixture fixture;
+  fixture.baseline.mean_success_rate = .9;
+  fixture.record_calls(100, outcome_kind::failure);
+  CHECK(fixture.success_rate() < .1);
+  CHECK(fixture.success_rate(10) > fixture.success_rate());
+  CHECK(fixture.success_rate(60) > fixture.success_rate(30));
+  CHECK(fixture.success_rate(600) == doctest::Approx(.9).epsilon(.02));
 }
 
-TEST_CASE("few calls say little") {
+TEST_CASE("a few outcomes move the success rate less than many") {
   counts_fixture few;
   counts_fixture many;
-  few.at.success = many.at.success = .5;
-  few.play(1, end::success);
-  many.play(50, end::success);
-  CHECK(few.success() < .7);
-  CHECK(many.success() > .9);
+  few.baseline.mean_success_rate = many.baseline.mean_success_rate = .5;
+  few.record_calls(1, outcome_kind::success);
+  many.record_calls(50, outcome_kind::success);
+  CHECK(few.success_rate() < .7);
+  CHECK(many.success_rate() > .9);
 }
 
-TEST_CASE("where failures are rare, one is a sign; where they are common, it is one of many") {
+TEST_CASE("one failure lowers the success rate more if failures are rare overall") {
   counts_fixture rare;
   counts_fixture common;
-  common.at.success = .9;
-  for (auto* each : {&rare, &common}) each->play(100, end::success);
-  const auto lost_by_a_failure = [](counts_fixture& it) {
-    const double before = it.success();
-    it.play(1, end::failure);
-    return before - it.success();
+  common.baseline.mean_success_rate = .9;
+  for (auto* replica : {&rare, &common}) replica->record_calls(100, outcome_kind::success);
+  const auto drop_after_failure = [](counts_fixture& fixture) {
+    const double before = fixture.success_rate();
+    fixture.record_calls(1, outcome_kind::failure);
+    return before - fixture.success_rate();
   };
-  CHECK(lost_by_a_failure(rare) > .3);
-  CHECK(lost_by_a_failure(common) < .1);
+  CHECK(drop_after_failure(rare) > .3);
+  CHECK(drop_after_failure(common) < .1);
 }
 
-TEST_CASE("the doubt after a failure passes, and a longer row of them is doubted for longer") {
-  counts_fixture once;
-  counts_fixture often;
-  for (auto* each : {&once, &often}) each->play(400, end::success);
-  once.play(1, end::failure);
-  often.play(3, end::failure);
-  CHECK(once.success(5) > once.success());
-  CHECK(once.success(40) > .95);
-  CHECK(often.success(30) < once.success(30) - .05);
+TEST_CASE("the penalty after a failure decays and lasts longer after consecutive failures") {
+  counts_fixture one_failure;
+  counts_fixture three_failures;
+  for (auto* replica : {&one_failure, &three_failures}) replica->record_calls(400, outcome_kind::success);
+  one_failure.record_calls(1, outcome_kind::failure);
+  three_failures.record_calls(3, outcome_kind::failure);
+  CHECK(one_failure.success_rate(5) > one_failure.success_rate());
+  CHECK(one_failure.success_rate(40) > .95);
+  CHECK(three_failures.success_rate(30) < one_failure.success_rate(30) - .05);
 }
 
-TEST_CASE("a success ends the doubt after one failure, and a row of failures takes as many") {
-  counts_fixture it;
-  it.play(400, end::success);
-  it.play(1, end::failure);
-  CHECK(it.success() < .7);
-  it.play(1, end::success);
-  CHECK(it.success() > .95);
-  it.play(3, end::failure);
-  it.play(2, end::success);
-  CHECK(it.success() < .8);
-  it.play(1, end::success);
-  CHECK(it.success() > .95);
+TEST_CASE("each success cancels the penalty of one preceding failure") {
+  counts_fixture fixture;
+  fixture.record_calls(400, outcome_kind::success);
+  fixture.record_calls(1, outcome_kind::failure);
+  CHECK(fixture.success_rate() < .7);
+  fixture.record_calls(1, outcome_kind::success);
+  CHECK(fixture.success_rate() > .95);
+  fixture.record_calls(3, outcome_kind::failure);
+  fixture.record_calls(2, outcome_kind::success);
+  CHECK(fixture.success_rate() < .8);
+  fixture.record_calls(1, outcome_kind::success);
+  CHECK(fixture.success_rate() > .95);
 }
 
-TEST_CASE("an outage of all singles out nobody") {
+TEST_CASE("an outage of all replicas does not single out any of them") {
   counts_fixture luckier;
   counts_fixture other;
-  for (auto* each : {&luckier, &other}) {
-    each->play(50, end::success);
-    each->at.success = .05;
-    each->play(40, end::failure);
+  for (auto* replica : {&luckier, &other}) {
+    replica->record_calls(50, outcome_kind::success);
+    replica->baseline.mean_success_rate = .05;
+    replica->record_calls(40, outcome_kind::failure);
   }
-  luckier.play(1, end::success);
-  other.play(1, end::failure);
-  CHECK(luckier.success() - other.success() < .05);
+  luckier.record_calls(1, outcome_kind::success);
+  other.record_calls(1, outcome_kind::failure);
+  CHECK(luckier.success_rate() - other.success_rate() < .05);
 }
 
-TEST_CASE(
-    "errors that all replicas give are the application's; what one has more of than its peers counts as "
-    "failed") {
-  counts_fixture it;
-  it.at.errors = .3;
+TEST_CASE("application errors count as failures only beyond the error rate of the other replicas") {
+  counts_fixture fixture;
+  fixture.baseline.p25_error_share = .3;
   random_source random(3);
-  for (int i = 0; i < 100; ++i) it.play(1, random.below(10) < 3 ? end::error : end::success);
-  CHECK(it.success() > .95);
-  it.play(100, end::error);
-  CHECK(it.success() < .7);
+  for (int i = 0; i < 100; ++i)
+    fixture.record_calls(1, random.below(10) < 3 ? outcome_kind::error : outcome_kind::success);
+  CHECK(fixture.success_rate() > .95);
+  fixture.record_calls(100, outcome_kind::error);
+  CHECK(fixture.success_rate() < .7);
 }
 
-TEST_CASE("where nobody else gives errors, four in a row tell enough, and one does not") {
-  counts_fixture it;
-  it.play(1, end::error);
-  CHECK(it.success() > .6);
-  it.play(3, end::error);
-  CHECK(it.success() < .4);
-  CHECK(it.success(120) > .9);  // then it is worth a try
+TEST_CASE("a replica whose peers return no errors counts as failing after four errors but not after one") {
+  counts_fixture fixture;
+  fixture.record_calls(1, outcome_kind::error);
+  CHECK(fixture.success_rate() > .6);
+  fixture.record_calls(3, outcome_kind::error);
+  CHECK(fixture.success_rate() < .4);
+  CHECK(fixture.success_rate(120) > .9);  // The errors have decayed, so the replica is tried again.
 }

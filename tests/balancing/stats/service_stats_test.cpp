@@ -1,4 +1,5 @@
-// What is learnt of replicas whose handlers await something: that it is neither load nor slowness.
+// Tests that a request whose handler is suspended in `co_await` neither adds to a replica's load nor makes it
+// look slow.
 #include <vector>
 
 #include <doctest/doctest.h>
@@ -11,95 +12,104 @@ using namespace troupe::balancing::test;
 
 namespace {
 
-constexpr std::uint32_t get = 0, poll = 1;
+constexpr std::uint32_t get_method = 0, poll_method = 1;
 
-/// A reply to a request that was at work for 10 ms, and awaited so long beside that.
-rpc::load_report after(duration awaited, std::uint32_t in_flight = 1, std::uint32_t suspended = 0) {
-  rpc::load_report it = report(in_flight, 1, 10ms);
-  it.suspended = suspended;
-  it.spent = {.worked = 10ms, .awaited = awaited};
-  return it;
+/// Returns the load report for a request that ran for 10 ms and was also suspended for `suspend_time`.
+rpc::load_report report_after_suspension(duration suspend_time, std::uint32_t in_flight = 1,
+                                         std::uint32_t suspended = 0) {
+  rpc::load_report load = make_load_report(in_flight, 1, 10ms);
+  load.suspended = suspended;
+  load.spent = {.executing = 10ms, .suspended = suspend_time};
+  return load;
 }
 
-void serve(bench& it, replica_index who, std::uint32_t method, duration awaited) {
-  pick_args what{.group = method};
-  what.pinned_node = it.replicas.node_of(who);
-  const picked_replica picked = it.begin(what);
-  const time_point started = it.now;
-  const rpc::load_report load = after(awaited);
-  it.now += 11ms + awaited;
-  attempt_result how{.group = method, .started = started, .depth = picked.depth, .load = &load};
-  it.replicas.ended(picked.replica, picked.generation, how, it.now);
+void complete_suspended_call(replica_set_fixture& fixture, replica_index replica, std::uint32_t method,
+                             duration suspend_time) {
+  pick_args args{.group = method};
+  args.pinned_node = fixture.replicas.node_of(replica);
+  const picked_replica picked = fixture.begin_attempt(args);
+  const time_point started = fixture.now;
+  const rpc::load_report load = report_after_suspension(suspend_time);
+  fixture.now += 11ms + suspend_time;
+  attempt_result attempt{.group = method, .started = started, .depth = picked.depth, .load = &load};
+  fixture.replicas.on_attempt_end(picked.replica, picked.generation, attempt, fixture.now);
 }
 
 }  // namespace
 
-TEST_CASE("requests that are suspended are no load, ours and others'") {
-  bench it(2);
+TEST_CASE("suspended requests from any router do not count as load") {
+  replica_set_fixture fixture(2);
   for (int i = 0; i < 10; ++i)
-    for (replica_index each = 0; each < 2; ++each) serve(it, each, get, 0ms);
-  for (int i = 0; i < 20; ++i) (void)it.begin_at(0);
-  // 20 of ours and 80 of others' await something, and one more has just been answered.
-  rpc::load_report load = after(0ms, 101, 100);
-  load.yours = 21;
-  it.serve(0, 11ms, outcome::success, &load);
-  (void)it.pick();
-  CHECK(it.seen().load(0) == doctest::Approx(0).epsilon(.01));
-  CHECK(it.seen().latency(0) == doctest::Approx(it.seen().latency(1)).epsilon(.05));
-  it.now += 10s;  // they are not late
-  (void)it.pick();
-  CHECK(it.seen().latency(0) == doctest::Approx(it.seen().latency(1)).epsilon(.05));
+    for (replica_index replica = 0; replica < 2; ++replica)
+      complete_suspended_call(fixture, replica, get_method, 0ms);
+  for (int i = 0; i < 20; ++i) (void)fixture.begin_attempt_at(0);
+  // Replica 0 reports 101 requests in flight: the one that it is responding to, and 100 suspended ones (20
+  // from this router and 80 from other routers).
+  rpc::load_report load = report_after_suspension(0ms, 101, 100);
+  load.caller_in_flight = 21;
+  fixture.complete_call(0, 11ms, outcome::success, &load);
+  (void)fixture.pick();
+  CHECK(fixture.estimates().load(0) == doctest::Approx(0).epsilon(.01));
+  CHECK(fixture.estimates().latency(0) == doctest::Approx(fixture.estimates().latency(1)).epsilon(.05));
+  fixture.now += 10s;  // Even after a long time, the suspended requests must not make replica 0 look slow.
+  (void)fixture.pick();
+  CHECK(fixture.estimates().latency(0) == doctest::Approx(fixture.estimates().latency(1)).epsilon(.05));
 }
 
-TEST_CASE("of calls that are suspended none is on its way: beside many, a few short ones count") {
-  bench it(2);
+TEST_CASE("a few short calls raise the load even if many other calls are suspended") {
+  replica_set_fixture fixture(2);
   for (int i = 0; i < 10; ++i)
-    for (replica_index each = 0; each < 2; ++each) serve(it, each, get, 0ms);
-  std::vector<picked_replica> polls;
-  for (int i = 0; i < 400; ++i) polls.push_back(it.begin_at(i % 2));
-  // Some of those at work are on their way when it tells.
+    for (replica_index replica = 0; replica < 2; ++replica)
+      complete_suspended_call(fixture, replica, get_method, 0ms);
+  std::vector<picked_replica> long_polls;
+  for (int i = 0; i < 400; ++i) long_polls.push_back(fixture.begin_attempt_at(i % 2));
+  // Each replica holds 200 suspended long polls. Its load reports also count 10 of the 20 short calls, as if
+  // the other 10 were still on the network.
   for (int round = 0; round < 200; ++round)
-    for (replica_index each = 0; each < 2; ++each) {
-      rpc::load_report load = after(0ms, 210, 200);
-      load.yours = 210;
-      std::vector<picked_replica> others;
-      for (int i = 0; i < 20; ++i) others.push_back(it.begin_at(each));
-      const time_point started = it.now;
-      it.now += 11ms;
-      for (const picked_replica& other : others) it.end(other, started, outcome::success, &load);
+    for (replica_index replica = 0; replica < 2; ++replica) {
+      rpc::load_report load = report_after_suspension(0ms, 210, 200);
+      load.caller_in_flight = 210;
+      std::vector<picked_replica> short_calls;
+      for (int i = 0; i < 20; ++i) short_calls.push_back(fixture.begin_attempt_at(replica));
+      const time_point started = fixture.now;
+      fixture.now += 11ms;
+      for (const picked_replica& short_call : short_calls)
+        fixture.end_attempt(short_call, started, outcome::success, &load);
     }
-  (void)it.pick();
-  const double before = it.seen().load(0);
-  for (int i = 0; i < 5; ++i) (void)it.begin_at(0);
-  (void)it.pick();
-  CHECK(it.seen().load(0) > before + 3);
+  (void)fixture.pick();
+  const double before = fixture.estimates().load(0);
+  for (int i = 0; i < 5; ++i) (void)fixture.begin_attempt_at(0);
+  (void)fixture.pick();
+  CHECK(fixture.estimates().load(0) > before + 3);
 }
 
-TEST_CASE("what the handlers of a method await is that method's, and no reason against anybody") {
-  bench it(2);
+TEST_CASE("suspend time adds to the expected latency of its own method only") {
+  replica_set_fixture fixture(2);
   for (int i = 0; i < 20; ++i)
-    for (replica_index each = 0; each < 2; ++each) {
-      serve(it, each, get, 0ms);
-      serve(it, each, poll, 2s);
+    for (replica_index replica = 0; replica < 2; ++replica) {
+      complete_suspended_call(fixture, replica, get_method, 0ms);
+      complete_suspended_call(fixture, replica, poll_method, 2s);
     }
-  (void)it.pick({.group = poll});
-  CHECK(it.seen(poll).latency(0) == doctest::Approx(2.011).epsilon(.1));
-  (void)it.pick();
-  CHECK(it.seen(get).latency(0) == doctest::Approx(.011).epsilon(.1));
+  (void)fixture.pick({.group = poll_method});
+  CHECK(fixture.estimates(poll_method).latency(0) == doctest::Approx(2.011).epsilon(.1));
+  (void)fixture.pick();
+  CHECK(fixture.estimates(get_method).latency(0) == doctest::Approx(.011).epsilon(.1));
 }
 
-TEST_CASE("a tenth of the calls that awaits something says nothing of the others") {
-  bench it(2);
-  for (int i = 0; i < 200; ++i) serve(it, i % 2, get, i % 10 == 0 ? 2s : 0ms);
-  (void)it.pick();
-  CHECK(it.seen().latency(0) < .02);
-  CHECK(it.seen().latency(1) < .02);
+TEST_CASE("long suspensions in a tenth of the calls do not raise the expected latency") {
+  replica_set_fixture fixture(2);
+  for (int i = 0; i < 200; ++i) complete_suspended_call(fixture, i % 2, get_method, i % 10 == 0 ? 2s : 0ms);
+  (void)fixture.pick();
+  CHECK(fixture.estimates().latency(0) < .02);
+  CHECK(fixture.estimates().latency(1) < .02);
 }
 
-TEST_CASE("a replica whose handlers await ten times as long as their peers' loses its traffic") {
-  bench it(3);
+TEST_CASE(
+    "a replica loses its traffic if its handlers are suspended ten times as long as those of its peers") {
+  replica_set_fixture fixture(3);
   for (int i = 0; i < 20; ++i)
-    for (replica_index each = 0; each < 3; ++each) serve(it, each, get, each == 0 ? 500ms : 50ms);
-  auto share = it.picks(300);
-  CHECK(share[0] == 0);
+    for (replica_index replica = 0; replica < 3; ++replica)
+      complete_suspended_call(fixture, replica, get_method, replica == 0 ? 500ms : 50ms);
+  auto picks = fixture.count_picks(300);
+  CHECK(picks[0] == 0);
 }

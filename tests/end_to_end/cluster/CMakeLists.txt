@@ -1,4 +1,4 @@
-# Real processes on loopback. They measure time, so they run alone.
+# Tests with real processes on the loopback interface. They are sensitive to timing, so they run serially.
 troupe_add_test(cluster
   SOURCES
     actors_test.cpp
@@ -6,14 +6,14 @@ troupe_add_test(cluster
     examples_test.cpp
     gateway_test.cpp
     graph_test.cpp
-    incidents_test.cpp
+    failover_test.cpp
     listeners_test.cpp
     manual_test.cpp
     monitoring_test.cpp
     traffic_test.cpp
-    trust_test.cpp
+    security_test.cpp
     upgrade_test.cpp
-    workbench_test.cpp
+    dev_workflow_test.cpp
   LINKS troupe_static_gateway idl_check local_cluster troupe_load nlohmann_json::nlohmann_json
   LABEL cluster SECONDS 300 SERIAL)
 troupe_add_idl(troupe_test_cluster
@@ -22,5 +22,5 @@ troupe_add_idl(troupe_test_cluster
 add_dependencies(troupe_test_cluster troupe_command bank_branch
   feed_ticker hello_greeter policy_desk policy_ask search_shard search_front shop_cart shop_inventory shop_office shop_payment)
 
-troupe_add_tool(troupe_understudy SOURCES understudy.cpp LINKS idl_check)
-add_dependencies(troupe_test_cluster troupe_understudy)
+troupe_add_tool(troupe_scripted_server SOURCES scripted_server.cpp LINKS idl_check)
+add_dependencies(troupe_test_cluster troupe_scripted_server)

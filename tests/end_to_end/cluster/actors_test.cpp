@@ -1,33 +1,34 @@
-// Virtual actors with real processes, as the command shows them.
+// Tests virtual actors in a cluster of real processes, through the `troupe` command.
 #include <doctest/doctest.h>
 
-#include "desk.hpp"
+#include "cli_fixture.hpp"
 
-TEST_CASE("an account outlives its node and its cluster, and the command says where it is") {
-  const desk here;
-  const auto up = "up --no-gateway " + from_environment("TROUPE_SOURCE_DIR") + "/examples/bank";
-  const auto* const transfer =
+TEST_CASE("a virtual actor survives the loss of its node and a restart of the cluster") {
+  const cli_fixture cli;
+  const auto up_command = "up --no-gateway " + required_env("TROUPE_SOURCE_DIR") + "/examples/bank";
+  const auto* const transfer_command =
       R"(call bank.Teller.transfer '{"teller": "t", "order": {"number": 1, "from": "ann", "to": "bob", "cents": 120}}')";
-  here.succeeds(up);
-  here.succeeds(R"(call bank.Account.open '{"account": "ann", "cents": 500}')");
-  const std::string owner = here.succeeds("locate bank.Account ann -o json").read().at("owner");
-  here.succeeds("kill " + owner);
-  here.succeeds(transfer);
-  const auto now = here.succeeds("locate bank.Account ann -o json").read();
-  CHECK(now.at("owner").get<std::string>() != owner);
-  CHECK(now.at("version").get<int>() >= 2);
-  CHECK(here.succeeds("actors bank.Account -o json").read().at("nodes").size() == 2);
-  CHECK(has(here.troupe("actors troupe.Admin").err, "has no virtual actors"));
-  CHECK(has(here.troupe("policy bank.Account round_robin").err, "go to their keys' owners"));
-  const auto long_key = R"(call bank.Account.statement '{"account": ")" + std::string(1025, 'a') + "\"}'";
-  CHECK(has(here.troupe(long_key).err, "may have 1024"));
-  here.succeeds("down");
+  cli.run_ok(up_command);
+  cli.run_ok(R"(call bank.Account.open '{"account": "ann", "cents": 500}')");
+  const std::string owner = cli.run_ok("locate bank.Account ann -o json").as_json().at("owner");
+  cli.run_ok("kill " + owner);
+  cli.run_ok(transfer_command);
+  const auto location = cli.run_ok("locate bank.Account ann -o json").as_json();
+  CHECK(location.at("owner").get<std::string>() != owner);
+  CHECK(location.at("version").get<int>() >= 2);
+  CHECK(cli.run_ok("actors bank.Account -o json").as_json().at("nodes").size() == 2);
+  CHECK(contains(cli.run("actors troupe.Admin").err, "is not a virtual actor service"));
+  CHECK(contains(cli.run("policy bank.Account round_robin").err, "its calls always go to the actor's owner"));
+  const auto long_key_command =
+      R"(call bank.Account.statement '{"account": ")" + std::string(1025, 'a') + "\"}'";
+  CHECK(contains(cli.run(long_key_command).err, "but the limit is 1024"));
+  cli.run_ok("down");
 
-  CHECK(here.succeeds("store check bank.db -o json").read().at("services").at(0).at("actors").get<int>() ==
+  CHECK(cli.run_ok("store check bank.db -o json").as_json().at("services").at(0).at("actors").get<int>() ==
         2);
-  CHECK(has(here.succeeds("store dump bank.db").out, "\"bob\""));
-  CHECK(here.troupe("store check nowhere.db").code == 3);
-  here.succeeds(up);
-  here.succeeds(transfer);
-  CHECK(here.succeeds("inspect bank.Account ann").read().at("balance").get<std::string>() == "380");
+  CHECK(contains(cli.run_ok("store dump bank.db").out, "\"bob\""));
+  CHECK(cli.run("store check nowhere.db").exit_code == 3);
+  cli.run_ok(up_command);
+  cli.run_ok(transfer_command);
+  CHECK(cli.run_ok("inspect bank.Account ann").as_json().at("balance").get<std::string>() == "380");
 }

@@ -1,5 +1,5 @@
-// What happens to a service's processes under load, and that those who call it through a gateway do not
-// notice.
+// Tests that replica failures are invisible to clients of the gateway, and that `troupe explain` predicts the
+// gateway's routing.
 #include <atomic>
 #include <chrono>
 #include <csignal>
@@ -13,7 +13,7 @@
 #include <troupe/gateway.capnp.h>
 #include <troupe/node/node.hpp>
 
-#include "end_to_end/cluster/desk.hpp"
+#include "end_to_end/cluster/cli_fixture.hpp"
 #include "end_to_end/cluster/running_example.hpp"
 #include "gateway/http.hpp"
 #include "hello.troupe.hpp"
@@ -22,19 +22,19 @@ namespace {
 
 using namespace std::chrono_literals;
 
-/// Of one thread, until it has ended.
-struct calls {
-  int all = 0;
+/// The results of one caller thread. Read them only after joining the thread.
+struct call_results {
+  int total = 0;
   std::string failures;
 
-  /// `problem`: empty where there is none.
-  void count(const std::string& problem) {
-    ++all;
-    if (!problem.empty()) failures += problem + "\n";
+  /// Records one call. `failure` is empty if the call succeeded.
+  void record(const std::string& failure) {
+    ++total;
+    if (!failure.empty()) failures += failure + "\n";
   }
 };
 
-troupe::node gateway_of(const troupe::local::local_cluster& cluster) {
+troupe::node start_gateway(const troupe::local::local_cluster& cluster) {
   troupe::node_options options;
   options.name = "gateway";
   options.cluster = cluster.name();
@@ -45,40 +45,40 @@ troupe::node gateway_of(const troupe::local::local_cluster& cluster) {
   return troupe::node(options);
 }
 
-void call_by_http(const troupe::endpoint& to, const std::atomic<bool>& over, calls& told) {
-  while (!over) {
-    const auto said = http::post(to, "/hello.Greeter/greet", R"({"name": "ann"})");
-    told.count(said.status == 200 ? "" : std::to_string(said.status) + " " + said.body);
+void call_over_http(const troupe::endpoint& address, const std::atomic<bool>& stop, call_results& results) {
+  while (!stop) {
+    const auto response = http::post(address, "/hello.Greeter/greet", R"({"name": "ann"})");
+    results.record(response.status == 200 ? "" : std::to_string(response.status) + " " + response.body);
     std::this_thread::sleep_for(2ms);
   }
 }
 
-void call_by_rpc(const troupe::endpoint& to, const std::atomic<bool>& over, calls& told) {
-  capnp::EzRpcClient client(to_string(to));
-  auto ask = client.getMain<troupe::gateway::idl::Gateway>().serviceRequest();
-  ask.setName("hello.Greeter");
-  auto greeter = ask.send().getService().castAs<hello::Greeter>();
-  while (!over) {
-    auto greet = greeter.greetRequest();
-    greet.setName("ann");
-    std::string problem;
-    KJ_IF_MAYBE (thrown, kj::runCatchingExceptions([&] { greet.send().wait(client.getWaitScope()); }))
-      problem = thrown->getDescription().cStr();
-    told.count(problem);
+void call_over_rpc(const troupe::endpoint& address, const std::atomic<bool>& stop, call_results& results) {
+  capnp::EzRpcClient client(to_string(address));
+  auto lookup = client.getMain<troupe::gateway::idl::Gateway>().serviceRequest();
+  lookup.setName("hello.Greeter");
+  auto greeter = lookup.send().getService().castAs<hello::Greeter>();
+  while (!stop) {
+    auto request = greeter.greetRequest();
+    request.setName("ann");
+    std::string failure;
+    KJ_IF_MAYBE (thrown, kj::runCatchingExceptions([&] { request.send().wait(client.getWaitScope()); }))
+      failure = thrown->getDescription().cStr();
+    results.record(failure);
     std::this_thread::sleep_for(2ms);
   }
 }
 
 }  // namespace
 
-TEST_CASE("a killed and a frozen replica fail no idempotent call over HTTP, nor over Cap'n Proto RPC") {
+TEST_CASE("idempotent calls over HTTP and Cap'n Proto RPC survive a killed and a paused replica") {
   troupe::test::example hello("hello", {}, 3);
-  auto gateway = gateway_of(hello.cluster());
+  auto gateway = start_gateway(hello.cluster());
   gateway.mark_ready();
-  std::atomic<bool> over{false};
-  calls by_http, by_rpc;
-  std::thread http_caller([&] { call_by_http(*gateway.gateway_address(), over, by_http); });
-  std::thread rpc_caller([&] { call_by_rpc(*gateway.rpc_address(), over, by_rpc); });
+  std::atomic<bool> stop{false};
+  call_results http_results, rpc_results;
+  std::thread http_caller([&] { call_over_http(*gateway.gateway_address(), stop, http_results); });
+  std::thread rpc_caller([&] { call_over_rpc(*gateway.rpc_address(), stop, rpc_results); });
   std::this_thread::sleep_for(500ms);
   hello.kill("greeter-1");
   std::this_thread::sleep_for(1s);
@@ -86,29 +86,29 @@ TEST_CASE("a killed and a frozen replica fail no idempotent call over HTTP, nor 
   std::this_thread::sleep_for(2s);
   CHECK(hello.cluster().kill("greeter-2", SIGCONT));
   std::this_thread::sleep_for(500ms);
-  over = true;
+  stop = true;
   http_caller.join();
   rpc_caller.join();
-  for (const auto* each : {&by_http, &by_rpc}) {
-    CHECK(each->all > 200);
-    CHECK(each->failures == "");
+  for (const auto* results : {&http_results, &rpc_results}) {
+    CHECK(results->total > 200);
+    CHECK(results->failures == "");
   }
 }
 
-TEST_CASE("explain foretells the replica of the very first call, in 100 columns") {
-  const desk at;
-  const auto url = at.succeeds("up " + at.shop() + " -o json").read().at("http").get<std::string>();
+TEST_CASE("explain predicts the replica of the first call and its output fits in 100 columns") {
+  const cli_fixture cli;
+  const auto url = cli.run_ok("up " + cli.shop_path() + " -o json").as_json().at("http").get<std::string>();
   const std::string explain = R"(explain shop.Cart.get '{"user": "ann"}' --why-not cart-1)";
-  const auto foretold = at.succeeds(explain + " -o json").read().at("views").at(0);
-  const auto before = at.succeeds(explain).out;
-  const auto said =
+  const auto prediction = cli.run_ok(explain + " -o json").as_json().at("views").at(0);
+  const auto first_output = cli.run_ok(explain).out;
+  const auto response =
       http::post(troupe::parse_endpoint(url.substr(7)).value(), "/shop.Cart/get", R"({"user": "ann"})");
-  for (const auto& each : foretold.at("candidates")) {
-    CHECK(each.at("state") == "healthy");
-    CHECK(has(said.body, each.at("node").get<std::string>()) ==
-          (each.at("pickProbability").get<double>() == 1));
+  for (const auto& candidate : prediction.at("candidates")) {
+    CHECK(candidate.at("state") == "healthy");
+    CHECK(contains(response.body, candidate.at("node").get<std::string>()) ==
+          (candidate.at("pickProbability").get<double>() == 1));
   }
-  at.succeeds("policy shop.Cart dynamic_score");
-  std::istringstream lines(before + at.succeeds(explain).out);
+  cli.run_ok("policy shop.Cart dynamic_score");
+  std::istringstream lines(first_output + cli.run_ok(explain).out);
   for (std::string line; std::getline(lines, line);) CHECK_MESSAGE(line.size() <= 100, line);
 }

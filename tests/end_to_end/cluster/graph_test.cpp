@@ -1,4 +1,4 @@
-// What the command tells of services that call services, on examples/shop.
+// Tests the call graph and network faults on examples/shop, whose services call each other.
 #include <atomic>
 #include <string>
 #include <thread>
@@ -7,52 +7,54 @@
 
 #include <troupe/detail/runtime/blocking.hpp>
 
-#include "desk.hpp"
+#include "cli_fixture.hpp"
 #include "gateway/http.hpp"
 
-TEST_CASE("a slow service at the last level is found from the first") {
-  const desk at;
-  const auto url = at.succeeds("up " + at.shop() + " -o json").read().at("http").get<std::string>();
-  const auto where = troupe::parse_endpoint(url.substr(std::string("http://").size())).value();
+TEST_CASE("graph finds the critical path from the entry service to a slow leaf service") {
+  const cli_fixture cli;
+  const auto url = cli.run_ok("up " + cli.shop_path() + " -o json").as_json().at("http").get<std::string>();
+  const auto gateway = troupe::parse_endpoint(url.substr(std::string("http://").size())).value();
   for (const std::string node : {"office-1", "office-2"})
-    at.succeeds("fault " + node + " shop.Catalog --delay 50ms");
-  std::atomic<bool> over{false};
-  std::thread buying([&] {
-    while (!over) {
-      (void)http::post(where, "/shop.Cart/add", R"({"user": "ann", "item": {"name": "tea"}})");
-      (void)http::post(where, "/shop.Cart/checkout", R"({"user": "ann"})");
+    cli.run_ok("fault " + node + " shop.Catalog --delay 50ms");
+  std::atomic<bool> stop{false};
+  std::thread buyer([&] {
+    while (!stop) {
+      (void)http::post(gateway, "/shop.Cart/add", R"({"user": "ann", "item": {"name": "tea"}})");
+      (void)http::post(gateway, "/shop.Cart/checkout", R"({"user": "ann"})");
     }
   });
-  const auto graph = at.troupe("graph -o json");
-  over = true;
-  buying.join();
-  const auto shown = graph.read();
-  CHECK(shown.at("criticalPath").dump() == R"(["shop.Cart","shop.Inventory","shop.Catalog"])");
-  CHECK(shown.at("calls").size() == 5);
+  const auto graph = cli.run("graph -o json");
+  stop = true;
+  buyer.join();
+  const auto report = graph.as_json();
+  CHECK(report.at("criticalPath").dump() == R"(["shop.Cart","shop.Inventory","shop.Catalog"])");
+  CHECK(report.at("calls").size() == 5);
 
-  // Too much to be charged: so it is remembered, and so is the charge, which came after the catalog's delay.
-  (void)http::post(where, "/shop.Cart/add", R"({"user": "max", "item": {"name": "kettle", "count": 100}})");
-  (void)http::post(where, "/shop.Cart/checkout", R"({"user": "max"})");
-  const auto charge = at.succeeds("calls shop.Payment -o json").read().at("calls").at(0);
+  // This order exceeds the payment limit, so the charge fails and is recorded. `chainAgeMicros` is the time
+  // from the start of the checkout to the start of the charge, so it must include the catalog's 50 ms delay.
+  (void)http::post(gateway, "/shop.Cart/add", R"({"user": "max", "item": {"name": "kettle", "count": 100}})");
+  (void)http::post(gateway, "/shop.Cart/checkout", R"({"user": "max"})");
+  const auto charge = cli.run_ok("calls shop.Payment -o json").as_json().at("calls").at(0);
   CHECK(charge.at("chainAgeMicros").get<double>() >= 50'000);
-  const auto told = at.succeeds("explain " + charge.at("name").get<std::string>()).out;
-  CHECK_MESSAGE(has(told, "shop.Cart.checkout by gateway-1"), told);
+  const auto explanation = cli.run_ok("explain " + charge.at("name").get<std::string>()).out;
+  CHECK_MESSAGE(contains(explanation, "shop.Cart.checkout by gateway-1"), explanation);
 }
 
-TEST_CASE("a fault of the ways between two services is met by their calls, until it is ended") {
-  const desk at;
-  at.succeeds("up " + at.shop());
+TEST_CASE("a network fault affects the calls between two services until it is cleared") {
+  const cli_fixture cli;
+  cli.run_ok("up " + cli.shop_path());
   const std::string reserve = R"(call shop.Inventory.reserve '{"orderId": "1"}')";
   for (const std::string node : {"office-1", "office-2"})
-    CHECK(has(at.succeeds("fault " + node + " --delay 2s --from 'inventory-*'").out, "inventory-1"));
-  CHECK(has(at.troupe(reserve).err, "shop.Inventory.reserve"));
-  at.succeeds("call shop.Catalog.quote --timeout 10s {}");
-  for (const std::string node : {"office-1", "office-2"}) at.succeeds("fault " + node);
-  at.succeeds(reserve + " --timeout 10s");
+    CHECK(contains(cli.run_ok("fault " + node + " --delay 2s --from 'inventory-*'").out, "inventory-1"));
+  CHECK(contains(cli.run(reserve).err, "shop.Inventory.reserve"));
+  cli.run_ok("call shop.Catalog.quote --timeout 10s {}");
+  for (const std::string node : {"office-1", "office-2"}) cli.run_ok("fault " + node);
+  cli.run_ok(reserve + " --timeout 10s");
 
-  at.succeeds("fault office-1 --drop 100");
-  REQUIRE(troupe::runtime::poll_until([&] { return has(at.troupe("members --node cart-1").out, "dead"); },
+  cli.run_ok("fault office-1 --drop 100");
+  REQUIRE(troupe::runtime::poll_until([&] { return contains(cli.run("members --node cart-1").out, "dead"); },
                                       std::chrono::minutes(1), std::chrono::milliseconds(200)));
-  at.succeeds("fault office-1");
-  CHECK(has(at.troupe("fault office-1 --drop 20 --from nobody").err, "no other member called nobody"));
+  cli.run_ok("fault office-1");
+  CHECK(contains(cli.run("fault office-1 --drop 20 --from nobody").err,
+                 "no other member whose name matches 'nobody'"));
 }

@@ -1,4 +1,4 @@
-// A node in its own process keeps serving at every port, and within its memory bound, whatever one peer does.
+// Tests that a misbehaving peer cannot make a node stop serving on any port or exceed its memory limit.
 #include <algorithm>
 #include <chrono>
 #include <csignal>
@@ -26,26 +26,26 @@
 #include "gateway/http.hpp"
 #include "hello.troupe.hpp"
 #include "net/unix_socket.hpp"
-#include "scratch_folder.hpp"
+#include "scratch_directory.hpp"
 
 namespace {
 
 using namespace std::chrono_literals;
 using troupe::net::owned_fd;
 
-std::string content_of(const std::filesystem::path& path) {
+std::string read_file(const std::filesystem::path& path) {
   std::ifstream file(path);
   return {std::istreambuf_iterator<char>(file), {}};
 }
 
-owned_fd connect_by_tcp(const troupe::endpoint& to) {
+owned_fd connect_tcp(const troupe::endpoint& endpoint) {
   owned_fd socket(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
-  const auto address = troupe::net::to_kernel(to);
+  const auto address = troupe::net::to_socket_address(endpoint);
   REQUIRE(::connect(socket.get(), address.get(), address.size) == 0);
   return socket;
 }
 
-/// `hello_greeter` with default limits and all of its ports open.
+/// A `hello_greeter` process with the default limits and every kind of listener enabled.
 class exposed_node {
  public:
   explicit exposed_node(bool uses_tls) : uses_tls_(uses_tls) {
@@ -57,22 +57,22 @@ class exposed_node {
                                           "--gateway.rpc_listen=127.0.0.1:0"};
     if (uses_tls) {
       const auto command =
-          "cd " + folder_.path().string() +
+          "cd " + directory_.path().string() +
           " && openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=web"
           " -keyout key -out crt 2>/dev/null && (umask 077 && cat key crt >web.pem)";
       REQUIRE(std::system(command.c_str()) == 0);
-      arguments.push_back("--gateway.certificate=" + (folder_.path() / "web.pem").string());
+      arguments.push_back("--gateway.certificate=" + (directory_.path() / "web.pem").string());
     }
-    const auto* const programs = std::getenv("TROUPE_BIN_DIR");
-    REQUIRE_MESSAGE(programs != nullptr, "run this test with ctest, or set TROUPE_BIN_DIR");
-    troupe::local::process_order order;
-    order.program = std::filesystem::path(programs) / "hello_greeter";
-    order.arguments = arguments;
-    order.log = folder_.path() / "log";
-    order.lifetime = troupe::local::lifetime::bound;
-    process = troupe::test::required(troupe::local::start_process(order));
+    const auto* const bin_directory = std::getenv("TROUPE_BIN_DIR");
+    REQUIRE_MESSAGE(bin_directory != nullptr, "run this test with ctest, or set TROUPE_BIN_DIR");
+    troupe::local::process_spec spec;
+    spec.program = std::filesystem::path(bin_directory) / "hello_greeter";
+    spec.arguments = arguments;
+    spec.log = directory_.path() / "log";
+    spec.lifetime = troupe::local::lifetime::bound;
+    process = troupe::test::required(troupe::local::start_process(spec));
     metrics = logged_address("metrics");
-    link = logged_address("listens");
+    link = logged_address("is listening on");
     web = logged_address("HTTP");
     rpc = logged_address("RPC");
     for (int i = 0; i < 2000 && http::get(metrics, "/ready/hello.Greeter").status != 200; ++i)
@@ -81,11 +81,11 @@ class exposed_node {
   exposed_node(const exposed_node&) = delete;
   ~exposed_node() { troupe::local::send_signal(process, SIGKILL); }
 
-  /// One connection to each port, and one to the Unix socket.
+  /// Opens one connection to each TCP port and one to the Unix socket.
   std::vector<owned_fd> connect_to_all() const {
     std::vector<owned_fd> sockets;
-    for (const auto& port : {web, rpc, metrics, link}) sockets.push_back(connect_by_tcp(port));
-    sockets.push_back(troupe::net::connect_nearby(link).value_or(owned_fd()));
+    for (const auto& port : {web, rpc, metrics, link}) sockets.push_back(connect_tcp(port));
+    sockets.push_back(troupe::net::connect_unix(link).value_or(owned_fd()));
     REQUIRE(sockets.back().get() >= 0);
     return sockets;
   }
@@ -98,20 +98,20 @@ class exposed_node {
     capnp::EzRpcClient client(to_string(rpc));
     CHECK_NOTHROW(
         client.getMain<troupe::gateway::idl::Gateway>().namesRequest().send().wait(client.getWaitScope()));
-    for (const bool by_unix_socket : {false, true}) {
+    for (const bool use_unix_socket : {false, true}) {
       troupe::node_options options;
       options.role = troupe::membership::role::observer;
       options.join = {to_string(link)};
-      options.connections.unix_sockets = by_unix_socket;
+      options.connections.unix_sockets = use_unix_socket;
       options.log.level = "off";
       const troupe::node caller(options);
       CHECK(caller.client<hello::Greeter>().greet("ann").timeout(20s).wait());
     }
   }
 
-  std::string log() const { return content_of(folder_.path() / "log"); }
+  std::string log() const { return read_file(directory_.path() / "log"); }
   std::string proc_file(const std::string& name) const {
-    return content_of("/proc/" + std::to_string(process.pid) + "/" + name);
+    return read_file("/proc/" + std::to_string(process.pid) + "/" + name);
   }
   long cpu_millis() const {
     clockid_t clock = 0;
@@ -129,6 +129,7 @@ class exposed_node {
   troupe::endpoint link, web, rpc, metrics;
 
  private:
+  // Waits for `keyword` to appear in the node's log, and returns the first address after it.
   troupe::endpoint logged_address(const std::string& keyword) const {
     for (int i = 0; i < 2000; ++i, std::this_thread::sleep_for(10ms)) {
       const auto text = log();
@@ -142,7 +143,7 @@ class exposed_node {
   }
 
   const bool uses_tls_;
-  scratch_folder folder_;
+  scratch_directory directory_;
 };
 
 void reset_and_half_close(const exposed_node& node) {
@@ -160,25 +161,25 @@ void reset_and_half_close(const exposed_node& node) {
 }
 
 void exhaust_descriptors(const exposed_node& node) {
-  rlimit usual{};
-  REQUIRE(::prlimit(node.process.pid, RLIMIT_NOFILE, nullptr, &usual) == 0);
-  const rlimit none_left{.rlim_cur = 3, .rlim_max = usual.rlim_max};
-  REQUIRE(::prlimit(node.process.pid, RLIMIT_NOFILE, &none_left, nullptr) == 0);
+  rlimit original_limit{};
+  REQUIRE(::prlimit(node.process.pid, RLIMIT_NOFILE, nullptr, &original_limit) == 0);
+  const rlimit exhausted_limit{.rlim_cur = 3, .rlim_max = original_limit.rlim_max};
+  REQUIRE(::prlimit(node.process.pid, RLIMIT_NOFILE, &exhausted_limit, nullptr) == 0);
   const auto logged_before = node.log().size();
   const auto pending = node.connect_to_all();
   const auto cpu_before = node.cpu_millis();
   std::this_thread::sleep_for(1s);
-  CHECK_MESSAGE(node.cpu_millis() - cpu_before < 400, "a listener spins");
+  CHECK_MESSAGE(node.cpu_millis() - cpu_before < 400, "a listener is busy-looping");
   const auto logged = node.log().substr(logged_before);
   CHECK_MESSAGE(logged.find("gateway: cannot accept connections") != std::string::npos, logged);
-  CHECK_MESSAGE(logged.find("no file descriptors left") != std::string::npos, logged);
+  CHECK_MESSAGE(logged.find("has run out of file descriptors") != std::string::npos, logged);
   CHECK_MESSAGE(std::count(logged.begin(), logged.end(), '\n') < 15, logged);
-  REQUIRE(::prlimit(node.process.pid, RLIMIT_NOFILE, &usual, nullptr) == 0);
+  REQUIRE(::prlimit(node.process.pid, RLIMIT_NOFILE, &original_limit, nullptr) == 0);
 }
 
 }  // namespace
 
-TEST_CASE("resets, half-closes and descriptor exhaustion leave every port serving") {
+TEST_CASE("every port keeps serving after resets and half-closes and file descriptor exhaustion") {
   if (std::system("command -v curl > /dev/null && command -v openssl > /dev/null") != 0) {
     MESSAGE("skipped: curl or openssl is not installed");
     return;
@@ -188,7 +189,7 @@ TEST_CASE("resets, half-closes and descriptor exhaustion leave every port servin
     const exposed_node node(uses_tls);
     exhaust_descriptors(node);
     node.check_all_ports_serve();
-    // While the process is stopped, connections are reset before it can accept them.
+    // Pause the node, so that the connections are reset before it can accept them.
     troupe::local::send_signal(node.process, SIGSTOP);
     reset_and_half_close(node);
     troupe::local::send_signal(node.process, SIGCONT);
@@ -197,10 +198,10 @@ TEST_CASE("resets, half-closes and descriptor exhaustion leave every port servin
   }
 }
 
-TEST_CASE("one peer's unfinished requests stay within the memory bound, and other peers are served") {
+TEST_CASE("partial requests from one peer stay within the memory limit and do not block other peers") {
   const exposed_node node(false);
-  const auto before = node.peak_mebibytes();
-  // Each message announces 4 MiB and stops after 3. Together they are 600 MiB.
+  const auto peak_before = node.peak_mebibytes();
+  // Each of the 200 connections announces a message of about 4 MiB but sends only 3 MiB, 600 MiB in total.
   const std::string http_head =
       "POST /hello.Greeter/greet HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
       "Content-Length: 4000000\r\n\r\n";
@@ -208,7 +209,7 @@ TEST_CASE("one peer's unfinished requests stay within the memory bound, and othe
   const std::string filler(3u << 20, ' ');
   std::vector<std::pair<owned_fd, std::size_t>> senders;
   for (int i = 0; i < 200; ++i) {
-    senders.emplace_back(connect_by_tcp(i % 2 == 0 ? node.web : node.rpc), 0);
+    senders.emplace_back(connect_tcp(i % 2 == 0 ? node.web : node.rpc), 0);
     const auto& head = i % 2 == 0 ? http_head : rpc_head;
     REQUIRE(::send(senders.back().first.get(), head.data(), head.size(), MSG_NOSIGNAL) > 0);
   }
@@ -218,17 +219,17 @@ TEST_CASE("one peer's unfinished requests stay within the memory bound, and othe
           ::send(socket.get(), filler.data(), filler.size() - sent, MSG_NOSIGNAL | MSG_DONTWAIT), 0));
   CHECK(http::post(node.web, "/hello.Greeter/greet", R"({"name": "ann"})").status == 200);
   const auto body = R"({"name": "ann")" + std::string(1u << 20, ' ') + "}";
-  http::connection other(node.web, "127.0.0.2");
-  other.send(http_head.substr(0, http_head.find("4000000")) + std::to_string(body.size()) + "\r\n\r\n" +
-             body);
-  CHECK(http::parsed(other.read_until("\r\n\r\n")).status == 200);
-  CHECK(node.peak_mebibytes() - before < 256);
+  http::connection other_peer(node.web, "127.0.0.2");
+  other_peer.send(http_head.substr(0, http_head.find("4000000")) + std::to_string(body.size()) + "\r\n\r\n" +
+                  body);
+  CHECK(http::parse_response(other_peer.read_until("\r\n\r\n")).status == 200);
+  CHECK(node.peak_mebibytes() - peak_before < 256);
 }
 
-TEST_CASE("RPC calls that are never read or finished stay within the memory bound") {
+TEST_CASE("RPC calls that are never read or finished stay within the memory limit") {
   const exposed_node node(false);
-  const auto before = node.peak_mebibytes();
-  const auto socket = connect_by_tcp(node.rpc);
+  const auto peak_before = node.peak_mebibytes();
+  const auto socket = connect_tcp(node.rpc);
   const timeval timeout{.tv_sec = 1, .tv_usec = 0};
   ::setsockopt(socket.get(), SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout);
   const auto send_message = [&](capnp::MessageBuilder& message) {
@@ -246,10 +247,10 @@ TEST_CASE("RPC calls that are never read or finished stay within the memory boun
   call.setMethodId(1);
   for (std::uint32_t id = 1; id <= 100'000; ++id) {
     call.setQuestionId(id);
-    if (!send_message(names)) break;  // backpressure
+    if (!send_message(names)) break;  // the node has stopped reading, so the send timed out
   }
-  capnp::EzRpcClient other(to_string(node.rpc));
-  CHECK_NOTHROW(
-      other.getMain<troupe::gateway::idl::Gateway>().namesRequest().send().wait(other.getWaitScope()));
-  CHECK(node.peak_mebibytes() - before < 256);
+  capnp::EzRpcClient other_peer(to_string(node.rpc));
+  CHECK_NOTHROW(other_peer.getMain<troupe::gateway::idl::Gateway>().namesRequest().send().wait(
+      other_peer.getWaitScope()));
+  CHECK(node.peak_mebibytes() - peak_before < 256);
 }

@@ -1,39 +1,40 @@
-// What the command tells of itself: documentation, manual pages, completion.
-#include "desk.hpp"
+// Tests the built-in help of the `troupe` command: documentation, man pages and shell completion.
+#include "cli_fixture.hpp"
 
-TEST_CASE("troupe docs finds a section by its words, and prints it by its name") {
-  const desk at;
-  CHECK(has(at.succeeds("docs").out, "tutorial"));
-  const auto best = at.succeeds("docs CHANGING key -o json").read().at(0).at("page").get<std::string>();
-  CHECK(best == "security#changing-keys");
-  const auto section = at.succeeds("docs " + best).out;
-  CHECK(section.starts_with("## Changing keys\n"));
-  CHECK(has(at.succeeds("docs security").out, section));
-  CHECK(has(at.troupe("docs tutorail").err, "did you mean 'tutorial'"));
-  for (const std::string nothing : {"''", "'.*'", "../../../etc/passwd"})
-    CHECK(at.troupe("docs " + nothing).code == 3);
+TEST_CASE("docs finds a section by keyword and prints it by name") {
+  const cli_fixture cli;
+  CHECK(contains(cli.run_ok("docs").out, "tutorial"));
+  const auto best_match = cli.run_ok("docs STOLEN key -o json").as_json().at(0).at("page").get<std::string>();
+  CHECK(best_match == "guides/certificate-rotation#replace-a-stolen-cluster-key");
+  const auto section = cli.run_ok("docs " + best_match).out;
+  CHECK(section.starts_with("## Replace a stolen cluster key\n"));
+  CHECK(contains(cli.run_ok("docs guides/certificate-rotation").out, section));
+  CHECK(contains(cli.run_ok("docs certificate-rotation").out, section));
+  CHECK(contains(cli.run("docs tutorail").err, "did you mean 'tutorial'"));
+  for (const std::string invalid_page : {"''", "'.*'", "../../../etc/passwd"})
+    CHECK(cli.run("docs " + invalid_page).exit_code == 3);
 }
 
-TEST_CASE("each command has a manual page, subcommands too") {
-  const desk at;
-  at.succeeds("man pages");
+TEST_CASE("man writes a page for each command and subcommand") {
+  const cli_fixture cli;
+  cli.run_ok("man pages");
   for (const auto* page : {"troupe.1", "troupe-drain.1", "troupe-sim-balance.1"})
-    CHECK(std::filesystem::exists(at.folder().path() / "pages" / page));
-  CHECK(has(at.troupe("man pages/troupe.1").err, "cannot write"));
+    CHECK(std::filesystem::exists(cli.directory().path() / "pages" / page));
+  CHECK(contains(cli.run("man pages/troupe.1").err, "cannot write"));
 }
 
-TEST_CASE("a line is completed by commands, options, choices and nodes") {
-  const desk at;
-  const auto after = [&](const std::string& line) {
-    return at.troupe("completion --line '" + line + "'").out;
+TEST_CASE("completion suggests commands and options and enumerated values and node names") {
+  const cli_fixture cli;
+  const auto complete = [&](const std::string& line) {
+    return cli.run("completion --line '" + line + "'").out;
   };
-  CHECK(after("troupe dra").starts_with("drain\t"));
-  CHECK(after("troupe --cluster up sim mem").starts_with("membership\t"));
-  CHECK(after("troupe drain --rea") == "--reason\tfor the node's log\n");
-  CHECK(after("troupe drain --clu").starts_with("--cluster\t"));
-  CHECK(after("troupe keyring ret") == "retire\t\n");
-  CHECK(after("troupe keyring new ").empty());
-  CHECK(after("troupe drain ").empty());
-  at.succeeds("up " + at.hello());
-  CHECK(after("troupe drain --reason \"new kernel\" gr") == "greeter-1\t\ngreeter-2\t\n");
+  CHECK(complete("troupe dra").starts_with("drain\t"));
+  CHECK(complete("troupe --cluster up sim mem").starts_with("membership\t"));
+  CHECK(complete("troupe drain --rea") == "--reason\treason to write to the node's log\n");
+  CHECK(complete("troupe drain --clu").starts_with("--cluster\t"));
+  CHECK(complete("troupe keyring ret") == "retire\t\n");
+  CHECK(complete("troupe keyring new ").empty());
+  CHECK(complete("troupe drain ").empty());
+  cli.run_ok("up " + cli.hello_path());
+  CHECK(complete("troupe drain --reason \"new kernel\" gr") == "greeter-1\t\ngreeter-2\t\n");
 }

@@ -1,4 +1,5 @@
-// A cluster as Prometheus sees it, through a kill; and what examples/monitoring asks of it.
+// Scrapes a cluster with a real Prometheus while a node is killed, and evaluates the alert rules and the
+// dashboard queries of examples/monitoring.
 #include <chrono>
 #include <csignal>
 #include <cstdio>
@@ -12,7 +13,7 @@
 
 #include <doctest/doctest.h>
 
-#include "desk.hpp"
+#include "cli_fixture.hpp"
 #include "gateway/http.hpp"
 #include "local_cluster/free_ports.hpp"
 #include "local_cluster/process.hpp"
@@ -24,55 +25,56 @@ using namespace std::chrono_literals;
 namespace local = troupe::local;
 using troupe::test::eventually;
 
-/// Debian's, which asks the gateway five times a second.
+/// A Prometheus server (Debian's package) that scrapes `target` five times per second.
 class prometheus {
  public:
-  prometheus(const std::filesystem::path& folder, const std::string& target)
+  prometheus(const std::filesystem::path& directory, const std::string& target)
       : api_(troupe::parse_endpoint("127.0.0.1:" + std::to_string(local::find_free_ports(1).value().front()))
                  .value()) {
-    std::ofstream(folder / "prometheus.yml")
+    std::ofstream(directory / "prometheus.yml")
         << "global: {scrape_interval: 200ms, evaluation_interval: 200ms}\nrule_files: ["
-        << from_environment("TROUPE_SOURCE_DIR") << "/examples/monitoring/rules.yml]\n"
+        << required_env("TROUPE_SOURCE_DIR") << "/examples/monitoring/rules.yml]\n"
         << "scrape_configs: [{job_name: troupe, static_configs: [{targets: ['" << target << "']}]}]\n";
     const auto started =
         local::start_process({.program = "/usr/bin/prometheus",
-                              .arguments = {"--config.file=" + (folder / "prometheus.yml").string(),
-                                            "--storage.tsdb.path=" + (folder / "data").string(),
+                              .arguments = {"--config.file=" + (directory / "prometheus.yml").string(),
+                                            "--storage.tsdb.path=" + (directory / "data").string(),
                                             "--web.listen-address=" + to_string(api_)},
-                              .log = folder / "prometheus.log",
+                              .log = directory / "prometheus.log",
                               .lifetime = local::lifetime::bound});
     REQUIRE(started);
     process_ = *started;
   }
   ~prometheus() {
     local::send_signal(process_, SIGKILL);
-    while (local::look_at(process_).state != local::process_state::exited) std::this_thread::sleep_for(1ms);
+    while (local::inspect_process(process_).state != local::process_state::exited)
+      std::this_thread::sleep_for(1ms);
   }
   prometheus(const prometheus&) = delete;
   prometheus& operator=(const prometheus&) = delete;
 
-  /// The values of what it finds, as texts.
-  std::vector<std::string> ask(std::string_view query) const {
+  /// Runs a PromQL query and returns the value of each resulting series as a string.
+  std::vector<std::string> evaluate(std::string_view query) const {
     std::string escaped;
-    for (const unsigned char each : query) {
+    for (const unsigned char byte : query) {
       char digits[4];
-      std::snprintf(digits, sizeof digits, "%%%02X", each);
+      std::snprintf(digits, sizeof digits, "%%%02X", byte);
       escaped += digits;
     }
-    http::connection with(api_);
-    with.send("GET /api/v1/query?query=" + escaped +
-              " HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
-    const auto said = json::parse(http::parsed(with.read_all()).body, nullptr, false);
-    REQUIRE_MESSAGE((said.is_object() && said.value("status", "") == "success"), query);
+    http::connection connection(api_);
+    connection.send("GET /api/v1/query?query=" + escaped +
+                    " HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
+    const auto response = json::parse(http::parse_response(connection.read_all()).body, nullptr, false);
+    REQUIRE_MESSAGE((response.is_object() && response.value("status", "") == "success"), query);
     std::vector<std::string> values;
-    for (const auto& each : said.at("data").at("result"))
-      values.push_back(each.at("value").at(1).get<std::string>());
+    for (const auto& series : response.at("data").at("result"))
+      values.push_back(series.at("value").at(1).get<std::string>());
     return values;
   }
   bool is_up() const {
     const auto fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    const troupe::net::owned_fd held(fd);
-    const auto address = troupe::net::to_kernel(api_);
+    const troupe::net::owned_fd fd_guard(fd);
+    const auto address = troupe::net::to_socket_address(api_);
     return ::connect(fd, address.get(), address.size) == 0;
   }
 
@@ -83,44 +85,45 @@ class prometheus {
 
 }  // namespace
 
-TEST_CASE("Prometheus scrapes a cluster through a kill, and the dashboard's queries have answers") {
+TEST_CASE("Prometheus scrapes a cluster while a node is killed and every dashboard query returns data") {
   if (std::system("test -x /usr/bin/prometheus") != 0) {
-    MESSAGE("skipped: prometheus is not installed; ./tools/test --all does it");
+    MESSAGE("skipped: prometheus is not installed; ./tools/test --all installs it");
     return;
   }
-  const desk at;
-  const auto url = at.succeeds("up " + at.hello() + " -o json").read().at("http").get<std::string>();
+  const cli_fixture cli;
+  const auto url = cli.run_ok("up " + cli.hello_path() + " -o json").as_json().at("http").get<std::string>();
   const auto target = url.substr(std::string("http://").size());
-  const auto where = troupe::parse_endpoint(target).value();
-  const prometheus watching(at.folder().path(), target);
-  REQUIRE(eventually([&] { return watching.is_up(); }));
+  const auto gateway = troupe::parse_endpoint(target).value();
+  const prometheus monitor(cli.directory().path(), target);
+  REQUIRE(eventually([&] { return monitor.is_up(); }));
   for (int i = 0; i < 40; ++i) {
-    if (i == 20) at.succeeds("kill greeter-1");
-    CHECK(http::post(where, "/hello.Greeter/greet", R"({"name": "Ann"})").status == 200);
+    if (i == 20) cli.run_ok("kill greeter-1");
+    CHECK(http::post(gateway, "/hello.Greeter/greet", R"({"name": "Ann"})").status == 200);
     std::this_thread::sleep_for(20ms);
   }
-  const auto tells = [&](const char* query, const char* value) {
-    return eventually([&] { return watching.ask(query) == std::vector<std::string>{value}; });
+  const auto eventually_returns = [&](const char* query, const char* value) {
+    return eventually([&] { return monitor.evaluate(query) == std::vector<std::string>{value}; });
   };
-  CHECK(tells(R"(sum(troupe_client_calls_total{service="hello.Greeter",code="OK"}))", "40"));
-  CHECK(tells(R"(sum(troupe_client_calls_total{service="hello.Greeter"}))", "40"));
-  CHECK(eventually(
-      [&] { return !watching.ask("sum by (service, code) (rate(troupe_client_calls_total[1m]))").empty(); }));
-  // One that is refused, one that fails, and one that the gateway's node serves: so each panel has something
-  // to show.
-  at.succeeds("fault greeter-2 hello.Greeter --reject 100");
-  CHECK(http::post(where, "/hello.Greeter/greet", "{}").status != 200);
-  at.succeeds("fault greeter-2 hello.Greeter --fail 100");
-  CHECK(http::post(where, "/hello.Greeter/greet", "{}").status == 500);
-  at.succeeds("stats gateway-1");
-  CHECK(tells(R"(troupe_members{state="alive"})", "2"));
-  CHECK(tells(R"(count(ALERTS{alertname="TroupeNodeDied"}))", "1"));
+  CHECK(eventually_returns(R"(sum(troupe_client_calls_total{service="hello.Greeter",code="OK"}))", "40"));
+  CHECK(eventually_returns(R"(sum(troupe_client_calls_total{service="hello.Greeter"}))", "40"));
+  CHECK(eventually([&] {
+    return !monitor.evaluate("sum by (service, code) (rate(troupe_client_calls_total[1m]))").empty();
+  }));
+  // Give every dashboard panel some data: one rejected call, one failed call, and one call that the gateway's
+  // own node serves.
+  cli.run_ok("fault greeter-2 hello.Greeter --reject 100");
+  CHECK(http::post(gateway, "/hello.Greeter/greet", "{}").status != 200);
+  cli.run_ok("fault greeter-2 hello.Greeter --fail 100");
+  CHECK(http::post(gateway, "/hello.Greeter/greet", "{}").status == 500);
+  cli.run_ok("stats gateway-1");
+  CHECK(eventually_returns(R"(troupe_members{state="alive"})", "2"));
+  CHECK(eventually_returns(R"(count(ALERTS{alertname="TroupeNodeDied"}))", "1"));
 
-  std::ifstream file(from_environment("TROUPE_SOURCE_DIR") + "/examples/monitoring/dashboard.json");
+  std::ifstream file(required_env("TROUPE_SOURCE_DIR") + "/examples/monitoring/dashboard.json");
   const auto dashboard = json::parse(file);
   for (const auto& panel : dashboard.at("panels"))
-    for (const auto& each : panel.at("targets")) {
-      const auto query = each.at("expr").get<std::string>();
-      CHECK_MESSAGE(eventually([&] { return !watching.ask(query).empty(); }), query);
+    for (const auto& panel_target : panel.at("targets")) {
+      const auto query = panel_target.at("expr").get<std::string>();
+      CHECK_MESSAGE(eventually([&] { return !monitor.evaluate(query).empty(); }), query);
     }
 }

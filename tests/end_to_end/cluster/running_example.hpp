@@ -1,4 +1,4 @@
-// An example's cluster, running for one test.
+// A test fixture that runs the cluster of one example.
 #pragma once
 
 #include <chrono>
@@ -18,30 +18,31 @@
 
 namespace troupe::test {
 
-/// What a step of the test cannot go on without.
+/// Returns the value of `outcome`, or aborts the test if it is an error.
 template <class T>
-T required(troupe::result<T> got) {
-  if (!got) FAIL(got.error().describe());
-  return std::move(*got);
+T required(troupe::result<T> outcome) {
+  if (!outcome) FAIL(outcome.error().describe());
+  return std::move(*outcome);
 }
 
-/// The cluster of examples/<name>, ready; its processes end with it.
+/// Starts the cluster of examples/<name> and waits until it is ready. The destructor stops the cluster.
 class example {
  public:
-  /// `replicas`: of each group, where the cluster file's own number will not do.
-  explicit example(const std::string& name, const std::vector<std::string>& more_arguments = {},
+  /// `shard_arguments` are extra command-line arguments for the nodes whose name starts with "shard" (in the
+  /// search example). If `replicas` is set, it overrides the replica count of every [[node]] table.
+  explicit example(const std::string& name, const std::vector<std::string>& shard_arguments = {},
                    std::optional<unsigned> replicas = std::nullopt) {
     const auto* source = std::getenv("TROUPE_SOURCE_DIR");
-    REQUIRE_MESSAGE(source != nullptr, "run it by ctest, or set TROUPE_SOURCE_DIR");
+    REQUIRE_MESSAGE(source != nullptr, "run this test with ctest, or set TROUPE_SOURCE_DIR");
     auto file = required(troupe::local::read_cluster_file(std::filesystem::path(source) / "examples" / name));
     for (auto& group : file.groups) group.replicas = replicas.value_or(group.replicas);
     for (auto& group : file.groups)
       if (group.name.starts_with("shard"))
-        group.arguments.insert(group.arguments.end(), more_arguments.begin(), more_arguments.end());
-    folder_ =
+        group.arguments.insert(group.arguments.end(), shard_arguments.begin(), shard_arguments.end());
+    directory_ =
         std::filesystem::temp_directory_path() / ("troupe-test-" + name + "-" + std::to_string(::getpid()));
     cluster_.emplace(required(troupe::local::local_cluster::up(
-        file, {.folder = folder_, .lifetime = troupe::local::lifetime::bound, .log_level = "warn"})));
+        file, {.directory = directory_, .lifetime = troupe::local::lifetime::bound, .log_level = "warn"})));
     if (const auto ready = troupe::local::wait_until_ready(*cluster_, {}, std::chrono::seconds(20)); !ready)
       FAIL(ready.error().describe());
     node_.emplace(required(troupe::local::observe(*cluster_)));
@@ -58,14 +59,14 @@ class example {
     REQUIRE_MESSAGE(killed, (killed ? "" : killed.error().describe()));
   }
   std::vector<troupe::node_id> members(const std::string& group) {
-    std::vector<troupe::node_id> found;
-    for (const auto& each : node_->members())
-      if (each.name.starts_with(group + "-")) found.push_back(each.id.node);
-    return found;
+    std::vector<troupe::node_id> ids;
+    for (const auto& member : node_->members())
+      if (member.name.starts_with(group + "-")) ids.push_back(member.id.node);
+    return ids;
   }
 
  private:
-  std::filesystem::path folder_;
+  std::filesystem::path directory_;
   std::optional<troupe::local::local_cluster> cluster_;
   std::optional<troupe::node> node_;
 };

@@ -1,318 +1,336 @@
-// Two releases of an interface: what `troupe idl check` says of them, and what happens between their
-// processes.
+// Schema evolution tests. They compare the breakage that `troupe idl check` reports for two versions of an
+// interface with what actually happens between processes that run those versions.
 #include <fstream>
 #include <idl_check/release.hpp>
-#include <load_generator/steady_load.hpp>
+#include <load_generator/open_loop_load.hpp>
 #include <set>
 #include <sstream>
 
 #include <doctest/doctest.h>
 
-#include "desk.hpp"
+#include "cli_fixture.hpp"
 #include "running_example.hpp"
 #include "runtime/eventually.hpp"
-#include "understudy.hpp"
+#include "scripted_server.hpp"
 
 namespace troupe::test::upgrades {
 
 using reflection::interface_view;
-using verdict = std::set<std::string>;  // "wire old", "source"
+// Each entry names what a schema change breaks and for which callers. For example, "wire old" means that the
+// wire format breaks for callers with the old schema.
+using breakages = std::set<std::string>;
 
-/// `text` as interface_changes.txt has it.
+/// Expands `text`, which is in the format of interface_changes.txt, to a complete schema file.
 std::string schema_of(const std::string& service, std::string text) {
   if (!text.starts_with("interface")) text = "interface I $Troupe.service(NAME) { " + text + " }";
-  if (const auto at = text.find("NAME"); at != std::string::npos) text.replace(at, 4, '"' + service + '"');
+  if (const auto position = text.find("NAME"); position != std::string::npos)
+    text.replace(position, 4, '"' + service + '"');
   return "@0xd5b1e7a2f0c34981;\nusing Troupe = import \"/troupe/annotations.capnp\";\n" + text;
 }
 
-interface_view service_in(const std::filesystem::path& file) {
+interface_view load_service(const std::filesystem::path& file) {
   return std::move(required(idl_check::read_release({file})).services.at(0));
 }
 
-/// Understudies, which serve what was written when they start.
-class company : public desk {
+/// A cluster of `troupe_scripted_server` processes. Each serves the schemas that `write_schema` has written
+/// by the time the process starts.
+class scripted_cluster : public cli_fixture {
  public:
-  company() { std::filesystem::create_directory(folder().path() / "served"); }
+  scripted_cluster() { std::filesystem::create_directory(directory().path() / "served"); }
 
-  std::filesystem::path write(const std::string& service, const std::string& text) const {
-    return folder().write("served/" + service, schema_of(service, text));
+  std::filesystem::path write_schema(const std::string& service, const std::string& text) const {
+    return directory().write("served/" + service, schema_of(service, text));
   }
-  /// Gives an observer.
+  /// Starts the cluster and returns a client-only node (an observer) that is connected to it.
   node start(int replicas) const {
-    folder().write("cluster.toml",
-                   "[cluster]\nname = 'stage'\n[[node]]\nname = 'n'\nrun = 'troupe_understudy'\n"
-                   "arguments = ['served']\nreplicas = " +
-                       std::to_string(replicas));
-    succeeds("up . --no-gateway");
-    return required(local::observe(required(local::local_cluster::open(folder().path() / ".troupe/stage"))));
+    directory().write("cluster.toml",
+                      "[cluster]\nname = 'stage'\n[[node]]\nname = 'n'\nrun = 'troupe_scripted_server'\n"
+                      "arguments = ['served']\nreplicas = " +
+                          std::to_string(replicas));
+    run_ok("up . --no-gateway");
+    return required(
+        local::observe(required(local::local_cluster::open(directory().path() / ".troupe/stage"))));
   }
-  /// Returns once `caller` has heard of the new process: these start faster than an observer asks for news.
+  /// Restarts the node `name` and waits until `caller` sees the new process as ready. The wait is needed
+  /// because `caller` only polls for membership changes, and a restart can finish between two polls.
   void restart(const std::string& name, const node& caller) const {
-    const auto life = [&] {
-      for (const auto& each : caller.members())
-        if (each.name == name && each.mode == membership::mode::ready) return each.id.epoch.value;
+    const auto ready_epoch = [&] {
+      for (const auto& member : caller.members())
+        if (member.name == name && member.mode == membership::mode::ready) return member.id.epoch.value;
       return std::uint64_t{0};
     };
-    std::uint64_t before = 0;
-    REQUIRE(eventually([&] { return (before = life()) != 0; }));
-    succeeds("restart " + name);
-    REQUIRE(eventually([&] { return life() > before; }));
+    std::uint64_t old_epoch = 0;
+    REQUIRE(eventually([&] { return (old_epoch = ready_epoch()) != 0; }));
+    run_ok("restart " + name);
+    REQUIRE(eventually([&] { return ready_epoch() > old_epoch; }));
   }
 };
 
-// --- The table ----------------------------------------------------------------------------------------
+// --- The cases in interface_changes.txt ---
 
 struct script {
-  std::string method, params, answer;
+  std::string method, params, response;
 };
 
-struct row {
+struct interface_change {
   std::string title;
-  verdict expected;
+  breakages expected;
   std::filesystem::path before, after;
   std::vector<std::pair<script, script>> calls;
 };
 
-std::vector<row> read_table(const company& old_one, const company& new_one) {
-  std::ifstream file(from_environment("TROUPE_SOURCE_DIR") +
-                     "/tests/end_to_end/cluster/interface_changes.txt");
-  std::vector<row> rows;
+std::vector<interface_change> read_table(const scripted_cluster& old_cluster,
+                                         const scripted_cluster& new_cluster) {
+  std::ifstream file(required_env("TROUPE_SOURCE_DIR") + "/tests/end_to_end/cluster/interface_changes.txt");
+  std::vector<interface_change> rows;
   for (std::string line; std::getline(file, line);) {
     if (line.size() < 2) continue;
     std::istringstream rest(line.substr(2));
     const auto service = "row" + std::to_string(rows.size());
-    if (line[0] == '-') rows.back().before = old_one.write(service, rest.str());
-    if (line[0] == '+') rows.back().after = new_one.write(service, rest.str());
+    if (line[0] == '-') rows.back().before = old_cluster.write_schema(service, rest.str());
+    if (line[0] == '+') rows.back().after = new_cluster.write_schema(service, rest.str());
     if (line[0] == '=') {
       std::getline(rest, rows.emplace_back().title, ':');
       for (std::string word; std::getline(rest >> std::ws, word, ',');) rows.back().expected.insert(word);
       rows.back().expected.erase("nothing");
     }
     if (line[0] == '>') {
-      auto& [was, is] = rows.back().calls.emplace_back();
-      rest >> was.method >> was.params >> was.answer;
-      if (char bar = 0; !(rest >> bar >> is.method >> is.params >> is.answer)) is = was;
+      auto& [old_script, new_script] = rows.back().calls.emplace_back();
+      rest >> old_script.method >> old_script.params >> old_script.response;
+      if (char separator = 0;
+          !(rest >> separator >> new_script.method >> new_script.params >> new_script.response))
+        new_script = old_script;
     }
   }
   return rows;
 }
 
-std::string shown(const verdict& all) { return json(all).dump(); }
+std::string to_text(const breakages& values) { return json(values).dump(); }
 
-verdict verdict_of(const outcome& checked) {
-  verdict said;
-  const auto told = checked.read();
-  for (const auto& one : told.at("changes")) {
-    const auto kind = one.at("breaks").get<std::string>();
-    for (const auto& whom : one.at("affects").get<std::vector<std::string>>())
-      said.insert(kind == "source" ? kind : kind + " " + whom.substr(0, whom.find(' ')));
+breakages reported_breakages(const command_result& check_result) {
+  breakages reported;
+  const auto report = check_result.as_json();
+  for (const auto& change : report.at("changes")) {
+    const auto kind = change.at("breaks").get<std::string>();
+    for (const auto& party : change.at("affects").get<std::vector<std::string>>())
+      reported.insert(kind == "source" ? kind : kind + " " + party.substr(0, party.find(' ')));
   }
-  CHECK(checked.code == (said.empty() ? 0 : 1));
-  return said;
+  CHECK(check_result.exit_code == (reported.empty() ? 0 : 1));
+  return reported;
 }
 
-/// One release's idea of a call.
-struct side {
-  side(const interface_view& of, script what) : means(std::move(what)), method(of.find(means.method)) {
+/// A test call, encoded with one version of the interface. `can_send` is false if that version cannot
+/// represent the call's parameters, and `can_respond` is false if it cannot represent the response.
+struct encoded_call {
+  encoded_call(const interface_view& interface, script call_script)
+      : intent(std::move(call_script)), method(interface.find(intent.method)) {
     if (method == nullptr) return;
-    capnp::MallocMessageBuilder answer;
-    auto filled = message.initRoot<capnp::DynamicStruct>(method->params);
-    can_ask = bool(fill_params(*method, means.params, filled));
-    can_answer =
-        bool(reflection::fill_item(means.answer, answer_type(*method), answer.getRoot<capnp::AnyPointer>()));
-    params = filled.asReader();
+    capnp::MallocMessageBuilder response_message;
+    auto builder = message.initRoot<capnp::DynamicStruct>(method->params);
+    can_send = bool(fill_params(*method, intent.params, builder));
+    can_respond = bool(reflection::fill_item(intent.response, response_type(*method),
+                                             response_message.getRoot<capnp::AnyPointer>()));
+    params = builder.asReader();
   }
 
-  script means;
+  script intent;
   const reflection::method_view* method;
   capnp::MallocMessageBuilder message;
   capnp::DynamicStruct::Reader params;
-  bool can_ask = false, can_answer = false;
+  bool can_send = false, can_respond = false;
 };
 
 template <class Call>
-Call scripted(Call call, const script& by) {
+Call with_script(Call call, const script& expected) {
   return std::move(call)
       .timeout(20s)
-      .metadata("method", by.method)
-      .metadata("params", by.params)
-      .metadata("answer", by.answer);
+      .metadata("method", expected.method)
+      .metadata("params", expected.params)
+      .metadata("response", expected.response);
 }
 
-/// Whether the call fails, or one of the two reads something else than the other one meant.
-bool goes_wrong(const side& caller, const side& replica, const node& through) {
-  if (!caller.can_ask || (replica.method != nullptr && !replica.can_answer)) return false;
+/// Returns true if the call fails, or if either side decodes a different value than the other side sent.
+bool is_broken(const encoded_call& caller, const encoded_call& replica, const node& observer) {
+  if (!caller.can_send || (replica.method != nullptr && !replica.can_respond)) return false;
   const auto& method = *caller.method;
   if (!method.result_item_type) {
-    const auto reply = scripted(through.dynamic_client().start(method, caller.params), replica.means).wait();
-    return !reply || !reads_as(*reply, method.results, caller.means.answer);
+    const auto reply =
+        with_script(observer.dynamic_client().start(method, caller.params), replica.intent).wait();
+    return !reply || !reads_as(*reply, method.results, caller.intent.response);
   }
-  auto reply = scripted(through.dynamic_client().start_stream(method, caller.params), replica.means).wait();
+  auto reply =
+      with_script(observer.dynamic_client().start_stream(method, caller.params), replica.intent).wait();
   if (!reply) return true;
   const auto item = reply.next().wait();
-  return !item || !reads_as(*item, *method.result_item_type, caller.means.answer);
+  return !item || !reads_as(*item, *method.result_item_type, caller.intent.response);
 }
 
-/// What a caller does about a call whose answer is lost.
-struct conduct {
-  conduct(const side& caller, const node& through) : key(affinity_key(*caller.method, caller.params)) {
+/// The routing key, retry behavior and timeout that a caller uses for a method. Retries and the timeout are
+/// observed by making a call whose first attempt the server abandons.
+struct call_behavior {
+  call_behavior(const encoded_call& caller, const node& observer)
+      : key(affinity_key(*caller.method, caller.params)) {
     const auto call = [&] {
-      return through.dynamic_client().start(*caller.method, caller.params).metadata("lose", "it");
+      return observer.dynamic_client().start(*caller.method, caller.params).metadata("lose", "it");
     };
-    repeats = call().timeout(20s).wait().error().code == code::aborted;
-    patience = call().wait().error().timeout;
+    retries = call().timeout(20s).wait().error().code == code::aborted;
+    timeout = call().wait().error().timeout;
   }
   std::optional<std::uint64_t> key;
-  bool repeats = false;
-  duration patience{};
+  bool retries = false;
+  duration timeout{};
 
-  bool surprises(const conduct& replica) const {
-    return (repeats && !replica.repeats) || patience < replica.patience || key != replica.key;
+  bool conflicts_with(const call_behavior& replica) const {
+    return (retries && !replica.retries) || timeout < replica.timeout || key != replica.key;
   }
 };
 
-verdict what_happens(const row& change, const node& to_old, const node& to_new) {
-  verdict seen;
-  const auto before = service_in(change.before), after = service_in(change.after);
-  for (const auto& [old_words, new_words] : change.calls) {
-    const side was(before, old_words), is(after, new_words);
-    // The script itself is sound.
-    CHECK(((was.can_ask && was.can_answer) || (is.can_ask && is.can_answer)));
-    CHECK_FALSE(goes_wrong(was, was, to_old));
-    CHECK_FALSE(goes_wrong(is, is, to_new));
-    if (goes_wrong(was, is, to_new)) seen.insert("wire old");
-    if (goes_wrong(is, was, to_old)) seen.insert("wire new");
-    if (!seen.empty() || !was.can_ask || !is.can_ask) continue;
-    const conduct of_old(was, to_new), of_new(is, to_old);
-    if (of_old.surprises(of_new)) seen.insert("behaviour old");
-    if (of_new.surprises(of_old)) seen.insert("behaviour new");
+breakages observed_breakages(const interface_change& change, const node& old_observer,
+                             const node& new_observer) {
+  breakages observed;
+  const auto before = load_service(change.before), after = load_service(change.after);
+  for (const auto& [old_script, new_script] : change.calls) {
+    const encoded_call old_call(before, old_script), new_call(after, new_script);
+    // Sanity-check the test case: each version must be able to call a server of the same version.
+    CHECK(((old_call.can_send && old_call.can_respond) || (new_call.can_send && new_call.can_respond)));
+    CHECK_FALSE(is_broken(old_call, old_call, old_observer));
+    CHECK_FALSE(is_broken(new_call, new_call, new_observer));
+    if (is_broken(old_call, new_call, new_observer)) observed.insert("wire old");
+    if (is_broken(new_call, old_call, old_observer)) observed.insert("wire new");
+    if (!observed.empty() || !old_call.can_send || !new_call.can_send) continue;
+    const call_behavior old_behavior(old_call, new_observer), new_behavior(new_call, old_observer);
+    if (old_behavior.conflicts_with(new_behavior)) observed.insert("behaviour old");
+    if (new_behavior.conflicts_with(old_behavior)) observed.insert("behaviour new");
   }
-  return seen;
+  return observed;
 }
 
-TEST_CASE("what idl check says of a change is what happens between an old and a new process") {
-  const company old_one, new_one;
-  auto rows = read_table(old_one, new_one);
-  const auto to_old = old_one.start(1), to_new = new_one.start(1);
+TEST_CASE("idl check reports the breakage that occurs between an old and a new process") {
+  const scripted_cluster old_cluster, new_cluster;
+  auto rows = read_table(old_cluster, new_cluster);
+  const auto old_observer = old_cluster.start(1), new_observer = new_cluster.start(1);
   REQUIRE(rows.size() >= 70);
-  for (auto& each : rows) {
-    const auto checked =
-        new_one.troupe("idl check -o json " + each.after.string() + " --against " + each.before.string());
-    INFO(each.title, "\n", checked.out);
-    CHECK(shown(verdict_of(checked)) == shown(each.expected));
-    each.expected.erase("source");  // which no process notices
-    if (!each.calls.empty()) CHECK(shown(what_happens(each, to_old, to_new)) == shown(each.expected));
+  for (auto& change : rows) {
+    const auto check_result = new_cluster.run("idl check -o json " + change.after.string() + " --against " +
+                                              change.before.string());
+    INFO(change.title, "\n", check_result.out);
+    CHECK(to_text(reported_breakages(check_result)) == to_text(change.expected));
+    change.expected.erase("source");  // a source break shows only at compile time
+    if (!change.calls.empty())
+      CHECK(to_text(observed_breakages(change, old_observer, new_observer)) == to_text(change.expected));
   }
 }
 
-// --- The command --------------------------------------------------------------------------------------
+// --- Comparing with a git revision ---
 
-void commit_all(const desk& here) {
-  const auto commit = "cd " + here.folder().path().string() +
+void commit_all(const cli_fixture& cli) {
+  const auto commit = "cd " + cli.directory().path().string() +
                       " && git init -q && git add . && git -c user.name=a -c user.email=a@b commit -qm a";
   REQUIRE(std::system(commit.c_str()) == 0);
 }
 
-TEST_CASE("idl check reads imports as the commit had them, and lets pass what is allowed") {
-  const desk here;
+TEST_CASE("idl check reads imports from the git revision and accepts allowed changes") {
+  const cli_fixture cli;
   const auto write_item = [&](const std::string& field) {
-    here.folder().write("it's.capnp", "@0xe5b1e7a2f0c34981;\nstruct Item { " + field + " }");
+    cli.directory().write("it's.capnp", "@0xe5b1e7a2f0c34981;\nstruct Item { " + field + " }");
   };
-  here.folder().write("a.capnp", schema_of("a", "m @0 (item :import \"it's.capnp\".Item);"));
+  cli.directory().write("a.capnp", schema_of("a", "m @0 (item :import \"it's.capnp\".Item);"));
   write_item("name @0 :Text;");
-  commit_all(here);
+  commit_all(cli);
   const std::string check = "idl check a.capnp --against git:HEAD";
-  CHECK(here.succeeds(check).out == "nothing has changed\n");
+  CHECK(cli.run_ok(check).out == "no changes found\n");
   write_item("title @0 :Text;");
-  CHECK(here.troupe(check + " --allow behaviour").code == 1);
-  CHECK(has(here.succeeds(check + " --allow source").out, "Item.name  is called title now"));
-  here.succeeds(check + " --allow Item.name");
-  CHECK(here.troupe(check + "~1").code == 3);
-  CHECK(here.troupe("idl check a.capnp").code == 2);
+  CHECK(cli.run(check + " --allow behaviour").exit_code == 1);
+  CHECK(contains(cli.run_ok(check + " --allow source").out, "Item.name  renamed to title"));
+  cli.run_ok(check + " --allow Item.name");
+  CHECK(cli.run(check + "~1").exit_code == 3);
+  CHECK(cli.run("idl check a.capnp").exit_code == 2);
   write_item("title @0 :Txet;");
-  const auto mistaken = here.troupe(check);
-  CHECK(mistaken.code == 2);
-  CHECK(has(mistaken.err, "it's.capnp:2:"));
+  const auto invalid_schema = cli.run(check);
+  CHECK(invalid_schema.exit_code == 2);
+  CHECK(contains(invalid_schema.err, "it's.capnp:2:"));
 }
 
-TEST_CASE("idl check misses a file that is deleted, and a secret that is none any more") {
-  const desk here;
-  here.folder().write("a.capnp", schema_of("a", "m @0 (pin :Text $Troupe.secret);"));
-  here.folder().write(
+TEST_CASE("idl check reports a deleted file and a field that is no longer secret") {
+  const cli_fixture cli;
+  cli.directory().write("a.capnp", schema_of("a", "m @0 (pin :Text $Troupe.secret);"));
+  cli.directory().write(
       "b.capnp",
       "@0xe5b1e7a2f0c34981;\ninterface B $import \"/troupe/annotations.capnp\".service(\"b\") { m @0 (); }");
-  commit_all(here);
-  here.folder().write("a.capnp", schema_of("a", "m @0 (pin :Text);"));
-  std::filesystem::remove(here.folder().path() / "b.capnp");
-  const auto found = here.troupe("idl check a.capnp --against git:HEAD");
-  CHECK(found.code == 1);
-  CHECK(has(found.out, "is no secret any more"));
-  CHECK(has(found.out, "is removed"));
+  commit_all(cli);
+  cli.directory().write("a.capnp", schema_of("a", "m @0 (pin :Text);"));
+  std::filesystem::remove(cli.directory().path() / "b.capnp");
+  const auto check_result = cli.run("idl check a.capnp --against git:HEAD");
+  CHECK(check_result.exit_code == 1);
+  CHECK(contains(check_result.out, "no longer marked as secret"));
+  CHECK(contains(check_result.out, "removed; remove all calls to the service first"));
 }
 
-// --- Under load ---------------------------------------------------------------------------------------
+// --- Rolling upgrades under load ---
 
-/// Calls of one kind, for as long as it lives. None of them may fail.
-class callers {
+/// Calls one method at a steady rate until this object is destroyed, and then checks that no call failed.
+class background_calls {
  public:
-  callers(const node& through, const interface_view& of, const std::string& method,
-          const std::string& params = "{}")
-      : said_(of, {method, params, "{}"}) {
-    REQUIRE(said_.can_ask);
-    const auto call = [this, by = through.dynamic_client()] {
-      return by.start(*said_.method, said_.params).timeout(20s);
+  background_calls(const node& observer, const interface_view& interface, const std::string& method,
+                   const std::string& params = "{}")
+      : call_(interface, {method, params, "{}"}) {
+    REQUIRE(call_.can_send);
+    const auto call = [this, dynamic = observer.dynamic_client()] {
+      return dynamic.start(*call_.method, call_.params).timeout(20s);
     };
-    REQUIRE(eventually([&] { return bool(call().wait()); }));  // it has heard of a replica
-    load_.emplace(200, [call](std::uint64_t, load::steady_load::done done) {
-      call().then(load::tell(std::move(done)));
+    REQUIRE(eventually([&] { return bool(call().wait()); }));  // Wait until a replica is known.
+    load_.emplace(200, [call](std::uint64_t, load::steady_load::done_callback done) {
+      call().then(load::report_outcome(std::move(done)));
     });
   }
-  ~callers() {
+  ~background_calls() {
     CHECK(eventually([&] { return load_->sent() >= 100; }));
     load_->stop_sending();
-    CHECK(load_->drained(30s));
+    CHECK(load_->wait_until_drained(30s));
     CHECK(json(load_->records().failures()).dump() == "[]");
   }
 
  private:
-  side said_;
+  encoded_call call_;
   std::optional<load::steady_load> load_;
 };
 
-TEST_CASE("no idempotent call fails while methods come and go, a field is added and the service is renamed") {
+TEST_CASE(
+    "no idempotent call fails during rolling upgrades that change methods and fields and the service name") {
   const std::string head = "interface I $Troupe.service(NAME) $Troupe.idempotency(idempotent) ";
-  const auto second = head + "{ get @0 (user :Text, limit :UInt32 = 10); retired1 @1 (); count @2 (); }";
-  const company shop;
-  const auto old_cart = service_in(shop.write("Cart", head + "{ get @0 (user :Text); clear @1 (); }"));
-  const auto through = shop.start(3);
-  const auto new_cart = service_in(shop.write("Cart", second));
-  std::optional<callers> old_get(std::in_place, through, old_cart, "get", R"({"user": "ann"})");
+  const auto new_schema = head + "{ get @0 (user :Text, limit :UInt32 = 10); retired1 @1 (); count @2 (); }";
+  const scripted_cluster shop;
+  const auto old_cart =
+      load_service(shop.write_schema("Cart", head + "{ get @0 (user :Text); clear @1 (); }"));
+  const auto observer = shop.start(3);
+  const auto new_cart = load_service(shop.write_schema("Cart", new_schema));
+  std::optional<background_calls> old_get(std::in_place, observer, old_cart, "get", R"({"user": "ann"})");
   {
-    const callers new_get(through, new_cart, "get", R"({"user": "ann", "limit": 3})");
-    std::optional<callers> clear(std::in_place, through, old_cart, "clear");
-    shop.restart("n-3", through);
-    const callers count(through, new_cart, "count");
-    CHECK(eventually([&] { return shop.troupe("call Cart.count").code == 0; }));
+    const background_calls new_get(observer, new_cart, "get", R"({"user": "ann", "limit": 3})");
+    std::optional<background_calls> clear(std::in_place, observer, old_cart, "clear");
+    shop.restart("n-3", observer);
+    const background_calls count(observer, new_cart, "count");
+    CHECK(eventually([&] { return shop.run("call Cart.count").exit_code == 0; }));
     CHECK(eventually([&] {
-      return has(shop.succeeds("explain Cart.count --node n-3 -o json").out, "without this method");
+      return contains(shop.run_ok("explain Cart.count --node n-3 -o json").out, "without this method");
     }));
-    const auto checked = shop.succeeds("idl check served/Cart --running --allow source -o json").read();
-    CHECK(checked.at("changes").at(0).at("nodes").get<std::set<std::string>>() ==
+    const auto report = shop.run_ok("idl check served/Cart --running --allow source -o json").as_json();
+    CHECK(report.at("changes").at(0).at("nodes").get<std::set<std::string>>() ==
           std::set<std::string>{"n-1", "n-2"});
-    shop.restart("n-2", through);
+    shop.restart("n-2", observer);
     clear.reset();
-    shop.restart("n-1", through);
+    shop.restart("n-1", observer);
   }
-  const auto basket = service_in(shop.write("Basket", second));
-  shop.restart("n-1", through);
-  const callers renamed(through, basket, "get");
-  shop.restart("n-2", through);
-  shop.restart("n-3", through);
-  std::filesystem::remove(shop.folder().path() / "served/Cart");
-  shop.restart("n-1", through);
-  shop.restart("n-2", through);
+  const auto basket = load_service(shop.write_schema("Basket", new_schema));
+  shop.restart("n-1", observer);
+  const background_calls renamed(observer, basket, "get");
+  shop.restart("n-2", observer);
+  shop.restart("n-3", observer);
+  std::filesystem::remove(shop.directory().path() / "served/Cart");
+  shop.restart("n-1", observer);
+  shop.restart("n-2", observer);
   old_get.reset();
-  shop.restart("n-3", through);
+  shop.restart("n-3", observer);
 }
 
 }  // namespace troupe::test::upgrades

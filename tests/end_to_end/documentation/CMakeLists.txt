@@ -1,17 +1,28 @@
-# What the README and the examples say to type. It starts clusters, so it runs alone.
-add_test(NAME documentation
-  COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/typed_lines.sh" "${PROJECT_SOURCE_DIR}" "$<TARGET_FILE_DIR:troupe_command>"
-    README.md examples/bank/README.md
-    examples/hello/README.md examples/policy/README.md examples/search/README.md examples/shop/README.md)
-troupe_limit_test(documentation LABEL cluster SECONDS 120)
-set_tests_properties(documentation PROPERTIES RUN_SERIAL ON)
+# Runs the commands that the documentation shows, one test per page; see run_page.py.
+function(troupe_test_page name page bin_dir)
+  add_test(NAME ${name} COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/run_page.py" "${bin_dir}" "${page}")
+  set_tests_properties(${name} PROPERTIES SKIP_RETURN_CODE 77)
+endfunction()
 
-# With the Troupe that the test `package` has installed.
-add_test(NAME tutorial
-  COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/typed_lines.sh" "${PROJECT_SOURCE_DIR}"
-    "${PROJECT_BINARY_DIR}/tests/end_to_end/package/prefix/bin" framework/docs/tutorial.md)
+set(tutorial "${PROJECT_SOURCE_DIR}/framework/docs/getting-started/tutorial.md")
+file(GLOB_RECURSE pages CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/framework/docs/*.md" "${PROJECT_SOURCE_DIR}/examples/*.md")
+list(APPEND pages "${PROJECT_SOURCE_DIR}/README.md" "${PROJECT_SOURCE_DIR}/.github/CONTRIBUTING.md")
+list(REMOVE_ITEM pages "${tutorial}")
+# A page gets its test as soon as it has commands.
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${pages})
+foreach(page IN LISTS pages)
+  file(STRINGS "${page}" commands REGEX "```(sh|console)")
+  if(commands)
+    file(RELATIVE_PATH name "${PROJECT_SOURCE_DIR}" "${page}")
+    string(REPLACE "framework/docs/" "" name "docs:${name}")
+    troupe_test_page(${name} "${page}" "$<TARGET_FILE_DIR:troupe_command>")
+    troupe_limit_test(${name} LABEL docs)
+  endif()
+endforeach()
+
+# The tutorial builds a project against the copy of Troupe that the test `package` has installed.
+troupe_test_page(tutorial "${tutorial}" "${PROJECT_BINARY_DIR}/tests/end_to_end/package/prefix/bin")
 troupe_limit_test(tutorial LABEL package SECONDS 240)
-set_tests_properties(documentation tutorial PROPERTIES SKIP_RETURN_CODE 77)
 set_tests_properties(tutorial PROPERTIES FIXTURES_REQUIRED installed PROCESSORS 2
   ENVIRONMENT "CXX=${CMAKE_CXX_COMPILER};CXXFLAGS=${CMAKE_CXX_FLAGS}")
 
@@ -21,7 +32,7 @@ if(mkdocs)
     --site-dir "${CMAKE_CURRENT_BINARY_DIR}/site")
   troupe_limit_test(site LABEL style)
 else()
-  message(STATUS "The site is not tested: mkdocs is not installed (tools/test --all does it)")
+  message(STATUS "Skipping the site test: it needs mkdocs (tools/test --all)")
 endif()
 
 find_program(promtool promtool)
@@ -31,5 +42,5 @@ if(promtool)
   add_test(NAME monitoring_rules COMMAND "${promtool}" test rules "${PROJECT_SOURCE_DIR}/examples/monitoring/rules_test.yml")
   troupe_limit_test(monitoring_rules SECONDS 30)
 else()
-  message(STATUS "The rules of examples/monitoring are not tested: promtool is not installed (tools/test --all does it)")
+  message(STATUS "Skipping the examples/monitoring tests: they need promtool (tools/test --all)")
 endif()

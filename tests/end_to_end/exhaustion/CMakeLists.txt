@@ -1,4 +1,4 @@
-# A program of its own: it replaces operator new.
+# These tests need their own program, because they replace the global operator new.
 troupe_add_test(exhaustion
   SOURCES allocation_test.cpp
   LINKS troupe_static_troupe

@@ -1,5 +1,5 @@
-// What becomes of a node where an allocation fails: it goes on, or its process ends and says why. One that
-// lives on, answers nothing and tells its cluster that it is well is what must not come of it.
+// Out-of-memory tests. After an allocation fails, a node must either recover or abort with the reason. It
+// must never keep running as an apparently healthy member that no longer responds to calls.
 #include <atomic>
 #include <cstdlib>
 #include <exception>
@@ -21,48 +21,49 @@ using namespace troupe;
 namespace {
 
 constexpr long never = 1'000'000'000;
-std::atomic<long> allocations_left{never};  // until one fails, and the next few
-constexpr long fail_together = 3;
-thread_local bool is_spared = false;  // the test's own
+std::atomic<long> allocations_left{never};  // successful allocations before the failures begin
+constexpr long consecutive_failures = 3;
+thread_local bool is_exempt = false;  // set on the test's own thread, whose allocations never fail
 
-bool fails() {
-  if (is_spared || allocations_left.load(std::memory_order_relaxed) == never) return false;
+bool should_fail() {
+  if (is_exempt || allocations_left.load(std::memory_order_relaxed) == never) return false;
   const auto left = allocations_left.fetch_sub(1);
-  return left <= 0 && left > -fail_together;
+  return left <= 0 && left > -consecutive_failures;
 }
 
 }  // namespace
 
-// Not inlined: g++ would warn of a new that meets a free.
+// These operators are not inlined, because g++ would warn about a mismatched `new` and `free`.
 [[gnu::noinline]] void* operator new(std::size_t size) {
-  if (!fails())
-    if (void* const made = std::malloc(size != 0 ? size : 1)) return made;
+  if (!should_fail())
+    if (void* const memory = std::malloc(size != 0 ? size : 1)) return memory;
   throw std::bad_alloc();
 }
-[[gnu::noinline]] void operator delete(void* what) noexcept { std::free(what); }
-[[gnu::noinline]] void operator delete(void* what, std::size_t) noexcept { std::free(what); }
+[[gnu::noinline]] void operator delete(void* memory) noexcept { std::free(memory); }
+[[gnu::noinline]] void operator delete(void* memory, std::size_t) noexcept { std::free(memory); }
 
 namespace {
 
-constexpr int went_on = 0, is_dead_inside = 3, had_room = 4;
+// Exit codes of the child process.
+constexpr int exit_recovered = 0, exit_unresponsive = 3, exit_no_failure = 4;
 
-/// A node with a service and one that calls it, in a process that dies of hanging.
-struct stage {
-  stage() {
-    is_spared = true;
+/// A server node and a caller node. An alarm kills the process if it hangs.
+struct node_pair {
+  node_pair() {
+    is_exempt = true;
     ::alarm(20);
-    // Of two threads that end at once the C++ runtime names neither one's reason: the second waits.
+    // If two threads call std::terminate at once, neither exception is printed, so block the second thread.
     std::set_terminate([] {
-      static std::mutex one_at_a_time;
-      one_at_a_time.lock();
+      static std::mutex terminate_mutex;
+      terminate_mutex.lock();
       __gnu_cxx::__verbose_terminate_handler();
     });
-    lab::host_bench(server, std::make_shared<lab::notes>());
+    lab::host_bench(server, std::make_shared<lab::bench_state>());
   }
 
-  bool answers() const { return static_cast<bool>(bench.echo("x").timeout(200ms).wait()); }
-  bool comes_to_answer(std::chrono::milliseconds limit = 30s) const {
-    return lab::eventually([this] { return answers(); }, limit);
+  bool responds() const { return static_cast<bool>(bench.echo("x").timeout(200ms).wait()); }
+  bool eventually_responds(std::chrono::milliseconds timeout = 30s) const {
+    return lab::eventually([this] { return responds(); }, timeout);
   }
 
   node server{lab::options_of("server")};
@@ -70,75 +71,80 @@ struct stage {
   client<lab::Bench> bench = caller.client<lab::Bench>();
 };
 
-/// One of its allocations fails, the `which`-th, and the next few.
-int outcome_of(long which) {
-  stage both;
-  if (!both.comes_to_answer()) return is_dead_inside;
-  allocations_left = which;
-  for (int i = 0; i < 20 && allocations_left > -fail_together; ++i) (void)both.answers();
+/// Lets `index` allocations succeed and the next `consecutive_failures` fail while calls are running. Returns
+/// the exit code for the child process, which tells whether the nodes recovered.
+int run_with_failed_allocation(long index) {
+  node_pair nodes;
+  if (!nodes.eventually_responds()) return exit_unresponsive;
+  allocations_left = index;
+  for (int i = 0; i < 20 && allocations_left > -consecutive_failures; ++i) (void)nodes.responds();
   const bool failed = allocations_left <= 0;
   allocations_left = never;
-  if (!both.comes_to_answer(5s)) return is_dead_inside;
-  both.caller.stop();
-  both.server.stop();
-  return failed ? went_on : had_room;
+  if (!nodes.eventually_responds(5s)) return exit_unresponsive;
+  nodes.caller.stop();
+  nodes.server.stop();
+  return failed ? exit_recovered : exit_no_failure;
 }
 
-/// As `ulimit -v` or a full machine does it, with room for so much more.
-void limit_memory(std::size_t more) {
+/// Limits the address space, as `ulimit -v` does, to its current size plus `extra_bytes`.
+void limit_memory(std::size_t extra_bytes) {
   std::size_t pages = 0;
   std::ifstream("/proc/self/statm") >> pages;
-  const rlim_t most = pages * static_cast<std::size_t>(::sysconf(_SC_PAGESIZE)) + more;
-  const rlimit limit{most, most};
-  ::setrlimit(RLIMIT_AS, &limit);
+  const rlim_t max_bytes = pages * static_cast<std::size_t>(::sysconf(_SC_PAGESIZE)) + extra_bytes;
+  const rlimit address_space{max_bytes, max_bytes};
+  ::setrlimit(RLIMIT_AS, &address_space);
 }
 
-/// Asked for a gigabyte at once where there is a tenth of it.
-int outcome_within(std::size_t more) {
-  stage both;
-  if (!both.comes_to_answer()) return is_dead_inside;
-  limit_memory(more);
-  std::atomic<int> back{0}, failed{0};
+/// Requests 1 GiB of responses at once with only `extra_bytes` of memory to spare. The child process's exit
+/// code tells whether the nodes recovered.
+int run_with_memory_limit(std::size_t extra_bytes) {
+  node_pair nodes;
+  if (!nodes.eventually_responds()) return exit_unresponsive;
+  limit_memory(extra_bytes);
+  std::atomic<int> completed{0}, failed{0};
   for (int i = 0; i < 64; ++i)
-    both.bench.bulk([](auto to) { to.setBytes(16u << 20); }).timeout(5s).then([&](const auto& reply) {
-      failed += reply ? 0 : 1;
-      ++back;
-    });
-  if (!lab::eventually([&] { return back == 64; }, 10s)) return is_dead_inside;
-  if (!both.comes_to_answer(5s)) return is_dead_inside;
-  ::_exit(failed > 0 ? went_on : had_room);
+    nodes.bench.bulk([](auto params) { params.setBytes(16u << 20); })
+        .timeout(5s)
+        .then([&](const auto& reply) {
+          failed += reply ? 0 : 1;
+          ++completed;
+        });
+  if (!lab::eventually([&] { return completed == 64; }, 10s)) return exit_unresponsive;
+  if (!nodes.eventually_responds(5s)) return exit_unresponsive;
+  ::_exit(failed > 0 ? exit_recovered : exit_no_failure);
 }
 
-/// Whether it went on; it may as well end, and say why.
-bool goes_on_or_ends(const test::ending& seen) {
-  CAPTURE(seen.said);
-  if (seen.aborted) {
-    CHECK(seen.said.find("bad_alloc") != std::string::npos);
+/// Checks that the child either recovered or aborted with `bad_alloc`. Returns true if it recovered from a
+/// failed allocation.
+bool check_outcome(const test::child_result& child) {
+  CAPTURE(child.stderr_text);
+  if (child.aborted) {
+    CHECK(child.stderr_text.find("bad_alloc") != std::string::npos);
     return false;
   }
-  REQUIRE_MESSAGE(WIFEXITED(seen.status), "signal ", WTERMSIG(seen.status));
-  CHECK(WEXITSTATUS(seen.status) != is_dead_inside);
-  return WEXITSTATUS(seen.status) == went_on;
+  REQUIRE_MESSAGE(WIFEXITED(child.status), "signal ", WTERMSIG(child.status));
+  CHECK(WEXITSTATUS(child.status) != exit_unresponsive);
+  return WEXITSTATUS(child.status) == exit_recovered;
 }
 
 }  // namespace
 
-TEST_CASE("wherever an allocation fails, a node goes on or ends, and says why") {
-  int ended = 0;
-  int lived = 0;
-  for (long which = 0; which < 120; ++which) {
-    CAPTURE(which);
-    const auto seen = test::end_of([&] { ::_exit(outcome_of(which)); });
-    lived += goes_on_or_ends(seen) ? 1 : 0;
-    ended += seen.aborted ? 1 : 0;
+TEST_CASE("after any failed allocation a node recovers or aborts with the reason") {
+  int aborted = 0;
+  int recovered = 0;
+  for (long index = 0; index < 120; ++index) {
+    CAPTURE(index);
+    const auto child = test::run_forked([&] { ::_exit(run_with_failed_allocation(index)); });
+    recovered += check_outcome(child) ? 1 : 0;
+    aborted += child.aborted ? 1 : 0;
   }
-  MESSAGE(ended, " ended, ", lived, " went on");
-  CHECK(ended + lived > 60);
+  MESSAGE(aborted, " aborted, ", recovered, " recovered");
+  CHECK(aborted + recovered > 60);
 }
 
-TEST_CASE("under a limit of memory a node that is asked for more goes on or ends, and says why") {
+TEST_CASE("a node that exceeds its memory limit recovers or aborts with the reason") {
   for (const std::size_t megabytes : {64, 200}) {
     CAPTURE(megabytes);
-    (void)goes_on_or_ends(test::end_of([&] { ::_exit(outcome_within(megabytes << 20)); }));
+    (void)check_outcome(test::run_forked([&] { ::_exit(run_with_memory_limit(megabytes << 20)); }));
   }
 }

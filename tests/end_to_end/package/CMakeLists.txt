@@ -1,4 +1,4 @@
-# Installs this build beside itself, and builds and runs an outside project with it.
+# Installs this build into a temporary prefix, then builds and runs an external project against it.
 add_test(NAME package
   COMMAND "${CMAKE_COMMAND}"
     -D "build=${PROJECT_BINARY_DIR}"
@@ -14,16 +14,16 @@ add_test(NAME package
 troupe_limit_test(package LABEL package SECONDS 600)
 set_tests_properties(package PROPERTIES PROCESSORS 2 FIXTURES_SETUP installed)
 
-add_test(NAME shipped COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/shipped.sh" "${CMAKE_CURRENT_BINARY_DIR}/prefix")
+add_test(NAME shipped COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/installed_files.sh" "${CMAKE_CURRENT_BINARY_DIR}/prefix")
 troupe_limit_test(shipped LABEL package)
 set_tests_properties(shipped PROPERTIES FIXTURES_REQUIRED installed)
 
-set(python_apart unshare --net --mount-proc --pid --kill-child --map-root-user /usr/bin/python3)
-execute_process(COMMAND ${python_apart} -c "import yaml" RESULT_VARIABLE lacking ERROR_QUIET)
-if(lacking)
-  message(STATUS "examples/kubernetes is not tested: it takes namespaces, and python3-yaml (tools/test --all)")
+set(isolated_python unshare --net --mount-proc --pid --kill-child --map-root-user /usr/bin/python3)
+execute_process(COMMAND ${isolated_python} -c "import yaml" RESULT_VARIABLE probe_failed ERROR_QUIET)
+if(probe_failed)
+  message(STATUS "Skipping the examples/kubernetes test: it needs namespaces and python3-yaml (tools/test --all)")
 else()
-  add_test(NAME pods COMMAND ${python_apart} "${CMAKE_CURRENT_SOURCE_DIR}/pods.py"
+  add_test(NAME pods COMMAND ${isolated_python} "${CMAKE_CURRENT_SOURCE_DIR}/pods.py"
     "${PROJECT_SOURCE_DIR}/examples/kubernetes" "${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
   troupe_limit_test(pods LABEL cluster SECONDS 120)
 endif()

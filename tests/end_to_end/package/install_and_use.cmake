@@ -1,5 +1,6 @@
-# Run by the ctest `package`: what a user of an installed Troupe does, step by step, in a folder with a space in its
-# name. The prefix and the outside builds start empty each time, so that nothing left over makes it pass.
+# The script of the `package` test. It installs Troupe and builds external projects against it, in a directory whose
+# name contains a space. The install prefix and the builds are recreated on each run, so stale files cannot make the
+# test pass.
 cmake_minimum_required(VERSION 3.25)
 
 set(prefix "${scratch}/prefix")
@@ -17,46 +18,46 @@ step("${CMAKE_COMMAND}" --install "${build}" --prefix "${prefix}")
 set(ENV{PKG_CONFIG_PATH} "${prefix}/${libdir}/pkgconfig:$ENV{PKG_CONFIG_PATH}")
 set(ENV{PATH} "${prefix}/bin:$ENV{PATH}")
 
-# Builds it, runs its tests, and buys something in a cluster of it.
-function(build_and_use name compiler kind)
-  set(made "${project}/${name}")
-  step("${CMAKE_COMMAND}" -S "${project}" -B "${made}" -G "${generator}"
+# Builds the external project, runs its tests, starts its cluster and places an order.
+function(build_and_use name compiler build_type)
+  set(binary_dir "${project}/${name}")
+  step("${CMAKE_COMMAND}" -S "${project}" -B "${binary_dir}" -G "${generator}"
     "-DCMAKE_PREFIX_PATH=${prefix}" "-DCMAKE_CXX_COMPILER=${compiler}" "-DCMAKE_CXX_FLAGS=${flags}"
-    "-DCMAKE_BUILD_TYPE=${kind}" ${ARGN})
-  step("${CMAKE_COMMAND}" --build "${made}")
-  step("${made}/pkg_config_user")
+    "-DCMAKE_BUILD_TYPE=${build_type}" ${ARGN})
+  step("${CMAKE_COMMAND}" --build "${binary_dir}")
+  step("${binary_dir}/pkg_config_user")
   foreach(target missing_co_return missing_co_return_by_pkg_config)
-    execute_process(COMMAND "${CMAKE_COMMAND}" --build "${made}" --target ${target}
+    execute_process(COMMAND "${CMAKE_COMMAND}" --build "${binary_dir}" --target ${target}
       RESULT_VARIABLE status OUTPUT_VARIABLE output ERROR_VARIABLE output)
     if(status EQUAL 0 OR NOT output MATCHES "error:[^\n]*return-type")
       message(FATAL_ERROR "a handler without co_return must be a compile error (${target}):\n${output}")
     endif()
   endforeach()
-  step("${CMAKE_CTEST_COMMAND}" --test-dir "${made}" --output-on-failure)
-  file(COPY "${project}/cluster.toml" DESTINATION "${made}")
-  step(troupe up "${made}")
-  execute_process(COMMAND troupe ps -o json WORKING_DIRECTORY "${project}" OUTPUT_VARIABLE told)
-  string(JSON address GET "${told}" nodes 0 address)
-  execute_process(COMMAND "${made}/buy" "${address}" ann apples pears WORKING_DIRECTORY "${project}"
-    OUTPUT_VARIABLE paid RESULT_VARIABLE bought)
+  step("${CMAKE_CTEST_COMMAND}" --test-dir "${binary_dir}" --output-on-failure)
+  file(COPY "${project}/cluster.toml" DESTINATION "${binary_dir}")
+  step(troupe up "${binary_dir}")
+  execute_process(COMMAND troupe ps -o json WORKING_DIRECTORY "${project}" OUTPUT_VARIABLE listing)
+  string(JSON address GET "${listing}" nodes 0 address)
+  execute_process(COMMAND "${binary_dir}/buy" "${address}" ann apples pears WORKING_DIRECTORY "${project}"
+    OUTPUT_VARIABLE receipt RESULT_VARIABLE buy_status)
   step(troupe down)
-  if(NOT bought EQUAL 0 OR NOT paid STREQUAL "300 cents\n")
-    message(FATAL_ERROR "buy says '${paid}' and ends with ${bought}")
+  if(NOT buy_status EQUAL 0 OR NOT receipt STREQUAL "300 cents\n")
+    message(FATAL_ERROR "buy printed '${receipt}' and exited with ${buy_status}, expected '300 cents' and 0")
   endif()
 endfunction()
 
-step("${prefix}/${libdir}/troupe/examples/hello/hello_greeter" --help)  # it finds the library
-execute_process(COMMAND ldd "${prefix}/${libdir}/troupe/examples/hello/hello_greeter" OUTPUT_VARIABLE loaded
+step("${prefix}/${libdir}/troupe/examples/hello/hello_greeter" --help)  # must find the shared library
+execute_process(COMMAND ldd "${prefix}/${libdir}/troupe/examples/hello/hello_greeter" OUTPUT_VARIABLE libraries
   COMMAND_ERROR_IS_FATAL ANY)
-if(loaded MATCHES "lib(pq|sqlite|krb5|gssapi|ldap|systemd)")
-  message(FATAL_ERROR "the hello service loads a library that it does not use:\n${loaded}")
+if(libraries MATCHES "lib(pq|sqlite|krb5|gssapi|ldap|systemd)")
+  message(FATAL_ERROR "the hello service loads a library that it does not use:\n${libraries}")
 endif()
 
-# A program that lacks a component says which one to link.
+# If a program needs a component that it was not linked with, the error names that component.
 execute_process(COMMAND "${prefix}/${libdir}/troupe/examples/shop/shop_cart" --metrics-listen 127.0.0.1:0
-  TIMEOUT 10 RESULT_VARIABLE status ERROR_VARIABLE complaint)
-if(NOT status EQUAL 1 OR NOT complaint MATCHES "link it with troupe::gateway")
-  message(FATAL_ERROR "a program without the gateway exited with ${status}: ${complaint}")
+  TIMEOUT 10 RESULT_VARIABLE status ERROR_VARIABLE error_output)
+if(NOT status EQUAL 1 OR NOT error_output MATCHES "link it with troupe::gateway")
+  message(FATAL_ERROR "a program without the gateway exited with ${status}: ${error_output}")
 endif()
 
 build_and_use("debug" "${compiler}" Debug)
@@ -67,13 +68,14 @@ endif()
 
 step("${CMAKE_COMMAND}" -E env "CXX=${compiler}" "CXXFLAGS=${flags}" "${CMAKE_CURRENT_LIST_DIR}/new_project.sh")
 
-# By its sources, in a build that has targets of the same names: nothing of Troupe's is installed with it.
-set(made "${project}/embedding")
-step("${CMAKE_COMMAND}" -S "${embedded}" -B "${made}" -G "${generator}" "-Dtroupe=${source}"
-  "-DCMAKE_CXX_COMPILER=${compiler}" "-DCMAKE_CXX_FLAGS=${flags}" "-DCMAKE_INSTALL_PREFIX=${made}/prefix")
-step("${CMAKE_COMMAND}" --build "${made}" --target own)
-step("${CMAKE_COMMAND}" --install "${made}")
-file(GLOB_RECURSE installed RELATIVE "${made}/prefix" "${made}/prefix/*")
+# Embed Troupe's sources in a project that defines targets with the same names. Installing that project must not
+# install any of Troupe's files.
+set(binary_dir "${project}/embedding")
+step("${CMAKE_COMMAND}" -S "${embedded}" -B "${binary_dir}" -G "${generator}" "-Dtroupe=${source}"
+  "-DCMAKE_CXX_COMPILER=${compiler}" "-DCMAKE_CXX_FLAGS=${flags}" "-DCMAKE_INSTALL_PREFIX=${binary_dir}/prefix")
+step("${CMAKE_COMMAND}" --build "${binary_dir}" --target own)
+step("${CMAKE_COMMAND}" --install "${binary_dir}")
+file(GLOB_RECURSE installed RELATIVE "${binary_dir}/prefix" "${binary_dir}/prefix/*")
 if(NOT installed MATCHES "^[^;]*libown[^;]*$")
-  message(FATAL_ERROR "installed with a project that embeds Troupe: ${installed}")
+  message(FATAL_ERROR "a project that embeds Troupe must install only its own library, but installed: ${installed}")
 endif()

@@ -1,4 +1,4 @@
-# The gateway's page, in Chromium, on a cluster of its own.
+# Tests the gateway's dashboard in Chromium, against a local cluster.
 find_program(chromium chromium)
 find_program(npm npm)
 if(chromium AND npm)
@@ -8,5 +8,5 @@ if(chromium AND npm)
   troupe_limit_test(page LABEL cluster SECONDS 240)
   set_tests_properties(page PROPERTIES RUN_SERIAL ON SKIP_RETURN_CODE 77)
 else()
-  message(STATUS "The gateway's page is not tested: chromium or npm is not installed (tools/test --all does it)")
+  message(STATUS "Skipping the dashboard test: chromium or npm is not installed (tools/test --all installs them)")
 endif()

@@ -1,5 +1,5 @@
-# Nodes that real networks part: it measures time, so it runs alone. Where network namespaces are not allowed it says so
-# and passes.
+# Network partition tests. They are sensitive to timing, so they run serially. If network namespaces are not available,
+# they print the reason and pass.
 troupe_add_test(partition
   SOURCES
     partition_test.cpp

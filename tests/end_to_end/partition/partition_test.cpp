@@ -1,5 +1,5 @@
-// Nodes on hosts whose network fails: parted for a while, deaf, and behind a bad cable. Real sockets, real
-// kernels' queues, and nobody is told to join again afterwards.
+// Membership tests on a faulty network: a partition, one-way packet loss, and a lossy link. The nodes use
+// real sockets in network namespaces, and must recover without a manual rejoin.
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
@@ -23,10 +23,10 @@ using troupe::membership::state;
 using troupe::test::private_network;
 using clock_type = std::chrono::steady_clock;
 
-/// A cluster with one node on each host. Its nodes know the first one as their seed, and nothing else.
-class town {
+/// A cluster with one node on each host of a virtual network. All nodes join through the first one.
+class networked_cluster {
  public:
-  explicit town(std::size_t hosts) : network_(hosts) {
+  explicit networked_cluster(std::size_t hosts) : network_(hosts) {
     for (std::size_t i = 0; i < hosts; ++i) {
       troupe::node_options options;
       options.name = name_of(i);
@@ -37,50 +37,53 @@ class town {
       options.log.level = "off";
       options.pool_threads = 1;
       if (i > 0) options.join = {private_network::address_of(0) + ":7000"};
-      network_.on(i, [&] { nodes_.push_back(std::make_unique<troupe::node>(options)); });
+      network_.run_on(i, [&] { nodes_.push_back(std::make_unique<troupe::node>(options)); });
     }
-    REQUIRE(within(20s, [this] { return everybody_sees_everybody(state::alive); }));
+    REQUIRE(eventually(20s, [this] { return all_see_each_other(state::alive); }));
   }
 
   const private_network& network() const { return network_; }
   static std::string name_of(std::size_t host) { return "host-" + std::to_string(host); }
 
-  /// As `observer` sees it; `left` where it sees nobody of that name.
-  state seen(std::size_t observer, std::size_t of) const {
-    for (const auto& one : nodes_[observer]->members())
-      if (one.name == name_of(of)) return one.state;
+  /// Returns the state of `subject` according to `observer`, or `left` if the observer does not know it.
+  state state_seen_by(std::size_t observer, std::size_t subject) const {
+    for (const auto& member : nodes_[observer]->members())
+      if (member.name == name_of(subject)) return member.state;
     return state::left;
   }
 
-  bool everybody_sees_everybody(state how) const { return all_see(0, nodes_.size(), 0, nodes_.size(), how); }
-  /// Each of the one half sees each of the other half so, itself left aside.
-  bool all_see(std::size_t first, std::size_t last, std::size_t other, std::size_t other_last,
-               state how) const {
+  bool all_see_each_other(state expected) const {
+    return all_see(0, nodes_.size(), 0, nodes_.size(), expected);
+  }
+  /// Returns true if every node in [first, last) sees every other node in [other_first, other_last) as
+  /// `expected`.
+  bool all_see(std::size_t first, std::size_t last, std::size_t other_first, std::size_t other_last,
+               state expected) const {
     for (auto i = first; i < last; ++i)
-      for (auto j = other; j < other_last; ++j)
-        if (i != j && seen(i, j) != how) return false;
+      for (auto j = other_first; j < other_last; ++j)
+        if (i != j && state_seen_by(i, j) != expected) return false;
     return true;
   }
 
   template <class Condition>
-  static bool within(std::chrono::milliseconds limit, Condition holds) {
-    const auto end = clock_type::now() + limit;
-    while (!holds()) {
-      if (clock_type::now() > end) return false;
+  static bool eventually(std::chrono::milliseconds timeout, Condition condition) {
+    const auto deadline = clock_type::now() + timeout;
+    while (!condition()) {
+      if (clock_type::now() > deadline) return false;
       std::this_thread::sleep_for(10ms);
     }
     return true;
   }
 
-  /// Who was held for dead by `observer` so far, each time.
+  /// Returns the node name of each "died" event that `observer` has recorded.
   std::vector<std::string> deaths_seen_by(std::size_t observer) const {
-    const auto& who = *nodes_[observer];
-    const auto told = who.client<troupe::admin::Admin>().events(0).to_node(who.self().node).wait();
-    REQUIRE_MESSAGE(told, (told ? "" : told.error().explain()));
-    std::vector<std::string> all;
-    for (const auto one : told->getEvents())
-      if (one.getKind() == "died") all.emplace_back(one.getName().cStr());
-    return all;
+    const auto& node = *nodes_[observer];
+    const auto reply = node.client<troupe::admin::Admin>().events(0).to_node(node.self().node).wait();
+    REQUIRE_MESSAGE(reply, (reply ? "" : reply.error().explain()));
+    std::vector<std::string> names;
+    for (const auto event : reply->getEvents())
+      if (event.getKind() == "died") names.emplace_back(event.getName().cStr());
+    return names;
   }
 
  private:
@@ -89,61 +92,63 @@ class town {
   std::vector<std::unique_ptr<troupe::node>> nodes_;
 };
 
-/// Says so where it cannot be.
-bool possible() {
-  const auto why = private_network::obstacle();
-  if (why) std::printf("skipped, as this machine has no network namespaces for us: %s\n", why->c_str());
-  return !why;
+/// Returns true if network namespaces are available, and otherwise prints why the test is skipped.
+bool can_run() {
+  const auto reason = private_network::unavailable_reason();
+  if (reason) std::printf("skipped: network namespaces are not available: %s\n", reason->c_str());
+  return !reason;
 }
 
-double seconds_since(clock_type::time_point then) {
-  return std::chrono::duration<double>(clock_type::now() - then).count();
+double seconds_since(clock_type::time_point start) {
+  return std::chrono::duration<double>(clock_type::now() - start).count();
 }
 
 }  // namespace
 
-TEST_CASE("two halves that were parted find together by themselves") {
-  if (!possible()) return;
-  const town six(6);
-  six.network().split_from(3);
-  REQUIRE(town::within(
-      30s, [&] { return six.all_see(0, 3, 3, 6, state::dead) && six.all_see(3, 6, 0, 3, state::dead); }));
-  CHECK(six.all_see(0, 3, 0, 3, state::alive));
-  CHECK(six.all_see(3, 6, 3, 6, state::alive));
-  six.network().join_again();
-  const auto healed = clock_type::now();
-  CHECK(town::within(20s, [&] { return six.everybody_sees_everybody(state::alive); }));
-  std::printf("healed after %.2f s\n", seconds_since(healed));
+TEST_CASE("the two halves of a cluster merge by themselves after a partition heals") {
+  if (!can_run()) return;
+  const networked_cluster cluster(6);
+  cluster.network().split_from(3);
+  REQUIRE(networked_cluster::eventually(30s, [&] {
+    return cluster.all_see(0, 3, 3, 6, state::dead) && cluster.all_see(3, 6, 0, 3, state::dead);
+  }));
+  CHECK(cluster.all_see(0, 3, 0, 3, state::alive));
+  CHECK(cluster.all_see(3, 6, 3, 6, state::alive));
+  cluster.network().heal();
+  const auto healed_at = clock_type::now();
+  CHECK(networked_cluster::eventually(20s, [&] { return cluster.all_see_each_other(state::alive); }));
+  std::printf("healed after %.2f s\n", seconds_since(healed_at));
 }
 
-TEST_CASE("a node that hears nothing is held for dead, takes nobody along, and comes back") {
-  if (!possible()) return;
-  const town six(6);
-  six.network().lose(5, private_network::way::to_host, 1);
-  const auto deaf = clock_type::now();
-  REQUIRE(town::within(30s, [&] { return six.all_see(0, 5, 5, 6, state::dead); }));
-  std::printf("a deaf node was out after %.2f s\n", seconds_since(deaf));
-  // It has gone on talking all the while.
+TEST_CASE("a node that receives no packets is the only one declared dead and later rejoins") {
+  if (!can_run()) return;
+  const networked_cluster cluster(6);
+  cluster.network().set_packet_loss(5, private_network::direction::to_host, 1);
+  const auto loss_started_at = clock_type::now();
+  REQUIRE(networked_cluster::eventually(30s, [&] { return cluster.all_see(0, 5, 5, 6, state::dead); }));
+  std::printf("declared dead after %.2f s\n", seconds_since(loss_started_at));
+  // Host 5 cannot receive but can still send, so give it time to wrongly report the others as failed.
   std::this_thread::sleep_for(3s);
-  six.network().lose(5, private_network::way::to_host, 0);
-  const auto back = clock_type::now();
-  CHECK(town::within(20s, [&] { return six.everybody_sees_everybody(state::alive); }));
-  std::printf("and back after %.2f s\n", seconds_since(back));
+  cluster.network().set_packet_loss(5, private_network::direction::to_host, 0);
+  const auto restored_at = clock_type::now();
+  CHECK(networked_cluster::eventually(20s, [&] { return cluster.all_see_each_other(state::alive); }));
+  std::printf("rejoined after %.2f s\n", seconds_since(restored_at));
   for (std::size_t i = 0; i < 5; ++i)
-    for (const auto& who : six.deaths_seen_by(i)) CHECK(who == town::name_of(5));
+    for (const auto& name : cluster.deaths_seen_by(i)) CHECK(name == networked_cluster::name_of(5));
 }
 
-TEST_CASE("a node behind a cable that loses a fifth of its packets stays, and so do the others") {
-  if (!possible()) return;
-  const town six(6);
-  six.network().lose(5, private_network::way::to_host, .2);
-  six.network().lose(5, private_network::way::from_host, .2);
+TEST_CASE("no node is declared dead when one node loses a fifth of its packets") {
+  if (!can_run()) return;
+  const networked_cluster cluster(6);
+  cluster.network().set_packet_loss(5, private_network::direction::to_host, .2);
+  cluster.network().set_packet_loss(5, private_network::direction::from_host, .2);
   std::this_thread::sleep_for(15s);
   for (std::size_t i = 0; i < 6; ++i) {
-    const auto dead = six.deaths_seen_by(i);
-    CHECK_MESSAGE(dead.empty(), "host-" << i << " held for dead: " << (dead.empty() ? "" : dead.front()));
+    const auto dead = cluster.deaths_seen_by(i);
+    CHECK_MESSAGE(dead.empty(),
+                  "host-" << i << " saw this node declared dead: " << (dead.empty() ? "" : dead.front()));
   }
-  six.network().lose(5, private_network::way::to_host, 0);
-  six.network().lose(5, private_network::way::from_host, 0);
-  CHECK(town::within(10s, [&] { return six.everybody_sees_everybody(state::alive); }));
+  cluster.network().set_packet_loss(5, private_network::direction::to_host, 0);
+  cluster.network().set_packet_loss(5, private_network::direction::from_host, 0);
+  CHECK(networked_cluster::eventually(10s, [&] { return cluster.all_see_each_other(state::alive); }));
 }

@@ -1,10 +1,11 @@
-// Hosts on a switch, each a network namespace of its own, and what may happen to their cables.
+// A virtual network for partition and packet loss tests. Each host is a network namespace that is connected
+// to a bridge by a veth pair.
 //
-// Nothing of it has a name outside: the namespaces are held by file descriptors of this process alone. When
-// it ends, however it ends, the kernel takes everything down.
+// The namespaces are anonymous, and only this process holds file descriptors for them. The kernel therefore
+// removes everything when the process exits, even after a crash.
 //
-// Packets are dropped by a program of four instructions on the switch's ports (classic BPF in tc's clsact
-// hook): that works on kernels without netem, too, and needs neither iptables nor nft.
+// Packets are dropped by a four-instruction classic BPF program in the clsact hook of each bridge port. This
+// works on kernels without netem, and needs neither iptables nor nft.
 #pragma once
 
 #include <cstddef>
@@ -21,24 +22,25 @@ namespace troupe::test {
 
 class private_network {
  public:
-  /// Why there cannot be one here: no root, no `ip`, a kernel without something. One is made, to see.
-  static std::optional<std::string> obstacle();
+  /// Returns why this machine cannot create a `private_network`, such as missing root privileges, `ip`
+  /// command or kernel support. Returns nullopt if it can.
+  static std::optional<std::string> unavailable_reason();
 
-  /// 1 to 200 hosts. Throws std::runtime_error with the command that failed.
+  /// Creates a network of 1 to 200 hosts. Throws `std::runtime_error` if a setup command fails.
   explicit private_network(std::size_t hosts);
 
   std::size_t size() const { return hosts_.size(); }
   static std::string address_of(std::size_t host) { return "10.77.0." + std::to_string(host + 1); }
 
-  /// Runs `what` in a thread that is on that host, and waits for it. Threads and sockets made by it stay
-  /// there.
-  template <class What>
-  void on(std::size_t host, What what) const {
+  /// Runs `function` on a new thread in the namespace of `host` and waits for it. Threads and sockets that it
+  /// creates stay in that namespace.
+  template <class Function>
+  void run_on(std::size_t host, Function function) const {
     std::exception_ptr thrown;
     std::thread([&] {
       try {
         enter(hosts_[host].get());
-        what();
+        function();
       } catch (...) {
         thrown = std::current_exception();
       }
@@ -46,20 +48,21 @@ class private_network {
     if (thrown) std::rethrow_exception(thrown);
   }
 
-  /// The hosts from `first` on are on another switch, without a way to this one; or all are together again.
+  /// Partitions the network by moving the hosts with an index of at least `first` to a second, unconnected
+  /// bridge.
   void split_from(std::size_t first) const;
-  void join_again() const { split_from(hosts_.size()); }
+  void heal() const { split_from(hosts_.size()); }
 
-  enum class way { to_host, from_host };
-  /// `share` of the packets on that way are lost from now on: 0 to 1.
-  void lose(std::size_t host, way which, double share) const;
+  enum class direction { to_host, from_host };
+  /// Drops the fraction `share` (0 to 1) of the packets to or from `host`, replacing the previous setting.
+  void set_packet_loss(std::size_t host, direction affected, double share) const;
 
  private:
   static void enter(int network);
   void run(int network, const std::string& command) const;
   void build(std::size_t hosts);
 
-  net::owned_fd switches_;
+  net::owned_fd bridges_;
   std::vector<net::owned_fd> hosts_;
 };
 

@@ -1,4 +1,4 @@
-// What a gateway says of the services that there are.
+// Tests for the OpenAPI document that the gateway generates.
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
@@ -13,24 +13,24 @@ using json = nlohmann::json;
 
 namespace {
 
-/// Every reference in it leads somewhere.
-void check_references(const json& in, const json& document) {
-  if (in.is_object() && in.contains("$ref"))
-    CHECK_MESSAGE(document.contains(json::json_pointer(in.at("$ref").get<std::string>().substr(1))),
-                  in.dump());
-  if (in.is_structured())
-    for (const auto& each : in) check_references(each, document);
+/// Checks that every `$ref` within `value` resolves in `document`.
+void check_references(const json& value, const json& document) {
+  if (value.is_object() && value.contains("$ref"))
+    CHECK_MESSAGE(document.contains(json::json_pointer(value.at("$ref").get<std::string>().substr(1))),
+                  value.dump());
+  if (value.is_structured())
+    for (const auto& child : value) check_references(child, document);
 }
 
 }  // namespace
 
-TEST_CASE("/openapi.json has every method that HTTP calls, with its types") {
+TEST_CASE("/openapi.json lists every method that can be called over HTTP with its types") {
   auto options = lab::options_of("described");
   options.gateway.listen = "127.0.0.1:0";
-  node served(options);
-  lab::host_bench(served, std::make_shared<lab::notes>());
-  served.mark_ready();
-  const auto document = json::parse(http::get(*served.gateway_address(), "/openapi.json").body);
+  node server(options);
+  lab::host_bench(server, std::make_shared<lab::bench_state>());
+  server.mark_ready();
+  const auto document = json::parse(http::get(*server.gateway_address(), "/openapi.json").body);
   CHECK(document.at("openapi") == "3.1.0");
   const auto& paths = document.at("paths");
   CHECK(paths.at("/lab.Bench/echo").contains("get"));

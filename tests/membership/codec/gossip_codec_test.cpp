@@ -1,4 +1,4 @@
-// Gossip's bytes: what goes in comes out, and nothing that anybody sends does harm.
+// Tests for the gossip wire format: round trips, size bounds, and rejection of malformed or hostile input.
 #include "membership/codec/gossip_codec.hpp"
 
 #include <cstring>
@@ -15,89 +15,92 @@ using namespace troupe::membership;
 
 namespace {
 
-const std::uint64_t ours = membership::cluster_hash("shop");
+const std::uint64_t local_cluster = membership::cluster_hash("shop");
 
-std::string text_of(random_source& random, std::size_t least, std::size_t most) {
-  std::string made(least + random.below(static_cast<std::uint32_t>(most - least + 1)), 'n');
-  return made;
+std::string random_length_string(random_source& random, std::size_t min_length, std::size_t max_length) {
+  std::string text(min_length + random.below(static_cast<std::uint32_t>(max_length - min_length + 1)), 'n');
+  return text;
 }
 
-endpoint address_of(random_source& random) {
-  endpoint where;
-  for (auto& byte : where.address) byte = static_cast<std::uint8_t>(random());
-  where.port = static_cast<std::uint16_t>(random() | 1);
-  return where;
+endpoint random_address(random_source& random) {
+  endpoint address;
+  for (auto& byte : address.address) byte = static_cast<std::uint8_t>(random());
+  address.port = static_cast<std::uint16_t>(random() | 1);
+  return address;
 }
 
-std::shared_ptr<const registration> shared(registration document) {
-  return std::make_shared<const registration>(std::move(document));
+std::shared_ptr<const registration> share_registration(registration value) {
+  return std::make_shared<const registration>(std::move(value));
 }
 
-update update_of(random_source& random) {
-  update what;
-  what.subject = {{random() | 1}, {random() | 1}};
-  what.incarnation = random() >> 20;
-  what.state = static_cast<state>(random.below(4));
-  what.mode = static_cast<mode>(random.below(3));
-  what.worker_lag = static_cast<std::uint8_t>(random.below(max_worker_lag + 1));
-  what.reporter_health = static_cast<std::uint8_t>(random());
-  what.reporter = {random()};
-  std::vector<node_id> lossy(random.below(max_lossy_peers + 1));
-  for (std::size_t i = 0; i < lossy.size(); ++i) lossy[i] = {(random() >> 8) + (std::uint64_t{i} << 60)};
-  what.attributes =
-      make_attributes(text_of(random, 1, node_name_bytes_max), address_of(random), std::move(lossy));
-  what.registration_version = random();
-  if (random.below(2) == 0) return what;
-  registration document{random(), text_of(random, 0, zone_bytes_max), {}};
-  const auto services = random.below(6);
-  for (std::uint32_t i = 0; i < services; ++i)
-    document.services.push_back({text_of(random, 1, service_name_bytes_max), random(),
-                                 1 + random.below(max_weight),
-                                 i % 2 == 0 ? method_set() : method_set::of({i, 7, 8}), i % 3 == 1});
-  what.registration = shared(std::move(document));
-  return what;
+update random_update(random_source& random) {
+  update generated;
+  generated.subject = {{random() | 1}, {random() | 1}};
+  generated.incarnation = random() >> 20;
+  generated.state = static_cast<state>(random.below(4));
+  generated.mode = static_cast<mode>(random.below(3));
+  generated.worker_lag = static_cast<std::uint8_t>(random.below(max_worker_lag + 1));
+  generated.reporter_health = static_cast<std::uint8_t>(random());
+  generated.reporter = {random()};
+  std::vector<node_id> lossy_peers(random.below(max_lossy_peers + 1));
+  for (std::size_t i = 0; i < lossy_peers.size(); ++i)
+    lossy_peers[i] = {(random() >> 8) + (std::uint64_t{i} << 60)};
+  generated.attributes = make_attributes(random_length_string(random, 1, max_node_name_bytes),
+                                         random_address(random), std::move(lossy_peers));
+  generated.registration_version = random();
+  if (random.below(2) == 0) return generated;
+  registration node_registration{random(), random_length_string(random, 0, max_zone_bytes), {}};
+  const auto service_count = random.below(6);
+  for (std::uint32_t i = 0; i < service_count; ++i)
+    node_registration.services.push_back(
+        {random_length_string(random, 1, max_service_name_bytes), random(), 1 + random.below(max_weight),
+         i % 2 == 0 ? method_set() : method_set::from_keys({i, 7, 8}), i % 3 == 1});
+  generated.registration = share_registration(std::move(node_registration));
+  return generated;
 }
 
-packet packet_of(random_source& random) {
-  packet what;
-  what.kind = static_cast<packet_kind>(random.below(5));
-  what.from = {{random()}, {random()}};
-  what.from_address = address_of(random);
-  what.sequence = random();
-  what.target = {{random()}, {random()}};
-  what.target_address = address_of(random);
-  what.digest = random();
-  const auto updates = random.below(8);
-  for (std::uint32_t i = 0; i < updates; ++i) what.updates.push_back(update_of(random));
-  return what;
+packet random_packet(random_source& random) {
+  packet generated;
+  generated.kind = static_cast<packet_kind>(random.below(5));
+  generated.from = {{random()}, {random()}};
+  generated.from_address = random_address(random);
+  generated.sequence = random();
+  generated.target = {{random()}, {random()}};
+  generated.target_address = random_address(random);
+  generated.digest = random();
+  const auto update_count = random.below(8);
+  for (std::uint32_t i = 0; i < update_count; ++i) generated.updates.push_back(random_update(random));
+  return generated;
 }
 
-sync_digest digest_of(random_source& random) {
+sync_digest random_digest(random_source& random) {
   return {{{random()}, {random()}}, random(), random(), static_cast<state>(random.below(4))};
 }
 
-sync_message sync_of(random_source& random) {
-  sync_message what;
-  what.kind = static_cast<sync_kind>(random.below(5));
-  what.from = {{random()}, {random()}};
-  what.target = {{random()}, {random()}};
-  what.bits = static_cast<std::uint8_t>(random());
-  what.members = static_cast<std::uint32_t>(random());
-  what.digest = random();
-  what.sums_level = static_cast<std::uint8_t>(random());
-  what.covered_level = static_cast<std::uint8_t>(random());
-  what.more = random.below(2) == 0;
-  const auto some = [&](auto& list, auto make) {
-    for (auto left = random.below(6); left > 0; --left) list.push_back(make());
+sync_message random_sync_message(random_source& random) {
+  sync_message generated;
+  generated.kind = static_cast<sync_kind>(random.below(5));
+  generated.from = {{random()}, {random()}};
+  generated.target = {{random()}, {random()}};
+  generated.log2_buckets = static_cast<std::uint8_t>(random());
+  generated.member_count = static_cast<std::uint32_t>(random());
+  generated.digest = random();
+  generated.sums_level = static_cast<std::uint8_t>(random());
+  generated.covered_level = static_cast<std::uint8_t>(random());
+  generated.more = random.below(2) == 0;
+  const auto fill_randomly = [&](auto& list, auto make_element) {
+    for (auto remaining = random.below(6); remaining > 0; --remaining) list.push_back(make_element());
   };
-  some(what.sums, [&] { return sync_message::range_sum{static_cast<std::uint16_t>(random()), random()}; });
-  some(what.covered, [&] { return static_cast<std::uint16_t>(random()); });
-  some(what.digests, [&] { return digest_of(random); });
-  some(what.wants, [&] { return sync_message::want{{random()}, random()}; });
-  some(what.facts, [&] { return update_of(random); });
-  some(what.tombstones, [&] { return digest_of(random); });
-  some(what.others, [&] { return address_of(random); });
-  return what;
+  fill_randomly(generated.sums, [&] {
+    return sync_message::range_sum{static_cast<std::uint16_t>(random()), random()};
+  });
+  fill_randomly(generated.covered, [&] { return static_cast<std::uint16_t>(random()); });
+  fill_randomly(generated.digests, [&] { return random_digest(random); });
+  fill_randomly(generated.wants, [&] { return sync_message::want{{random()}, random()}; });
+  fill_randomly(generated.updates, [&] { return random_update(random); });
+  fill_randomly(generated.tombstones, [&] { return random_digest(random); });
+  fill_randomly(generated.alternatives, [&] { return random_address(random); });
+  return generated;
 }
 
 void check_equal(const packet& a, const packet& b) {
@@ -111,156 +114,165 @@ void check_equal(const packet& a, const packet& b) {
   CHECK(a.updates == b.updates);
 }
 
-/// What decoding accepts is within all bounds, whatever the bytes were.
+/// Checks that decoded updates are within all limits. `bytes` is the size of the encoded message.
 void check_bounds(const std::vector<update>& updates, std::size_t bytes) {
   CHECK(updates.size() * 88 <= bytes);
-  for (const auto& fact : updates) {
-    REQUIRE(fact.attributes);
-    if (fact.attributes->name.empty() || fact.attributes->name.size() > node_name_bytes_max)
-      FAIL("a name out of bounds");
-    if (fact.attributes->lossy_peers.size() > max_lossy_peers || fact.worker_lag > max_worker_lag)
-      FAIL("a report out of bounds");
-    if (fact.state > state::left || fact.mode > mode::draining) FAIL("an unknown state");
-    if (fact.registration && !is_within_limits(*fact.registration)) FAIL("a document out of bounds");
+  for (const auto& member_update : updates) {
+    REQUIRE(member_update.attributes);
+    if (member_update.attributes->name.empty() || member_update.attributes->name.size() > max_node_name_bytes)
+      FAIL("the decoder accepted an empty or oversized node name");
+    if (member_update.attributes->lossy_peers.size() > max_lossy_peers ||
+        member_update.worker_lag > max_worker_lag)
+      FAIL("the decoder accepted too many lossy peers or an invalid worker lag");
+    if (member_update.state > state::left || member_update.mode > mode::draining)
+      FAIL("the decoder accepted an unknown state or mode");
+    if (member_update.registration && !is_within_limits(*member_update.registration))
+      FAIL("the decoder accepted a registration that exceeds the limits");
   }
 }
 
 }  // namespace
 
-TEST_CASE("packets come back as they went, and never larger than membership reckons") {
+TEST_CASE("a packet survives a round trip and its encoding never exceeds size_bound") {
   for (std::uint64_t seed = 1; seed <= 500; ++seed) {
     CAPTURE(seed);
     random_source random(seed);
-    const auto what = packet_of(random);
-    const auto bytes = membership::encode(what, ours);
-    CHECK(bytes.size() <= size_bound(what));
-    const auto back = membership::decode_packet(bytes, ours);
-    REQUIRE(back);
-    check_equal(what, *back);
+    const auto original = random_packet(random);
+    const auto bytes = membership::encode(original, local_cluster);
+    CHECK(bytes.size() <= size_bound(original));
+    const auto decoded = membership::decode_packet(bytes, local_cluster);
+    REQUIRE(decoded);
+    check_equal(original, *decoded);
   }
 }
 
-TEST_CASE("a packet with a name that is none is refused whole") {
+TEST_CASE("a packet is rejected entirely if it contains an invalid name") {
   random_source random(5);
-  const auto with = [&](const std::string& name, const std::string& zone, const std::string& service) {
-    packet what;
-    what.updates = {update_of(random), update_of(random)};
-    what.updates[1].attributes = make_attributes(name, address_of(random));
-    what.updates[1].registration = shared({1, zone, {{service, 1, 100}}});
-    return membership::decode_packet(membership::encode(what, ours), ours);
+  const auto decode_with_names = [&](const std::string& name, const std::string& zone,
+                                     const std::string& service) {
+    packet original;
+    original.updates = {random_update(random), random_update(random)};
+    original.updates[1].attributes = make_attributes(name, random_address(random));
+    original.updates[1].registration = share_registration({1, zone, {{service, 1, 100}}});
+    return membership::decode_packet(membership::encode(original, local_cluster), local_cluster);
   };
-  CHECK(with("cart-1", "eu/west", "shop.Cart"));
-  for (const auto& bad :
+  CHECK(decode_with_names("cart-1", "eu/west", "shop.Cart"));
+  for (const auto& invalid_name :
        {std::string("a\0b", 3), std::string("a b"), std::string("a\n"), std::string("\x1b[2J")}) {
-    CHECK_FALSE(with(bad, "eu/west", "shop.Cart"));
-    CHECK_FALSE(with("cart-1", bad, "shop.Cart"));
-    CHECK_FALSE(with("cart-1", "eu/west", bad));
+    CHECK_FALSE(decode_with_names(invalid_name, "eu/west", "shop.Cart"));
+    CHECK_FALSE(decode_with_names("cart-1", invalid_name, "shop.Cart"));
+    CHECK_FALSE(decode_with_names("cart-1", "eu/west", invalid_name));
   }
 }
 
-TEST_CASE("the bound of an update's size is exact, so no packet is left half empty") {
-  packet what;
-  CHECK(membership::encode(what, ours).size() == packet_overhead_bytes);
+TEST_CASE("size_bound is exact for a single update so that no packet space is wasted") {
+  packet message;
+  CHECK(membership::encode(message, local_cluster).size() == packet_overhead_bytes);
   random_source random(4);
   for (int i = 0; i < 50; ++i) {
-    what.updates = {update_of(random)};
-    CHECK(membership::encode(what, ours).size() == size_bound(what));
+    message.updates = {random_update(random)};
+    CHECK(membership::encode(message, local_cluster).size() == size_bound(message));
   }
 }
 
-TEST_CASE("sync messages come back as they went, and never larger than membership reckons") {
+TEST_CASE("a sync message survives a round trip and its encoding never exceeds size_bound") {
   for (std::uint64_t seed = 1; seed <= 500; ++seed) {
     CAPTURE(seed);
     random_source random(seed);
-    const auto what = sync_of(random);
-    const auto bytes = membership::encode(what, ours);
-    CHECK(bytes.size() <= size_bound(what));
-    const auto back = membership::decode_sync(bytes, ours);
-    REQUIRE(back);
-    CHECK(*back == what);
+    const auto original = random_sync_message(random);
+    const auto bytes = membership::encode(original, local_cluster);
+    CHECK(bytes.size() <= size_bound(original));
+    const auto decoded = membership::decode_sync(bytes, local_cluster);
+    REQUIRE(decoded);
+    CHECK(*decoded == original);
   }
 }
 
-TEST_CASE("another cluster's packets and sync messages are refused by name") {
-  const auto theirs = membership::cluster_hash("bank");
-  const auto foreign = membership::decode_packet(membership::encode(packet{}, theirs), ours);
-  REQUIRE_FALSE(foreign);
-  CHECK(foreign.error().code == code::permission_denied);
-  CHECK(foreign.error().message.find("another cluster") != std::string::npos);
-  CHECK(membership::decode_sync(membership::encode(sync_message{}, theirs), ours).error().code ==
-        code::permission_denied);
+TEST_CASE("packets and sync messages from another cluster are rejected with permission_denied") {
+  const auto other_cluster = membership::cluster_hash("bank");
+  const auto decoded = membership::decode_packet(membership::encode(packet{}, other_cluster), local_cluster);
+  REQUIRE_FALSE(decoded);
+  CHECK(decoded.error().code == code::permission_denied);
+  CHECK(decoded.error().message.find("another cluster") != std::string::npos);
+  CHECK(membership::decode_sync(membership::encode(sync_message{}, other_cluster), local_cluster)
+            .error()
+            .code == code::permission_denied);
 }
 
-TEST_CASE("another protocol version is refused by name") {
-  auto bytes = membership::encode(packet{}, ours);
+TEST_CASE("a packet with another protocol version is rejected with unimplemented") {
+  auto bytes = membership::encode(packet{}, local_cluster);
   const std::uint16_t version = 2;
-  std::memcpy(bytes.data() + 16, &version, sizeof version);  // the first field, after framing and root
-  const auto other = membership::decode_packet(bytes, ours);
-  REQUIRE_FALSE(other);
-  CHECK(other.error().code == code::unimplemented);
+  // The protocol version is the first field after the segment table and the root pointer.
+  std::memcpy(bytes.data() + 16, &version, sizeof version);
+  const auto decoded = membership::decode_packet(bytes, local_cluster);
+  REQUIRE_FALSE(decoded);
+  CHECK(decoded.error().code == code::unimplemented);
 }
 
-TEST_CASE("a message beyond a bound is refused whole") {
+TEST_CASE("a message is rejected entirely if any field is out of bounds") {
   random_source random(2);
-  auto what = packet_of(random);
-  what.updates = {update_of(random)};
-  what.updates.front().registration = shared({1, "", {{"shop.Cart", 1, 100}}});
-  REQUIRE(membership::decode_packet(membership::encode(what, ours), ours));
-  const auto refused = [&](auto spoil) {
-    auto spoiled = what;
-    spoil(spoiled.updates.front());
-    const auto outcome = membership::decode_packet(membership::encode(spoiled, ours), ours);
+  auto original = random_packet(random);
+  original.updates = {random_update(random)};
+  original.updates.front().registration = share_registration({1, "", {{"shop.Cart", 1, 100}}});
+  REQUIRE(membership::decode_packet(membership::encode(original, local_cluster), local_cluster));
+  const auto rejects = [&](auto corrupt) {
+    auto corrupted = original;
+    corrupt(corrupted.updates.front());
+    const auto outcome =
+        membership::decode_packet(membership::encode(corrupted, local_cluster), local_cluster);
     return !outcome && outcome.error().code == code::invalid_argument;
   };
-  const auto named = [&](std::string name, std::vector<node_id> lossy = {}) {
-    return refused([&](update& u) { u.attributes = make_attributes(name, u.attributes->address, lossy); });
+  const auto rejects_attributes = [&](std::string name, std::vector<node_id> lossy_peers = {}) {
+    return rejects(
+        [&](update& u) { u.attributes = make_attributes(name, u.attributes->address, lossy_peers); });
   };
-  CHECK(named(""));
-  CHECK(named(std::string(65, 'x')));
-  CHECK(named("x", std::vector<node_id>(max_lossy_peers + 1)));
-  CHECK(named("x", {{5}, {4}}));
-  CHECK(named("x", {{5}, {5}}));
-  CHECK(refused([](update& u) { u.subject.node = {}; }));
-  CHECK(refused([](update& u) { u.worker_lag = max_worker_lag + 1; }));
-  const auto offering = [&](std::string zone, std::vector<service_entry> services) {
-    return refused([&](update& u) { u.registration = shared({1, zone, services}); });
+  CHECK(rejects_attributes(""));
+  CHECK(rejects_attributes(std::string(65, 'x')));
+  CHECK(rejects_attributes("x", std::vector<node_id>(max_lossy_peers + 1)));
+  CHECK(rejects_attributes("x", {{5}, {4}}));
+  CHECK(rejects_attributes("x", {{5}, {5}}));
+  CHECK(rejects([](update& u) { u.subject.node = {}; }));
+  CHECK(rejects([](update& u) { u.worker_lag = max_worker_lag + 1; }));
+  const auto rejects_registration = [&](std::string zone, std::vector<service_entry> services) {
+    return rejects([&](update& u) { u.registration = share_registration({1, zone, services}); });
   };
-  CHECK(offering(std::string(65, 'x'), {}));
-  CHECK(offering("", {{"", 1, 1}}));
-  CHECK(offering("", {{std::string(129, 'x'), 1, 1}}));
-  CHECK(offering("", {{"x", 1, 0}}));
-  CHECK(offering("", {{"x", 1, 1, {{1, 2, 3}}}}));
-  CHECK(offering("", {{"x", 1, 1, {{4, 3, 2, 1}}}}));
-  CHECK(offering("", std::vector<service_entry>(1025, {"x", 1, 1})));
-  CHECK(membership::decode_packet(std::vector<std::byte>(70'000), ours).error().code ==
+  CHECK(rejects_registration(std::string(65, 'x'), {}));
+  CHECK(rejects_registration("", {{"", 1, 1}}));
+  CHECK(rejects_registration("", {{std::string(129, 'x'), 1, 1}}));
+  CHECK(rejects_registration("", {{"x", 1, 0}}));
+  CHECK(rejects_registration("", {{"x", 1, 1, {{1, 2, 3}}}}));
+  CHECK(rejects_registration("", {{"x", 1, 1, {{4, 3, 2, 1}}}}));
+  CHECK(rejects_registration("", std::vector<service_entry>(1025, {"x", 1, 1})));
+  CHECK(membership::decode_packet(std::vector<std::byte>(70'000), local_cluster).error().code ==
         code::resource_exhausted);
-  CHECK_FALSE(membership::decode_packet({}, ours));
-  CHECK_FALSE(membership::decode_packet(std::vector<std::byte>(7), ours));
+  CHECK_FALSE(membership::decode_packet({}, local_cluster));
+  CHECK_FALSE(membership::decode_packet(std::vector<std::byte>(7), local_cluster));
 }
 
-TEST_CASE("20,000 random and mutated inputs neither crash nor get past the bounds") {
+TEST_CASE("random and mutated inputs neither crash the decoder nor bypass its limits") {
   for (std::uint64_t seed = 1; seed <= 20'000; ++seed) {
     CAPTURE(seed);
     random_source random(seed);
     std::vector<std::byte> bytes;
-    const auto shape = random.below(4);
-    if (shape == 0) {
+    const auto input_kind = random.below(4);
+    if (input_kind == 0) {
       bytes.resize(random.below(200) * 8);
       for (auto& byte : bytes) byte = static_cast<std::byte>(random());
     } else {
-      bytes = shape == 1 ? membership::encode(sync_of(random), ours)
-                         : membership::encode(packet_of(random), ours);
+      bytes = input_kind == 1 ? membership::encode(random_sync_message(random), local_cluster)
+                              : membership::encode(random_packet(random), local_cluster);
       const auto flips = 1 + random.below(6);
       for (std::uint32_t i = 0; i < flips; ++i) {
-        const auto place = random.below(static_cast<std::uint32_t>(bytes.size()));
-        bytes[place] = random.below(2) == 0 ? static_cast<std::byte>(random())
-                                            : bytes[place] ^ static_cast<std::byte>(1 << random.below(8));
+        const auto offset = random.below(static_cast<std::uint32_t>(bytes.size()));
+        bytes[offset] = random.below(2) == 0 ? static_cast<std::byte>(random())
+                                             : bytes[offset] ^ static_cast<std::byte>(1 << random.below(8));
       }
       if (random.below(8) == 0) bytes.resize(random.below(static_cast<std::uint32_t>(bytes.size())));
       if (random.below(8) == 0) bytes.resize(bytes.size() / 8 * 8);
     }
-    if (const auto outcome = membership::decode_packet(bytes, ours))
+    if (const auto outcome = membership::decode_packet(bytes, local_cluster))
       check_bounds(outcome->updates, bytes.size());
-    if (const auto outcome = membership::decode_sync(bytes, ours)) check_bounds(outcome->facts, bytes.size());
+    if (const auto outcome = membership::decode_sync(bytes, local_cluster))
+      check_bounds(outcome->updates, bytes.size());
   }
 }

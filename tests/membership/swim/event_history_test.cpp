@@ -1,50 +1,50 @@
-// The last events, numbered.
+// Tests for the bounded log of recent membership events.
 #include "membership/swim/event_history.hpp"
 
 #include <doctest/doctest.h>
 
-#include "facts.hpp"
+#include "swim_test_helpers.hpp"
 
 using namespace troupe;
 using namespace troupe::membership;
 
 namespace {
 
-event joined(std::uint64_t node, std::size_t services) {
-  event what{event_kind::joined, {}};
-  what.subject.id = life_of(node);
-  what.subject.registration.services.assign(services, {"shop.Cart", 1, 100});
-  return what;
+event make_join_event(std::uint64_t node, std::size_t service_count) {
+  event join_event{event_kind::joined, {}};
+  join_event.subject.id = identity_of(node);
+  join_event.subject.registration.services.assign(service_count, {"shop.Cart", 1, 100});
+  return join_event;
 }
 
 }  // namespace
 
-TEST_CASE("events are numbered without gaps, and keep how many services there were rather than which") {
-  event_history kept;
-  CHECK(kept.last() == 0);
-  CHECK(kept.after(0).empty());
-  kept.note(joined(2, 3), "", time_point{} + 1s);
-  kept.note({event_kind::died, {}}, "node-7", time_point{} + 2s);
-  CHECK(kept.last() == 2);
-  const auto all = kept.after(0);
-  REQUIRE(all.size() == 2);
-  CHECK(all[0].number == 1);
-  CHECK(all[0].at == time_point{} + 1s);
-  CHECK(all[0].services == 3);
-  CHECK(all[0].subject.id == life_of(2));
-  CHECK(all[0].subject.registration.services.empty());
-  CHECK(all[1].kind == event_kind::died);
-  CHECK(all[1].accuser == "node-7");
-  CHECK(kept.after(1).size() == 1);
-  CHECK(kept.after(2).empty());
+TEST_CASE("recorded events are numbered consecutively and keep only the count of services") {
+  event_history history;
+  CHECK(history.last_number() == 0);
+  CHECK(history.events_after(0).empty());
+  history.record(make_join_event(2, 3), "", time_point{} + 1s);
+  history.record({event_kind::died, {}}, "node-7", time_point{} + 2s);
+  CHECK(history.last_number() == 2);
+  const auto events = history.events_after(0);
+  REQUIRE(events.size() == 2);
+  CHECK(events[0].number == 1);
+  CHECK(events[0].time == time_point{} + 1s);
+  CHECK(events[0].service_count == 3);
+  CHECK(events[0].subject.id == identity_of(2));
+  CHECK(events[0].subject.registration.services.empty());
+  CHECK(events[1].kind == event_kind::died);
+  CHECK(events[1].reporter_name == "node-7");
+  CHECK(history.events_after(1).size() == 1);
+  CHECK(history.events_after(2).empty());
 }
 
-TEST_CASE("the oldest events are forgotten, as the numbers show") {
-  event_history kept;
-  for (std::uint64_t i = 0; i < event_history::events_max + 10; ++i)
-    kept.note(joined(2, 0), "", time_point{});
-  const auto all = kept.after(0);
-  CHECK(all.size() == event_history::events_max);
-  CHECK(all.front().number == 11);
-  CHECK(all.back().number == kept.last());
+TEST_CASE("a full history drops its oldest events without renumbering the rest") {
+  event_history history;
+  for (std::uint64_t i = 0; i < event_history::max_events + 10; ++i)
+    history.record(make_join_event(2, 0), "", time_point{});
+  const auto events = history.events_after(0);
+  CHECK(events.size() == event_history::max_events);
+  CHECK(events.front().number == 11);
+  CHECK(events.back().number == history.last_number());
 }

@@ -1,108 +1,109 @@
-// Pings in others' places.
+// Tests for indirect probes, in which one member (the helper) pings a target on behalf of another member.
 #include "membership/swim/indirect_probes.hpp"
 
 #include <cstddef>
 
 #include <doctest/doctest.h>
 
-#include "core_fixture.hpp"
-#include "step_fixture.hpp"
+#include "component_fixture.hpp"
+#include "swim_fixture.hpp"
 
 using namespace troupe;
 using namespace troupe::membership;
 
 namespace {
 
-packet request_for(std::uint64_t target, std::uint64_t sequence = 500) {
-  auto request = step_fixture::from(2, packet_kind::ping_request);
+packet make_ping_request(std::uint64_t target, std::uint64_t sequence = 500) {
+  auto request = component_fixture::make_packet(2, packet_kind::ping_request);
   request.sequence = sequence;
-  request.target = life_of(target);
+  request.target = identity_of(target);
   request.target_address = address_of(target);
   return request;
 }
 
 }  // namespace
 
-TEST_CASE("an ack is passed on only to whoever asked, only from whom it is, and only once") {
-  step_fixture s;
-  s.add(2);
-  indirect_probes open;
-  open.accept(request_for(9), address_of(2), s.at());
-  const auto pings = sent(s.take(), packet_kind::ping);
+TEST_CASE("a helper forwards only the target's ack to the requester and only once") {
+  component_fixture env;
+  env.add_member(2);
+  indirect_probes helper;
+  helper.accept(make_ping_request(9), address_of(2), env.context());
+  const auto pings = sent_packets(env.take_actions(), packet_kind::ping);
   REQUIRE(pings.size() == 1);
-  auto stray = step_fixture::ack_of(pings[0]);
-  stray.from = life_of(8);
-  CHECK_FALSE(open.pass_on(stray, s.at()));
-  CHECK(open.pass_on(step_fixture::ack_of(pings[0]), s.at()));
-  REQUIRE(s.out.packets.size() == 1);
-  CHECK(s.out.packets[0].to == address_of(2));
-  CHECK(s.out.packets[0].what.kind == packet_kind::ack);
-  CHECK(s.out.packets[0].what.sequence == 500);
-  CHECK_FALSE(open.pass_on(step_fixture::ack_of(pings[0]), s.at()));
-  CHECK(open.size() == 0);
+  auto unrelated_ack = component_fixture::make_ack(pings[0]);
+  unrelated_ack.from = identity_of(8);
+  CHECK_FALSE(helper.forward_ack(unrelated_ack, env.context()));
+  CHECK(helper.forward_ack(component_fixture::make_ack(pings[0]), env.context()));
+  REQUIRE(env.out.packets.size() == 1);
+  CHECK(env.out.packets[0].destination == address_of(2));
+  CHECK(env.out.packets[0].payload.kind == packet_kind::ack);
+  CHECK(env.out.packets[0].payload.sequence == 500);
+  CHECK_FALSE(helper.forward_ack(component_fixture::make_ack(pings[0]), env.context()));
+  CHECK(helper.size() == 0);
 }
 
-TEST_CASE("a relay says nack once and in time, takes a late ack, and ends with the requester's period") {
-  step_fixture s;
-  indirect_probes open;
-  open.accept(request_for(9), address_of(2), s.at());
-  s.take();
-  s.now = open.next_deadline();
-  open.tick(s.at());
-  CHECK(sent(s.take(), packet_kind::nack).size() == 1);
-  open.tick(s.at());
-  CHECK(s.out.packets.empty());
-  CHECK(open.size() == 1);
-  s.now = open.next_deadline();
-  open.tick(s.at());
-  CHECK(open.size() == 0);
-  CHECK(s.out.packets.empty());
-  CHECK(open.next_deadline() == never);
+TEST_CASE("a helper sends one nack and keeps the probe open until the protocol period ends") {
+  component_fixture env;
+  indirect_probes helper;
+  helper.accept(make_ping_request(9), address_of(2), env.context());
+  env.take_actions();
+  env.now = helper.next_deadline();
+  helper.tick(env.context());
+  CHECK(sent_packets(env.take_actions(), packet_kind::nack).size() == 1);
+  helper.tick(env.context());
+  CHECK(env.out.packets.empty());
+  CHECK(helper.size() == 1);
+  env.now = helper.next_deadline();
+  helper.tick(env.context());
+  CHECK(helper.size() == 0);
+  CHECK(env.out.packets.empty());
+  CHECK(helper.next_deadline() == never);
 }
 
-TEST_CASE("requests without sense, and more than may be open, are counted and ignored") {
-  step_fixture s;
-  indirect_probes open;
-  open.accept(request_for(1), address_of(2), s.at());  // this node itself
-  auto nowhere = request_for(9);
-  nowhere.target_address = {};
-  open.accept(nowhere, address_of(2), s.at());
-  CHECK(s.counted.ignored_packets == 2);
-  for (std::size_t i = 0; i < indirect_probes::open_max + 5; ++i)
-    open.accept(request_for(9, i), address_of(2), s.at());
-  CHECK(open.size() == indirect_probes::open_max);
-  CHECK(s.counted.dropped_indirect_pings == 5);
-  CHECK(s.out.packets.size() == indirect_probes::open_max);
-  open.clear();
-  CHECK(open.size() == 0);
+TEST_CASE("invalid ping requests and requests over the in-flight limit are counted and dropped") {
+  component_fixture env;
+  indirect_probes helper;
+  helper.accept(make_ping_request(1), address_of(2), env.context());  // the target is this node
+  auto without_address = make_ping_request(9);
+  without_address.target_address = {};
+  helper.accept(without_address, address_of(2), env.context());
+  CHECK(env.stats.ignored_packets == 2);
+  for (std::size_t i = 0; i < indirect_probes::max_in_flight + 5; ++i)
+    helper.accept(make_ping_request(9, i), address_of(2), env.context());
+  CHECK(helper.size() == indirect_probes::max_in_flight);
+  CHECK(env.stats.dropped_indirect_pings == 5);
+  CHECK(env.out.packets.size() == indirect_probes::max_in_flight);
+  helper.clear();
+  CHECK(helper.size() == 0);
 }
 
-// --- In a core ------------------------------------------------------------------------------------------
+// --- Tests with the complete state machine ----------------------------------------------------------
 
-TEST_CASE("a helper pings in another's place, sends a nack in time, and passes a later ack on") {
-  core_fixture s;
-  s.meet(3);
-  auto request = s.from(2, packet_kind::ping_request);
+TEST_CASE("a helper pings the target and sends a nack in time and still forwards a late ack") {
+  swim_fixture env;
+  env.add_peers(3);
+  auto request = env.make_packet(2, packet_kind::ping_request);
   request.sequence = 500;
-  request.target = life_of(9);  // known to the requester is enough
+  // Node 9 is not in this node's member list, but this node must still ping it on node 2's behalf.
+  request.target = identity_of(9);
   request.target_address = address_of(9);
-  s.receive(request);
-  const auto pings = sent(s.take(), packet_kind::ping);
+  env.receive(request);
+  const auto pings = sent_packets(env.take_actions(), packet_kind::ping);
   REQUIRE(pings.size() == 1);
-  CHECK(pings[0].target == life_of(9));
-  s.run(410ms);
-  auto nacks = sent(s.take(), packet_kind::nack);
+  CHECK(pings[0].target == identity_of(9));
+  env.run(410ms);
+  auto nacks = sent_packets(env.take_actions(), packet_kind::nack);
   REQUIRE(nacks.size() == 1);
   CHECK(nacks[0].sequence == 500);
-  CHECK(nacks[0].target == life_of(9));
-  s.ack(pings[0]);
-  auto acks = sent(s.take(), packet_kind::ack);
+  CHECK(nacks[0].target == identity_of(9));
+  env.ack(pings[0]);
+  auto acks = sent_packets(env.take_actions(), packet_kind::ack);
   REQUIRE(acks.size() == 1);
   CHECK(acks[0].sequence == 500);
-  CHECK(acks[0].target == life_of(9));
-  s.ack(pings[0]);  // once
-  CHECK(s.out.packets.empty());
+  CHECK(acks[0].target == identity_of(9));
+  env.ack(pings[0]);  // a duplicate ack is not forwarded
+  CHECK(env.out.packets.empty());
   request.target_address = {};
-  s.receive(request);
-  CHECK(s.out.packets.empty());
+  env.receive(request);
+  CHECK(env.out.packets.empty());
 }

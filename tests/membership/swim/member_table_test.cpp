@@ -1,130 +1,135 @@
-// Everybody that a node knows, and what it holds of them.
+// Tests for the membership table: the hash of its contents (view digest), suspicion reports, tombstones and
+// reports of packet loss.
 #include "membership/swim/member_table.hpp"
 
 #include <vector>
 
 #include <doctest/doctest.h>
 
-#include "core_fixture.hpp"
-#include "step_fixture.hpp"
+#include "component_fixture.hpp"
+#include "swim_fixture.hpp"
 
 using namespace troupe;
 using namespace troupe::membership;
 
-TEST_CASE("the sums follow every change, and only of who lives") {
-  step_fixture s;
-  const auto alone = s.table.sums().total();
-  s.add(2);
-  const auto both = s.table.sums().total();
-  CHECK(both != alone);
-  s.table.amend(s.known(2), [](known_node& its) { ++its.incarnation; });
-  CHECK(s.table.sums().total() != both);
-  s.table.amend(s.known(2), [](known_node& its) { --its.incarnation; });
-  CHECK(s.table.sums().total() == both);
-  s.table.set_state(s.known(2), state::suspect, {{1}}, s.random, s.now);
-  CHECK(s.table.sums().total() == both);  // a suspicion is not settled
-  s.table.set_state(s.known(2), state::dead, {{1}}, s.random, s.now);
-  CHECK(s.table.sums().total() == alone);
-  s.table.forget({2});
-  CHECK(s.table.sums().total() == alone);
+TEST_CASE("the view digest follows every change and covers only live members") {
+  component_fixture env;
+  const auto self_only = env.table.digest().total();
+  env.add_member(2);
+  const auto with_peer = env.table.digest().total();
+  CHECK(with_peer != self_only);
+  env.table.modify(env.record_of(2), [](member_record& record) { ++record.incarnation; });
+  CHECK(env.table.digest().total() != with_peer);
+  env.table.modify(env.record_of(2), [](member_record& record) { --record.incarnation; });
+  CHECK(env.table.digest().total() == with_peer);
+  env.table.set_state(env.record_of(2), state::suspect, {{1}}, env.random, env.now);
+  CHECK(env.table.digest().total() == with_peer);  // a suspicion does not change the digest
+  env.table.set_state(env.record_of(2), state::dead, {{1}}, env.random, env.now);
+  CHECK(env.table.digest().total() == self_only);
+  env.table.forget({2});
+  CHECK(env.table.digest().total() == self_only);
 }
 
-TEST_CASE("accusations are kept of suspects and the dead, the time of a state while it lasts") {
-  step_fixture s;
-  s.add_up_to(3);
-  const auto before = s.now;
-  s.now += 1s;
-  s.table.set_state(s.known(2), state::suspect, {{3}, 4}, s.random, s.now);
-  CHECK(s.table.accused_by({3}) == std::vector<node_id>{{2}});
-  CHECK(s.known(2).since == s.now);
-  CHECK(s.known(3).since == before);
-  CHECK(s.table.describe(s.known(2), carry::version_only).reporter == node_id{3});
-  CHECK(s.table.describe(s.known(2), carry::version_only).reporter_health == 4);
-  CHECK(s.table.whole(s.known(2)).reporter == node_id{3});
-  const auto since = s.now;
-  s.now += 1s;
-  s.table.set_state(s.known(2), state::suspect, {{1}}, s.random, s.now);
-  CHECK(s.known(2).since == since);
-  CHECK(s.table.accused_by({3}).empty());
-  s.table.set_state(s.known(2), state::alive, {}, s.random, s.now);
-  CHECK(s.table.find_accusation({2}) == nullptr);
+TEST_CASE("the table keeps a suspect's latest report and the time of its last state change") {
+  component_fixture env;
+  env.add_peers(3);
+  const auto added_at = env.now;
+  env.now += 1s;
+  env.table.set_state(env.record_of(2), state::suspect, {{3}, 4}, env.random, env.now);
+  CHECK(env.table.reported_by({3}) == std::vector<node_id>{{2}});
+  CHECK(env.record_of(2).state_since == env.now);
+  CHECK(env.record_of(3).state_since == added_at);
+  CHECK(env.table.to_update(env.record_of(2), update_content::version_only).reporter == node_id{3});
+  CHECK(env.table.to_update(env.record_of(2), update_content::version_only).reporter_health == 4);
+  CHECK(env.table.to_member(env.record_of(2)).reporter == node_id{3});
+  const auto suspected_at = env.now;
+  env.now += 1s;
+  env.table.set_state(env.record_of(2), state::suspect, {{1}}, env.random, env.now);
+  CHECK(env.record_of(2).state_since == suspected_at);
+  CHECK(env.table.reported_by({3}).empty());
+  env.table.set_state(env.record_of(2), state::alive, {}, env.random, env.now);
+  CHECK(env.table.find_report({2}) == nullptr);
 }
 
-TEST_CASE("the forgotten leave a tombstone and nothing else, and whoever comes takes it away") {
-  step_fixture s;
-  s.add(2);
-  s.table.heard_from(life_of(2), s.now);
-  s.table.set_state(s.known(2), state::dead, {{1}}, s.random, s.now);
-  s.table.forget({2});
-  CHECK(s.table.find({2}) == nullptr);
-  CHECK(s.table.find_contact({2}) == nullptr);
-  CHECK(s.table.find_accusation({2}) == nullptr);
-  CHECK(*s.table.buried().find({2}) == claim{{10}, 0, state::dead});
-  s.add(2);
-  CHECK_FALSE(s.table.buried().find({2}));
+TEST_CASE("forgetting a member leaves only a tombstone that is removed if the member returns") {
+  component_fixture env;
+  env.add_member(2);
+  env.table.record_contact(identity_of(2), env.now);
+  env.table.set_state(env.record_of(2), state::dead, {{1}}, env.random, env.now);
+  env.table.forget({2});
+  CHECK(env.table.find({2}) == nullptr);
+  CHECK(env.table.find_contact({2}) == nullptr);
+  CHECK(env.table.find_report({2}) == nullptr);
+  CHECK(*env.table.forgotten().find({2}) == claim{{10}, 0, state::dead});
+  env.add_member(2);
+  CHECK_FALSE(env.table.forgotten().find({2}));
 }
 
-TEST_CASE("of strangers and other lives nothing is noted as heard") {
-  step_fixture s;
-  s.add(2);
-  s.table.heard_from(life_of(3), s.now);
-  s.table.heard_from(life_of(2, 9), s.now);
-  CHECK(s.table.find_contact({2}) == nullptr);
-  CHECK(s.table.find_contact({3}) == nullptr);
-  s.table.heard_from(life_of(2), s.now);
-  CHECK(s.table.find_contact({2})->heard == s.now);
+TEST_CASE("contact with an unknown node or another epoch is not recorded") {
+  component_fixture env;
+  env.add_member(2);
+  env.table.record_contact(identity_of(3), env.now);
+  env.table.record_contact(identity_of(2, 9), env.now);
+  CHECK(env.table.find_contact({2}) == nullptr);
+  CHECK(env.table.find_contact({3}) == nullptr);
+  env.table.record_contact(identity_of(2), env.now);
+  CHECK(env.table.find_contact({2})->last_heard == env.now);
 }
 
-TEST_CASE("as many observers as are wanted make somebody degraded, which of the living is news") {
-  step_fixture s;
-  s.add_up_to(4);
-  s.table.set_state(s.known(4), state::dead, {{1}}, s.random, s.now);
-  CHECK(s.table.report_losses({2}, {}, {{3}, {4}, {77}}, 2).empty());
-  CHECK(s.table.report_losses({1}, {}, {{3}, {4}, {77}}, 2) == std::vector<node_id>{{3}});
-  CHECK(s.known(3).degraded);
-  CHECK(s.known(4).degraded);
-  CHECK(s.table.is_degraded({77}, 2));
-  CHECK(s.table.whole(s.known(3)).loss_reporters == std::vector<node_id>{{1}, {2}});
-  CHECK(s.table.report_losses({1}, {{3}, {4}, {77}}, {}, 2) == std::vector<node_id>{{3}});
-  CHECK_FALSE(s.known(3).degraded);
-  CHECK(s.table.report_losses({1}, {}, {{3}}, 0).empty());  // switched off
-  CHECK_FALSE(s.table.is_degraded({3}, 0));
+TEST_CASE("enough loss reporters mark a member as degraded and only live members are returned") {
+  component_fixture env;
+  env.add_peers(4);
+  env.table.set_state(env.record_of(4), state::dead, {{1}}, env.random, env.now);
+  CHECK(env.table.apply_loss_reports({2}, {}, {{3}, {4}, {77}}, 2).empty());
+  CHECK(env.table.apply_loss_reports({1}, {}, {{3}, {4}, {77}}, 2) == std::vector<node_id>{{3}});
+  CHECK(env.record_of(3).degraded);
+  CHECK(env.record_of(4).degraded);
+  CHECK(env.table.is_degraded({77}, 2));
+  CHECK(env.table.to_member(env.record_of(3)).loss_reporters == std::vector<node_id>{{1}, {2}});
+  CHECK(env.table.apply_loss_reports({1}, {{3}, {4}, {77}}, {}, 2) == std::vector<node_id>{{3}});
+  CHECK_FALSE(env.record_of(3).degraded);
+  // If the number of packet loss reporters required is set to 0, no member is ever marked as degraded.
+  CHECK(env.table.apply_loss_reports({1}, {}, {{3}}, 0).empty());
+  CHECK_FALSE(env.table.is_degraded({3}, 0));
 }
 
-// --- In a core ------------------------------------------------------------------------------------------
+// --- Tests with the complete state machine ----------------------------------------------------------
 
-TEST_CASE("nodes that hold the same have the same digest, in whatever order they learned it") {
-  core_fixture a, b;
-  a.merge(2, {about(2), about(1), offering(3, 2, "x"), about(4), accused(4, state::suspect, 2)});
-  b.gossip(2, {about(4), about(9)});
-  b.gossip(2, {accused(4, state::suspect, 2)});
-  b.gossip(2, {offering(3, 2, "x"), about(2), about(9, state::left)});
+TEST_CASE("nodes with the same view have the same digest regardless of the order of updates") {
+  swim_fixture a, b;
+  a.sync_from(2, {make_update(2), make_update(1), make_service_update(3, 2, "x"), make_update(4),
+                  make_report(4, state::suspect, 2)});
+  b.gossip(2, {make_update(4), make_update(9)});
+  b.gossip(2, {make_report(4, state::suspect, 2)});
+  b.gossip(2, {make_service_update(3, 2, "x"), make_update(2), make_update(9, state::left)});
   a.ping(2);
   b.ping(2);
-  CHECK(sent(a.out, packet_kind::ack)[0].digest == sent(b.out, packet_kind::ack)[0].digest);
+  CHECK(sent_packets(a.out, packet_kind::ack)[0].digest == sent_packets(b.out, packet_kind::ack)[0].digest);
 }
 
-TEST_CASE("three live observers make a peer degraded, and whoever comes later sees the same") {
-  core_fixture s;
-  s.meet(9);
-  s.gossip(2, {stating(2, 1, 0, {{7}})});
-  s.gossip(3, {stating(3, 1, 0, {{7}, {8}})});
-  CHECK_FALSE(s.node.find({7})->degraded);
-  CHECK(s.out.events.empty());
-  s.gossip(4, {stating(4, 1, 0, {{7}, {99}})});
-  CHECK(kinds(s.take()) == happened{event_kind::changed});
-  CHECK(s.node.find({7})->degraded);
-  CHECK(s.node.find({7})->loss_reporters == std::vector<node_id>{{2}, {3}, {4}});
-  CHECK_FALSE(s.node.find({8})->degraded);
-  core_fixture late;
-  late.meet(2);
-  late.gossip(2, {stating(2, 1, 0, {{7}}), stating(3, 1, 0, {{7}}), stating(4, 1, 0, {{7}}), about(7)});
-  CHECK(late.node.find({7})->degraded);
-  s.gossip(4, {about(4, state::left, 1)});
-  CHECK(kinds(s.take()) == happened{event_kind::changed, event_kind::left});
-  CHECK_FALSE(s.node.find({7})->degraded);
-  s.gossip(5, {stating(5, 1, 0, {{7}})});
-  CHECK(s.node.find({7})->degraded);
-  s.gossip(5, {about(5, state::alive, 0, 11)});  // a new life knows nothing of it
-  CHECK_FALSE(s.node.find({7})->degraded);
+TEST_CASE("three live loss reporters mark a peer as degraded even on a node that joins later") {
+  swim_fixture env;
+  env.add_peers(9);
+  env.gossip(2, {make_status_update(2, 1, 0, {{7}})});
+  env.gossip(3, {make_status_update(3, 1, 0, {{7}, {8}})});
+  CHECK_FALSE(env.node.find({7})->degraded);
+  CHECK(env.out.events.empty());
+  env.gossip(4, {make_status_update(4, 1, 0, {{7}, {99}})});
+  CHECK(kinds_of(env.take_actions()) == event_kinds{event_kind::changed});
+  CHECK(env.node.find({7})->degraded);
+  CHECK(env.node.find({7})->loss_reporters == std::vector<node_id>{{2}, {3}, {4}});
+  CHECK_FALSE(env.node.find({8})->degraded);
+  swim_fixture late_joiner;
+  late_joiner.add_peers(2);
+  late_joiner.gossip(2, {make_status_update(2, 1, 0, {{7}}), make_status_update(3, 1, 0, {{7}}),
+                         make_status_update(4, 1, 0, {{7}}), make_update(7)});
+  CHECK(late_joiner.node.find({7})->degraded);
+  env.gossip(4, {make_update(4, state::left, 1)});
+  CHECK(kinds_of(env.take_actions()) == event_kinds{event_kind::changed, event_kind::left});
+  CHECK_FALSE(env.node.find({7})->degraded);
+  env.gossip(5, {make_status_update(5, 1, 0, {{7}})});
+  CHECK(env.node.find({7})->degraded);
+  // Node 5 restarts, which clears its earlier report of packet loss to node 7.
+  env.gossip(5, {make_update(5, state::alive, 0, 11)});
+  CHECK_FALSE(env.node.find({7})->degraded);
 }

@@ -1,79 +1,79 @@
-// The open suspicions, by their ends.
+// Tests for the set of active suspicions and its index by deadline.
 #include "membership/swim/open_suspicions.hpp"
 
 #include <vector>
 
 #include <doctest/doctest.h>
 
-#include "facts.hpp"
+#include "swim_test_helpers.hpp"
 
 using namespace troupe;
 using namespace troupe::membership;
 
 namespace {
 
-suspicion by(std::uint64_t accuser, time_point when = start, int confirmations = 0) {
-  return {{accuser}, trust::full, {10s, 60s, confirmations}, when};
+suspicion make_suspicion(std::uint64_t reporter, time_point start_time = start, int confirmations = 0) {
+  return {{reporter}, reporter_trust::trusted, {10s, 60s, confirmations}, start_time};
 }
 
 }  // namespace
 
-TEST_CASE("suspicions are due in the order of their ends, and those nearly due with the first") {
-  open_suspicions open;
-  CHECK(open.next() == never);
-  CHECK(open.gathered(5s) == never);
-  open.open({2}, by(9, start + 3s));
-  open.open({3}, by(9, start));
-  open.open({4}, by(9, start + 9s));
-  CHECK(open.next() == start + 10s);
-  CHECK(open.gathered(0s) == start + 10s);
-  CHECK(open.gathered(5s) == start + 13s);
-  CHECK(open.gathered(20s) == start + 19s);
-  CHECK(open.due(start + 13s) == std::vector<node_id>{{3}, {2}});
-  open.close({3});
-  open.close({77});
-  CHECK(open.next() == start + 13s);
-  CHECK(open.size() == 2);
-  open.open({2}, by(8, start));  // instead of the one before
-  CHECK(open.next() == start + 10s);
-  CHECK(open.size() == 2);
+TEST_CASE("suspicions expire in deadline order and nearby deadlines form one batch") {
+  open_suspicions suspicions;
+  CHECK(suspicions.next_deadline() == never);
+  CHECK(suspicions.batch_deadline(5s) == never);
+  suspicions.add({2}, make_suspicion(9, start + 3s));
+  suspicions.add({3}, make_suspicion(9, start));
+  suspicions.add({4}, make_suspicion(9, start + 9s));
+  CHECK(suspicions.next_deadline() == start + 10s);
+  CHECK(suspicions.batch_deadline(0s) == start + 10s);
+  CHECK(suspicions.batch_deadline(5s) == start + 13s);
+  CHECK(suspicions.batch_deadline(20s) == start + 19s);
+  CHECK(suspicions.expired(start + 13s) == std::vector<node_id>{{3}, {2}});
+  suspicions.remove({3});
+  suspicions.remove({77});
+  CHECK(suspicions.next_deadline() == start + 13s);
+  CHECK(suspicions.size() == 2);
+  suspicions.add({2}, make_suspicion(8, start));  // replaces the existing suspicion
+  CHECK(suspicions.next_deadline() == start + 10s);
+  CHECK(suspicions.size() == 2);
 }
 
-TEST_CASE("whatever moves the end of one moves it in the order, too") {
-  open_suspicions open;
-  open.open({2}, by(9, start, 3));
-  open.open({3}, by(9, start, 3));
-  CHECK(open.next() == start + 60s);
-  CHECK(open.confirm({2}, {8}, trust::full, start));
-  CHECK_FALSE(open.confirm({2}, {8}, trust::full, start));
-  CHECK_FALSE(open.confirm({77}, {8}, trust::full, start));
-  CHECK(open.next() == start + 35s);
-  open.postpone({2}, 5s);
-  CHECK(open.next() == start + 40s);
-  open.set_certain({3}, true);
-  CHECK(open.is_certain({3}));
-  CHECK_FALSE(open.is_certain({77}));
-  CHECK(open.next() == start + 10s);
-  open.postpone_all(1s);
-  CHECK(open.next() == start + 11s);
-  open.restart_all(start + 100s);
-  CHECK(open.next() == start + 110s);
-  open.doubt_all();
-  CHECK_FALSE(open.is_certain({3}));
-  CHECK(open.next() == start + 135s);
-  open.asked({2});
-  CHECK(open.find({2})->questions() == 1);
+TEST_CASE("every change to a suspicion's deadline updates the deadline index") {
+  open_suspicions suspicions;
+  suspicions.add({2}, make_suspicion(9, start, 3));
+  suspicions.add({3}, make_suspicion(9, start, 3));
+  CHECK(suspicions.next_deadline() == start + 60s);
+  CHECK(suspicions.confirm({2}, {8}, reporter_trust::trusted, start));
+  CHECK_FALSE(suspicions.confirm({2}, {8}, reporter_trust::trusted, start));
+  CHECK_FALSE(suspicions.confirm({77}, {8}, reporter_trust::trusted, start));
+  CHECK(suspicions.next_deadline() == start + 35s);
+  suspicions.postpone({2}, 5s);
+  CHECK(suspicions.next_deadline() == start + 40s);
+  suspicions.set_verified({3}, true);
+  CHECK(suspicions.is_verified({3}));
+  CHECK_FALSE(suspicions.is_verified({77}));
+  CHECK(suspicions.next_deadline() == start + 10s);
+  suspicions.postpone_all(1s);
+  CHECK(suspicions.next_deadline() == start + 11s);
+  suspicions.restart_all(start + 100s);
+  CHECK(suspicions.next_deadline() == start + 110s);
+  suspicions.clear_all_verified();
+  CHECK_FALSE(suspicions.is_verified({3}));
+  CHECK(suspicions.next_deadline() == start + 135s);
+  suspicions.record_recheck({2});
+  CHECK(suspicions.find({2})->recheck_count() == 1);
 }
 
-TEST_CASE("who is suspected by one alone, and whether anybody is by several") {
-  open_suspicions open;
-  open.open({2}, by(1, start, 3));
-  open.open({3}, by(9, start, 3));
-  CHECK(open.only_of({1}) == std::vector<node_id>{{2}});
-  CHECK_FALSE(open.has_shared());
-  open.confirm({2}, {8}, trust::doubtful, start);
-  CHECK(open.only_of({1}).empty());
-  CHECK_FALSE(open.has_shared());  // a second one that is not well
-  open.confirm({3}, {8}, trust::full, start);
-  CHECK(open.has_shared());
+TEST_CASE("suspicions with a single reporter are distinguished from confirmed ones") {
+  open_suspicions suspicions;
+  suspicions.add({2}, make_suspicion(1, start, 3));
+  suspicions.add({3}, make_suspicion(9, start, 3));
+  CHECK(suspicions.reported_only_by({1}) == std::vector<node_id>{{2}});
+  CHECK_FALSE(suspicions.has_confirmed());
+  suspicions.confirm({2}, {8}, reporter_trust::untrusted, start);
+  CHECK(suspicions.reported_only_by({1}).empty());
+  CHECK_FALSE(suspicions.has_confirmed());  // a report from an untrusted node is not a confirmation
+  suspicions.confirm({3}, {8}, reporter_trust::trusted, start);
+  CHECK(suspicions.has_confirmed());
 }

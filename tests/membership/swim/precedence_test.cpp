@@ -1,4 +1,5 @@
-// Which claim is newer.
+// Tests for the rules that decide which of two claims about a member's state (alive, suspect, dead or left)
+// is newer.
 #include "membership/swim/precedence.hpp"
 
 #include <algorithm>
@@ -13,62 +14,65 @@ using namespace troupe::membership;
 
 namespace {
 
-claim claimed(std::uint64_t life, std::uint64_t incarnation, state value) {
-  return {epoch{life}, incarnation, value};
+claim make_claim(std::uint64_t epoch_number, std::uint64_t incarnation, state member_state) {
+  return {epoch{epoch_number}, incarnation, member_state};
 }
 
 std::vector<claim> all_claims() {
-  std::vector<claim> all;
-  for (std::uint64_t life : {1, 2})
+  std::vector<claim> claims;
+  for (std::uint64_t epoch_number : {1, 2})
     for (std::uint64_t incarnation : {0, 1, 2})
-      for (const auto value : {state::alive, state::suspect, state::dead, state::left})
-        all.push_back(claimed(life, incarnation, value));
-  return all;
+      for (const auto member_state : {state::alive, state::suspect, state::dead, state::left})
+        claims.push_back(make_claim(epoch_number, incarnation, member_state));
+  return claims;
 }
 
 }  // namespace
 
-TEST_CASE("a higher epoch supersedes everything of a lower one") {
-  CHECK(supersedes(claimed(2, 0, state::alive), claimed(1, 9, state::left)));
-  CHECK_FALSE(supersedes(claimed(1, 9, state::left), claimed(2, 0, state::alive)));
+TEST_CASE("a claim with a higher epoch supersedes any claim with a lower epoch") {
+  CHECK(supersedes(make_claim(2, 0, state::alive), make_claim(1, 9, state::left)));
+  CHECK_FALSE(supersedes(make_claim(1, 9, state::left), make_claim(2, 0, state::alive)));
 }
 
-TEST_CASE("within an epoch the incarnation decides, then the worse state") {
-  CHECK(supersedes(claimed(1, 1, state::alive), claimed(1, 0, state::dead)));
-  CHECK(supersedes(claimed(1, 0, state::suspect), claimed(1, 0, state::alive)));
-  CHECK(supersedes(claimed(1, 0, state::dead), claimed(1, 0, state::suspect)));
-  CHECK_FALSE(supersedes(claimed(1, 0, state::suspect), claimed(1, 1, state::alive)));
-  CHECK_FALSE(supersedes(claimed(1, 0, state::alive), claimed(1, 0, state::alive)));
+TEST_CASE("within an epoch the higher incarnation wins and then the more severe state") {
+  CHECK(supersedes(make_claim(1, 1, state::alive), make_claim(1, 0, state::dead)));
+  CHECK(supersedes(make_claim(1, 0, state::suspect), make_claim(1, 0, state::alive)));
+  CHECK(supersedes(make_claim(1, 0, state::dead), make_claim(1, 0, state::suspect)));
+  CHECK_FALSE(supersedes(make_claim(1, 0, state::suspect), make_claim(1, 1, state::alive)));
+  CHECK_FALSE(supersedes(make_claim(1, 0, state::alive), make_claim(1, 0, state::alive)));
 }
 
-TEST_CASE("left is the last word of its epoch, at any incarnation") {
-  CHECK(supersedes(claimed(1, 0, state::left), claimed(1, 5, state::alive)));
-  CHECK_FALSE(supersedes(claimed(1, 5, state::alive), claimed(1, 0, state::left)));
-  CHECK_FALSE(supersedes(claimed(1, 5, state::left), claimed(1, 0, state::left)));
+TEST_CASE("the state left is final within its epoch regardless of the incarnation") {
+  CHECK(supersedes(make_claim(1, 0, state::left), make_claim(1, 5, state::alive)));
+  CHECK_FALSE(supersedes(make_claim(1, 5, state::alive), make_claim(1, 0, state::left)));
+  CHECK_FALSE(supersedes(make_claim(1, 5, state::left), make_claim(1, 0, state::left)));
 }
 
-TEST_CASE("claims in any order lead to the same view") {
-  const auto all = all_claims();
-  for (const auto& a : all)
-    for (const auto& b : all) {
+TEST_CASE("the winning claim does not depend on the order of arrival") {
+  const auto claims = all_claims();
+  for (const auto& a : claims)
+    for (const auto& b : claims) {
       CHECK_FALSE((supersedes(a, b) && supersedes(b, a)));
-      for (const auto& c : all)
+      for (const auto& c : claims)
         if (supersedes(a, b) && supersedes(b, c)) CHECK(supersedes(a, c));
     }
   random_source random(3);
   for (int run = 0; run < 200; ++run) {
-    std::vector<claim> heard;
-    for (int i = 0; i < 6; ++i) heard.push_back(all[random.below(static_cast<std::uint32_t>(all.size()))]);
-    // Two claims of leaving differ at most in an incarnation that no longer matters.
-    const auto view = [](const std::vector<claim>& claims) {
-      claim known = claims.front();
-      for (const auto& news : claims)
-        if (supersedes(news, known)) known = news;
-      if (known.state == state::left) known.incarnation = 0;
-      return known;
+    std::vector<claim> received;
+    for (int i = 0; i < 6; ++i)
+      received.push_back(claims[random.below(static_cast<std::uint32_t>(claims.size()))]);
+    // Returns the claim about a member's state that wins if the claims arrive in the order of `sequence`. If
+    // the winner's state is `left`, its incarnation is irrelevant, and is reset to 0 so that winners can be
+    // compared.
+    const auto winner_of = [](const std::vector<claim>& sequence) {
+      claim winner = sequence.front();
+      for (const auto& incoming : sequence)
+        if (supersedes(incoming, winner)) winner = incoming;
+      if (winner.state == state::left) winner.incarnation = 0;
+      return winner;
     };
-    const auto forwards = view(heard);
-    std::reverse(heard.begin(), heard.end());
-    CHECK(view(heard) == forwards);
+    const auto forward_winner = winner_of(received);
+    std::reverse(received.begin(), received.end());
+    CHECK(winner_of(received) == forward_winner);
   }
 }

@@ -1,4 +1,4 @@
-// Who is still there: probes, and how they end.
+// Tests for the probe cycle: direct pings, indirect probes, TCP pings and probe outcomes.
 #include "membership/swim/prober.hpp"
 
 #include <algorithm>
@@ -8,212 +8,217 @@
 
 #include <doctest/doctest.h>
 
-#include "core_fixture.hpp"
-#include "step_fixture.hpp"
+#include "component_fixture.hpp"
+#include "swim_fixture.hpp"
 
 using namespace troupe;
 using namespace troupe::membership;
 
 namespace {
 
-/// Runs the probe until its time is up, or until it ends.
-std::optional<probe_end> run(prober& one, step_fixture& s, duration how_long) {
-  for (const auto end = s.now + how_long; s.now < end;) {
-    s.now += 1ms;
-    if (const auto ended = one.tick(s.at())) return ended;
+/// Advances time until the current probe ends and returns its result. Returns `std::nullopt` if no probe ends
+/// within `run_time`.
+std::optional<probe_result> run_probe(prober& probes, component_fixture& env, duration run_time) {
+  for (const auto end = env.now + run_time; env.now < end;) {
+    env.now += 1ms;
+    if (const auto finished = probes.tick(env.context())) return finished;
   }
   return std::nullopt;
 }
 
-/// The first probe, begun.
-packet begin(prober& one, step_fixture& s, const open_suspicions& doubts = {}) {
-  one.begin_by(s.now);
-  one.begin_next(doubts, s.at());
-  const auto pings = sent(s.take(), packet_kind::ping);
+/// Starts a probe and returns its direct ping.
+packet start_probe(prober& probes, component_fixture& env, const open_suspicions& suspicions = {}) {
+  probes.start_next_by(env.now);
+  probes.start_next_probe(suspicions, env.context());
+  const auto pings = sent_packets(env.take_actions(), packet_kind::ping);
   REQUIRE(pings.size() == 1);
   return pings[0];
 }
 
 }  // namespace
 
-TEST_CASE("a probe asks its target, then three helpers and a stream, and ends in silence with its period") {
-  step_fixture s;
-  s.add_up_to(6);
-  s.probes_answered(2, 6);
-  s.probes_answered(2, 6);  // nothing was lost so far
-  prober one(s.now);
-  const auto ping = begin(one, s);
-  CHECK_FALSE(run(one, s, 499ms));
-  CHECK(s.out.packets.empty());
-  CHECK_FALSE(run(one, s, 500ms));
-  const auto requests = sent(s.out, packet_kind::ping_request);
+TEST_CASE("a probe tries a direct ping and then three helpers and TCP before it fails") {
+  component_fixture env;
+  env.add_peers(6);
+  env.record_probes(2, 6);
+  env.record_probes(2, 6);  // no packet loss so far
+  prober probes(env.now);
+  const auto ping = start_probe(probes, env);
+  CHECK_FALSE(run_probe(probes, env, 499ms));
+  CHECK(env.out.packets.empty());
+  CHECK_FALSE(run_probe(probes, env, 500ms));
+  const auto requests = sent_packets(env.out, packet_kind::ping_request);
   REQUIRE(requests.size() == 3);
   for (const auto& request : requests) {
     CHECK(request.target == ping.target);
     CHECK(request.sequence == ping.sequence);
     CHECK(request.target_address == address_of(ping.target.node.value));
   }
-  REQUIRE(s.out.stream_pings.size() == 1);
-  CHECK(s.out.stream_pings[0].who == ping.target);
-  one.receive_nack(
-      step_fixture::from(requests[0].receiver.node.value, packet_kind::nack));  // of another ping
-  auto nack = step_fixture::from(requests[0].receiver.node.value, packet_kind::nack);
+  REQUIRE(env.out.tcp_pings.size() == 1);
+  CHECK(env.out.tcp_pings[0].target == ping.target);
+  // This nack is ignored, because its sequence number and target do not match the current probe.
+  probes.receive_nack(component_fixture::make_packet(requests[0].receiver.node.value, packet_kind::nack));
+  auto nack = component_fixture::make_packet(requests[0].receiver.node.value, packet_kind::nack);
   nack.sequence = ping.sequence;
   nack.target = ping.target;
-  one.receive_nack(nack);
-  const auto ended = run(one, s, 1ms);
-  REQUIRE(ended);
-  CHECK(ended->target == ping.target);
-  CHECK(ended->how == answer::none);
-  CHECK(ended->helpers_asked == 3);
-  CHECK(ended->helpers_silent == 2);
-  CHECK_FALSE(run(one, s, 10s));  // once
+  probes.receive_nack(nack);
+  const auto finished = run_probe(probes, env, 1ms);
+  REQUIRE(finished);
+  CHECK(finished->target == ping.target);
+  CHECK(finished->outcome == probe_outcome::failed);
+  CHECK(finished->helper_count == 3);
+  CHECK(finished->missed_nacks == 2);
+  CHECK_FALSE(run_probe(probes, env, 10s));  // the result is returned only once
 }
 
-TEST_CASE("an ack from the target ends a probe; one to the first ping measures the round trip") {
-  step_fixture s;
-  s.add(2);
-  prober one(s.now);
-  const auto ping = begin(one, s);
-  s.now += 80ms;
-  auto other = step_fixture::ack_of(ping);
-  other.sequence += 1;
-  CHECK_FALSE(one.receive_ack(other, s.at()));
-  auto stranger = step_fixture::ack_of(ping);
-  stranger.from = stranger.target = life_of(2, 9);
-  CHECK_FALSE(one.receive_ack(stranger, s.at()));
-  const auto ended = one.receive_ack(step_fixture::ack_of(ping), s.at());
-  REQUIRE(ended);
-  CHECK(ended->how == answer::direct);
-  CHECK(s.table.find_contact({2})->timing.smoothed() == 80ms);
-  CHECK(s.table.find_contact({2})->heard == s.now);
-  CHECK(s.counted.acks == 1);
-  CHECK_FALSE(one.receive_ack(step_fixture::ack_of(ping), s.at()));
+TEST_CASE("an ack from the target ends the probe and measures the round-trip time") {
+  component_fixture env;
+  env.add_member(2);
+  prober probes(env.now);
+  const auto ping = start_probe(probes, env);
+  env.now += 80ms;
+  auto wrong_sequence = component_fixture::make_ack(ping);
+  wrong_sequence.sequence += 1;
+  CHECK_FALSE(probes.receive_ack(wrong_sequence, env.context()));
+  auto wrong_epoch = component_fixture::make_ack(ping);
+  wrong_epoch.from = wrong_epoch.target = identity_of(2, 9);
+  CHECK_FALSE(probes.receive_ack(wrong_epoch, env.context()));
+  const auto finished = probes.receive_ack(component_fixture::make_ack(ping), env.context());
+  REQUIRE(finished);
+  CHECK(finished->outcome == probe_outcome::direct);
+  CHECK(env.table.find_contact({2})->rtt.smoothed() == 80ms);
+  CHECK(env.table.find_contact({2})->last_heard == env.now);
+  CHECK(env.stats.acks == 1);
+  CHECK_FALSE(probes.receive_ack(component_fixture::make_ack(ping), env.context()));
 }
 
-TEST_CASE("a target is rescued by a helper's ack, by a stream, and by whatever it said meanwhile") {
-  step_fixture s;
-  s.add_up_to(3);
-  prober one(s.now);
-  SUBCASE("a helper passes an ack on") {
-    const auto ping = begin(one, s);
-    auto passed_on = step_fixture::ack_of(ping);
-    passed_on.from = ping.target == life_of(2) ? life_of(3) : life_of(2);
-    CHECK(one.receive_ack(passed_on, s.at())->how == answer::rescued);
-    CHECK(s.table.find_contact(ping.target.node) == nullptr);
+TEST_CASE("a probe succeeds indirectly if other evidence shows that the target is alive") {
+  component_fixture env;
+  env.add_peers(3);
+  prober probes(env.now);
+  SUBCASE("a helper forwards the target's ack") {
+    const auto ping = start_probe(probes, env);
+    auto forwarded_ack = component_fixture::make_ack(ping);
+    forwarded_ack.from = ping.target == identity_of(2) ? identity_of(3) : identity_of(2);
+    CHECK(probes.receive_ack(forwarded_ack, env.context())->outcome == probe_outcome::indirect);
+    CHECK(env.table.find_contact(ping.target.node) == nullptr);
   }
-  SUBCASE("a stream reaches it") {
-    const auto ping = begin(one, s);
-    CHECK_FALSE(one.stream_answered({ping.target.node, {9}}, s.at()));
-    CHECK(one.stream_answered(ping.target, s.at())->how == answer::rescued);
-    CHECK(s.counted.tcp_fallback_acks == 1);
+  SUBCASE("the target responds to a TCP ping") {
+    const auto ping = start_probe(probes, env);
+    CHECK_FALSE(probes.on_tcp_ping_ack({ping.target.node, {9}}, env.context()));
+    CHECK(probes.on_tcp_ping_ack(ping.target, env.context())->outcome == probe_outcome::indirect);
+    CHECK(env.stats.tcp_fallback_acks == 1);
   }
-  SUBCASE("a call was answered") {
-    const auto ping = begin(one, s);
-    s.now += 10ms;
-    s.table.heard_from(ping.target, s.now);
-    CHECK(run(one, s, 2s)->how == answer::rescued);
+  SUBCASE("the target responds to an RPC") {
+    const auto ping = start_probe(probes, env);
+    env.now += 10ms;
+    env.table.record_contact(ping.target, env.now);
+    CHECK(run_probe(probes, env, 2s)->outcome == probe_outcome::indirect);
   }
 }
 
-TEST_CASE("a node that is not well probes less often, and waits longer") {
-  step_fixture s;
-  s.add(2);
-  s.health.adjust(2);
-  prober one(s.now);
-  (void)begin(one, s);
-  CHECK(one.next_deadline() == s.now + 3 * s.settings.max_probe_timeout);
-  one.abandon();
-  CHECK(one.next_deadline() == s.now + 3 * s.settings.probe_interval);
-  one.begin_by(s.now + 1s);
-  CHECK(one.next_deadline() == s.now + 1s);
+TEST_CASE("an unhealthy node probes less often and waits longer for acks") {
+  component_fixture env;
+  env.add_member(2);
+  env.health.adjust(2);
+  prober probes(env.now);
+  (void)start_probe(probes, env);
+  CHECK(probes.next_deadline() == env.now + 3 * env.settings.max_probe_timeout);
+  probes.cancel();
+  CHECK(probes.next_deadline() == env.now + 3 * env.settings.probe_interval);
+  probes.start_next_by(env.now + 1s);
+  CHECK(probes.next_deadline() == env.now + 1s);
 }
 
-TEST_CASE("whom a roll call did not find is not probed while there are others") {
-  step_fixture s;
-  s.add_up_to(5);
-  open_suspicions doubts;
-  for (const std::uint64_t gone : {2, 3, 4}) {
-    doubts.open({gone}, suspicion({1}, trust::full, bounds_of(s.settings, 5), s.now));
-    doubts.set_certain({gone}, true);
+TEST_CASE("members that failed a partition check are not probed while other members remain") {
+  component_fixture env;
+  env.add_peers(5);
+  open_suspicions suspicions;
+  for (const std::uint64_t unresponsive : {2, 3, 4}) {
+    suspicions.add({unresponsive},
+                   suspicion({1}, reporter_trust::trusted, suspicion_bounds_for(env.settings, 5), env.now));
+    suspicions.set_verified({unresponsive}, true);
   }
-  prober one(s.now);
-  for (int turn = 0; turn < 20; ++turn) CHECK(begin(one, s, doubts).target == life_of(5));
+  prober probes(env.now);
+  for (int attempt = 0; attempt < 20; ++attempt)
+    CHECK(start_probe(probes, env, suspicions).target == identity_of(5));
 }
 
-TEST_CASE("a probe that is abandoned, or whose target is gone, says nothing") {
-  step_fixture s;
-  s.add(2);
-  prober one(s.now);
-  const auto ping = begin(one, s);
-  one.abandon(node_id{3});
-  one.abandon(node_id{2});
-  CHECK_FALSE(run(one, s, 990ms));
-  CHECK_FALSE(one.receive_ack(step_fixture::ack_of(ping), s.at()));
-  CHECK(s.out.packets.empty());
+TEST_CASE("a cancelled probe sends no further packets and has no result") {
+  component_fixture env;
+  env.add_member(2);
+  prober probes(env.now);
+  const auto ping = start_probe(probes, env);
+  probes.cancel(node_id{3});
+  probes.cancel(node_id{2});
+  CHECK_FALSE(run_probe(probes, env, 990ms));
+  CHECK_FALSE(probes.receive_ack(component_fixture::make_ack(ping), env.context()));
+  CHECK(env.out.packets.empty());
 }
 
-// --- In a core ------------------------------------------------------------------------------------------
+// --- Tests with the complete state machine ----------------------------------------------------------
 
-TEST_CASE("a late answer within the period counts, and teaches the round trip") {
-  core_fixture s;
-  s.meet(2);
-  const auto probe = s.next_probe();
-  s.run(800ms, [](std::uint64_t) { return false; });
-  s.ack(probe);
-  CHECK(s.node.find({2})->round_trip == 800ms);
-  CHECK(s.node.counted().acks == 1);
-  s.run(300ms);
-  CHECK(s.seen(2) == state::alive);
+TEST_CASE("a late ack within the protocol period counts and updates the round-trip time") {
+  swim_fixture env;
+  env.add_peers(2);
+  const auto probe = env.next_probe();
+  env.run(800ms, [](std::uint64_t) { return false; });
+  env.ack(probe);
+  CHECK(env.node.find({2})->round_trip == 800ms);
+  CHECK(env.node.stats().acks == 1);
+  env.run(300ms);
+  CHECK(env.state_of(2) == state::alive);
 }
 
-TEST_CASE("where pings get lost often a peer is pinged again before it is suspected, and else not") {
-  const auto pings_of_a_silent_one = [](core_fixture& s) {
-    s.take();
-    const auto probe = s.next_probe();
-    s.run(990ms, [](std::uint64_t) { return false; });
-    auto all = sent(s.take(), packet_kind::ping);
-    std::erase_if(all, [&](const packet& each) { return each.target != probe.target; });
-    return all;
+TEST_CASE("a ping is retried before a suspicion is raised only if packet loss is frequent") {
+  const auto pings_of_failed_probe = [](swim_fixture& env) {
+    env.take_actions();
+    const auto probe = env.next_probe();
+    env.run(990ms, [](std::uint64_t) { return false; });
+    auto target_pings = sent_packets(env.take_actions(), packet_kind::ping);
+    std::erase_if(target_pings, [&](const packet& ping) { return ping.target != probe.target; });
+    return target_pings;
   };
-  core_fixture calm;
-  calm.meet(20);
-  calm.run(30s);
-  CHECK(pings_of_a_silent_one(calm).size() == 1);
+  swim_fixture lossless;
+  lossless.add_peers(20);
+  lossless.run(30s);
+  CHECK(pings_of_failed_probe(lossless).size() == 1);
 
-  core_fixture s;
-  s.meet(20);
-  // Every second ping of a peer gets lost; of those to the same peer the second arrives.
+  swim_fixture env;
+  env.add_peers(20);
+  // Every other ping is lost, so the retry of a lost ping always arrives.
   int pings = 0;
-  s.run(30s, [&](std::uint64_t) { return ++pings % 2 == 0; });
-  CHECK(s.node.counted().suspicions == 0);
-  const auto again = pings_of_a_silent_one(s);
-  CHECK(again.size() >= 3);
-  CHECK(again.size() <= 5);
-  CHECK(again[0].sequence != again[1].sequence);  // what answers which ping tells whether the first was lost
-  s.run(20ms, [](std::uint64_t) { return false; });
-  CHECK(s.seen(again[0].target.node.value) == state::suspect);
+  env.run(30s, [&](std::uint64_t) { return ++pings % 2 == 0; });
+  CHECK(env.node.stats().suspicions == 0);
+  const auto retried_pings = pings_of_failed_probe(env);
+  CHECK(retried_pings.size() >= 3);
+  CHECK(retried_pings.size() <= 5);
+  // Distinct sequence numbers let the prober determine from an ack whether the first ping was lost.
+  CHECK(retried_pings[0].sequence != retried_pings[1].sequence);
+  env.run(20ms, [](std::uint64_t) { return false; });
+  CHECK(env.state_of(retried_pings[0].target.node.value) == state::suspect);
 }
 
-TEST_CASE("a suspect is probed out of turn by a few of those who hear of it") {
-  auto all = core_fixture::prompt();
-  all.suspicion_witnesses = 16;  // of fewer others: everybody
-  core_fixture s(all);
-  s.meet(9);
-  s.run(5s);
+TEST_CASE("a witness probes a new suspect ahead of the regular probe order") {
+  auto config = swim_fixture::test_options();
+  // More witnesses (members that probe a new suspect early) than nodes, so this node is always one of them.
+  config.suspicion_witnesses = 16;
+  swim_fixture env(config);
+  env.add_peers(9);
+  env.run(5s);
   for (const std::uint64_t suspect : {4, 7, 2}) {
-    s.gossip(3, {accused(suspect, state::suspect, 3, s.node.find({suspect})->incarnation)});
-    const auto probe = s.next_probe();
-    CHECK(probe.target == life_of(suspect));
-    s.ack(probe);
-    s.gossip(suspect, {about(suspect, state::alive, s.node.find({suspect})->incarnation + 1)});
-    s.run(3s);
+    env.gossip(3, {make_report(suspect, state::suspect, 3, env.node.find({suspect})->incarnation)});
+    const auto probe = env.next_probe();
+    CHECK(probe.target == identity_of(suspect));
+    env.ack(probe);
+    env.gossip(suspect, {make_update(suspect, state::alive, env.node.find({suspect})->incarnation + 1)});
+    env.run(3s);
   }
-  s.gossip(3, {accused(5, state::suspect, 3)});
-  s.gossip(5, {about(5, state::alive, 1)});  // cleared before its turn
-  s.take();
-  s.run(16s);
+  env.gossip(3, {make_report(5, state::suspect, 3)});
+  env.gossip(5, {make_update(5, state::alive, 1)});  // node 5 refutes before it is probed
+  env.take_actions();
+  env.run(16s);
   std::set<std::uint64_t> probed;
-  for (const auto& ping : sent(s.out, packet_kind::ping)) probed.insert(ping.target.node.value);
+  for (const auto& ping : sent_packets(env.out, packet_kind::ping)) probed.insert(ping.target.node.value);
   CHECK(probed.size() == 8);
 }

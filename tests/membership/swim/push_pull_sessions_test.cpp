@@ -1,4 +1,5 @@
-// Syncs at a node: who is served, and what is said to what comes in.
+// Tests for the sessions in which two nodes exchange their member lists (push-pull syncs). They cover which
+// incoming sessions a node accepts, and complete exchanges between two nodes.
 #include "membership/swim/push_pull_sessions.hpp"
 
 #include <algorithm>
@@ -8,423 +9,440 @@
 
 #include <doctest/doctest.h>
 
-#include "core_fixture.hpp"
-#include "step_fixture.hpp"
+#include "component_fixture.hpp"
+#include "swim_fixture.hpp"
 
 using namespace troupe;
 using namespace troupe::membership;
 
-TEST_CASE("as many syncs are served as may be, who leaves gives a place back, and two are never too busy") {
-  step_fixture s;
-  s.settings.max_concurrent_syncs = 1;
-  s.add_up_to(9);
-  push_pull_sessions desk(s.settings, s.now);
-  auto first = push_pull_sessions::serve(s.table, s.settings);
-  auto second = push_pull_sessions::serve(s.table, s.settings);
-  CHECK(desk.admit(first, s.at()));
-  CHECK_FALSE(desk.admit(second, s.at()));
-  const auto busy = push_pull_sessions::send_elsewhere(second, s.at());
+TEST_CASE("incoming syncs are limited to max_concurrent_syncs except in a two-node cluster") {
+  component_fixture env;
+  env.settings.max_concurrent_syncs = 1;
+  env.add_peers(9);
+  push_pull_sessions sessions(env.settings, env.now);
+  auto first = push_pull_sessions::serve(env.table, env.settings);
+  auto second = push_pull_sessions::serve(env.table, env.settings);
+  CHECK(sessions.admit(first, env.context()));
+  CHECK_FALSE(sessions.admit(second, env.context()));
+  const auto busy = push_pull_sessions::reject_as_busy(second, env.context());
   REQUIRE(busy);
   CHECK((*busy)->kind == sync_kind::busy);
-  CHECK((*busy)->others.size() == 3);
-  CHECK(second.refused());
-  CHECK(s.counted.rejected_syncs == 1);
-  CHECK(desk.end(first));
-  CHECK(desk.end(first));  // the place is given back once
-  auto third = push_pull_sessions::serve(s.table, s.settings);
-  auto fourth = push_pull_sessions::serve(s.table, s.settings);
-  CHECK(desk.admit(third, s.at()));
-  CHECK_FALSE(desk.admit(fourth, s.at()));
+  CHECK((*busy)->alternatives.size() == 3);
+  CHECK(second.was_rejected());
+  CHECK(env.stats.rejected_syncs == 1);
+  CHECK(sessions.end(first));
+  CHECK(sessions.end(first));  // Ending a session twice must make room for only one new session.
+  auto third = push_pull_sessions::serve(env.table, env.settings);
+  auto fourth = push_pull_sessions::serve(env.table, env.settings);
+  CHECK(sessions.admit(third, env.context()));
+  CHECK_FALSE(sessions.admit(fourth, env.context()));
 
-  step_fixture two;
-  two.settings.max_concurrent_syncs = 1;
-  two.add(2);
-  push_pull_sessions lonely(two.settings, two.now);
+  component_fixture two_nodes;
+  two_nodes.settings.max_concurrent_syncs = 1;
+  two_nodes.add_member(2);
+  push_pull_sessions two_node_sessions(two_nodes.settings, two_nodes.now);
   for (int i = 0; i < 5; ++i) {
-    auto session = push_pull_sessions::serve(two.table, two.settings);
-    CHECK(lonely.admit(session, two.at()));
+    auto session = push_pull_sessions::serve(two_nodes.table, two_nodes.settings);
+    CHECK(two_node_sessions.admit(session, two_nodes.context()));
   }
 }
 
-TEST_CASE("a node that has left serves nobody and proves no presence") {
-  step_fixture s;
-  s.add_up_to(9);
-  s.table.set_state(s.table.self(), state::left, {}, s.random, s.now);
-  push_pull_sessions desk(s.settings, s.now);
-  auto session = push_pull_sessions::serve(s.table, s.settings);
-  CHECK_FALSE(desk.admit(session, s.at()));
+TEST_CASE("a node that has left rejects syncs and TCP pings") {
+  component_fixture env;
+  env.add_peers(9);
+  env.table.set_state(env.table.self(), state::left, {}, env.random, env.now);
+  push_pull_sessions sessions(env.settings, env.now);
+  auto session = push_pull_sessions::serve(env.table, env.settings);
+  CHECK_FALSE(sessions.admit(session, env.context()));
   sync_message ping;
   ping.kind = sync_kind::ping;
-  ping.target = life_of(1);
-  CHECK_FALSE(push_pull_sessions::prove_presence(session, ping, s.at()));
+  ping.target = identity_of(1);
+  CHECK_FALSE(push_pull_sessions::respond_to_ping(session, ping, env.context()));
 }
 
-TEST_CASE("of a sync that this node began nothing has come unless it is done, and was not refused") {
-  step_fixture s;
-  push_pull_sessions desk(s.settings, s.now);
+TEST_CASE("an outgoing sync counts as successful only if it finished and was not rejected") {
+  component_fixture env;
+  push_pull_sessions sessions(env.settings, env.now);
   sync_message opening;
-  auto cut = push_pull_sessions::begin(s.table, s.settings, address_of(2), opening);
-  CHECK_FALSE(desk.end(cut));
-  auto refused = push_pull_sessions::begin(s.table, s.settings, address_of(2), opening);
-  refused.refuse();
-  CHECK_FALSE(desk.end(refused));
-  auto done = push_pull_sessions::begin(s.table, s.settings, address_of(2), opening);
-  done.finish();
-  CHECK(desk.end(done));
-  auto served = push_pull_sessions::serve(s.table, s.settings);
-  CHECK(desk.end(served));
+  auto interrupted = push_pull_sessions::begin(env.table, env.settings, address_of(2), opening);
+  CHECK_FALSE(sessions.end(interrupted));
+  auto rejected = push_pull_sessions::begin(env.table, env.settings, address_of(2), opening);
+  rejected.reject();
+  CHECK_FALSE(sessions.end(rejected));
+  auto finished = push_pull_sessions::begin(env.table, env.settings, address_of(2), opening);
+  finished.finish();
+  CHECK(sessions.end(finished));
+  auto incoming = push_pull_sessions::serve(env.table, env.settings);
+  CHECK(sessions.end(incoming));
 }
 
-TEST_CASE("who was alone keeps what it is told to itself, and facts come from where the other was dialled") {
-  step_fixture s;
-  sync_message opening, told;
-  told.from = life_of(2);
-  const auto alone = push_pull_sessions::begin(s.table, s.settings, address_of(50), opening);
-  s.add_up_to(9);
-  const auto among_others = push_pull_sessions::serve(s.table, s.settings);
-  CHECK(push_pull_sessions::provenance_of(alone, told, s.at()).then == retelling::keep);
-  CHECK(push_pull_sessions::provenance_of(alone, told, s.at()).address == address_of(50));
-  const auto how = push_pull_sessions::provenance_of(among_others, told, s.at());
-  CHECK(how.by == channel::stream);
-  CHECK(how.then == retelling::announce);
-  CHECK(how.teller == life_of(2));
-  CHECK(how.address == address_of(2));  // where it is known to listen
+TEST_CASE("sync updates carry the peer's address and are rebroadcast unless this node was alone") {
+  component_fixture env;
+  sync_message opening, message;
+  message.from = identity_of(2);
+  const auto first_session = push_pull_sessions::begin(env.table, env.settings, address_of(50), opening);
+  env.add_peers(9);
+  const auto later_session = push_pull_sessions::serve(env.table, env.settings);
+  CHECK(push_pull_sessions::source_of(first_session, message, env.context()).propagation ==
+        propagation_mode::local_only);
+  CHECK(push_pull_sessions::source_of(first_session, message, env.context()).sender_address ==
+        address_of(50));
+  const auto source = push_pull_sessions::source_of(later_session, message, env.context());
+  CHECK(source.transport == channel::stream);
+  CHECK(source.propagation == propagation_mode::rebroadcast);
+  CHECK(source.sender == identity_of(2));
+  CHECK(source.sender_address == address_of(2));  // taken from the member table
 }
 
-TEST_CASE("who is alive there and dead or forgotten here in the same life is to be told so") {
-  step_fixture s;
-  s.add_up_to(4);
-  s.table.set_state(s.known(2), state::dead, {{3}}, s.random, s.now);
-  s.table.buried().bury({7}, {{10}, 4, state::dead});
-  const auto note = push_pull_sessions::contradiction_of(offering(2, 1, "shop.Cart"), s.at());
-  REQUIRE(note);
-  CHECK(note->state == state::dead);
-  CHECK(note->reporter == node_id{1});
-  CHECK_FALSE(note->registration);
-  CHECK(push_pull_sessions::contradiction_of(about(7), s.at())->incarnation == 4);
-  CHECK_FALSE(push_pull_sessions::contradiction_of(about(3), s.at()));
-  CHECK_FALSE(push_pull_sessions::contradiction_of(about(2, state::alive, 0, 11), s.at()));  // another life
-  CHECK_FALSE(push_pull_sessions::contradiction_of(about(2, state::left), s.at()));
-  CHECK_FALSE(push_pull_sessions::contradiction_of(about(1), s.at()));
+TEST_CASE("a member that is dead here but alive on the peer in the same epoch gets a death notice") {
+  component_fixture env;
+  env.add_peers(4);
+  env.table.set_state(env.record_of(2), state::dead, {{3}}, env.random, env.now);
+  env.table.forgotten().add({7}, {{10}, 4, state::dead});
+  const auto notice =
+      push_pull_sessions::death_notice_for(make_service_update(2, 1, "shop.Cart"), env.context());
+  REQUIRE(notice);
+  CHECK(notice->state == state::dead);
+  CHECK(notice->reporter == node_id{1});
+  CHECK_FALSE(notice->registration);
+  CHECK(push_pull_sessions::death_notice_for(make_update(7), env.context())->incarnation == 4);
+  CHECK_FALSE(push_pull_sessions::death_notice_for(make_update(3), env.context()));
+  // Node 2 has restarted with a later start timestamp (epoch 11), so it need not be told that its previous
+  // run (epoch 10) was declared dead.
+  CHECK_FALSE(push_pull_sessions::death_notice_for(make_update(2, state::alive, 0, 11), env.context()));
+  CHECK_FALSE(push_pull_sessions::death_notice_for(make_update(2, state::left), env.context()));
+  CHECK_FALSE(push_pull_sessions::death_notice_for(make_update(1), env.context()));
 }
 
-// --- In a core ------------------------------------------------------------------------------------------
+// --- Tests with the complete state machine ----------------------------------------------------------
 
 namespace {
 
-update serving(std::uint64_t node, std::uint64_t version) {
-  auto what = about(node);
-  what.registration_version = version;
-  what.registration = std::make_shared<const registration>(
+update make_update_with_two_services(std::uint64_t node, std::uint64_t version) {
+  auto member_update = make_update(node);
+  member_update.registration_version = version;
+  member_update.registration = std::make_shared<const registration>(
       registration{version, "zone-a", {{"shop.Cart", 1, 100}, {"shop.Payment", 2, 100}}});
-  return what;
+  return member_update;
 }
 
-/// A core and what it wants done.
-struct neighbour {
-  explicit neighbour(std::uint64_t node, options chosen = {})
-      : brain(chosen, life_of(node), "node-" + std::to_string(node), address_of(node), node, time_point{}) {}
+/// A SWIM state machine together with the actions that it has requested.
+struct test_node {
+  explicit test_node(std::uint64_t node, options config = {})
+      : core(config, identity_of(node), "node-" + std::to_string(node), address_of(node), node,
+             time_point{}) {}
 
-  swim brain;
+  swim core;
   actions out;
 
-  /// Told by somebody else, in a sync of its own.
-  void learn(std::vector<update> facts, time_point now = time_point{}) {
-    sync_message opening, turn;
-    auto session = brain.begin_sync(address_of(9999), opening);
-    turn.from = life_of(9999);
-    turn.facts = std::move(facts);
-    REQUIRE(brain.receive_sync(session, turn, now, out));
+  /// Delivers `updates` to this node through a state exchange (sync) with a made-up node, and discards the
+  /// resulting actions.
+  void merge_updates(std::vector<update> updates, time_point now = time_point{}) {
+    sync_message opening, message;
+    auto session = core.begin_sync(address_of(9999), opening);
+    message.from = identity_of(9999);
+    message.updates = std::move(updates);
+    REQUIRE(core.receive_sync(session, message, now, out));
     session.finish();
-    brain.end_sync(session);
+    core.end_sync(session);
     out.clear();
   }
-  void learn_range(std::uint64_t first, std::uint64_t last) {
-    std::vector<update> all;
-    for (auto node = first; node <= last; ++node) all.push_back(serving(node, 1));
-    learn(std::move(all));
+  void add_members(std::uint64_t first, std::uint64_t last) {
+    std::vector<update> updates;
+    for (auto node = first; node <= last; ++node) updates.push_back(make_update_with_two_services(node, 1));
+    merge_updates(std::move(updates));
   }
-  bool knows(std::uint64_t node) const { return brain.members().contains({node}); }
-  state seen(std::uint64_t node) const { return brain.members().find({node})->state; }
+  bool has_member(std::uint64_t node) const { return core.members().contains({node}); }
+  state state_of(std::uint64_t node) const { return core.members().find({node})->state; }
 };
 
-/// The messages of one sync, ended on both sides. Nothing of it fails.
-std::vector<sync_message> talk(neighbour& initiator, neighbour& responder, time_point now = time_point{}) {
+/// Runs a complete member list exchange (sync) between two nodes, ends it on both sides, and returns its
+/// messages in order. Any error fails the test.
+std::vector<sync_message> sync_nodes(test_node& initiator, test_node& responder,
+                                     time_point now = time_point{}) {
   sync_message opening;
-  auto mine = initiator.brain.begin_sync(responder.brain.self().who->address, opening);
-  auto other = responder.brain.serve_sync();
-  std::vector<sync_message> said{opening};
-  for (bool arrives = true;; arrives = !arrives) {
-    auto& at = arrives ? responder : initiator;
-    const auto answer = at.brain.receive_sync(arrives ? other : mine, said.back(), now, at.out);
-    REQUIRE(answer);
-    if (!*answer) break;
-    said.push_back(**answer);
-    REQUIRE(said.size() < 1000);
+  auto initiator_session = initiator.core.begin_sync(responder.core.self().attributes->address, opening);
+  auto responder_session = responder.core.serve_sync();
+  std::vector<sync_message> messages{opening};
+  for (bool to_responder = true;; to_responder = !to_responder) {
+    auto& receiver = to_responder ? responder : initiator;
+    const auto reply = receiver.core.receive_sync(to_responder ? responder_session : initiator_session,
+                                                  messages.back(), now, receiver.out);
+    REQUIRE(reply);
+    if (!*reply) break;
+    messages.push_back(**reply);
+    REQUIRE(messages.size() < 1000);
   }
-  CHECK(mine.done());
-  CHECK(other.done());
-  initiator.brain.end_sync(mine);
-  responder.brain.end_sync(other);
-  return said;
+  CHECK(initiator_session.is_done());
+  CHECK(responder_session.is_done());
+  initiator.core.end_sync(initiator_session);
+  responder.core.end_sync(responder_session);
+  return messages;
 }
 
-std::vector<packet> warnings_in(const actions& out) {
-  std::vector<packet> all;
-  for (const auto& sent : out.packets)
-    if (sent.what.kind == packet_kind::ping) all.push_back(sent.what);
-  return all;
+std::vector<packet> pings_in(const actions& out) {
+  std::vector<packet> pings;
+  for (const auto& outgoing : out.packets)
+    if (outgoing.payload.kind == packet_kind::ping) pings.push_back(outgoing.payload);
+  return pings;
 }
 
 }  // namespace
 
-TEST_CASE("a joiner does not gossip what it has just been told") {
-  core_fixture s;
-  std::vector<update> all;
-  for (std::uint64_t peer = 2; peer < 100; ++peer) all.push_back(about(peer));
-  s.merge(2, all);
-  s.run(5s);
-  for (const auto& gossip : sent(s.out, packet_kind::gossip)) {
+TEST_CASE("a joining node does not rebroadcast the member list that it receives") {
+  swim_fixture env;
+  std::vector<update> updates;
+  for (std::uint64_t peer = 2; peer < 100; ++peer) updates.push_back(make_update(peer));
+  env.sync_from(2, updates);
+  env.run(5s);
+  for (const auto& gossip : sent_packets(env.out, packet_kind::gossip)) {
     CHECK(gossip.updates.size() == 1);
-    CHECK(find(gossip, 1));
+    CHECK(find_update(gossip, 1));
   }
-  CHECK(s.node.members().size() == 99);
+  CHECK(env.node.members().size() == 99);
 }
 
-TEST_CASE("a merge with the other side of a split warns those held dead here") {
-  core_fixture s;
-  s.meet(6);
-  s.gossip(3, {accused(2, state::suspect, 3)});
-  s.gossip(3, {accused(2, state::dead, 3)});
-  s.take();
-  s.merge(5, {about(5), about(2)});
-  CHECK(s.seen(2) == state::dead);
-  const auto pings = sent(s.out, packet_kind::ping);
+TEST_CASE("a sync notifies a member that is dead here but alive on the other side of a partition") {
+  swim_fixture env;
+  env.add_peers(6);
+  env.gossip(3, {make_report(2, state::suspect, 3)});
+  env.gossip(3, {make_report(2, state::dead, 3)});
+  env.take_actions();
+  env.sync_from(5, {make_update(5), make_update(2)});
+  CHECK(env.state_of(2) == state::dead);
+  const auto pings = sent_packets(env.out, packet_kind::ping);
   REQUIRE(pings.size() == 1);
-  CHECK(pings[0].target == life_of(2));
+  CHECK(pings[0].target == identity_of(2));
 }
 
-TEST_CASE("a merge warns those who are buried here as strangers, and alive elsewhere") {
-  core_fixture s;
-  s.meet(3);
-  s.merge(2, {accused(7, state::dead, 3, 4)});
-  s.take();
-  s.merge(3, {about(7, state::alive, 4)});
-  CHECK_FALSE(s.knows(7));
-  const auto pings = sent(s.out, packet_kind::ping);
+TEST_CASE("a sync notifies a member that has a tombstone here but is alive on the peer") {
+  swim_fixture env;
+  env.add_peers(3);
+  env.sync_from(2, {make_report(7, state::dead, 3, 4)});
+  env.take_actions();
+  env.sync_from(3, {make_update(7, state::alive, 4)});
+  CHECK_FALSE(env.has_member(7));
+  const auto pings = sent_packets(env.out, packet_kind::ping);
   REQUIRE(pings.size() == 1);
-  CHECK(pings[0].target == life_of(7));
+  CHECK(pings[0].target == identity_of(7));
   CHECK(pings[0].updates[0].state == state::dead);
   CHECK(pings[0].updates[0].incarnation == 4);
-  s.gossip(7, {about(7, state::alive, 5)});
-  CHECK(s.knows(7));
+  env.gossip(7, {make_update(7, state::alive, 5)});
+  CHECK(env.has_member(7));
 }
 
-TEST_CASE("a joiner has the whole view after one round trip, and is known") {
-  neighbour seed(1), joiner(5000);
-  seed.learn_range(2, 1000);
-  joiner.brain.join({address_of(1)}, time_point{}, joiner.out);
+TEST_CASE("a joining node has the full member list after one round trip and is known to the seed") {
+  test_node seed(1), joiner(5000);
+  seed.add_members(2, 1000);
+  joiner.core.join({address_of(1)}, time_point{}, joiner.out);
   CHECK(joiner.out.syncs == std::vector{address_of(1)});
-  CHECK_FALSE(joiner.brain.joined());
-  const auto said = talk(joiner, seed);
-  CHECK(said.size() == 3);
-  CHECK(said[1].facts.size() == 1000);
-  CHECK(joiner.brain.joined());
-  CHECK(joiner.brain.members().size() == 1001);
-  CHECK(joiner.brain.find({77})->registration.services.size() == 2);
-  CHECK(seed.knows(5000));
-  CHECK(talk(joiner, seed).size() == 2);
+  CHECK_FALSE(joiner.core.has_joined());
+  const auto messages = sync_nodes(joiner, seed);
+  CHECK(messages.size() == 3);
+  CHECK(messages[1].updates.size() == 1000);
+  CHECK(joiner.core.has_joined());
+  CHECK(joiner.core.members().size() == 1001);
+  CHECK(joiner.core.find({77})->registration.services.size() == 2);
+  CHECK(seed.has_member(5000));
+  CHECK(sync_nodes(joiner, seed).size() == 2);
 }
 
-TEST_CASE("half of the places are left for nodes, however many programs look on") {
-  options chosen;
-  chosen.max_concurrent_syncs = 4;
-  neighbour seed(1, chosen), joiner(5001);
-  seed.learn_range(2, 50);
-  std::vector<sync_session> held;
-  std::vector<sync_kind> said;
+TEST_CASE("clients get at most half of the sync slots so that nodes can still join") {
+  options config;
+  config.max_concurrent_syncs = 4;
+  test_node seed(1, config), joiner(5001);
+  seed.add_members(2, 50);
+  std::vector<sync_session> open_sessions;
+  std::vector<sync_kind> reply_kinds;
   for (int i = 0; i < 5; ++i) {
     sync_message opening;
-    (void)joiner.brain.begin_sync(address_of(1), opening);
-    held.push_back(seed.brain.serve_sync());
-    if (i < 4) held.back().outsider = i;
-    const auto answer = seed.brain.receive_sync(held.back(), opening, time_point{}, seed.out);
-    REQUIRE(answer);
-    said.push_back((*answer)->kind);
+    (void)joiner.core.begin_sync(address_of(1), opening);
+    open_sessions.push_back(seed.core.serve_sync());
+    if (i < 4) open_sessions.back().client_id = i;
+    const auto reply = seed.core.receive_sync(open_sessions.back(), opening, time_point{}, seed.out);
+    REQUIRE(reply);
+    reply_kinds.push_back((*reply)->kind);
   }
-  CHECK(said ==
+  CHECK(reply_kinds ==
         std::vector{sync_kind::turn, sync_kind::turn, sync_kind::busy, sync_kind::busy, sync_kind::turn});
-  for (auto& each : held) seed.brain.end_sync(each);
+  for (auto& session : open_sessions) seed.core.end_sync(session);
 }
 
 TEST_CASE("one client cannot take all of the clients' sync slots") {
-  options chosen;
-  chosen.max_concurrent_syncs = 4;
-  neighbour seed(1, chosen), client(5001);
-  seed.learn_range(2, 50);
-  std::vector<sync_session> held;
-  const auto open = [&](std::uint64_t id) {
+  options config;
+  config.max_concurrent_syncs = 4;
+  test_node seed(1, config), client(5001);
+  seed.add_members(2, 50);
+  std::vector<sync_session> open_sessions;
+  const auto open_session = [&](std::uint64_t client_id) {
     sync_message opening;
-    (void)client.brain.begin_sync(address_of(1), opening);
-    held.push_back(seed.brain.serve_sync());
-    held.back().outsider = id;
-    return seed.brain.receive_sync(held.back(), opening, time_point{}, seed.out).value()->kind;
+    (void)client.core.begin_sync(address_of(1), opening);
+    open_sessions.push_back(seed.core.serve_sync());
+    open_sessions.back().client_id = client_id;
+    return seed.core.receive_sync(open_sessions.back(), opening, time_point{}, seed.out).value()->kind;
   };
-  CHECK(open(1) == sync_kind::turn);
-  CHECK(open(1) == sync_kind::busy);
-  CHECK(open(2) == sync_kind::turn);
-  seed.brain.end_sync(held[0]);
-  CHECK(open(1) == sync_kind::turn);
+  CHECK(open_session(1) == sync_kind::turn);
+  CHECK(open_session(1) == sync_kind::busy);
+  CHECK(open_session(2) == sync_kind::turn);
+  seed.core.end_sync(open_sessions[0]);
+  CHECK(open_session(1) == sync_kind::turn);
 }
 
-TEST_CASE("a seed that is busy names others, and the joiner asks one of them at once, a few times") {
-  options chosen;
-  chosen.max_concurrent_syncs = 1;
-  neighbour seed(1, chosen), first(5000), joiner(5001);
-  seed.learn_range(2, 50);
+TEST_CASE("a busy seed names alternatives and the joining node follows up to three referrals") {
+  options config;
+  config.max_concurrent_syncs = 1;
+  test_node seed(1, config), earlier_joiner(5000), joiner(5001);
+  seed.add_members(2, 50);
   const time_point now{};
   sync_message opening;
-  auto held = seed.brain.serve_sync();
-  (void)first.brain.begin_sync(address_of(1), opening);
-  REQUIRE(seed.brain.receive_sync(held, opening, now, seed.out));
-  joiner.brain.join({address_of(1)}, now, joiner.out);
+  auto open_session = seed.core.serve_sync();
+  (void)earlier_joiner.core.begin_sync(address_of(1), opening);
+  REQUIRE(seed.core.receive_sync(open_session, opening, now, seed.out));
+  joiner.core.join({address_of(1)}, now, joiner.out);
   joiner.out.clear();
   for (int attempt = 0; attempt < 5; ++attempt) {
-    const auto said = talk(joiner, seed);
-    REQUIRE(said.size() == 2);
-    CHECK(said[1].kind == sync_kind::busy);
-    CHECK(said[1].others.size() == 3);
+    const auto messages = sync_nodes(joiner, seed);
+    REQUIRE(messages.size() == 2);
+    CHECK(messages[1].kind == sync_kind::busy);
+    CHECK(messages[1].alternatives.size() == 3);
   }
   CHECK(joiner.out.syncs.size() == 3);
-  for (const auto& other : joiner.out.syncs) CHECK(other != address_of(1));
-  CHECK_FALSE(joiner.brain.joined());
-  CHECK(seed.brain.counted().rejected_syncs == 5);
-  seed.brain.end_sync(held);
-  CHECK(talk(joiner, seed)[1].kind == sync_kind::turn);
+  for (const auto& address : joiner.out.syncs) CHECK(address != address_of(1));
+  CHECK_FALSE(joiner.core.has_joined());
+  CHECK(seed.core.stats().rejected_syncs == 5);
+  seed.core.end_sync(open_session);
+  CHECK(sync_nodes(joiner, seed)[1].kind == sync_kind::turn);
 }
 
-TEST_CASE("the bytes that a seed tells per second are bounded; what is small is always told") {
-  options chosen;
-  chosen.sync_bytes_per_second = std::size_t{64} << 10;
-  neighbour seed(1, chosen), twin(2);
-  seed.learn_range(2, 1000);
-  twin.learn_range(1, 1000);
-  int served = 0;
+TEST_CASE("a seed rejects syncs while it is over its limit on bytes per second") {
+  options config;
+  config.sync_bytes_per_second = std::size_t{64} << 10;
+  test_node seed(1, config), synced_peer(2);
+  seed.add_members(2, 1000);
+  synced_peer.add_members(1, 1000);
+  int served_count = 0;
   std::size_t bytes = 0;
   for (std::uint64_t i = 0; i < 300; ++i) {
-    neighbour joiner(5000 + i);
-    const auto said = talk(joiner, seed, time_point{} + std::chrono::milliseconds(100 * i));
-    served += said[1].kind == sync_kind::turn ? 1 : 0;
-    for (const auto& each : said) bytes += size_bound(each);
+    test_node joiner(5000 + i);
+    const auto messages = sync_nodes(joiner, seed, time_point{} + std::chrono::milliseconds(100 * i));
+    served_count += messages[1].kind == sync_kind::turn ? 1 : 0;
+    for (const auto& message : messages) bytes += size_bound(message);
   }
-  CHECK(served >= 8);
-  CHECK(bytes < 40 * chosen.sync_bytes_per_second);
-  CHECK(seed.brain.counted().rejected_syncs == 300 - static_cast<std::uint64_t>(served));
+  CHECK(served_count >= 8);
+  CHECK(bytes < 40 * config.sync_bytes_per_second);
+  CHECK(seed.core.stats().rejected_syncs == 300 - static_cast<std::uint64_t>(served_count));
 }
 
-TEST_CASE("two halves that hold each other dead warn the owners, a bounded number a sync") {
-  options trusting;  // nobody answers here, and many are accused at once
-  trusting.isolation_percent = 0;
-  trusting.max_suspicions_per_reporter = 0;
-  neighbour left(1, trusting), right(2, trusting);
-  std::vector<update> of_left, of_right;
+TEST_CASE("a sync across a healed partition sends a limited number of death notices") {
+  // No peer responds in this test, and a single node reports 200 suspects. Disable the two safeguards that
+  // would then keep the suspects from being declared dead: a node's check for its own network being down, and
+  // the rate limit on suspicions.
+  options config;
+  config.isolation_percent = 0;
+  config.max_suspicions_per_reporter = 0;
+  test_node left(1, config), right(2, config);
+  std::vector<update> left_updates, right_updates;
   for (std::uint64_t node = 10; node < 410; ++node) {
-    const bool here = node < 210;
-    auto dead = about(node, state::dead);
-    dead.reporter = {here ? 2u : 1u};
-    of_left.push_back(about(node));
-    of_right.push_back(about(node));
-    // Dead after a suspicion that nobody refuted.
-    auto doubt = dead;
-    doubt.state = state::suspect;
-    (here ? of_right : of_left).push_back(doubt);
+    const bool is_on_left = node < 210;
+    auto dead = make_update(node, state::dead);
+    dead.reporter = {is_on_left ? 2u : 1u};
+    left_updates.push_back(make_update(node));
+    right_updates.push_back(make_update(node));
+    // Each side starts out suspecting the other side's members, and declares them dead once the suspicions
+    // expire.
+    auto suspect_report = dead;
+    suspect_report.state = state::suspect;
+    (is_on_left ? right_updates : left_updates).push_back(suspect_report);
   }
-  left.learn(of_left);
-  right.learn(of_right);
+  left.merge_updates(left_updates);
+  right.merge_updates(right_updates);
   const auto later = time_point{} + 1min;
   for (auto* side : {&left, &right})
-    for (time_point now = side->brain.next_deadline(); now <= later; now = side->brain.next_deadline()) {
-      side->brain.tick(now, side->out);
+    for (time_point now = side->core.next_deadline(); now <= later; now = side->core.next_deadline()) {
+      side->core.tick(now, side->out);
       side->out.clear();
     }
-  REQUIRE(left.seen(300) == state::dead);
-  REQUIRE(right.seen(100) == state::dead);
-  talk(left, right, later);
+  REQUIRE(left.state_of(300) == state::dead);
+  REQUIRE(right.state_of(100) == state::dead);
+  sync_nodes(left, right, later);
   for (const auto* side : {&left, &right}) {
-    std::size_t owners = 0;
-    for (const auto& warning : warnings_in(side->out))
-      owners += !warning.updates.empty() && warning.updates.front().subject == warning.target &&
-                warning.updates.front().state == state::dead;
-    CHECK(owners >= 32);
-    CHECK(owners <= 64);
+    std::size_t notice_count = 0;
+    for (const auto& ping : pings_in(side->out))
+      notice_count += !ping.updates.empty() && ping.updates.front().subject == ping.target &&
+                      ping.updates.front().state == state::dead;
+    CHECK(notice_count >= 32);
+    CHECK(notice_count <= 64);
   }
 }
 
-TEST_CASE("who is forgotten here and alive there is told there as gone, without being brought back here") {
-  options brief;
-  brief.reconnect_timeout = 1s;
-  neighbour one(1, brief), sleeper(2);
-  for (auto* each : {&one, &sleeper}) each->learn_range(10, 60);
-  one.learn({about(10, state::left)});
-  for (auto now = one.brain.next_deadline(); one.knows(10); now = one.brain.next_deadline()) {
-    one.brain.tick(now, one.out);
-    one.out.clear();
+TEST_CASE("a sync informs a stale peer that a reaped member has left without reviving that member") {
+  options config;
+  config.reconnect_timeout = 1s;
+  test_node up_to_date(1, config), stale(2);
+  for (auto* node : {&up_to_date, &stale}) node->add_members(10, 60);
+  up_to_date.merge_updates({make_update(10, state::left)});
+  for (auto now = up_to_date.core.next_deadline(); up_to_date.has_member(10);
+       now = up_to_date.core.next_deadline()) {
+    up_to_date.core.tick(now, up_to_date.out);
+    up_to_date.out.clear();
   }
-  REQUIRE(sleeper.seen(10) == state::alive);
-  SUBCASE("asked by the sleeper") { talk(sleeper, one); }
-  SUBCASE("asked by the other") { talk(one, sleeper); }
-  CHECK(sleeper.seen(10) == state::left);
-  CHECK_FALSE(one.knows(10));
+  REQUIRE(stale.state_of(10) == state::alive);
+  SUBCASE("the stale node initiates the sync") { sync_nodes(stale, up_to_date); }
+  SUBCASE("the up-to-date node initiates the sync") { sync_nodes(up_to_date, stale); }
+  CHECK(stale.state_of(10) == state::left);
+  CHECK_FALSE(up_to_date.has_member(10));
 }
 
-TEST_CASE("a stream ping is answered by the process that it is for, and by no other") {
-  neighbour one(1), other(2);
+TEST_CASE("only the addressed process responds to a TCP ping") {
+  test_node sender(1), receiver(2);
   const time_point now{};
-  auto session = other.brain.serve_sync();
-  const auto answer = other.brain.receive_sync(session, one.brain.ask_presence(life_of(2)), now, other.out);
-  REQUIRE(answer);
-  REQUIRE(*answer);
-  CHECK((*answer)->kind == sync_kind::pong);
-  CHECK((*answer)->from == life_of(2));
-  CHECK(session.done());
-  for (const auto stranger : {life_of(2, 9), life_of(3)}) {
-    auto wrong = other.brain.serve_sync();
-    CHECK_FALSE(other.brain.receive_sync(wrong, one.brain.ask_presence(stranger), now, other.out));
+  auto session = receiver.core.serve_sync();
+  const auto reply =
+      receiver.core.receive_sync(session, sender.core.make_tcp_ping(identity_of(2)), now, receiver.out);
+  REQUIRE(reply);
+  REQUIRE(*reply);
+  CHECK((*reply)->kind == sync_kind::pong);
+  CHECK((*reply)->from == identity_of(2));
+  CHECK(session.is_done());
+  for (const auto wrong_target : {identity_of(2, 9), identity_of(3)}) {
+    auto wrong_session = receiver.core.serve_sync();
+    CHECK_FALSE(receiver.core.receive_sync(wrong_session, sender.core.make_tcp_ping(wrong_target), now,
+                                           receiver.out));
   }
 }
 
-TEST_CASE("a node that asks itself has joined; one that has left sends others elsewhere") {
-  neighbour one(1), other(2);
-  talk(one, one);
-  CHECK(one.brain.joined());
-  CHECK(one.brain.members().size() == 1);
-  other.learn_range(10, 20);
-  other.brain.leave(time_point{}, other.out);
-  const auto said = talk(one, other);
-  CHECK(said.back().kind == sync_kind::busy);
-  CHECK(said.back().others.size() == 3);
+TEST_CASE("a sync with itself counts as a join and a node that has left refers peers to others") {
+  test_node node(1), departed(2);
+  sync_nodes(node, node);
+  CHECK(node.core.has_joined());
+  CHECK(node.core.members().size() == 1);
+  departed.add_members(10, 20);
+  departed.core.leave(time_point{}, departed.out);
+  const auto messages = sync_nodes(node, departed);
+  CHECK(messages.back().kind == sync_kind::busy);
+  CHECK(messages.back().alternatives.size() == 3);
 }
 
-TEST_CASE("a session that is cut or refused leaves nothing behind, and the next mismatch asks again") {
-  options chosen;
-  chosen.max_concurrent_syncs = 1;
-  neighbour seed(1, chosen), one(2);
-  seed.learn_range(3, 60);
+TEST_CASE("an interrupted sync releases its slot and a malformed sync is counted") {
+  options config;
+  config.max_concurrent_syncs = 1;
+  test_node seed(1, config), initiator(2);
+  seed.add_members(3, 60);
   const time_point now{};
   for (int i = 0; i < 5; ++i) {
     sync_message opening;
-    auto mine = one.brain.begin_sync(address_of(1), opening);
-    auto served = seed.brain.serve_sync();
-    const auto answer = seed.brain.receive_sync(served, opening, now, seed.out);
-    REQUIRE(answer);
-    CHECK((*answer)->kind == sync_kind::turn);
-    one.brain.end_sync(mine);
-    seed.brain.end_sync(served);
+    auto initiator_session = initiator.core.begin_sync(address_of(1), opening);
+    auto seed_session = seed.core.serve_sync();
+    const auto reply = seed.core.receive_sync(seed_session, opening, now, seed.out);
+    REQUIRE(reply);
+    CHECK((*reply)->kind == sync_kind::turn);
+    initiator.core.end_sync(initiator_session);
+    seed.core.end_sync(seed_session);
   }
-  sync_message nonsense;
-  nonsense.from = life_of(7);
-  auto served = seed.brain.serve_sync();
-  CHECK_FALSE(seed.brain.receive_sync(served, nonsense, now, seed.out));
-  seed.brain.end_sync(served);
-  CHECK(seed.brain.counted().malformed_syncs == 1);
+  sync_message malformed;
+  malformed.from = identity_of(7);
+  auto seed_session = seed.core.serve_sync();
+  CHECK_FALSE(seed.core.receive_sync(seed_session, malformed, now, seed.out));
+  seed.core.end_sync(seed_session);
+  CHECK(seed.core.stats().malformed_syncs == 1);
 }

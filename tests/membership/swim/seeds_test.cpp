@@ -1,147 +1,147 @@
-// Joining by seeds, and finding together again.
+// Tests for joining a cluster through seed nodes, and for reconnecting after a network partition.
 #include "membership/swim/seeds.hpp"
 
 #include <vector>
 
 #include <doctest/doctest.h>
 
-#include "core_fixture.hpp"
-#include "step_fixture.hpp"
+#include "component_fixture.hpp"
+#include "swim_fixture.hpp"
 
 using namespace troupe;
 using namespace troupe::membership;
 
-TEST_CASE("more seeds than are used are cut off with a note, and whoever is among others asks none") {
-  step_fixture s;
-  seeds all(s.now + 1s);
-  std::vector<endpoint> many;
-  for (std::uint64_t node = 2; node < 102; ++node) many.push_back(address_of(node));
-  all.join(many, s.at());
-  CHECK(s.out.notes.size() == 1);
-  CHECK(s.take().syncs.size() == seeds::most);
-  CHECK_FALSE(all.joined());
-  all.answered();
-  CHECK(all.joined());
-  s.add(2);
-  all.join({address_of(3)}, s.at());
-  CHECK(s.out.syncs.empty());
+TEST_CASE("excess seeds are dropped with a warning and a node that has peers contacts no seeds") {
+  component_fixture env;
+  seeds bootstrap(env.now + 1s);
+  std::vector<endpoint> addresses;
+  for (std::uint64_t node = 2; node < 102; ++node) addresses.push_back(address_of(node));
+  bootstrap.join(addresses, env.context());
+  CHECK(env.out.warnings.size() == 1);
+  CHECK(env.take_actions().syncs.size() == seeds::max_seeds);
+  CHECK_FALSE(bootstrap.has_joined());
+  bootstrap.on_response();
+  CHECK(bootstrap.has_joined());
+  env.add_member(2);
+  bootstrap.join({address_of(3)}, env.context());
+  CHECK(env.out.syncs.empty());
 }
 
-TEST_CASE(
-    "a joiner that is sent elsewhere asks one of the others, three times until its seeds are asked again") {
-  step_fixture s;
-  seeds all(s.now + 1h);
-  all.join({address_of(2)}, s.at());
-  s.take();
-  const std::vector<endpoint> others{address_of(5), address_of(6)};
-  for (int i = 0; i < 5; ++i) all.ask_elsewhere(others, s.at());
-  for (const auto& asked_now : s.out.syncs) CHECK((asked_now == others[0] || asked_now == others[1]));
-  CHECK(s.take().syncs.size() == 3);
-  s.now = all.next_deadline();
-  all.tick(s.at());
-  CHECK(s.take().syncs == std::vector{address_of(2)});
-  all.ask_elsewhere({address_of(1)}, s.at());  // itself
-  all.ask_elsewhere({}, s.at());
-  CHECK(s.out.syncs.empty());
-  all.ask_elsewhere(others, s.at());
-  CHECK(s.take().syncs.size() == 1);
-  all.answered();
-  all.ask_elsewhere(others, s.at());
-  CHECK(s.out.syncs.empty());
+TEST_CASE("a joining node follows at most three referrals per join attempt") {
+  component_fixture env;
+  seeds bootstrap(env.now + 1h);
+  bootstrap.join({address_of(2)}, env.context());
+  env.take_actions();
+  const std::vector<endpoint> alternatives{address_of(5), address_of(6)};
+  for (int i = 0; i < 5; ++i) bootstrap.follow_referral(alternatives, env.context());
+  for (const auto& target : env.out.syncs) CHECK((target == alternatives[0] || target == alternatives[1]));
+  CHECK(env.take_actions().syncs.size() == 3);
+  env.now = bootstrap.next_deadline();
+  bootstrap.tick(env.context());
+  CHECK(env.take_actions().syncs == std::vector{address_of(2)});
+  // A busy seed node suggests other members to join through (a referral). This node ignores a referral to its
+  // own address.
+  bootstrap.follow_referral({address_of(1)}, env.context());
+  bootstrap.follow_referral({}, env.context());
+  CHECK(env.out.syncs.empty());
+  bootstrap.follow_referral(alternatives, env.context());
+  CHECK(env.take_actions().syncs.size() == 1);
+  bootstrap.on_response();
+  bootstrap.follow_referral(alternatives, env.context());
+  CHECK(env.out.syncs.empty());
 }
 
-TEST_CASE(
-    "the dead are tried by the whole cluster once a period, by whoever is lonely each time, and who left is "
-    "not") {
-  const auto tried_in = [](std::uint64_t last, bool isolated, int periods) {
-    step_fixture s;
-    s.add_up_to(last);
-    s.table.set_state(s.add(200), state::dead, {{1}}, s.random, s.now);
-    s.add(201, state::left);
-    seeds all(s.now);
-    std::size_t tried = 0;
-    for (int i = 0; i < periods; ++i, s.now = all.next_deadline()) {
-      all.heal(isolated, s.at());
-      for (const auto& ping : sent(s.take(), packet_kind::ping)) {
-        ++tried;
-        CHECK(ping.target == life_of(200));
-        CHECK(find(ping, 200)->state == state::dead);
+TEST_CASE("dead members are pinged about once per period per cluster or by every node that is cut off") {
+  const auto count_heal_pings = [](std::uint64_t last, bool isolated, int periods) {
+    component_fixture env;
+    env.add_peers(last);
+    env.table.set_state(env.add_member(200), state::dead, {{1}}, env.random, env.now);
+    env.add_member(201, state::left);
+    seeds bootstrap(env.now);
+    std::size_t ping_count = 0;
+    for (int i = 0; i < periods; ++i, env.now = bootstrap.next_deadline()) {
+      bootstrap.heal(isolated, env.context());
+      for (const auto& ping : sent_packets(env.take_actions(), packet_kind::ping)) {
+        ++ping_count;
+        CHECK(ping.target == identity_of(200));
+        CHECK(find_update(ping, 200)->state == state::dead);
       }
     }
-    return tried;
+    return ping_count;
   };
-  CHECK(tried_in(1, false, 100) > 90);  // alone
-  CHECK(tried_in(50, true, 100) > 90);
-  CHECK(tried_in(50, false, 1000) > 5);
-  CHECK(tried_in(50, false, 1000) < 40);
+  CHECK(count_heal_pings(1, false, 100) > 90);  // this node has no live peers
+  CHECK(count_heal_pings(50, true, 100) > 90);
+  CHECK(count_heal_pings(50, false, 1000) > 5);
+  CHECK(count_heal_pings(50, false, 1000) < 40);
 }
 
-TEST_CASE("a seed is tried by a lonely node, and by others only if no live member listens on it") {
-  const auto asked_in = [](std::uint64_t last, bool isolated, std::uint64_t seed) {
-    step_fixture s;
-    seeds all(s.now);
-    all.join({address_of(seed)}, s.at());
-    all.answered();
-    s.add_up_to(last);
-    s.take();
-    for (int i = 0; i < 1000; ++i, s.now = all.next_deadline()) all.heal(isolated, s.at());
-    return s.out.syncs.size();
+TEST_CASE("a connected node syncs with a seed only if no live member has the seed's address") {
+  const auto count_seed_syncs = [](std::uint64_t last, bool isolated, std::uint64_t seed) {
+    component_fixture env;
+    seeds bootstrap(env.now);
+    bootstrap.join({address_of(seed)}, env.context());
+    bootstrap.on_response();
+    env.add_peers(last);
+    env.take_actions();
+    for (int i = 0; i < 1000; ++i, env.now = bootstrap.next_deadline())
+      bootstrap.heal(isolated, env.context());
+    return env.out.syncs.size();
   };
-  CHECK(asked_in(5, true, 2) == 1000);
-  CHECK(asked_in(5, false, 2) == 0);
-  CHECK(asked_in(5, false, 99) > 5);
-  CHECK(asked_in(5, false, 99) < 60);
+  CHECK(count_seed_syncs(5, true, 2) == 1000);
+  CHECK(count_seed_syncs(5, false, 2) == 0);
+  CHECK(count_seed_syncs(5, false, 99) > 5);
+  CHECK(count_seed_syncs(5, false, 99) < 60);
 }
 
-TEST_CASE("where healing is off nobody is tried") {
-  step_fixture s;
-  s.settings.partition_healing = false;
-  s.table.set_state(s.add(2), state::dead, {{1}}, s.random, s.now);
-  seeds all(s.now);
-  all.heal(true, s.at());
-  CHECK(s.out.packets.empty());
-  CHECK(all.next_deadline() > s.now);
+TEST_CASE("no dead member is contacted if partition healing is disabled") {
+  component_fixture env;
+  env.settings.partition_healing = false;
+  env.table.set_state(env.add_member(2), state::dead, {{1}}, env.random, env.now);
+  seeds bootstrap(env.now);
+  bootstrap.heal(true, env.context());
+  CHECK(env.out.packets.empty());
+  CHECK(bootstrap.next_deadline() > env.now);
 }
 
-// --- In a core ------------------------------------------------------------------------------------------
+// --- Tests with the complete state machine ----------------------------------------------------------
 
-TEST_CASE("a joiner asks its seeds again and again until one answers") {
-  core_fixture s;
-  CHECK(s.node.joined());
-  s.node.join({address_of(2), address_of(3)}, s.now, s.out);
-  CHECK_FALSE(s.node.joined());
-  CHECK(s.take().syncs.size() == 2);
-  s.run(3s);
-  CHECK(s.take().syncs.size() >= 4);
-  s.merge(2, {about(2)});
-  CHECK(s.node.joined());
-  CHECK(kinds(s.out) == happened{event_kind::joined});
-  REQUIRE(sent(s.out, packet_kind::gossip).size() == 1);  // it introduces itself at once
-  CHECK(find(sent(s.out, packet_kind::gossip)[0], 1));
+TEST_CASE("a joining node retries its seeds until one responds") {
+  swim_fixture env;
+  CHECK(env.node.has_joined());
+  env.node.join({address_of(2), address_of(3)}, env.now, env.out);
+  CHECK_FALSE(env.node.has_joined());
+  CHECK(env.take_actions().syncs.size() == 2);
+  env.run(3s);
+  CHECK(env.take_actions().syncs.size() >= 4);
+  env.sync_from(2, {make_update(2)});
+  CHECK(env.node.has_joined());
+  CHECK(kinds_of(env.out) == event_kinds{event_kind::joined});
+  REQUIRE(sent_packets(env.out, packet_kind::gossip).size() == 1);  // The node announces itself immediately.
+  CHECK(find_update(sent_packets(env.out, packet_kind::gossip)[0], 1));
 }
 
-TEST_CASE("a seed that is the node itself counts as answered, the others are asked all the same") {
-  core_fixture s;
-  s.node.join({address_of(1), address_of(2)}, s.now, s.out);
-  CHECK(s.node.joined());
-  CHECK(s.out.syncs == std::vector<endpoint>{address_of(2)});
-  s.take();
-  s.run(3s);
-  CHECK(asked(s.out, 2));  // alone, it keeps trying
+TEST_CASE("a node that is its own seed counts as joined but still contacts the other seeds") {
+  swim_fixture env;
+  env.node.join({address_of(1), address_of(2)}, env.now, env.out);
+  CHECK(env.node.has_joined());
+  CHECK(env.out.syncs == std::vector<endpoint>{address_of(2)});
+  env.take_actions();
+  env.run(3s);
+  CHECK(has_sync_request(env.out, 2));  // The node keeps contacting the other seed node until it has a peer.
 }
 
-TEST_CASE("the dead are tried again, with the note, and come back by themselves") {
-  core_fixture s;
-  s.meet(2);
-  s.run(10s, [](std::uint64_t) { return false; });
-  REQUIRE(s.seen(2) == state::dead);
-  s.take();
-  s.run(5s, [](std::uint64_t) { return false; });
-  const auto pings = sent(s.take(), packet_kind::ping);
+TEST_CASE("a dead member is pinged with a death notice and returns by refuting it") {
+  swim_fixture env;
+  env.add_peers(2);
+  env.run(10s, [](std::uint64_t) { return false; });
+  REQUIRE(env.state_of(2) == state::dead);
+  env.take_actions();
+  env.run(5s, [](std::uint64_t) { return false; });
+  const auto pings = sent_packets(env.take_actions(), packet_kind::ping);
   REQUIRE(pings.size() >= 3);
-  CHECK(pings[0].target == life_of(2));
+  CHECK(pings[0].target == identity_of(2));
   CHECK(pings[0].updates[0].state == state::dead);
-  auto answer = s.from(2, packet_kind::ack, {about(2, state::alive, 1)});
-  s.receive(answer);
-  CHECK(s.seen(2) == state::alive);
+  auto ack = env.make_packet(2, packet_kind::ack, {make_update(2, state::alive, 1)});
+  env.receive(ack);
+  CHECK(env.state_of(2) == state::alive);
 }

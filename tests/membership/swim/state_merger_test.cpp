@@ -1,4 +1,4 @@
-// What others say, and what becomes of it.
+// Tests how updates from other members are merged into the member table.
 #include "membership/swim/state_merger.hpp"
 
 #include <memory>
@@ -6,248 +6,264 @@
 
 #include <doctest/doctest.h>
 
-#include "core_fixture.hpp"
-#include "step_fixture.hpp"
+#include "component_fixture.hpp"
+#include "swim_fixture.hpp"
 
 using namespace troupe;
 using namespace troupe::membership;
 
 namespace {
 
-/// A learner with what it needs.
-struct listener : step_fixture {
-  failure_detector judged{settings};
-  state_merger taught;
+/// Extends `component_fixture` with a `state_merger` and the failure detector that the merger needs.
+struct merger_fixture : component_fixture {
+  failure_detector detector{settings};
+  state_merger merger;
 
-  lesson hear(const update& what, std::uint64_t teller = 3, channel by = channel::packet) {
-    return taught.learn(what, {by, retelling::announce, life_of(teller), address_of(teller)}, judged, at());
+  merge_result merge(const update& incoming, std::uint64_t sender = 3, channel transport = channel::packet) {
+    return merger.merge(incoming,
+                        {transport, propagation_mode::rebroadcast, identity_of(sender), address_of(sender)},
+                        detector, context());
   }
 };
 
 }  // namespace
 
-TEST_CASE("what others have to do with a fact is in the lesson: witnesses, closer looks, and who is gone") {
-  listener s;
-  s.add_up_to(9);
-  CHECK(s.hear(accused(2, state::suspect, 3)).suspected == node_id{2});
-  CHECK_FALSE(s.hear(accused(2, state::suspect, 4)).suspected);  // it knew
-  CHECK_FALSE(s.hear(accused(4, state::suspect, 3), 3, channel::stream).suspected);
-  CHECK(s.hear(about(5, state::left)).gone == node_id{5});
-  CHECK_FALSE(s.hear(about(5, state::left)).gone);
-  CHECK(s.hear(accused(2, state::dead, 4), 4).gone == node_id{2});
-  int looks = 0;
-  for (std::uint64_t life = 1; life <= 100; ++life) {
-    s.judged.enter(s.known(6), state::suspect, {{1}}, s.at());
-    looks += s.hear(about(6, state::alive, life)).unjust == node_id{6} ? 1 : 0;
+TEST_CASE("a merge result names new suspects and departed members and possibly lossy peers") {
+  merger_fixture env;
+  env.add_peers(9);
+  CHECK(env.merge(make_report(2, state::suspect, 3)).new_suspect == node_id{2});
+  CHECK_FALSE(env.merge(make_report(2, state::suspect, 4)).new_suspect);  // node 2 was already suspected
+  CHECK_FALSE(env.merge(make_report(4, state::suspect, 3), 3, channel::stream).new_suspect);
+  CHECK(env.merge(make_update(5, state::left)).departed == node_id{5});
+  CHECK_FALSE(env.merge(make_update(5, state::left)).departed);
+  CHECK(env.merge(make_report(2, state::dead, 4), 4).departed == node_id{2});
+  int lossy_count = 0;
+  for (std::uint64_t incarnation = 1; incarnation <= 100; ++incarnation) {
+    env.detector.set_state(env.record_of(6), state::suspect, {{1}}, env.context());
+    lossy_count += env.merge(make_update(6, state::alive, incarnation)).possibly_lossy == node_id{6} ? 1 : 0;
   }
-  CHECK(looks > 20);
-  CHECK(looks < 60);
-  s.judged.enter(s.known(7), state::suspect, {{3}}, s.at());
-  CHECK_FALSE(s.hear(about(7, state::alive, 1)).unjust);  // not this node's own
+  CHECK(lossy_count > 20);
+  CHECK(lossy_count < 60);
+  env.detector.set_state(env.record_of(7), state::suspect, {{3}}, env.context());
+  // A refutation suggests packet loss only if this node raised the suspicion. Here, node 3 raised it.
+  CHECK_FALSE(env.merge(make_update(7, state::alive, 1)).possibly_lossy);
 }
 
-TEST_CASE(
-    "it is over with a node of whose name another one has come, not with one that others hold for left") {
-  listener s;
-  s.add_up_to(3);
-  auto later = about(1, state::alive, 0, 11);
-  later.attributes = make_attributes("node-1", address_of(50));
-  const auto superseded = s.hear(later);
-  CHECK(superseded.end == lesson::ending::superseded);
+TEST_CASE("a node must stop if a newer process has its name but not if it is reported as left") {
+  merger_fixture env;
+  env.add_peers(3);
+  auto newer_process = make_update(1, state::alive, 0, 11);
+  newer_process.attributes = make_attributes("node-1", address_of(50));
+  const auto superseded = env.merge(newer_process);
+  CHECK(superseded.stop == merge_result::stop_cause::superseded);
   CHECK(superseded.successor == address_of(50));
-  const auto held_for_left = s.hear(about(1, state::left));
-  CHECK(held_for_left.end == lesson::ending::none);
-  CHECK(held_for_left.outlived == s.table.own().epoch);
-  CHECK(s.hear(about(1, state::left, 0, 9)).end == lesson::ending::none);  // an earlier life
-  CHECK(s.gossip.news().contains({1}));  // whoever says so hears of this one
-  CHECK(s.table.is_running());           // the core ends it, not the learner
+  const auto reported_left = env.merge(make_update(1, state::left));
+  CHECK(reported_left.stop == merge_result::stop_cause::none);
+  CHECK(reported_left.conflicting_epoch == env.table.self_identity().epoch);
+  // A report that an earlier run of this node (epoch 9) has left does not stop the node either.
+  CHECK(env.merge(make_update(1, state::left, 0, 9)).stop == merge_result::stop_cause::none);
+  CHECK(env.gossip.broadcasts().contains({1}));  // the node announces its current run to correct the report
+  // The node is still running, because `merge` only reports that the node must stop. The `swim` class is what
+  // stops it.
+  CHECK(env.table.is_running());
 }
 
-TEST_CASE("a node that is accused refutes by a higher incarnation, and thinks less of its own health") {
-  listener s;
-  s.add_up_to(5);
-  s.hear(accused(1, state::suspect, 3, 4));
-  CHECK(s.table.self().incarnation == 5);
-  CHECK(s.health.value() == 1);
-  CHECK(s.counted.refutations == 1);
-  CHECK(sent(s.out, packet_kind::gossip).size() == 3);
-  s.hear(accused(1, state::suspect, 3, 4));  // refuted already
-  CHECK(s.table.self().incarnation == 5);
-  s.hear(about(1, state::alive, 9));  // somebody has invented an incarnation
-  CHECK(s.table.self().incarnation == 10);
-  CHECK(s.health.value() == 1);
+TEST_CASE("a suspected node refutes with a higher incarnation and raises its own health score") {
+  merger_fixture env;
+  env.add_peers(5);
+  env.merge(make_report(1, state::suspect, 3, 4));
+  CHECK(env.table.self().incarnation == 5);
+  CHECK(env.health.value() == 1);
+  CHECK(env.stats.refutations == 1);
+  CHECK(sent_packets(env.out, packet_kind::gossip).size() == 3);
+  // The node has already refuted this suspicion, so the repeated report changes nothing.
+  env.merge(make_report(1, state::suspect, 3, 4));
+  CHECK(env.table.self().incarnation == 5);
+  // An update claims an incarnation that this node never used, so the node must move past that number.
+  env.merge(make_update(1, state::alive, 9));
+  CHECK(env.table.self().incarnation == 10);
+  CHECK(env.health.value() == 1);
 }
 
-TEST_CASE("what is kept to oneself is not announced, and a document that is lacked is asked for") {
-  listener s;
-  s.add_up_to(3);
-  const update_source quiet{channel::stream, retelling::keep, life_of(3), address_of(3)};
-  s.taught.learn(about(7), quiet, s.judged, s.at());
-  CHECK(s.table.find({7}) != nullptr);
-  CHECK_FALSE(s.gossip.news().contains({7}));
-  auto bare = about(8);
-  bare.registration_version = 2;
-  s.hear(bare);
-  CHECK(s.gossip.news().contains({8}));
-  CHECK(s.out.syncs == std::vector{address_of(3)});
-  s.now += 2s;
-  s.hear(offering(8, 2, "shop.Cart"));
-  CHECK(s.known(8).document_version() == 2);
+TEST_CASE("local-only updates are not rebroadcast and a missing registration is fetched") {
+  merger_fixture env;
+  env.add_peers(3);
+  const update_source local_only{channel::stream, propagation_mode::local_only, identity_of(3),
+                                 address_of(3)};
+  env.merger.merge(make_update(7), local_only, env.detector, env.context());
+  CHECK(env.table.find({7}) != nullptr);
+  CHECK_FALSE(env.gossip.broadcasts().contains({7}));
+  auto version_only = make_update(8);
+  version_only.registration_version = 2;
+  env.merge(version_only);
+  CHECK(env.gossip.broadcasts().contains({8}));
+  CHECK(env.out.syncs == std::vector{address_of(3)});
+  env.now += 2s;
+  env.merge(make_service_update(8, 2, "shop.Cart"));
+  CHECK(env.record_of(8).registration_version() == 2);
 }
 
-TEST_CASE("of the dead that others held a tombstone is enough; of strangers it is only remembered") {
-  listener s;
-  s.add_up_to(4);
-  const update_source how{channel::stream, retelling::announce, life_of(3), address_of(3)};
-  const auto learn = [&](const sync_digest& stone) {
-    return s.taught.learn_tombstone(stone, how, s.judged, s.at());
+TEST_CASE("a tombstone updates a known member and is only stored for an unknown one") {
+  merger_fixture env;
+  env.add_peers(4);
+  const update_source source{channel::stream, propagation_mode::rebroadcast, identity_of(3), address_of(3)};
+  const auto apply_tombstone = [&](const sync_digest& tombstone) {
+    return env.merger.merge_tombstone(tombstone, source, env.detector, env.context());
   };
-  learn({life_of(77), 3, 0, state::dead});
-  CHECK(s.table.find({77}) == nullptr);
-  CHECK(s.table.buried().refuses({77}, {{10}, 3, state::alive}));
-  learn({life_of(2), 5, 0, state::dead});  // an incarnation that is not known here
-  CHECK(s.seen(2) == state::alive);
-  learn({life_of(2), 0, 0, state::dead});  // a stream does not kill
-  CHECK(s.seen(2) == state::suspect);
-  CHECK(learn({life_of(4), 0, 0, state::left}).gone == node_id{4});
-  CHECK(s.seen(4) == state::left);
+  apply_tombstone({identity_of(77), 3, 0, state::dead});
+  CHECK(env.table.find({77}) == nullptr);
+  CHECK(env.table.forgotten().is_stale({77}, {{10}, 3, state::alive}));
+  // A bare notice of death (tombstone) for SWIM incarnation 5 of node 2 is ignored, because this node knows
+  // only incarnation 0.
+  apply_tombstone({identity_of(2), 5, 0, state::dead});
+  CHECK(env.state_of(2) == state::alive);
+  // If a member's death is learned through a full state exchange (sync), the member only becomes a suspect.
+  apply_tombstone({identity_of(2), 0, 0, state::dead});
+  CHECK(env.state_of(2) == state::suspect);
+  CHECK(apply_tombstone({identity_of(4), 0, 0, state::left}).departed == node_id{4});
+  CHECK(env.state_of(4) == state::left);
 }
 
-TEST_CASE("a death told twice by one teller is one word, told by two it is a death") {
-  listener s;
-  s.add_up_to(9);
-  s.hear(accused(2, state::dead, 3), 3);
-  CHECK(s.seen(2) == state::suspect);
-  CHECK(s.table.find_accusation({2})->death_teller == node_id{3});
-  s.hear(accused(2, state::dead, 3), 3);
-  CHECK(s.seen(2) == state::suspect);
-  s.hear(accused_by(2, state::dead, 4, 9), 4);  // not well itself
-  CHECK(s.seen(2) == state::suspect);
-  s.hear(accused(2, state::dead, 4), 4);
-  CHECK(s.seen(2) == state::dead);
+TEST_CASE("a death is accepted only from two different senders") {
+  merger_fixture env;
+  env.add_peers(9);
+  env.merge(make_report(2, state::dead, 3), 3);
+  CHECK(env.state_of(2) == state::suspect);
+  CHECK(env.table.find_report({2})->death_sender == node_id{3});
+  env.merge(make_report(2, state::dead, 3), 3);
+  CHECK(env.state_of(2) == state::suspect);
+  // A report from a second member does not confirm the death if that member is itself unhealthy (health score
+  // 9, where 0 is healthy).
+  env.merge(make_report_with_health(2, state::dead, 4, 9), 4);
+  CHECK(env.state_of(2) == state::suspect);
+  env.merge(make_report(2, state::dead, 4), 4);
+  CHECK(env.state_of(2) == state::dead);
 }
 
-// --- In a core ------------------------------------------------------------------------------------------
+// --- Tests with the complete state machine ----------------------------------------------------------
 
-TEST_CASE("a suspect that refutes with a higher incarnation becomes alive") {
-  core_fixture s;
-  s.meet(6);
-  s.gossip(3, {accused(2, state::suspect, 3)});
-  s.gossip(3, {about(2)});  // the old claim does not help
-  CHECK(s.seen(2) == state::suspect);
-  s.gossip(2, {about(2, state::alive, 1)});
-  CHECK(kinds(s.out) == happened{event_kind::suspected, event_kind::refuted});
-  s.gossip(3, {accused(2, state::suspect, 3)});
-  s.run(60s);
-  CHECK(s.seen(2) == state::alive);
+TEST_CASE("a suspect becomes alive by refuting with a higher incarnation") {
+  swim_fixture env;
+  env.add_peers(6);
+  env.gossip(3, {make_report(2, state::suspect, 3)});
+  env.gossip(3, {make_update(2)});  // a refutation needs a higher incarnation
+  CHECK(env.state_of(2) == state::suspect);
+  env.gossip(2, {make_update(2, state::alive, 1)});
+  CHECK(kinds_of(env.out) == event_kinds{event_kind::suspected, event_kind::refuted});
+  env.gossip(3, {make_report(2, state::suspect, 3)});
+  env.run(60s);
+  CHECK(env.state_of(2) == state::alive);
 }
 
-TEST_CASE("a node that hears of its own suspicion refutes at once, to whoever said so too") {
-  core_fixture s;
-  s.meet(6);
-  s.ping(2, {accused(1, state::suspect, 3)});
-  CHECK(s.node.self().incarnation == 1);
-  CHECK(s.node.local_health() == 1);
-  CHECK(kinds(s.out) == happened{event_kind::refuted});
-  const auto all = s.take();
-  CHECK(sent(all, packet_kind::gossip).size() == 3);
-  CHECK(find(sent(all, packet_kind::ack)[0], 1)->incarnation == 1);
-  s.gossip(2, {accused(1, state::dead, 3)});  // old by now, but its teller does not know
-  CHECK(s.node.self().incarnation == 1);
-  CHECK(find(sent(s.out, packet_kind::gossip)[0], 1)->incarnation == 1);
+TEST_CASE("a node refutes a suspicion about itself immediately and also replies to the sender") {
+  swim_fixture env;
+  env.add_peers(6);
+  env.ping(2, {make_report(1, state::suspect, 3)});
+  CHECK(env.node.self().incarnation == 1);
+  CHECK(env.node.local_health() == 1);
+  CHECK(kinds_of(env.out) == event_kinds{event_kind::refuted});
+  const auto requested = env.take_actions();
+  CHECK(sent_packets(requested, packet_kind::gossip).size() == 3);
+  CHECK(find_update(sent_packets(requested, packet_kind::ack)[0], 1)->incarnation == 1);
+  // This report that the node is dead has an outdated incarnation number. The node therefore only replies to
+  // the sender with its current number.
+  env.gossip(2, {make_report(1, state::dead, 3)});
+  CHECK(env.node.self().incarnation == 1);
+  CHECK(find_update(sent_packets(env.out, packet_kind::gossip)[0], 1)->incarnation == 1);
 }
 
-TEST_CASE("a death without a suspicion before it is first a suspicion, and a stream never kills") {
-  core_fixture s;
-  s.meet(6);
-  s.gossip(3, {accused(2, state::dead, 3)});
-  CHECK(s.seen(2) == state::suspect);
-  s.merge(3, {about(3), accused(2, state::dead, 3), accused(4, state::dead, 3)});
-  CHECK(s.seen(2) == state::suspect);
-  CHECK(s.seen(4) == state::suspect);
-  s.gossip(3, {accused(2, state::dead, 3)});  // the same packet once more
-  CHECK(s.seen(2) == state::suspect);
-  s.gossip(5, {accused(2, state::dead, 3)});
-  CHECK(s.seen(2) == state::dead);
-  CHECK(kinds(s.out) == happened{event_kind::suspected, event_kind::suspected, event_kind::died});
+TEST_CASE("a reported death starts as a suspicion and a sync never confirms it") {
+  swim_fixture env;
+  env.add_peers(6);
+  env.gossip(3, {make_report(2, state::dead, 3)});
+  CHECK(env.state_of(2) == state::suspect);
+  env.sync_from(3, {make_update(3), make_report(2, state::dead, 3), make_report(4, state::dead, 3)});
+  CHECK(env.state_of(2) == state::suspect);
+  CHECK(env.state_of(4) == state::suspect);
+  env.gossip(3, {make_report(2, state::dead, 3)});  // a duplicate from the same sender
+  CHECK(env.state_of(2) == state::suspect);
+  env.gossip(5, {make_report(2, state::dead, 3)});
+  CHECK(env.state_of(2) == state::dead);
+  CHECK(kinds_of(env.out) == event_kinds{event_kind::suspected, event_kind::suspected, event_kind::died});
 }
 
-TEST_CASE("a restart supersedes the old life at once, whatever was held of it") {
-  for (const auto before : {state::alive, state::suspect, state::left}) {
-    core_fixture s;
-    s.meet(6);
-    if (before != state::alive) s.gossip(3, {accused(2, before, before == state::suspect ? 3 : 0)});
-    s.gossip(3, {offering(2, 4, "old.Service")});
-    s.take();
-    s.gossip(3, {about(2, state::alive, 0, 11)});
-    CHECK(kinds(s.out) == happened{event_kind::joined});
-    CHECK(s.node.find({2})->id == life_of(2, 11));
-    CHECK(s.node.find({2})->registration.version == 0);
-    CHECK(s.seen(2) == state::alive);
-    s.take();
-    s.gossip(3, {about(2, state::dead, 9, 10), offering(2, 9, "old.Service")});
-    CHECK(s.out.events.empty());
-    s.run(60s);
-    CHECK(s.seen(2) == state::alive);
+TEST_CASE("a restarted member replaces its previous epoch immediately regardless of its state") {
+  for (const auto previous_state : {state::alive, state::suspect, state::left}) {
+    swim_fixture env;
+    env.add_peers(6);
+    if (previous_state != state::alive)
+      env.gossip(3, {make_report(2, previous_state, previous_state == state::suspect ? 3 : 0)});
+    env.gossip(3, {make_service_update(2, 4, "old.Service")});
+    env.take_actions();
+    env.gossip(3, {make_update(2, state::alive, 0, 11)});
+    CHECK(kinds_of(env.out) == event_kinds{event_kind::joined});
+    CHECK(env.node.find({2})->id == identity_of(2, 11));
+    CHECK(env.node.find({2})->registration.version == 0);
+    CHECK(env.state_of(2) == state::alive);
+    env.take_actions();
+    env.gossip(3, {make_update(2, state::dead, 9, 10), make_service_update(2, 9, "old.Service")});
+    CHECK(env.out.events.empty());
+    env.run(60s);
+    CHECK(env.state_of(2) == state::alive);
   }
 }
 
-TEST_CASE("strangers who are gone already are not taken in, so ghosts do not go round") {
-  core_fixture s;
-  s.meet(3);
-  s.merge(2, {accused(7, state::dead, 3), about(8, state::left)});
-  CHECK_FALSE(s.knows(7));
-  CHECK_FALSE(s.knows(8));
-  CHECK(s.out.events.empty());
-  s.gossip(2, {about(7), about(8)});
-  CHECK_FALSE(s.knows(7));
-  CHECK_FALSE(s.knows(8));
+TEST_CASE("unknown members that are dead or have left are not added even by stale alive updates") {
+  swim_fixture env;
+  env.add_peers(3);
+  env.sync_from(2, {make_report(7, state::dead, 3), make_update(8, state::left)});
+  CHECK_FALSE(env.has_member(7));
+  CHECK_FALSE(env.has_member(8));
+  CHECK(env.out.events.empty());
+  env.gossip(2, {make_update(7), make_update(8)});
+  CHECK_FALSE(env.has_member(7));
+  CHECK_FALSE(env.has_member(8));
 }
 
-TEST_CASE(
-    "a stranger who is only heard of as a suspect is not taken in, also where no tombstone tells of it") {
-  core_fixture s;
-  s.meet(3);
-  s.gossip(2, {accused(7, state::suspect, 3)});
-  CHECK_FALSE(s.knows(7));
-  s.merge(2, {accused(7, state::suspect, 3)});
-  CHECK_FALSE(s.knows(7));
-  CHECK(s.out.events.empty());
-  s.gossip(2, {about(7, state::alive, 1)});  // it has refuted
-  CHECK(s.knows(7));
+TEST_CASE("an unknown member is not added as a suspect") {
+  swim_fixture env;
+  env.add_peers(3);
+  env.gossip(2, {make_report(7, state::suspect, 3)});
+  CHECK_FALSE(env.has_member(7));
+  env.sync_from(2, {make_report(7, state::suspect, 3)});
+  CHECK_FALSE(env.has_member(7));
+  CHECK(env.out.events.empty());
+  env.gossip(2, {make_update(7, state::alive, 1)});  // node 7 has refuted the suspicion
+  CHECK(env.has_member(7));
 }
 
-TEST_CASE("a document's higher version replaces the lower, never the other way") {
-  core_fixture s;
-  s.meet(3);
-  s.gossip(2, {offering(2, 2, "shop.Cart")});
-  CHECK(kinds(s.take()) == happened{event_kind::changed});
-  s.gossip(2, {offering(2, 1, "old.Cart"), offering(2, 2, "other.Cart")});
-  CHECK(s.out.events.empty());
-  CHECK(s.node.find({2})->registration.services[0].name == "shop.Cart");
-  s.gossip(2, {offering(2, 3, "new.Cart")});
-  CHECK(s.node.find({2})->registration.version == 3);
+TEST_CASE("a registration is replaced only by a higher version") {
+  swim_fixture env;
+  env.add_peers(3);
+  env.gossip(2, {make_service_update(2, 2, "shop.Cart")});
+  CHECK(kinds_of(env.take_actions()) == event_kinds{event_kind::changed});
+  env.gossip(2, {make_service_update(2, 1, "old.Cart"), make_service_update(2, 2, "other.Cart")});
+  CHECK(env.out.events.empty());
+  CHECK(env.node.find({2})->registration.services[0].name == "shop.Cart");
+  env.gossip(2, {make_service_update(2, 3, "new.Cart")});
+  CHECK(env.node.find({2})->registration.version == 3);
 }
 
-TEST_CASE("updates beyond their bounds change nothing") {
-  core_fixture s;
-  s.meet(3);
-  auto nameless = about(7);
-  nameless.attributes = make_attributes("", address_of(7));
-  auto nowhere = about(7);
-  nowhere.attributes = make_attributes("node-7", {});
-  auto endless = about(2, state::alive, std::uint64_t{1} << 60);
-  auto ageless = about(7, state::alive, 0, 0);
-  auto heavy = offering(7, 1, "x");
-  heavy.registration = std::make_shared<const registration>(registration{1, "", {{"x", 1, 0}}});
-  auto bodiless = about(7);
-  bodiless.attributes.reset();
-  auto lagging = about(7);
-  lagging.worker_lag = max_worker_lag + 1;
-  auto unsorted = about(7);
-  unsorted.attributes = make_attributes("node-7", address_of(7), {{5}, {4}});
-  s.gossip(2, {nameless, nowhere, endless, ageless, heavy, bodiless, lagging, unsorted});
-  CHECK(s.node.counted().ignored_updates == 8);
-  CHECK(s.node.members().size() == 3);
-  CHECK(s.node.find({2})->incarnation == 0);
+TEST_CASE("invalid updates are counted and ignored") {
+  swim_fixture env;
+  env.add_peers(3);
+  auto empty_name = make_update(7);
+  empty_name.attributes = make_attributes("", address_of(7));
+  auto no_address = make_update(7);
+  no_address.attributes = make_attributes("node-7", {});
+  auto huge_incarnation = make_update(2, state::alive, std::uint64_t{1} << 60);
+  auto zero_epoch = make_update(7, state::alive, 0, 0);
+  auto zero_weight = make_service_update(7, 1, "x");
+  zero_weight.registration = std::make_shared<const registration>(registration{1, "", {{"x", 1, 0}}});
+  auto no_attributes = make_update(7);
+  no_attributes.attributes.reset();
+  auto invalid_lag = make_update(7);
+  invalid_lag.worker_lag = max_worker_lag + 1;
+  auto unsorted_lossy_peers = make_update(7);
+  unsorted_lossy_peers.attributes = make_attributes("node-7", address_of(7), {{5}, {4}});
+  env.gossip(2, {empty_name, no_address, huge_incarnation, zero_epoch, zero_weight, no_attributes,
+                 invalid_lag, unsorted_lossy_peers});
+  CHECK(env.node.stats().ignored_updates == 8);
+  CHECK(env.node.members().size() == 3);
+  CHECK(env.node.find({2})->incarnation == 0);
 }

@@ -1,50 +1,54 @@
-// How long a suspicion lasts.
+// Tests for the suspicion timeout and how confirmations shorten it.
 #include "membership/swim/suspicion.hpp"
 
 #include <doctest/doctest.h>
 
-#include "facts.hpp"
+#include "swim_test_helpers.hpp"
 
 using namespace troupe;
 using namespace troupe::membership;
 
 namespace {
 
-options lifeguard() {
-  options its;
-  its.suspicion_multiplier = 4;
-  return its;
+options lifeguard_options() {
+  options config;
+  config.suspicion_multiplier = 4;
+  return config;
 }
 
 }  // namespace
 
-TEST_CASE("a suspicion shrinks from its longest to its shortest with independent accusers") {
-  const auto bounds = bounds_of(lifeguard(), 100);
-  CHECK(bounds.shortest == 8s);  // alpha 4 x log10(100) x 1 s
-  CHECK(bounds.longest == 48s);
+TEST_CASE("independent confirmations shorten a suspicion from its maximum to its minimum timeout") {
+  const auto bounds = suspicion_bounds_for(lifeguard_options(), 100);
+  CHECK(bounds.min_timeout == 8s);  // multiplier 4 * log10(100 members) * 1 s
+  CHECK(bounds.max_timeout == 48s);
   REQUIRE(bounds.confirmations == 3);
-  suspicion doubt({1}, trust::full, bounds, start);
-  CHECK(doubt.deadline() == start + 48s);
-  CHECK_FALSE(doubt.confirm({1}, trust::full, start));
-  CHECK(doubt.confirm({2}, trust::full, start));
-  const auto after_one = doubt.deadline();
-  CHECK(after_one == start + 28s);  // log 2 / log 4 is a half
-  CHECK(doubt.confirm({3}, trust::full, start));
-  CHECK(doubt.deadline() < after_one);
-  CHECK(doubt.confirm({4}, trust::full, start));
-  CHECK(doubt.deadline() == start + 8s);
-  CHECK_FALSE(doubt.confirm({5}, trust::full, start));
-  doubt.postpone(2s);
-  CHECK(doubt.deadline() == start + 10s);
+  suspicion timer({1}, reporter_trust::trusted, bounds, start);
+  CHECK(timer.deadline() == start + 48s);
+  CHECK_FALSE(timer.confirm({1}, reporter_trust::trusted, start));
+  CHECK(timer.confirm({2}, reporter_trust::trusted, start));
+  const auto after_one_confirmation = timer.deadline();
+  // One of three confirmations moves the timeout halfway from 48 s to 8 s: log(1 + 1) / log(3 + 1) = 0.5.
+  CHECK(after_one_confirmation == start + 28s);
+  CHECK(timer.confirm({3}, reporter_trust::trusted, start));
+  CHECK(timer.deadline() < after_one_confirmation);
+  CHECK(timer.confirm({4}, reporter_trust::trusted, start));
+  CHECK(timer.deadline() == start + 8s);
+  CHECK_FALSE(timer.confirm({5}, reporter_trust::trusted, start));
+  timer.postpone(2s);
+  CHECK(timer.deadline() == start + 10s);
 }
 
-TEST_CASE("in a cluster too small for confirmations a suspicion is short from the start") {
-  for (const std::size_t live : {1, 2, 3, 4}) {
-    suspicion doubt({1}, trust::full, bounds_of(lifeguard(), live), start);
-    CHECK(doubt.deadline() == start + 4s);
-    CHECK(doubt.is_lone());
-    CHECK_FALSE(doubt.confirm({2}, trust::full, start));
-    CHECK_FALSE(doubt.is_lone());  // the cluster may grow meanwhile, and then it counts
+TEST_CASE("a suspicion starts at its minimum timeout if the cluster is too small for confirmations") {
+  for (const std::size_t live_count : {1, 2, 3, 4}) {
+    suspicion timer({1}, reporter_trust::trusted, suspicion_bounds_for(lifeguard_options(), live_count),
+                    start);
+    CHECK(timer.deadline() == start + 4s);
+    CHECK(timer.has_single_reporter());
+    CHECK_FALSE(timer.confirm({2}, reporter_trust::trusted, start));
+    // The second member's report does not shorten the suspicion timeout, but the report is recorded in case
+    // the cluster grows.
+    CHECK_FALSE(timer.has_single_reporter());
   }
-  CHECK(bounds_of({}, 5).confirmations == 3);
+  CHECK(suspicion_bounds_for({}, 5).confirmations == 3);
 }

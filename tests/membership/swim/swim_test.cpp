@@ -1,276 +1,277 @@
-// One core, spoken to packet by packet in virtual time: what none of its parts does alone.
+// Tests for behavior of the SWIM state machine that spans several of its components.
 #include <string>
 #include <vector>
 
 #include <doctest/doctest.h>
 
-#include "core_fixture.hpp"
+#include "swim_fixture.hpp"
 
 using namespace troupe;
 using namespace troupe::membership;
 
-TEST_CASE("a ping is acked with its sequence; one for another process is not") {
-  core_fixture s;
-  s.ping(2);
-  auto acks = sent(s.take(), packet_kind::ack);
+TEST_CASE("a ping is acknowledged with its sequence number unless it is for another process") {
+  swim_fixture env;
+  env.ping(2);
+  auto acks = sent_packets(env.take_actions(), packet_kind::ack);
   REQUIRE(acks.size() == 1);
   CHECK(acks[0].sequence == 77);
-  CHECK(acks[0].target == life_of(1));
-  auto stray = s.from(2, packet_kind::ping, {about(3)});
-  stray.target = life_of(5);
-  s.receive(stray);
-  s.receive(s.from(1, packet_kind::gossip, {about(3)}));  // its own echo
-  stray.from = {};
-  s.receive(stray);
-  CHECK(s.out.packets.empty());
-  CHECK_FALSE(s.knows(3));
-  CHECK(s.node.counted().ignored_packets == 3);
+  CHECK(acks[0].target == identity_of(1));
+  auto misdirected = env.make_packet(2, packet_kind::ping, {make_update(3)});
+  misdirected.target = identity_of(5);
+  env.receive(misdirected);
+  env.receive(env.make_packet(1, packet_kind::gossip, {make_update(3)}));  // appears to come from this node
+  misdirected.from = {};
+  env.receive(misdirected);
+  CHECK(env.out.packets.empty());
+  CHECK_FALSE(env.has_member(3));
+  CHECK(env.node.stats().ignored_packets == 3);
 }
 
-TEST_CASE("who is no member gets no longer answer than what came, whatever there is to tell") {
-  core_fixture s;
-  std::vector<update> news;
-  for (std::uint64_t who = 10; who < 40; ++who) news.push_back(about(who));
-  s.gossip(2, {about(2)});
-  s.gossip(2, news);
-  (void)s.take();
-  const auto answer_to = [&](std::uint64_t who) {
-    s.ping(who);
-    const auto acks = sent(s.take(), packet_kind::ack);
+TEST_CASE("the ack to a non-member is no larger than its ping") {
+  swim_fixture env;
+  std::vector<update> updates;
+  for (std::uint64_t peer = 10; peer < 40; ++peer) updates.push_back(make_update(peer));
+  env.gossip(2, {make_update(2)});
+  env.gossip(2, updates);
+  (void)env.take_actions();
+  const auto ack_size_for = [&](std::uint64_t peer) {
+    env.ping(peer);
+    const auto acks = sent_packets(env.take_actions(), packet_kind::ack);
     REQUIRE(acks.size() == 1);
     return size_bound(acks[0]);
   };
-  auto asked = s.from(99, packet_kind::ping);
-  asked.target = life_of(1);
-  CHECK(answer_to(99) <= size_bound(asked));
-  CHECK(answer_to(2) > 2 * size_bound(asked));
+  auto ping = env.make_packet(99, packet_kind::ping);
+  ping.target = identity_of(1);
+  CHECK(ack_size_for(99) <= size_bound(ping));
+  CHECK(ack_size_for(2) > 2 * size_bound(ping));
 }
 
-TEST_CASE("a ping for an earlier life is answered with the present one") {
-  core_fixture s;
-  auto stray = s.from(2, packet_kind::ping);
-  stray.target = life_of(1, 3);
-  s.receive(stray);
-  REQUIRE(s.out.packets.size() == 1);
-  CHECK(s.out.packets[0].what.kind == packet_kind::gossip);
-  CHECK(find(s.out.packets[0].what, 1)->subject == life_of(1));
+TEST_CASE("a ping for an earlier epoch gets a reply with the current epoch") {
+  swim_fixture env;
+  auto misdirected = env.make_packet(2, packet_kind::ping);
+  misdirected.target = identity_of(1, 3);
+  env.receive(misdirected);
+  REQUIRE(env.out.packets.size() == 1);
+  CHECK(env.out.packets[0].payload.kind == packet_kind::gossip);
+  CHECK(find_update(env.out.packets[0].payload, 1)->subject == identity_of(1));
 }
 
-TEST_CASE("a silent peer is probed, asked after, suspected, and then dead") {
-  core_fixture s;
-  s.meet(6);
-  const auto probe = s.next_probe();
-  const auto silent = probe.target.node.value;
-  s.take();
-  const auto begun = s.now;
-  const auto mute = [&](std::uint64_t peer) { return peer != silent; };
-  s.run(600ms, mute);
-  const auto requests = sent(s.take(), packet_kind::ping_request);
+TEST_CASE("an unresponsive peer is probed indirectly and then suspected and then declared dead") {
+  swim_fixture env;
+  env.add_peers(6);
+  const auto probe = env.next_probe();
+  const auto unresponsive = probe.target.node.value;
+  env.take_actions();
+  const auto probe_start = env.now;
+  const auto responds = [&](std::uint64_t peer) { return peer != unresponsive; };
+  env.run(600ms, responds);
+  const auto requests = sent_packets(env.take_actions(), packet_kind::ping_request);
   REQUIRE(requests.size() == 3);
   CHECK(requests[0].target == probe.target);
-  CHECK(requests[0].target_address == address_of(silent));
-  s.run(500ms, mute);
-  CHECK(s.seen(silent) == state::suspect);
-  CHECK(kinds(s.out) == happened{event_kind::suspected});
-  CHECK(s.out.events[0].subject.reporter == node_id{1});
-  const auto told = sent(s.take(), packet_kind::gossip);
-  REQUIRE(told.size() == 3);
-  for (const auto& gossip : told) CHECK(find(gossip, silent)->state == state::suspect);
-  const auto longest = bounds_of(s.settings, 6).longest;
-  auto other = accused(silent, state::suspect, silent == 3 ? 4 : 3);
-  other.reporter_health = 8;  // its word shortens nothing
-  s.gossip(silent == 3 ? 4 : 3, {other});
-  s.run(begun + 1s + longest - 200ms - s.now, mute);
-  CHECK(s.seen(silent) == state::suspect);
-  s.run(2s, mute);
-  CHECK(s.seen(silent) == state::dead);
-  CHECK(kinds(s.out) == happened{event_kind::died});
-  CHECK(s.node.counted().deaths == 1);
+  CHECK(requests[0].target_address == address_of(unresponsive));
+  env.run(500ms, responds);
+  CHECK(env.state_of(unresponsive) == state::suspect);
+  CHECK(kinds_of(env.out) == event_kinds{event_kind::suspected});
+  CHECK(env.out.events[0].subject.reporter == node_id{1});
+  const auto broadcasts = sent_packets(env.take_actions(), packet_kind::gossip);
+  REQUIRE(broadcasts.size() == 3);
+  for (const auto& gossip : broadcasts) CHECK(find_update(gossip, unresponsive)->state == state::suspect);
+  const auto max_timeout = suspicion_bounds_for(env.settings, 6).max_timeout;
+  auto second_report = make_report(unresponsive, state::suspect, unresponsive == 3 ? 4 : 3);
+  // The reporter's health score is poor (0 is healthy), so its report does not shorten the suspicion timeout.
+  second_report.reporter_health = 8;
+  env.gossip(unresponsive == 3 ? 4 : 3, {second_report});
+  env.run(probe_start + 1s + max_timeout - 200ms - env.now, responds);
+  CHECK(env.state_of(unresponsive) == state::suspect);
+  env.run(2s, responds);
+  CHECK(env.state_of(unresponsive) == state::dead);
+  CHECK(kinds_of(env.out) == event_kinds{event_kind::died});
+  CHECK(env.node.stats().deaths == 1);
 }
 
-TEST_CASE("a node whose clock was set back outlives its earlier life") {
-  SUBCASE("which others hold for dead") {
-    core_fixture s;
-    s.meet(3);
-    s.gossip(2, {about(1, state::dead, 3, 11)});
+TEST_CASE("a node whose clock was set back moves past the epoch of its previous run") {
+  SUBCASE("other members report the previous run as dead") {
+    swim_fixture env;
+    env.add_peers(3);
+    env.gossip(2, {make_update(1, state::dead, 3, 11)});
   }
-  SUBCASE("which listened where it listens itself") {
-    core_fixture s;
-    s.meet(3);
-    auto past = about(1, state::alive, 3, 11);
-    past.attributes = s.node.self().who;
-    s.gossip(2, {past});
-    CHECK(s.out.end.empty());
-    REQUIRE(s.out.renewed);
-    CHECK(*s.out.renewed == life_of(1, 12));
-    CHECK(s.node.self().self == life_of(1, 12));
-    const auto told = sent(s.out, packet_kind::gossip);
-    REQUIRE_FALSE(told.empty());
-    CHECK(told[0].from == life_of(1, 12));
-    CHECK(find(told[0], 1)->subject == life_of(1, 12));
-    s.take();
-    s.gossip(2, {past});  // once more
-    CHECK_FALSE(s.out.renewed);
+  SUBCASE("other members report the previous run as alive at this node's address") {
+    swim_fixture env;
+    env.add_peers(3);
+    auto previous_run = make_update(1, state::alive, 3, 11);
+    previous_run.attributes = env.node.self().attributes;
+    env.gossip(2, {previous_run});
+    CHECK(env.out.stop_reason.empty());
+    REQUIRE(env.out.new_identity);
+    CHECK(*env.out.new_identity == identity_of(1, 12));
+    CHECK(env.node.self().id == identity_of(1, 12));
+    const auto broadcasts = sent_packets(env.out, packet_kind::gossip);
+    REQUIRE_FALSE(broadcasts.empty());
+    CHECK(broadcasts[0].from == identity_of(1, 12));
+    CHECK(find_update(broadcasts[0], 1)->subject == identity_of(1, 12));
+    env.take_actions();
+    env.gossip(2, {previous_run});  // a duplicate has no effect
+    CHECK_FALSE(env.out.new_identity);
   }
-  SUBCASE("for which somebody looks here") {
-    core_fixture s;
-    s.meet(3);
-    auto ping = s.from(2, packet_kind::ping);
-    ping.target = life_of(1, 11);
-    s.receive(ping);
-    REQUIRE(s.out.renewed);
-    CHECK(s.out.renewed->epoch.value == 12);
+  SUBCASE("a ping arrives that is addressed to the previous run") {
+    swim_fixture env;
+    env.add_peers(3);
+    auto ping = env.make_packet(2, packet_kind::ping);
+    ping.target = identity_of(1, 11);
+    env.receive(ping);
+    REQUIRE(env.out.new_identity);
+    CHECK(env.out.new_identity->epoch.value == 12);
   }
 }
 
-TEST_CASE(
-    "an earlier life that is dead elsewhere is outlived before the node enters, whatever its clock said") {
-  core_fixture s;
+TEST_CASE("advance_epoch_past raises the epoch only if the previous run had a higher one") {
+  swim_fixture env;
   actions out;
-  s.node.outlive({11}, out);
-  REQUIRE(out.renewed);
-  CHECK(*out.renewed == life_of(1, 12));
-  CHECK(s.node.self().self == life_of(1, 12));
-  actions later;
-  s.node.outlive({5}, later);
-  CHECK_FALSE(later.renewed);
+  env.node.advance_epoch_past({11}, out);
+  REQUIRE(out.new_identity);
+  CHECK(*out.new_identity == identity_of(1, 12));
+  CHECK(env.node.self().id == identity_of(1, 12));
+  actions second_out;
+  env.node.advance_epoch_past({5}, second_out);
+  CHECK_FALSE(second_out.new_identity);
 }
 
-TEST_CASE("of two processes with one name the later wins, and the earlier is told to stop") {
-  SUBCASE("the earlier hears of it in an update") {
-    core_fixture s;
-    s.meet(3);
-    auto later = about(1, state::alive, 0, 11);
-    later.attributes = make_attributes("node-1", address_of(50));
-    s.gossip(2, {later});
-    CHECK(kinds(s.out) == happened{event_kind::left});
-    CHECK(s.out.end.find("another process has started under the name 'node-1'") == 0);
-    CHECK(s.node.next_deadline() == never);
-    s.take();
-    s.ping(2);
-    s.node.tick(s.now + 1h, s.out);
-    CHECK(s.out.packets.empty());
+TEST_CASE("the newer of two processes with the same name wins and the older one must stop") {
+  SUBCASE("the older process learns of the newer one from an update") {
+    swim_fixture env;
+    env.add_peers(3);
+    auto newer_process = make_update(1, state::alive, 0, 11);
+    newer_process.attributes = make_attributes("node-1", address_of(50));
+    env.gossip(2, {newer_process});
+    CHECK(kinds_of(env.out) == event_kinds{event_kind::left});
+    CHECK(env.out.stop_reason.find("another process has started under the name 'node-1'") == 0);
+    CHECK(env.node.next_deadline() == never);
+    env.take_actions();
+    env.ping(2);
+    env.node.tick(env.now + 1h, env.out);
+    CHECK(env.out.packets.empty());
   }
-  SUBCASE("the earlier hears the later itself") {
-    core_fixture s;
-    auto later = s.from(1, packet_kind::gossip);
-    later.from = life_of(1, 11);
-    later.from_address = address_of(50);
-    s.receive(later);
-    CHECK(s.node.self().state == state::left);
+  SUBCASE("the older process receives a packet from the newer one") {
+    swim_fixture env;
+    auto from_newer = env.make_packet(1, packet_kind::gossip);
+    from_newer.from = identity_of(1, 11);
+    from_newer.from_address = address_of(50);
+    env.receive(from_newer);
+    CHECK(env.node.self().state == state::left);
   }
-  SUBCASE("the later tells the earlier") {
-    core_fixture s;
-    auto earlier = s.from(1, packet_kind::gossip);
-    earlier.from = life_of(1, 9);
-    earlier.from_address = address_of(50);
-    s.receive(earlier);
-    REQUIRE(s.out.packets.size() == 1);
-    CHECK(s.out.packets[0].to == address_of(50));
-    CHECK(s.out.packets[0].what.updates[0].subject == life_of(1));
-    CHECK(s.node.self().state == state::alive);
+  SUBCASE("the newer process notifies the older one") {
+    swim_fixture env;
+    auto from_older = env.make_packet(1, packet_kind::gossip);
+    from_older.from = identity_of(1, 9);
+    from_older.from_address = address_of(50);
+    env.receive(from_older);
+    REQUIRE(env.out.packets.size() == 1);
+    CHECK(env.out.packets[0].destination == address_of(50));
+    CHECK(env.out.packets[0].payload.updates[0].subject == identity_of(1));
+    CHECK(env.node.self().state == state::alive);
   }
-  SUBCASE("others who hold the earlier are told of the later") {
-    core_fixture s;
-    s.meet(4);
-    s.run(5s);
-    s.take();
-    s.ping(2, {about(1, state::alive, 3, 9)});
-    CHECK(find(sent(s.out, packet_kind::ack)[0], 1)->subject == life_of(1));
+  SUBCASE("the newer process corrects a member that still knows the older one") {
+    swim_fixture env;
+    env.add_peers(4);
+    env.run(5s);
+    env.take_actions();
+    env.ping(2, {make_update(1, state::alive, 3, 9)});
+    CHECK(find_update(sent_packets(env.out, packet_kind::ack)[0], 1)->subject == identity_of(1));
   }
 }
 
-TEST_CASE("publishing raises the version and tells at once; the same again does nothing") {
-  core_fixture s;
-  s.meet(6);
-  s.node.publish({{"shop.Cart", 1, 100}}, "east", s.now, s.out);
-  CHECK(s.node.self().document_version() == 1);
-  const auto told = sent(s.out, packet_kind::gossip);
-  REQUIRE(told.size() == 3);
-  CHECK(find(told[0], 1)->registration->zone == "east");
-  s.take();
-  s.node.publish({{"shop.Cart", 1, 100}}, "east", s.now, s.out);
-  CHECK(s.out.events.empty());
-  s.node.publish(std::vector<service_entry>(400, {"shop.Cart", 1, 100}), "east", s.now, s.out);
-  CHECK(s.out.notes.size() == 1);
-  s.node.publish({{"", 1, 100}}, "east", s.now, s.out);
-  CHECK(s.out.notes.size() == 2);
-  CHECK(s.node.self().document_version() == 1);
+TEST_CASE("publish broadcasts a new version only if the registration is changed and valid") {
+  swim_fixture env;
+  env.add_peers(6);
+  env.node.publish({{"shop.Cart", 1, 100}}, "east", env.now, env.out);
+  CHECK(env.node.self().registration_version() == 1);
+  const auto broadcasts = sent_packets(env.out, packet_kind::gossip);
+  REQUIRE(broadcasts.size() == 3);
+  CHECK(find_update(broadcasts[0], 1)->registration->zone == "east");
+  env.take_actions();
+  env.node.publish({{"shop.Cart", 1, 100}}, "east", env.now, env.out);
+  CHECK(env.out.events.empty());
+  env.node.publish(std::vector<service_entry>(400, {"shop.Cart", 1, 100}), "east", env.now, env.out);
+  CHECK(env.out.warnings.size() == 1);
+  env.node.publish({{"", 1, 100}}, "east", env.now, env.out);
+  CHECK(env.out.warnings.size() == 2);
+  CHECK(env.node.self().registration_version() == 1);
 }
 
-TEST_CASE("a change of mode raises the incarnation, so that others take it over") {
-  core_fixture s;
-  s.meet(3);
-  s.node.set_mode(mode::ready, s.now, s.out);
-  s.node.set_mode(mode::ready, s.now, s.out);
-  CHECK(s.node.self().incarnation == 1);
-  CHECK(kinds(s.take()) == happened{event_kind::changed});
-  auto draining = about(2, state::alive, 1);
+TEST_CASE("a mode change increments the incarnation so that other members accept it") {
+  swim_fixture env;
+  env.add_peers(3);
+  env.node.set_mode(mode::ready, env.now, env.out);
+  env.node.set_mode(mode::ready, env.now, env.out);
+  CHECK(env.node.self().incarnation == 1);
+  CHECK(kinds_of(env.take_actions()) == event_kinds{event_kind::changed});
+  auto draining = make_update(2, state::alive, 1);
   draining.mode = mode::draining;
-  s.gossip(2, {draining});
-  CHECK(kinds(s.out) == happened{event_kind::changed});
-  CHECK(s.node.find({2})->mode == mode::draining);
+  env.gossip(2, {draining});
+  CHECK(kinds_of(env.out) == event_kinds{event_kind::changed});
+  CHECK(env.node.find({2})->mode == mode::draining);
 }
 
-TEST_CASE(
-    "a ping from a view that differs is answered with the latest news, though it was told often enough") {
-  core_fixture s;
-  s.meet(9);
-  s.gossip(2, {about(3, state::left), about(4, state::alive, 1)});
-  s.run(10s);
-  s.take();
-  const auto answer = [&](std::uint64_t digest) {
-    auto ping = s.from(5, packet_kind::ping);
-    ping.target = life_of(1);
+TEST_CASE("the ack to a ping with a different digest carries recently retired updates") {
+  swim_fixture env;
+  env.add_peers(9);
+  env.gossip(2, {make_update(3, state::left), make_update(4, state::alive, 1)});
+  env.run(10s);
+  env.take_actions();
+  const auto ack_for = [&](std::uint64_t digest) {
+    auto ping = env.make_packet(5, packet_kind::ping);
+    ping.target = identity_of(1);
     ping.digest = digest;
-    s.receive(ping);
-    return sent(s.take(), packet_kind::ack).at(0);
+    env.receive(ping);
+    return sent_packets(env.take_actions(), packet_kind::ack).at(0);
   };
-  CHECK(answer(s.digest()).updates.empty());
-  CHECK(answer(0).updates.empty());  // it has none
-  const auto told = answer(s.digest() + 1);
-  REQUIRE(find(told, 3));
-  CHECK(find(told, 3)->state == state::left);
-  CHECK(find(told, 4)->incarnation == 1);
-  CHECK(size_bound(told) <= s.settings.max_packet_bytes);
-  CHECK(sent(s.out, packet_kind::gossip).empty());
-  int times = 1;
-  while (!answer(s.digest() + 1).updates.empty() && times < 100) ++times;
-  CHECK(times <= 8);  // up to the budget once more, and then a sync has to find out
+  CHECK(ack_for(env.digest()).updates.empty());
+  CHECK(ack_for(0).updates.empty());  // 0 means that the ping has no digest
+  const auto ack = ack_for(env.digest() + 1);
+  REQUIRE(find_update(ack, 3));
+  CHECK(find_update(ack, 3)->state == state::left);
+  CHECK(find_update(ack, 4)->incarnation == 1);
+  CHECK(size_bound(ack) <= env.settings.max_packet_bytes);
+  CHECK(sent_packets(env.out, packet_kind::gossip).empty());
+  int resend_count = 1;
+  while (!ack_for(env.digest() + 1).updates.empty() && resend_count < 100) ++resend_count;
+  // Resends are capped by the retransmit limit. After that, only a full state exchange (sync) can repair the
+  // difference between the member lists.
+  CHECK(resend_count <= 8);
 }
 
-TEST_CASE("a node that was stopped accuses nobody of its own absence") {
-  core_fixture s;
-  s.meet(6);
-  s.gossip(3, {accused(2, state::suspect, 3)});
-  const auto probe = s.next_probe();
-  s.take();
-  s.now += 100s;
-  s.node.tick(s.now, s.out);
-  CHECK(s.out.events.empty());
-  CHECK(s.node.counted().stalls == 1);
-  CHECK(s.node.local_health() == 1);
-  CHECK(s.seen(probe.target.node.value) != state::dead);
+TEST_CASE("a node that was paused does not blame other members for the pause") {
+  swim_fixture env;
+  env.add_peers(6);
+  env.gossip(3, {make_report(2, state::suspect, 3)});
+  const auto probe = env.next_probe();
+  env.take_actions();
+  env.now += 100s;
+  env.node.tick(env.now, env.out);
+  CHECK(env.out.events.empty());
+  CHECK(env.node.stats().stalls == 1);
+  CHECK(env.node.local_health() == 1);
+  CHECK(env.state_of(probe.target.node.value) != state::dead);
 }
 
-TEST_CASE("a life that nobody can outlive is no reason to try") {
-  core_fixture s;
-  s.meet(3);
-  const auto before = s.node.self().self;
-  auto endless = about(1, state::left);
-  endless.subject.epoch = epoch{epoch_max};
-  s.gossip(2, {endless});
-  CHECK(s.node.self().self == before);
-  CHECK_FALSE(s.out.renewed);
+TEST_CASE("a node ignores a claim about itself with the maximum epoch") {
+  swim_fixture env;
+  env.add_peers(3);
+  const auto original_identity = env.node.self().id;
+  auto max_epoch_update = make_update(1, state::left);
+  max_epoch_update.subject.epoch = epoch{max_epoch};
+  env.gossip(2, {max_epoch_update});
+  CHECK(env.node.self().id == original_identity);
+  CHECK_FALSE(env.out.new_identity);
 }
 
-TEST_CASE("a node that others hold for left goes on as its next life") {
-  core_fixture s;
-  s.meet(3);
-  s.gossip(2, {about(1, state::left)});
-  CHECK(s.out.end.empty());
-  REQUIRE(s.out.renewed);
-  CHECK(s.out.renewed->epoch == epoch{about(1, state::left).subject.epoch.value + 1});
-  CHECK(s.node.self().state == state::alive);
-  CHECK(find(s.take().packets.front().what, 1)->subject == s.node.self().self);
+TEST_CASE("a node that is wrongly reported as left continues with the next epoch") {
+  swim_fixture env;
+  env.add_peers(3);
+  env.gossip(2, {make_update(1, state::left)});
+  CHECK(env.out.stop_reason.empty());
+  REQUIRE(env.out.new_identity);
+  CHECK(env.out.new_identity->epoch == epoch{make_update(1, state::left).subject.epoch.value + 1});
+  CHECK(env.node.self().state == state::alive);
+  CHECK(find_update(env.take_actions().packets.front().payload, 1)->subject == env.node.self().id);
 }

@@ -1,138 +1,137 @@
-// When a sync is due, and with whom.
+// Tests when a node starts a push-pull sync, and with which peer.
 #include "membership/swim/sync_schedule.hpp"
 
 #include <vector>
 
 #include <doctest/doctest.h>
 
-#include "core_fixture.hpp"
-#include "step_fixture.hpp"
+#include "component_fixture.hpp"
+#include "swim_fixture.hpp"
 
 using namespace troupe;
 using namespace troupe::membership;
 
-TEST_CASE(
-    "a sync beside the periodic ones is had once a period, and the last one wanted waits for its turn") {
-  step_fixture s;
-  s.add_up_to(9);
-  sync_schedule due(s.now + 1h, s.now);
-  due.request({}, s.at());  // nowhere
-  CHECK(s.out.syncs.empty());
-  due.request(address_of(2), s.at());
-  CHECK(s.out.syncs == std::vector{address_of(2)});
-  due.request(address_of(3), s.at());
-  due.request(address_of(4), s.at());
-  CHECK(s.take().syncs.size() == 1);
-  CHECK(due.next_deadline() == s.now + s.settings.probe_interval);
-  CHECK(due.next_periodic() == s.now + 1h);
-  s.now = due.next_deadline();
-  due.tick(s.at());
-  CHECK(s.take().syncs == std::vector{address_of(4)});
-  CHECK(due.next_deadline() == due.next_periodic());
+TEST_CASE("extra syncs are limited to one per protocol period and the latest request is deferred") {
+  component_fixture env;
+  env.add_peers(9);
+  sync_schedule schedule(env.now + 1h, env.now);
+  schedule.request({}, env.context());  // an empty address is ignored
+  CHECK(env.out.syncs.empty());
+  schedule.request(address_of(2), env.context());
+  CHECK(env.out.syncs == std::vector{address_of(2)});
+  schedule.request(address_of(3), env.context());
+  schedule.request(address_of(4), env.context());
+  CHECK(env.take_actions().syncs.size() == 1);
+  CHECK(schedule.next_deadline() == env.now + env.settings.probe_interval);
+  CHECK(schedule.next_periodic() == env.now + 1h);
+  env.now = schedule.next_deadline();
+  schedule.tick(env.context());
+  CHECK(env.take_actions().syncs == std::vector{address_of(4)});
+  CHECK(schedule.next_deadline() == schedule.next_periodic());
 }
 
-TEST_CASE("who has just joined looks three times in quick succession, until one digest agrees") {
-  step_fixture s;
-  s.add_up_to(9);
-  const auto syncs_in_a_minute = [&](bool agrees) {
-    sync_schedule due(s.now + 1h, s.now);
-    due.look_often(s.at());
-    if (agrees) due.compare_digest(s.table.sums().total(), address_of(2), s.at());
-    for (const auto end = s.now + 10s; due.next_deadline() <= end;) {
-      s.now = due.next_deadline();
-      due.tick(s.at());
+TEST_CASE("a node that just joined runs three extra syncs unless a peer's digest matches") {
+  component_fixture env;
+  env.add_peers(9);
+  const auto count_syncs_after_join = [&](bool digest_matches) {
+    sync_schedule schedule(env.now + 1h, env.now);
+    schedule.on_joined(env.context());
+    if (digest_matches) schedule.compare_digest(env.table.digest().total(), address_of(2), env.context());
+    for (const auto end = env.now + 10s; schedule.next_deadline() <= end;) {
+      env.now = schedule.next_deadline();
+      schedule.tick(env.context());
     }
-    return s.take().syncs.size();
+    return env.take_actions().syncs.size();
   };
-  CHECK(syncs_in_a_minute(false) == 4);
-  CHECK(syncs_in_a_minute(true) == 1);
+  CHECK(count_syncs_after_join(false) == 4);
+  CHECK(count_syncs_after_join(true) == 1);
 }
 
-TEST_CASE("amid news it takes ten digests that differ, and where digests are off none are compared") {
-  step_fixture s;
-  s.add_up_to(9);
-  s.at().announce(s.known(2), urgency::join, carry::version_only);
-  sync_schedule due(s.now + 1h, s.now);
-  for (int i = 0; i < 9; ++i) due.compare_digest(7, address_of(3), s.at());
-  CHECK(s.out.syncs.empty());
-  due.compare_digest(7, address_of(3), s.at());
-  CHECK(s.take().syncs.size() == 1);
-  s.settings.digests = false;
-  s.now += 10s;
-  for (int i = 0; i < 20; ++i) due.compare_digest(7, address_of(3), s.at());
-  CHECK(s.out.syncs.empty());
+TEST_CASE("a sync takes ten digest mismatches while broadcasts are queued and digests are enabled") {
+  component_fixture env;
+  env.add_peers(9);
+  env.context().broadcast(env.record_of(2), broadcast_priority::join, update_content::version_only);
+  sync_schedule schedule(env.now + 1h, env.now);
+  for (int i = 0; i < 9; ++i) schedule.compare_digest(7, address_of(3), env.context());
+  CHECK(env.out.syncs.empty());
+  schedule.compare_digest(7, address_of(3), env.context());
+  CHECK(env.take_actions().syncs.size() == 1);
+  env.settings.digests = false;
+  env.now += 10s;
+  for (int i = 0; i < 20; ++i) schedule.compare_digest(7, address_of(3), env.context());
+  CHECK(env.out.syncs.empty());
 }
 
-TEST_CASE(
-    "after one that failed the next digest that differs asks again, after one that agreed it does not") {
-  step_fixture s;
-  s.add_up_to(9);
-  sync_schedule due(s.now + 1h, s.now);
-  due.failed();
-  due.compare_digest(7, address_of(3), s.at());
-  CHECK(s.take().syncs.size() == 1);
-  s.now += 10s;
-  due.failed();
-  due.agreed();
-  due.compare_digest(7, address_of(3), s.at());
-  CHECK(s.out.syncs.empty());
+TEST_CASE("one digest mismatch triggers a sync after a failed sync but not after a successful one") {
+  component_fixture env;
+  env.add_peers(9);
+  sync_schedule schedule(env.now + 1h, env.now);
+  schedule.on_sync_failed();
+  schedule.compare_digest(7, address_of(3), env.context());
+  CHECK(env.take_actions().syncs.size() == 1);
+  env.now += 10s;
+  schedule.on_sync_failed();
+  schedule.on_sync_completed();
+  schedule.compare_digest(7, address_of(3), env.context());
+  CHECK(env.out.syncs.empty());
 }
 
-// --- In a core ------------------------------------------------------------------------------------------
+// --- Tests with the complete state machine ----------------------------------------------------------
 
-TEST_CASE("a document that is announced but not carried is fetched from the teller, at a bounded rate") {
-  core_fixture s;
-  s.meet(6);
-  auto bare = about(2);
-  bare.registration_version = 7;
-  s.gossip(3, {bare});
-  CHECK(s.take().syncs == std::vector<endpoint>{address_of(3)});
-  for (int i = 0; i < 10; ++i) s.gossip(4, {bare});
-  CHECK(s.out.syncs.empty());
-  s.run(1100ms);
-  CHECK(asked(s.take(), 4));
-  s.merge(4, {offering(2, 7, "shop.Cart")});
-  CHECK(kinds(s.out) == happened{event_kind::changed});
+TEST_CASE("a registration that an update omits is fetched from the sender at a limited rate") {
+  swim_fixture env;
+  env.add_peers(6);
+  auto version_only = make_update(2);
+  version_only.registration_version = 7;
+  env.gossip(3, {version_only});
+  CHECK(env.take_actions().syncs == std::vector<endpoint>{address_of(3)});
+  for (int i = 0; i < 10; ++i) env.gossip(4, {version_only});
+  CHECK(env.out.syncs.empty());
+  env.run(1100ms);
+  CHECK(has_sync_request(env.take_actions(), 4));
+  env.sync_from(4, {make_service_update(2, 7, "shop.Cart")});
+  CHECK(kinds_of(env.out) == event_kinds{event_kind::changed});
 }
 
-TEST_CASE("five pings or acks in a row with another digest start an exchange, an equal one forgives") {
-  auto quiet = core_fixture::prompt();
-  quiet.push_pull_interval = 1h;
-  core_fixture s(quiet);
-  s.meet(2);
-  s.run(5s);  // what there was to tell is told, the looks after joining are over
-  s.take();
-  const auto own = s.digest();
-  const auto answer = [&](std::uint64_t digest) { s.ack(s.next_probe(), digest); };
-  const auto ask = [&](std::uint64_t digest) {
-    auto ping = s.from(2, packet_kind::ping);
-    ping.target = life_of(1);
+TEST_CASE("five consecutive digest mismatches trigger a sync and a match resets the count") {
+  auto config = swim_fixture::test_options();
+  config.push_pull_interval = 1h;
+  swim_fixture env(config);
+  env.add_peers(2);
+  env.run(5s);  // let the gossip and the extra state exchanges (syncs) that follow a join finish
+  env.take_actions();
+  const auto local_digest = env.digest();
+  const auto receive_ack = [&](std::uint64_t digest) { env.ack(env.next_probe(), digest); };
+  const auto receive_ping = [&](std::uint64_t digest) {
+    auto ping = env.make_packet(2, packet_kind::ping);
+    ping.target = identity_of(1);
     ping.digest = digest;
-    s.receive(ping);
+    env.receive(ping);
   };
-  for (const auto digest : {own + 1, own + 1, own, own + 1, own + 1}) {
-    answer(digest);
-    ask(digest);
+  for (const auto digest :
+       {local_digest + 1, local_digest + 1, local_digest, local_digest + 1, local_digest + 1}) {
+    receive_ack(digest);
+    receive_ping(digest);
   }
-  CHECK(s.out.syncs.empty());
-  answer(own + 1);
-  CHECK(s.out.syncs == std::vector<endpoint>{address_of(2)});
-  s.take();
-  s.node.sync_failed();
-  answer(own + 1);
-  s.run(1s);
-  CHECK(asked(s.out, 2));
+  CHECK(env.out.syncs.empty());
+  receive_ack(local_digest + 1);
+  CHECK(env.out.syncs == std::vector<endpoint>{address_of(2)});
+  env.take_actions();
+  env.node.sync_failed();
+  receive_ack(local_digest + 1);
+  env.run(1s);
+  CHECK(has_sync_request(env.out, 2));
 }
 
-TEST_CASE("one peer is exchanged with per period, however large the cluster") {
-  const auto exchanges_in_an_hour = [](std::uint64_t last) {
-    core_fixture s;
-    s.meet(last);
-    s.run(1min);
-    s.take();
-    s.run(1h);
-    return static_cast<double>(s.out.syncs.size());
+TEST_CASE("the rate of periodic syncs does not depend on the cluster size") {
+  const auto syncs_per_hour = [](std::uint64_t last) {
+    swim_fixture env;
+    env.add_peers(last);
+    env.run(1min);
+    env.take_actions();
+    env.run(1h);
+    return static_cast<double>(env.out.syncs.size());
   };
-  CHECK(exchanges_in_an_hour(3) == doctest::Approx(120).epsilon(0.1));
-  CHECK(exchanges_in_an_hour(199) == doctest::Approx(120).epsilon(0.1));
+  CHECK(syncs_per_hour(3) == doctest::Approx(120).epsilon(0.1));
+  CHECK(syncs_per_hour(199) == doctest::Approx(120).epsilon(0.1));
 }

@@ -1,4 +1,5 @@
-// Syncs: two views that differ agree afterwards, at the cost of the difference, whatever the other side says.
+// Tests for the push-pull sync protocol (anti-entropy). The member lists (views) of two nodes must converge
+// in one sync, at a cost that is proportional to their difference, and invalid messages must be rejected.
 #include "membership/swim/sync.hpp"
 
 #include <algorithm>
@@ -12,7 +13,7 @@
 
 #include <troupe/base/random.hpp>
 
-#include "facts.hpp"
+#include "swim_test_helpers.hpp"
 
 using namespace troupe;
 using namespace troupe::membership;
@@ -21,277 +22,289 @@ namespace {
 
 constexpr std::size_t max_members = 20'000;
 
-std::shared_ptr<const registration> offer_of(std::uint64_t version) {
+bool has_text(const std::string& text, const char* expected) {
+  return text.find(expected) != std::string::npos;
+}
+
+std::shared_ptr<const registration> make_registration(std::uint64_t version) {
   return std::make_shared<const registration>(
       registration{version, "zone-a", {{"shop.Cart", 1, 100}, {"shop.Payment", 2, 100}}});
 }
 
-update offering(std::uint64_t node, std::uint64_t version) {
-  auto what = about(node);
-  what.registration_version = version;
-  what.registration = offer_of(version);
-  return what;
+update make_registered_update(std::uint64_t node, std::uint64_t version) {
+  auto member_update = make_update(node);
+  member_update.registration_version = version;
+  member_update.registration = make_registration(version);
+  return member_update;
 }
 
-/// A view that believes whatever is newer: precedence.hpp's order and nothing else.
-class place final : public sync_view {
+/// A minimal member list for testing the state exchange (sync). It merges updates using only the rules in
+/// precedence.hpp.
+class simple_view final : public sync_view {
  public:
-  explicit place(std::uint64_t node) : self(life_of(node)) {}
+  explicit simple_view(std::uint64_t node) : self(identity_of(node)) {}
 
   identity self;
   std::map<node_id, update> members;
   std::map<node_id, claim> tombstones;
 
-  void learn(const update& news) {
-    const auto who = news.subject.node;
-    const claim stands{news.subject.epoch, news.incarnation, news.state};
-    if (const auto stone = tombstones.find(who); stone != tombstones.end()) {
-      if (!supersedes(stands, stone->second)) return;
-      tombstones.erase(stone);
+  void merge(const update& incoming) {
+    const auto node = incoming.subject.node;
+    const claim incoming_claim{incoming.subject.epoch, incoming.incarnation, incoming.state};
+    if (const auto tombstone = tombstones.find(node); tombstone != tombstones.end()) {
+      if (!supersedes(incoming_claim, tombstone->second)) return;
+      tombstones.erase(tombstone);
     }
-    const auto found = members.find(who);
+    const auto found = members.find(node);
     if (found == members.end()) {
-      if (!is_live(news.state)) return void(tombstones[who] = stands);
-      members[who] = news;
-      return sums_.add(*find(who));
+      if (!is_live(incoming.state)) return void(tombstones[node] = incoming_claim);
+      members[node] = incoming;
+      return digest_.add(*find(node));
     }
-    auto& known = found->second;
-    sums_.remove(*find(who));
-    const bool new_life = known.subject != news.subject;
-    auto document = new_life ? nullptr : known.registration;
-    if (news.registration && news.subject.epoch >= known.subject.epoch &&
-        (!document || document->version < news.registration->version))
-      document = news.registration;
-    if (supersedes(stands, {known.subject.epoch, known.incarnation, known.state})) known = news;
-    if (known.subject == news.subject) known.registration = document;
-    known.registration_version = known.registration ? known.registration->version : 0;
-    sums_.add(*find(who));
+    auto& current = found->second;
+    digest_.remove(*find(node));
+    const bool has_restarted = current.subject != incoming.subject;
+    auto latest_registration = has_restarted ? nullptr : current.registration;
+    if (incoming.registration && incoming.subject.epoch >= current.subject.epoch &&
+        (!latest_registration || latest_registration->version < incoming.registration->version))
+      latest_registration = incoming.registration;
+    if (supersedes(incoming_claim, {current.subject.epoch, current.incarnation, current.state}))
+      current = incoming;
+    if (current.subject == incoming.subject) current.registration = latest_registration;
+    current.registration_version = current.registration ? current.registration->version : 0;
+    digest_.add(*find(node));
   }
-  void bury(const sync_digest& gone) {
-    if (const auto found = members.find(gone.subject.node); found != members.end()) {
-      auto news = found->second;
-      news.subject = gone.subject;
-      news.incarnation = gone.incarnation;
-      news.state = gone.state;
-      return learn(news);
+  void merge_tombstone(const sync_digest& departed) {
+    if (const auto found = members.find(departed.subject.node); found != members.end()) {
+      auto incoming = found->second;
+      incoming.subject = departed.subject;
+      incoming.incarnation = departed.incarnation;
+      incoming.state = departed.state;
+      return merge(incoming);
     }
-    tombstones[gone.subject.node] = {gone.subject.epoch, gone.incarnation, gone.state};
+    tombstones[departed.subject.node] = {departed.subject.epoch, departed.incarnation, departed.state};
   }
 
-  const view_digest& sums() const override { return sums_; }
+  const view_digest& digest() const override { return digest_; }
   std::size_t size() const override { return members.size(); }
-  std::optional<sync_digest> find(node_id who) const override {
-    const auto found = members.find(who);
+  std::optional<sync_digest> find(node_id node) const override {
+    const auto found = members.find(node);
     if (found == members.end()) return std::nullopt;
-    const auto& known = found->second;
-    return sync_digest{known.subject, known.incarnation, known.registration ? known.registration->version : 0,
-                       known.state};
+    const auto& current = found->second;
+    return sync_digest{current.subject, current.incarnation,
+                       current.registration ? current.registration->version : 0, current.state};
   }
-  void each(const std::function<void(const sync_digest&)>& visit) const override {
-    for (const auto& [who, known] : members) visit(*find(who));
+  void for_each(const std::function<void(const sync_digest&)>& visit) const override {
+    for (const auto& [node, current] : members) visit(*find(node));
   }
-  std::optional<claim> tombstone_of(node_id who) const override {
-    const auto found = tombstones.find(who);
+  std::optional<claim> tombstone_of(node_id node) const override {
+    const auto found = tombstones.find(node);
     return found == tombstones.end() ? std::nullopt : std::optional(found->second);
   }
-  update fact_of(node_id who, with_document wanted) const override {
-    auto fact = members.at(who);
-    if (wanted == with_document::no || !is_live(fact.state)) fact.registration = nullptr;
-    return fact;
+  update update_of(node_id node, with_registration include) const override {
+    auto member_update = members.at(node);
+    if (include == with_registration::no || !is_live(member_update.state))
+      member_update.registration = nullptr;
+    return member_update;
   }
 
  private:
-  view_digest sums_;
+  view_digest digest_;
 };
 
-struct transcript {
-  std::size_t messages = 0, bytes = 0, facts = 0, contradicted = 0;
+struct sync_cost {
+  std::size_t messages = 0, bytes = 0, updates = 0, disputed_deaths = 0;
 };
 
-/// One whole sync. A message that is refused fails the test.
-transcript sync(place& initiator, place& responder) {
+/// Runs a member list exchange (sync) to completion, and returns its cost in messages, bytes and updates. The
+/// test fails if either side rejects a message.
+sync_cost run_sync(simple_view& initiator, simple_view& responder) {
   using side = sync_session::side;
-  sync_session mine(side::initiator, initiator.self, {}, max_members);
-  sync_session other(side::responder, responder.self, {}, max_members);
-  transcript so_far;
-  std::optional<sync_message> under_way = mine.open(initiator);
-  for (bool arrives = true; under_way; arrives = !arrives) {
-    auto& session = arrives ? other : mine;
-    auto& view = arrives ? responder : initiator;
-    ++so_far.messages;
-    so_far.bytes += size_bound(*under_way);
-    so_far.facts += under_way->facts.size();
-    REQUIRE(size_bound(*under_way) <= sync_message_bytes_max);
-    REQUIRE(so_far.messages < 10'000);
-    const auto admitted = session.admit(*under_way);
+  sync_session initiator_session(side::initiator, initiator.self, {}, max_members);
+  sync_session responder_session(side::responder, responder.self, {}, max_members);
+  sync_cost cost;
+  std::optional<sync_message> in_flight = initiator_session.open(initiator);
+  for (bool to_responder = true; in_flight; to_responder = !to_responder) {
+    auto& session = to_responder ? responder_session : initiator_session;
+    auto& view = to_responder ? responder : initiator;
+    ++cost.messages;
+    cost.bytes += size_bound(*in_flight);
+    cost.updates += in_flight->updates.size();
+    REQUIRE(size_bound(*in_flight) <= max_sync_message_bytes);
+    REQUIRE(cost.messages < 10'000);
+    const auto admitted = session.admit(*in_flight);
     REQUIRE_MESSAGE(admitted, admitted.error().message);
-    for (const auto& fact : under_way->facts) view.learn(fact);
-    for (const auto& stone : under_way->tombstones) view.bury(stone);
-    auto outcome = session.answer(*under_way, view);
-    for (const auto& gone : outcome.gone) view.bury(gone);
-    so_far.contradicted += outcome.contradicted.size();
-    under_way = std::move(outcome.answer);
+    for (const auto& member_update : in_flight->updates) view.merge(member_update);
+    for (const auto& tombstone : in_flight->tombstones) view.merge_tombstone(tombstone);
+    auto outcome = session.respond(*in_flight, view);
+    for (const auto& departed : outcome.departed) view.merge_tombstone(departed);
+    cost.disputed_deaths += outcome.disputed_deaths.size();
+    in_flight = std::move(outcome.reply);
   }
-  CHECK(mine.done());
-  CHECK(other.done());
-  return so_far;
+  CHECK(initiator_session.is_done());
+  CHECK(responder_session.is_done());
+  return cost;
 }
 
-/// Both hold the same of everybody whom either holds live.
-void check_agreement(const place& one, const place& other) {
-  CHECK(one.sums().total() == other.sums().total());
-  std::size_t differing = 0;
-  for (const auto* from : {&one, &other})
-    for (const auto& [who, known] : from->members) {
-      if (!is_live(known.state)) continue;
-      const auto here = one.find(who), there = other.find(who);
-      const bool same = here && there && settled_hash(*here) == settled_hash(*there) &&
-                        one.members.at(who).attributes->name == other.members.at(who).attributes->name;
-      differing += same ? 0 : 1;
+/// Checks that the two views agree on every member that is live in either of them.
+void check_agreement(const simple_view& left, const simple_view& right) {
+  CHECK(left.digest().total() == right.digest().total());
+  std::size_t mismatches = 0;
+  for (const auto* view : {&left, &right})
+    for (const auto& [node, current] : view->members) {
+      if (!is_live(current.state)) continue;
+      const auto left_digest = left.find(node), right_digest = right.find(node);
+      const bool is_equal = left_digest && right_digest &&
+                            member_hash(*left_digest) == member_hash(*right_digest) &&
+                            left.members.at(node).attributes->name == right.members.at(node).attributes->name;
+      mismatches += is_equal ? 0 : 1;
     }
-  CHECK(differing == 0);
+  CHECK(mismatches == 0);
 }
 
-/// Anything that a node may have heard of another. Documents grow with incarnations, as an owner's do in
-/// time.
-update anything_about(std::uint64_t node, random_source& random) {
+/// Returns a random membership update about `node`. As on a real node, the version of its service list
+/// (registration) grows with its incarnation number.
+update random_update(std::uint64_t node, random_source& random) {
   const auto incarnation = random.below(3);
-  auto what = random.below(2) ? offering(node, incarnation + random.below(2) + 1) : about(node);
-  what.subject = life_of(node, 10 + random.below(2));
-  what.incarnation = incarnation;
-  what.state = static_cast<state>(random.below(8) < 5 ? 0 : random.below(4));
-  return what;
+  auto member_update =
+      random.below(2) ? make_registered_update(node, incarnation + random.below(2) + 1) : make_update(node);
+  member_update.subject = identity_of(node, 10 + random.below(2));
+  member_update.incarnation = incarnation;
+  member_update.state = static_cast<state>(random.below(8) < 5 ? 0 : random.below(4));
+  return member_update;
 }
 
 }  // namespace
 
-TEST_CASE("whatever two views differ in, they agree after one sync") {
+TEST_CASE("two arbitrary views agree after one sync") {
   for (std::uint64_t seed = 1; seed <= 300; ++seed) {
     CAPTURE(seed);
     random_source random(seed);
-    place one(1), other(2);
+    simple_view left(1), right(2);
     const auto size = 1 + random.below(seed % 10 == 0 ? 3000 : 200);
-    const auto likeness = random.below(100);
+    const auto shared_percent = random.below(100);
     for (std::uint64_t node = 1; node <= size; ++node) {
-      if (random.below(100) < likeness) {
-        const auto same = anything_about(node, random);
-        one.learn(same);
-        other.learn(same);
+      if (random.below(100) < shared_percent) {
+        const auto shared_update = random_update(node, random);
+        left.merge(shared_update);
+        right.merge(shared_update);
         continue;
       }
-      for (auto* to : {&one, &other})
-        for (auto times = random.below(4); times > 0; --times) to->learn(anything_about(node, random));
+      for (auto* view : {&left, &right})
+        for (auto remaining = random.below(4); remaining > 0; --remaining)
+          view->merge(random_update(node, random));
     }
-    sync(one, other);
-    check_agreement(one, other);
+    run_sync(left, right);
+    check_agreement(left, right);
   }
 }
 
-TEST_CASE("a sync costs what is different, not what is known") {
-  // Bytes of one sync, by the number of members and by how many of them differ.
-  std::string table = "bytes of a sync (messages), by members known and by how many of them differ\n";
-  std::map<std::uint64_t, std::map<std::uint64_t, transcript>> measured;
+TEST_CASE("the cost of a sync depends on the size of the difference and not of the cluster") {
+  std::string table = "sync cost by cluster size, as differing members: bytes (messages)\n";
+  std::map<std::uint64_t, std::map<std::uint64_t, sync_cost>> costs;
   for (const std::uint64_t size : {100u, 1000u, 10'000u}) {
     table += std::to_string(size) + " members:";
-    for (const std::uint64_t differing :
+    for (const std::uint64_t difference_count :
          {std::uint64_t{0}, std::uint64_t{1}, std::uint64_t{10}, std::uint64_t{100}, size}) {
-      place one(1), other(2);
+      simple_view left(1), right(2);
       for (std::uint64_t node = 1; node <= size; ++node) {
-        // Every second one that differs is newer here, the others there.
-        const bool differs = (node * differing) % size < differing;
-        one.learn(offering(node, 2));
-        other.learn(offering(node, differs && node % 2 ? 3 : 2));
-        if (differs && node % 2 == 0) one.learn(about(node, state::alive, 1));
+        // If the two sides disagree about a member, `left` has the newer state if the node number is even,
+        // and `right` has it if the number is odd.
+        const bool differs = (node * difference_count) % size < difference_count;
+        left.merge(make_registered_update(node, 2));
+        right.merge(make_registered_update(node, differs && node % 2 ? 3 : 2));
+        if (differs && node % 2 == 0) left.merge(make_update(node, state::alive, 1));
       }
-      const auto cost = measured[size][differing] = sync(one, other);
-      check_agreement(one, other);
-      CHECK(cost.facts == differing);
-      table += "  " + std::to_string(differing) + ": " + std::to_string(cost.bytes) + " (" +
+      const auto cost = costs[size][difference_count] = run_sync(left, right);
+      check_agreement(left, right);
+      CHECK(cost.updates == difference_count);
+      table += "  " + std::to_string(difference_count) + ": " + std::to_string(cost.bytes) + " (" +
                std::to_string(cost.messages) + ")";
     }
     table += '\n';
   }
   MESSAGE(table);
-  for (auto& sized : measured) {
-    CAPTURE(sized.first);
-    auto& by_difference = sized.second;
+  for (auto& costs_for_size : costs) {
+    CAPTURE(costs_for_size.first);
+    auto& by_difference = costs_for_size.second;
     CHECK(by_difference[0].bytes < 1000);
     CHECK(by_difference[0].messages == 2);
     CHECK(by_difference[1].bytes < 4000);
     CHECK(by_difference[10].bytes < 12 * by_difference[1].bytes);
     CHECK(by_difference[100].bytes < 12 * by_difference[10].bytes);
   }
-  // A hundred times the members, about the same bytes.
-  CHECK(measured[10'000][1].bytes < 3 * measured[100][1].bytes);
+  // A hundred times as many members must cost less than three times as many bytes.
+  CHECK(costs[10'000][1].bytes < 3 * costs[100][1].bytes);
 }
 
-TEST_CASE("ids that were chosen to meet in one bucket make no message longer than the others") {
-  place one(1), other(2);
+TEST_CASE("node ids crafted to collide in one bucket cannot push a message over the size limit") {
+  simple_view left(1), right(2);
   std::uint64_t node = 0;
-  for (int found = 0; found < 8000; ++node) {
-    if (view_digest::range_of({node + 1}, view_digest::bits_max) != 7) continue;
-    (found++ % 2 ? one : other).learn(about(node + 1));
+  for (int collisions = 0; collisions < 8000; ++node) {
+    if (view_digest::range_of({node + 1}, view_digest::max_bits) != 7) continue;
+    (collisions++ % 2 ? left : right).merge(make_update(node + 1));
   }
-  sync(one, other);
-  check_agreement(one, other);
+  run_sync(left, right);
+  check_agreement(left, right);
 }
 
-TEST_CASE("whatever is out of turn or out of bounds is refused by name, and ends the session") {
-  place mine(1);
-  for (std::uint64_t node = 1; node <= 100; ++node) mine.learn(about(node));
-  sync_message opening = sync_session(sync_session::side::initiator, life_of(2), {}, 50).open(mine);
+TEST_CASE("an out-of-order or out-of-bounds sync message is rejected with a specific error") {
+  simple_view view(1);
+  for (std::uint64_t node = 1; node <= 100; ++node) view.merge(make_update(node));
+  sync_message opening = sync_session(sync_session::side::initiator, identity_of(2), {}, 50).open(view);
   sync_message turn;
-  turn.from = life_of(3);
-  const auto refusal = [&](sync_session::side side, const std::vector<sync_message>& heard) {
-    sync_session session(side, life_of(1), {}, 50);
-    if (side == sync_session::side::initiator) (void)session.open(mine);
-    for (const auto& each : heard) {
-      const auto admitted = session.admit(each);
+  turn.from = identity_of(3);
+  const auto first_error = [&](sync_session::side side, const std::vector<sync_message>& messages) {
+    sync_session session(side, identity_of(1), {}, 50);
+    if (side == sync_session::side::initiator) (void)session.open(view);
+    for (const auto& message : messages) {
+      const auto admitted = session.admit(message);
       if (!admitted) return admitted.error().message;
-      (void)session.answer(each, mine);
+      (void)session.respond(message, view);
     }
-    return std::string("nothing");
+    return std::string("no error");
   };
-  const auto asked = [&](auto&& change) {
-    auto what = opening;
-    change(what);
-    return refusal(sync_session::side::responder, {what});
+  const auto opening_error = [&](auto&& modify) {
+    auto message = opening;
+    modify(message);
+    return first_error(sync_session::side::responder, {message});
   };
-  const auto told = [&](auto&& change) {
-    auto what = turn;
-    change(what);
-    return refusal(sync_session::side::initiator, {what});
+  const auto reply_error = [&](auto&& modify) {
+    auto message = turn;
+    modify(message);
+    return first_error(sync_session::side::initiator, {message});
   };
-  CHECK(asked([](auto&) {}) == "nothing");
-  CHECK(told([](auto&) {}) == "nothing");
-  const auto says = [](const std::string& text, const char* word) {
-    return text.find(word) != std::string::npos;
-  };
-  CHECK(says(asked([](auto& it) { it.kind = sync_kind::turn; }), "wrong point"));
-  CHECK(says(asked([](auto& it) { it.kind = sync_kind::busy; }), "wrong point"));
-  CHECK(says(asked([](auto& it) { it.bits = 30; }), "buckets"));
-  CHECK(says(asked([](auto& it) { it.sums.pop_back(); }), "sums of ranges"));
-  CHECK(says(asked([](auto& it) { it.sums[3].range = 2; }), "sums of ranges"));
-  CHECK(says(asked([](auto& it) { it.sums_level = 10; }), "sums of ranges"));
-  CHECK(says(asked([](auto& it) { it.covered = {9}; }), "digests of ranges"));
-  CHECK(says(asked([](auto& it) { it.covered_level = 99; }), "digests of ranges"));
-  CHECK(says(asked([](auto& it) { it.digests.resize(1); }), "a digest of nobody"));
-  CHECK(says(asked([](auto& it) { it.from = {{5}, {}}; }), "nobody"));
-  CHECK(says(asked([](auto& it) { it.wants.resize(101); }), "membership.max_members"));
-  CHECK(says(asked([](auto& it) { it.facts.resize(101); }), "more than 100 facts"));
-  CHECK(says(told([](auto& it) { it.kind = sync_kind::open; }), "wrong point"));
-  CHECK(says(told([](auto& it) { it.kind = sync_kind::pong; }), "wrong point"));
-  CHECK(says(told([](auto& it) { it.from = {}; }), "nobody"));
-  CHECK(says(told([](auto& it) { it.more = true; }), "promises more"));
-  CHECK(says(told([](auto& it) { it.others.resize(9); }), "names 9 others"));
-  CHECK(says(told([](auto& it) { it.tombstones.push_back({life_of(7), 0, 0, state::alive}); }), "who lives"));
-  auto asking = turn;
-  asking.wants = {{{5}, 0}};
-  auto elsewhere = asking;
-  elsewhere.from = life_of(4);
-  CHECK(says(refusal(sync_session::side::initiator, {asking, elsewhere}), "changes hands"));
-  CHECK(says(refusal(sync_session::side::initiator, {turn, turn}), "after the end"));
-  auto late = asking;
-  late.sums = {{0, 1}};
-  CHECK(says(refusal(sync_session::side::initiator, {asking, late}), "not asked for"));
+  CHECK(opening_error([](auto&) {}) == "no error");
+  CHECK(reply_error([](auto&) {}) == "no error");
+  CHECK(has_text(opening_error([](auto& msg) { msg.kind = sync_kind::turn; }), "stage of the sync"));
+  CHECK(has_text(opening_error([](auto& msg) { msg.kind = sync_kind::busy; }), "stage of the sync"));
+  CHECK(has_text(opening_error([](auto& msg) { msg.log2_buckets = 30; }),
+                 "invalid membership sync bucket count"));
+  CHECK(has_text(opening_error([](auto& msg) { msg.sums.pop_back(); }), "invalid range sums"));
+  CHECK(has_text(opening_error([](auto& msg) { msg.sums[3].range = 2; }), "invalid range sums"));
+  CHECK(has_text(opening_error([](auto& msg) { msg.sums_level = 10; }), "invalid range sums"));
+  CHECK(has_text(opening_error([](auto& msg) { msg.covered = {9}; }), "invalid digest ranges"));
+  CHECK(has_text(opening_error([](auto& msg) { msg.covered_level = 99; }), "invalid digest ranges"));
+  CHECK(has_text(opening_error([](auto& msg) { msg.digests.resize(1); }), "digest without a node id"));
+  CHECK(has_text(opening_error([](auto& msg) { msg.from = {{5}, {}}; }), "sender's node id"));
+  CHECK(has_text(opening_error([](auto& msg) { msg.wants.resize(101); }), "membership.max_members"));
+  CHECK(has_text(opening_error([](auto& msg) { msg.updates.resize(101); }), "limit of 100 updates"));
+  CHECK(has_text(reply_error([](auto& msg) { msg.kind = sync_kind::open; }), "stage of the sync"));
+  CHECK(has_text(reply_error([](auto& msg) { msg.kind = sync_kind::pong; }), "stage of the sync"));
+  CHECK(has_text(reply_error([](auto& msg) { msg.from = {}; }), "sender's node id"));
+  CHECK(has_text(reply_error([](auto& msg) { msg.more = true; }), "'more' flag set"));
+  CHECK(has_text(reply_error([](auto& msg) { msg.alternatives.resize(9); }), "lists 9 alternative nodes"));
+  CHECK(has_text(reply_error([](auto& msg) {
+                   msg.tombstones.push_back({identity_of(7), 0, 0, state::alive});
+                 }),
+                 "tombstone whose state is alive or suspect"));
+  auto request = turn;
+  request.wants = {{{5}, 0}};
+  auto other_sender = request;
+  other_sender.from = identity_of(4);
+  CHECK(has_text(first_error(sync_session::side::initiator, {request, other_sender}), "identity changed"));
+  CHECK(has_text(first_error(sync_session::side::initiator, {turn, turn}), "after the sync ended"));
+  auto late_sums = request;
+  late_sums.sums = {{0, 1}};
+  CHECK(has_text(first_error(sync_session::side::initiator, {request, late_sums}), "not expected"));
 }

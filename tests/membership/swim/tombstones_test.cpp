@@ -1,4 +1,4 @@
-// What is remembered of the forgotten.
+// Tests for tombstones, which reject stale updates about members that were removed from the member table.
 #include "membership/swim/tombstones.hpp"
 
 #include <doctest/doctest.h>
@@ -8,25 +8,25 @@ using namespace troupe::membership;
 
 namespace {
 
-claim claimed(std::uint64_t life, std::uint64_t incarnation, state value) {
-  return {epoch{life}, incarnation, value};
+claim make_claim(std::uint64_t epoch_number, std::uint64_t incarnation, state member_state) {
+  return {epoch{epoch_number}, incarnation, member_state};
 }
 
 }  // namespace
 
-TEST_CASE("a tombstone refuses what is not newer, and the oldest goes first") {
-  tombstones stones(2);
-  stones.bury({1}, claimed(5, 3, state::dead));
-  CHECK(stones.refuses({1}, claimed(5, 3, state::alive)));
-  CHECK(stones.refuses({1}, claimed(4, 9, state::alive)));
-  CHECK_FALSE(stones.refuses({1}, claimed(5, 4, state::alive)));
-  CHECK_FALSE(stones.refuses({1}, claimed(6, 0, state::alive)));
-  CHECK_FALSE(stones.refuses({2}, claimed(1, 0, state::alive)));
-  stones.bury({1}, claimed(5, 2, state::dead));  // older than what is known
-  CHECK(stones.refuses({1}, claimed(5, 3, state::alive)));
-  stones.bury({2}, claimed(1, 0, state::left));
-  stones.bury({3}, claimed(1, 0, state::left));
-  CHECK(stones.size() == 2);
-  CHECK_FALSE(stones.refuses({1}, claimed(1, 0, state::alive)));
-  CHECK(stones.refuses({3}, claimed(1, 7, state::alive)));
+TEST_CASE("a tombstone rejects claims that are not newer and the oldest tombstone is evicted first") {
+  tombstones reaped(2);
+  reaped.add({1}, make_claim(5, 3, state::dead));
+  CHECK(reaped.is_stale({1}, make_claim(5, 3, state::alive)));
+  CHECK(reaped.is_stale({1}, make_claim(4, 9, state::alive)));
+  CHECK_FALSE(reaped.is_stale({1}, make_claim(5, 4, state::alive)));
+  CHECK_FALSE(reaped.is_stale({1}, make_claim(6, 0, state::alive)));
+  CHECK_FALSE(reaped.is_stale({2}, make_claim(1, 0, state::alive)));
+  reaped.add({1}, make_claim(5, 2, state::dead));  // ignored, because the stored claim is newer
+  CHECK(reaped.is_stale({1}, make_claim(5, 3, state::alive)));
+  reaped.add({2}, make_claim(1, 0, state::left));
+  reaped.add({3}, make_claim(1, 0, state::left));
+  CHECK(reaped.size() == 2);
+  CHECK_FALSE(reaped.is_stale({1}, make_claim(1, 0, state::alive)));
+  CHECK(reaped.is_stale({3}, make_claim(1, 7, state::alive)));
 }

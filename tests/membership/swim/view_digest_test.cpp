@@ -1,4 +1,4 @@
-// Sums that tell whether two views are the same.
+// Tests for the view digest, the bucketed hash with which nodes compare their member lists.
 #include "membership/swim/view_digest.hpp"
 
 #include <doctest/doctest.h>
@@ -8,49 +8,51 @@ using namespace troupe::membership;
 
 namespace {
 
-sync_digest digest(std::uint64_t node, std::uint64_t incarnation = 0, state value = state::alive,
-                   std::uint64_t version = 0) {
-  return {{{node}, {10}}, incarnation, version, value};
+sync_digest make_entry(std::uint64_t node, std::uint64_t incarnation = 0, state member_state = state::alive,
+                       std::uint64_t version = 0) {
+  return {{{node}, {10}}, incarnation, version, member_state};
 }
 
 }  // namespace
 
-TEST_CASE("sums are the same in whatever order, and differ by whatever is settled") {
-  view_digest one, other;
-  for (std::uint64_t node = 1; node <= 50; ++node) one.add(digest(node));
-  for (std::uint64_t node = 50; node >= 1; --node) other.add(digest(node));
-  CHECK(one.total() == other.total());
-  for (const auto& changed : {digest(7, 1), digest(7, 0, state::dead), digest(7, 0, state::alive, 3)}) {
-    view_digest third = one;
-    third.remove(digest(7));
-    third.add(changed);
-    CHECK(third.total() != one.total());
+TEST_CASE("the digest is independent of order and ignores suspicions and departed members") {
+  view_digest ascending, descending;
+  for (std::uint64_t node = 1; node <= 50; ++node) ascending.add(make_entry(node));
+  for (std::uint64_t node = 50; node >= 1; --node) descending.add(make_entry(node));
+  CHECK(ascending.total() == descending.total());
+  for (const auto& changed :
+       {make_entry(7, 1), make_entry(7, 0, state::dead), make_entry(7, 0, state::alive, 3)}) {
+    view_digest modified = ascending;
+    modified.remove(make_entry(7));
+    modified.add(changed);
+    CHECK(modified.total() != ascending.total());
   }
-  one.remove(digest(7));
-  one.add(digest(7, 0, state::suspect));  // is not settled
-  one.add(digest(77, 0, state::left));    // forgotten by each at a time of its own
-  CHECK(one.total() == other.total());
+  ascending.remove(make_entry(7));
+  ascending.add(make_entry(7, 0, state::suspect));  // a suspect hashes like an alive member
+  // A member that has left is not hashed, because nodes remove such members at different times.
+  ascending.add(make_entry(77, 0, state::left));
+  CHECK(ascending.total() == descending.total());
 }
 
-TEST_CASE("the sums of ranges are those of their members, at every level") {
-  view_digest sums;
-  for (std::uint64_t node = 1; node <= 500; ++node) sums.add(digest(node));
-  for (const int bits : {0, 4, view_digest::bits_max}) {
+TEST_CASE("the sum of a range is the sum of its members' hashes at every level") {
+  view_digest digest;
+  for (std::uint64_t node = 1; node <= 500; ++node) digest.add(make_entry(node));
+  for (const int log2_ranges : {0, 4, view_digest::max_bits}) {
     std::uint64_t total = 0;
-    for (std::size_t range = 0; range < std::size_t{1} << bits; ++range) {
+    for (std::size_t range = 0; range < std::size_t{1} << log2_ranges; ++range) {
       std::uint64_t expected = 0;
       for (std::uint64_t node = 1; node <= 500; ++node)
-        if (view_digest::range_of({node}, bits) == range) expected += settled_hash(digest(node));
-      CHECK(sums.at(bits, range) == expected);
+        if (view_digest::range_of({node}, log2_ranges) == range) expected += member_hash(make_entry(node));
+      CHECK(digest.range_sum(log2_ranges, range) == expected);
       total += expected;
     }
-    CHECK(total == sums.total());
+    CHECK(total == digest.total());
   }
 }
 
-TEST_CASE("there are about sixteen members a bucket, within bounds") {
-  CHECK(view_digest::bits_for(1) == view_digest::bits_min);
-  CHECK(view_digest::bits_for(256) == view_digest::bits_min);
-  CHECK(view_digest::bits_for(257) == view_digest::bits_min + 1);
-  CHECK(view_digest::bits_for(100'000) == view_digest::bits_max);
+TEST_CASE("bits_for aims at sixteen members per bucket within its limits") {
+  CHECK(view_digest::bits_for(1) == view_digest::min_bits);
+  CHECK(view_digest::bits_for(256) == view_digest::min_bits);
+  CHECK(view_digest::bits_for(257) == view_digest::min_bits + 1);
+  CHECK(view_digest::bits_for(100'000) == view_digest::max_bits);
 }

@@ -1,4 +1,5 @@
-// How far workers lag, as a level.
+// Tests for `worker_lag`, which converts the queueing delay of a node's workers into a severity level from 0
+// to 3, with hysteresis.
 #include "membership/swim/worker_lag.hpp"
 
 #include <doctest/doctest.h>
@@ -6,20 +7,20 @@
 using namespace troupe;
 using namespace troupe::membership;
 
-TEST_CASE("the level of lag rises with the wait at once, and falls when waits have been short for a while") {
+TEST_CASE("the lag level rises immediately and falls only after a period of short delays") {
   worker_lag lag;
-  auto at = time_point(1000s);
-  CHECK(lag.note(200ms, at) == 0);
-  CHECK(lag.note(300ms, at += 500ms) == 1);
-  CHECK(lag.note(6s, at += 500ms) == 3);
-  CHECK(lag.now() == 3);
-  SUBCASE("near the threshold it stays") {
-    for (int i = 0; i < 100; ++i) CHECK(lag.note(i % 5 == 0 ? 3s : 0s, at += 500ms) == 3);
+  auto now = time_point(1000s);
+  CHECK(lag.record(200ms, now) == 0);
+  CHECK(lag.record(300ms, now += 500ms) == 1);
+  CHECK(lag.record(6s, now += 500ms) == 3);
+  CHECK(lag.current_level() == 3);
+  SUBCASE("the level stays if delays keep coming close to its threshold") {
+    for (int i = 0; i < 100; ++i) CHECK(lag.record(i % 5 == 0 ? 3s : 0s, now += 500ms) == 3);
   }
-  SUBCASE("it falls as far as it deserves") {
-    for (int i = 0; i < 6; ++i) CHECK(lag.note(1200ms, at += 499ms) == 3);
-    CHECK(lag.note(1200ms, at += 499ms) == 2);
-    for (int i = 0; i < 6; ++i) CHECK(lag.note(0s, at += 499ms) == 2);
-    CHECK(lag.note(0s, at += 499ms) == 0);
+  SUBCASE("the level falls directly to the one for the current delay") {
+    for (int i = 0; i < 6; ++i) CHECK(lag.record(1200ms, now += 499ms) == 3);
+    CHECK(lag.record(1200ms, now += 499ms) == 2);
+    for (int i = 0; i < 6; ++i) CHECK(lag.record(0s, now += 499ms) == 2);
+    CHECK(lag.record(0s, now += 499ms) == 0);
   }
 }

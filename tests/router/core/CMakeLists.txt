@@ -3,7 +3,7 @@ troupe_add_test(router_core
     attempt_test.cpp
     attempt_format_test.cpp
     hedge_delay_test.cpp
-    call_manager_backups_test.cpp
+    call_manager_hedging_test.cpp
     call_manager_owners_test.cpp
     call_manager_probes_test.cpp
     call_manager_retries_test.cpp
@@ -11,7 +11,7 @@ troupe_add_test(router_core
     call_sampler_test.cpp
     call_slab_test.cpp
     call_state_test.cpp
-    dialler_test.cpp
+    dialer_test.cpp
     error_messages_test.cpp
     hedge_gate_test.cpp
     peer_manager_test.cpp
@@ -21,7 +21,7 @@ troupe_add_test(router_core
     method_availability_test.cpp
     replica_selection_test.cpp
     router_core_test.cpp
-    schedule_test.cpp
+    random_schedule_test.cpp
     service_options_test.cpp
     service_table_test.cpp
     subsetting_test.cpp

@@ -1,4 +1,4 @@
-// The words for what became of an attempt.
+// Tests for the strings that describe an attempt's outcome and the router's next step.
 #include "router/core/attempt_format.hpp"
 
 #include <doctest/doctest.h>
@@ -10,21 +10,21 @@ using namespace troupe::router;
 
 }  // namespace
 
-TEST_CASE("what became of an attempt is told by how far it got, and by its note") {
+TEST_CASE("an attempt's description consists of its outcome and its note") {
   attempt_record record;
-  const auto text = [&](retry::attempt_outcome fate, std::string note = {}) {
-    record.outcome = fate;
+  const auto describe = [&](retry::attempt_outcome outcome, std::string note = {}) {
+    record.outcome = outcome;
     record.note = std::move(note);
-    return outcome_text(record);
+    return describe_outcome(record);
   };
-  CHECK(text(retry::attempt_outcome::never_sent, "link full") == "not sent: link full");
-  CHECK(text(retry::attempt_outcome::redirected) == "redirected, not executed");
-  CHECK(text(retry::attempt_outcome::rejected, "overloaded") == "rejected, not executed: overloaded");
-  CHECK(text(retry::attempt_outcome::lost) == "no response");
-  CHECK(text(retry::attempt_outcome::responded) == "OK");
+  CHECK(describe(retry::attempt_outcome::never_sent, "link full") == "not sent: link full");
+  CHECK(describe(retry::attempt_outcome::redirected) == "redirected, not executed");
+  CHECK(describe(retry::attempt_outcome::rejected, "overloaded") == "rejected, not executed: overloaded");
+  CHECK(describe(retry::attempt_outcome::lost) == "no response");
+  CHECK(describe(retry::attempt_outcome::responded) == "OK");
 }
 
-TEST_CASE("why another attempt followed, or none, is told by what may be repeated") {
+TEST_CASE("the description of the next step explains why the call was or was not retried") {
   attempt_record first;
   first.node = {1};
   first.outcome = retry::attempt_outcome::lost;
@@ -32,20 +32,21 @@ TEST_CASE("why another attempt followed, or none, is told by what may be repeate
   attempt_record next;
   next.node = {2};
   next.started = time_point{6s};
-  CHECK(sequel_text(first, &next, rpc::idempotency::read_only) ==
-        "tried elsewhere: the method changes nothing");
-  CHECK(sequel_text(first, &next, rpc::idempotency::idempotent) ==
-        "tried elsewhere: the method is idempotent");
-  CHECK(sequel_text(first, nullptr, rpc::idempotency::idempotent) ==
-        "not repeated: replicas, attempts, budget or time were used up");
-  CHECK(sequel_text(first, nullptr, rpc::idempotency::none) ==
-        "not repeated: it may have been executed, and the method is non-idempotent");
+  CHECK(describe_next_step(first, &next, rpc::idempotency::read_only) ==
+        "retried on another replica: the method is read-only");
+  CHECK(describe_next_step(first, &next, rpc::idempotency::idempotent) ==
+        "retried on another replica: the method is idempotent");
+  CHECK(describe_next_step(first, nullptr, rpc::idempotency::idempotent) ==
+        "not retried: out of replicas, attempts, retry budget or time");
+  CHECK(describe_next_step(first, nullptr, rpc::idempotency::none) ==
+        "not retried: the request may have been executed, and the method is non-idempotent");
   next.node = {1};
-  CHECK(sequel_text(first, &next, rpc::idempotency::idempotent) ==
-        "tried again there: the method is idempotent");
+  CHECK(describe_next_step(first, &next, rpc::idempotency::idempotent) ==
+        "retried on the same replica: the method is idempotent");
   next.started = time_point{4s};
-  CHECK(sequel_text(first, &next, rpc::idempotency::idempotent) ==
-        "a backup was started elsewhere while it did not answer");
+  CHECK(describe_next_step(first, &next, rpc::idempotency::idempotent) ==
+        "hedged on another replica while waiting for a response");
   first.outcome = retry::attempt_outcome::responded;
-  CHECK(sequel_text(first, nullptr, rpc::idempotency::none) == "its answer is the call's");
+  CHECK(describe_next_step(first, nullptr, rpc::idempotency::none) ==
+        "this response is the result of the call");
 }

@@ -1,9 +1,10 @@
-// What the statistics, the throttle and the hedges' gate are told of an attempt.
+// Tests for how an attempt updates the router's replica statistics, its client-side throttle and its rate
+// limit for hedged requests (the hedge gate).
 #include "router/core/attempt.hpp"
 
 #include <doctest/doctest.h>
 
-#include "parts_fixture.hpp"
+#include "components_fixture.hpp"
 
 namespace {
 
@@ -11,21 +12,21 @@ using namespace troupe;
 using namespace troupe::router;
 using namespace troupe::router::test;
 
-/// A call to test.Echo, which three nodes serve.
-struct attempt_fixture : parts_fixture {
+/// One call to `test.Echo`, which has `nodes` connected replicas.
+struct attempt_fixture : components_fixture {
   call_state call;
 
   explicit attempt_fixture(int nodes = 3) {
-    connected(nodes);
-    renew();
+    connect_nodes(nodes);
+    reset_call();
   }
-  void renew() {
+  void reset_call() {
     call = {};
     call.id = {1 << 24 | 1};
     call.spec = spec();
   }
-  auto pick(balancing::pick_args::reuse_policy tried = balancing::pick_args::reuse_policy::no) {
-    return pick_replica(call, tried, echo_state(), random, now);
+  auto pick(balancing::pick_args::reuse_policy reuse = balancing::pick_args::reuse_policy::no) {
+    return pick_replica(call, reuse, echo_state(), random, now);
   }
   std::size_t begin() { return begin_attempt(call, *pick(), echo_state(), now); }
   void end(std::size_t attempt, balancing::outcome outcome = balancing::outcome::success) {
@@ -35,112 +36,113 @@ struct attempt_fixture : parts_fixture {
 
 }  // namespace
 
-TEST_CASE("a replica that the call has tried is picked again as a last resort only") {
-  attempt_fixture it;
-  for (int i = 0; i < 3; ++i) it.begin();
-  CHECK(it.call.records[0].node != it.call.records[1].node);
-  CHECK(it.call.records[0].node != it.call.records[2].node);
-  CHECK(it.call.records[1].node != it.call.records[2].node);
-  CHECK_FALSE(it.pick());
-  CHECK(it.pick(balancing::pick_args::reuse_policy::last_resort));
+TEST_CASE("a replica that the call has already tried is picked again only as a last resort") {
+  attempt_fixture fixture;
+  for (int i = 0; i < 3; ++i) fixture.begin();
+  CHECK(fixture.call.records[0].node != fixture.call.records[1].node);
+  CHECK(fixture.call.records[0].node != fixture.call.records[2].node);
+  CHECK(fixture.call.records[1].node != fixture.call.records[2].node);
+  CHECK_FALSE(fixture.pick());
+  CHECK(fixture.pick(balancing::pick_args::reuse_policy::last_resort));
 }
 
-TEST_CASE("where the call bounced, nothing was tried; nor where the replica is another one by now") {
-  attempt_fixture it(1);
-  const auto attempt = it.begin();
-  CHECK_FALSE(it.pick());
-  SUBCASE("bounced") {
-    it.end(attempt, balancing::outcome::bounced);
-    it.call.records[attempt].outcome = retry::attempt_outcome::redirected;
-    CHECK(it.pick());
+TEST_CASE("a replica does not count as tried if it redirected the call or has since restarted") {
+  attempt_fixture fixture(1);
+  const auto attempt = fixture.begin();
+  CHECK_FALSE(fixture.pick());
+  SUBCASE("the replica redirected the call") {
+    fixture.end(attempt, balancing::outcome::redirected);
+    fixture.call.records[attempt].outcome = retry::attempt_outcome::redirected;
+    CHECK(fixture.pick());
   }
-  SUBCASE("another life") {
-    node_view newer = view_of(1);
-    newer.self.epoch = {2};
-    it.links.node_changed(newer, it.now, it.out);
-    CHECK_FALSE(is_replica_there(it.call.states[attempt], it.echo_state()));
-    CHECK(it.pick());
-    it.end(attempt);  // is nobody's business any more
-    CHECK(it.echo_state().replicas.own_in_flight(it.call.states[attempt].picked.replica) == 0);
+  SUBCASE("the replica's node has restarted") {
+    node_view restarted = view_of(1);
+    restarted.self.epoch = {2};
+    fixture.peers.on_node_changed(restarted, fixture.now, fixture.out);
+    CHECK_FALSE(is_replica_present(fixture.call.states[attempt], fixture.echo_state()));
+    CHECK(fixture.pick());
+    fixture.end(attempt);  // ending the old attempt must not affect the restarted replica
+    CHECK(fixture.echo_state().replicas.local_in_flight(fixture.call.states[attempt].picked.replica) == 0);
   }
 }
 
-TEST_CASE("an attempt is in flight at its replica until it ends") {
-  attempt_fixture it;
-  const auto attempt = it.begin();
-  const auto replica = it.call.states[attempt].picked.replica;
-  CHECK(it.call.records[attempt].node == it.echo_state().replicas.node_of(replica));
-  CHECK(it.echo_state().replicas.own_in_flight(replica) == 1);
-  it.now += 5ms;
-  it.end(attempt);
-  CHECK(it.echo_state().replicas.own_in_flight(replica) == 0);
-  CHECK(it.call.records[attempt].ended == it.now);
+TEST_CASE("an attempt counts as in flight at its replica until it ends") {
+  attempt_fixture fixture;
+  const auto attempt = fixture.begin();
+  const auto replica = fixture.call.states[attempt].picked.replica;
+  CHECK(fixture.call.records[attempt].node == fixture.echo_state().replicas.node_of(replica));
+  CHECK(fixture.echo_state().replicas.local_in_flight(replica) == 1);
+  fixture.now += 5ms;
+  fixture.end(attempt);
+  CHECK(fixture.echo_state().replicas.local_in_flight(replica) == 0);
+  CHECK(fixture.call.records[attempt].ended == fixture.now);
 }
 
-TEST_CASE("refusals for overload are held against the service, but not those of calls for one node") {
+TEST_CASE("overload rejections count toward the client throttle unless the call is pinned") {
   for (const bool pinned : {false, true}) {
-    attempt_fixture it;
+    attempt_fixture fixture;
     for (int i = 0; i < 50; ++i) {
-      it.renew();
-      if (pinned) it.call.spec.pinned_node = node_number(1);
-      const auto attempt = it.begin();
-      const attempt_response said{retry::attempt_outcome::rejected, code::resource_exhausted, "overloaded",
-                                  nullptr};
-      note_overload(it.call, attempt, said, it.echo_state(), it.now);
-      it.end(attempt, outcome_of(said));
+      fixture.reset_call();
+      if (pinned) fixture.call.spec.pinned_node = node_number(1);
+      const auto attempt = fixture.begin();
+      const attempt_response response{retry::attempt_outcome::rejected, code::resource_exhausted,
+                                      "overloaded", nullptr};
+      record_overload(fixture.call, attempt, response, fixture.echo_state(), fixture.now);
+      fixture.end(attempt, classify_response(response));
     }
-    CHECK((it.echo_state().throttle_for(it.call.spec).probability(rpc::criticality::normal, it.now) > .5) ==
-          !pinned);
+    CHECK((fixture.echo_state()
+               .throttle_for(fixture.call.spec)
+               .probability(rpc::criticality::normal, fixture.now) > .5) == !pinned);
   }
 }
 
-TEST_CASE("replicas that refuse for overload, or say that requests wait, are hot for the hedges") {
-  attempt_fixture it;
-  const auto note = [&](const attempt_response& said) {
-    it.renew();
-    const auto attempt = it.begin();
-    note_overload(it.call, attempt, said, it.echo_state(), it.now);
-    it.end(attempt);
+TEST_CASE("a replica that rejects calls as overloaded or reports queueing closes the hedge gate") {
+  attempt_fixture fixture;
+  const auto record_response = [&](const attempt_response& response) {
+    fixture.reset_call();
+    const auto attempt = fixture.begin();
+    record_overload(fixture.call, attempt, response, fixture.echo_state(), fixture.now);
+    fixture.end(attempt);
   };
-  CHECK(it.echo_state().hedges.is_open(3, it.now));
-  note({retry::attempt_outcome::rejected, code::unavailable, "restarting", nullptr});
-  CHECK(it.echo_state().hedges.is_open(3, it.now));
-  SUBCASE("refused") {
-    note({retry::attempt_outcome::rejected, code::resource_exhausted, "overloaded", nullptr});
+  CHECK(fixture.echo_state().hedges.is_open(3, fixture.now));
+  record_response({retry::attempt_outcome::rejected, code::unavailable, "restarting", nullptr});
+  CHECK(fixture.echo_state().hedges.is_open(3, fixture.now));
+  SUBCASE("the replica rejects a call") {
+    record_response({retry::attempt_outcome::rejected, code::resource_exhausted, "overloaded", nullptr});
   }
-  SUBCASE("waiting") {
+  SUBCASE("the replica reports a long queue delay") {
     const rpc::load_report load{.queue_delay = 30ms, .service_time = 10ms};
-    note({retry::attempt_outcome::responded, code::ok, {}, &load});
+    record_response({retry::attempt_outcome::responded, code::ok, {}, &load});
   }
-  CHECK_FALSE(it.echo_state().hedges.is_open(3, it.now));
+  CHECK_FALSE(fixture.echo_state().hedges.is_open(3, fixture.now));
 }
 
-TEST_CASE("an answer reflects on its replica as far as that is to blame") {
+TEST_CASE("a response counts as a replica failure only if the replica is at fault") {
   using balancing::outcome;
-  const auto how = [](retry::attempt_outcome fate, code said) {
-    return outcome_of({fate, said, {}, nullptr});
+  const auto classify = [](retry::attempt_outcome attempt_result, code status) {
+    return classify_response({attempt_result, status, {}, nullptr});
   };
-  CHECK(how(retry::attempt_outcome::redirected, code::unavailable) == outcome::bounced);
-  CHECK(how(retry::attempt_outcome::responded, code::ok) == outcome::success);
-  CHECK(how(retry::attempt_outcome::responded, code::not_found) == outcome::error);
-  CHECK(how(retry::attempt_outcome::responded, code::resource_exhausted) == outcome::error);
-  CHECK(how(retry::attempt_outcome::responded, code::internal) == outcome::failure);
-  CHECK(how(retry::attempt_outcome::responded, code::unavailable) == outcome::failure);
-  CHECK(how(retry::attempt_outcome::rejected, code::resource_exhausted) == outcome::overloaded);
-  CHECK(how(retry::attempt_outcome::rejected, code::deadline_exceeded) == outcome::expired);
-  CHECK(how(retry::attempt_outcome::rejected, code::unavailable) == outcome::failure);
-  CHECK(how(retry::attempt_outcome::rejected, code::not_found) == outcome::failure);
-  CHECK(how(retry::attempt_outcome::rejected, code::unimplemented) == outcome::failure);
+  CHECK(classify(retry::attempt_outcome::redirected, code::unavailable) == outcome::redirected);
+  CHECK(classify(retry::attempt_outcome::responded, code::ok) == outcome::success);
+  CHECK(classify(retry::attempt_outcome::responded, code::not_found) == outcome::error);
+  CHECK(classify(retry::attempt_outcome::responded, code::resource_exhausted) == outcome::error);
+  CHECK(classify(retry::attempt_outcome::responded, code::internal) == outcome::failure);
+  CHECK(classify(retry::attempt_outcome::responded, code::unavailable) == outcome::failure);
+  CHECK(classify(retry::attempt_outcome::rejected, code::resource_exhausted) == outcome::overloaded);
+  CHECK(classify(retry::attempt_outcome::rejected, code::deadline_exceeded) == outcome::expired);
+  CHECK(classify(retry::attempt_outcome::rejected, code::unavailable) == outcome::failure);
+  CHECK(classify(retry::attempt_outcome::rejected, code::not_found) == outcome::failure);
+  CHECK(classify(retry::attempt_outcome::rejected, code::unimplemented) == outcome::failure);
 }
 
-TEST_CASE("a replica will be back that refuses as UNAVAILABLE") {
+TEST_CASE("only a rejection with UNAVAILABLE marks a replica as temporarily unavailable") {
   attempt_record record;
   record.outcome = retry::attempt_outcome::rejected;
   record.code = code::unavailable;
-  CHECK(will_be_back(record));
+  CHECK(is_temporarily_unavailable(record));
   record.code = code::resource_exhausted;
-  CHECK_FALSE(will_be_back(record));
+  CHECK_FALSE(is_temporarily_unavailable(record));
   record.code = code::unavailable;
   record.outcome = retry::attempt_outcome::responded;
-  CHECK_FALSE(will_be_back(record));
+  CHECK_FALSE(is_temporarily_unavailable(record));
 }

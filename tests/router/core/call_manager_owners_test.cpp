@@ -1,8 +1,9 @@
-// Calls of virtual actors, which one replica alone executes.
+// Tests for the routing of calls to virtual actors. Only the replica that owns an actor's key may execute
+// calls to that actor.
 #include <doctest/doctest.h>
 
 #include "router_fixture.hpp"
-#include "virtual_actors/sharding/shards.hpp"
+#include "virtual_actors/sharding/shard_placement.hpp"
 
 namespace {
 
@@ -12,129 +13,131 @@ using namespace troupe::router::test;
 
 struct owner_fixture : router_fixture {
   owner_fixture() {
-    connected(3);
+    connect_nodes(3);
     core.declare_policy(echo, rpc::owner_policy);
   }
-  /// Where it goes.
+  /// Starts a call for `key` and returns the node that its first attempt is sent to.
   node_id call_key(std::uint64_t key, rpc::idempotency idempotency = rpc::idempotency::none) {
-    auto wanted = spec(idempotency, 10s);
-    wanted.affinity = key;
-    core.begin(wanted, now, out);
-    return asked();
+    auto keyed_spec = spec(idempotency, 10s);
+    keyed_spec.affinity = key;
+    core.begin(keyed_spec, now, out);
+    return last_target();
   }
-  node_id asked() const { return last<send_attempt>().to; }
-  void moved(node_id to) {
-    core.answered(last<send_attempt>().attempt,
-                  {.outcome = retry::attempt_outcome::redirected,
-                   .code = code::unavailable,
-                   .message = "moved",
-                   .owner = to},
-                  now, out);
+  node_id last_target() const { return last<send_attempt>().to; }
+  // Responds to the latest attempt by saying that the virtual actor is on node `owner`.
+  void redirect_to(node_id owner) {
+    core.on_response(last<send_attempt>().attempt,
+                     {.outcome = retry::attempt_outcome::redirected,
+                      .code = code::unavailable,
+                      .message = "moved",
+                      .owner = owner},
+                     now, out);
   }
-  /// Key 7 is known to be that one's.
-  void settle_at(int number) {
+  /// Completes a call that teaches the router that node `number` owns key 7.
+  void set_owner_of_key_7(int number) {
     call_key(7);
-    moved(node_number(number));
-    pass(10ms);
-    answer(last<send_attempt>().attempt);
+    redirect_to(node_number(number));
+    advance(10ms);
+    respond(last<send_attempt>().attempt);
     out.clear();
   }
 };
 
 }  // namespace
 
-TEST_CASE("a caller that was told nothing finds nearly every owner at once") {
-  owner_fixture it;
-  const auto owners = sharding::place({{{node_number(1)}, {node_number(2)}, {node_number(3)}}});
-  int found = 0;
-  for (std::uint64_t key = 0; key < owners.size(); ++key, it.out.clear())
-    found += it.call_key(key) == owners[key];
-  CHECK(found > 970);
+TEST_CASE("a new router sends nearly every call directly to the key's owner") {
+  owner_fixture fixture;
+  const auto owners = sharding::place_shards({{{node_number(1)}, {node_number(2)}, {node_number(3)}}});
+  int correct_guesses = 0;
+  for (std::uint64_t key = 0; key < owners.size(); ++key, fixture.out.clear())
+    correct_guesses += fixture.call_key(key) == owners[key];
+  CHECK(correct_guesses > 970);
 }
 
-TEST_CASE("moved leads a non-idempotent call on at once, and all later ones of its shard") {
-  owner_fixture it;
-  it.settle_at(1);
-  it.call_key(7);
-  it.moved(node_number(2));
-  CHECK(it.asked() == node_number(2));
-  CHECK(it.call_key(7 + sharding::shard_count) == node_number(2));
-}
-
-TEST_CASE("while its owner is out of reach, others are asked now and then, for free, until one has the key") {
-  owner_fixture it;
-  it.settle_at(1);
-  it.down(1);
-  it.call_key(7);
-  for (const auto end = it.now + 5s; it.now < end;) {
-    REQUIRE(it.asked() != node_number(1));
-    const auto before = it.transmits();
-    for (it.moved(node_number(1)); it.transmits() == before; it.pass(1ms)) REQUIRE(it.finishes() == 0);
-  }
-  CHECK(it.transmits() < 100);
-  CHECK(it.core.counted().failovers == 0);
-  const auto heir = it.asked();
-  it.answer(it.last<send_attempt>().attempt);
-  CHECK(it.call_key(7) == heir);
+TEST_CASE("an owner redirect immediately reroutes a non-idempotent call and all later calls for its shard") {
+  owner_fixture fixture;
+  fixture.set_owner_of_key_7(1);
+  fixture.call_key(7);
+  fixture.redirect_to(node_number(2));
+  CHECK(fixture.last_target() == node_number(2));
+  CHECK(fixture.call_key(7 + sharding::shard_count) == node_number(2));
 }
 
 TEST_CASE(
-    "a slow or silent owner gets no backup; once it is gone a safe call goes on, and a non-idempotent one "
-    "does "
-    "not") {
-  owner_fixture it;
-  it.settle_at(1);
-  it.call_key(7, rpc::idempotency::idempotent);
-  it.call_key(7);
-  it.core.fell_silent(node_number(1), it.now, it.out);
-  it.pass(5s);
-  CHECK(it.transmits() == 2);
-  it.change(1, node_status::gone);
-  it.pass(100ms);
-  CHECK(it.transmits() == 3);
-  CHECK(it.asked() != node_number(1));
-}
-
-TEST_CASE("an owner that is overloaded is not gone around, and holds back no call of another") {
-  owner_fixture it;
-  it.settle_at(1);
-  for (int i = 0; i < 500; ++i, it.out.clear(), it.pass(10ms)) {
-    REQUIRE(it.call_key(7) == node_number(1));
-    it.refuse_for_good(it.last<send_attempt>().attempt);
-    REQUIRE(it.finishes() == 1);
+    "while the owner is unreachable the router polls other replicas at no budget cost until one owns the "
+    "key") {
+  owner_fixture fixture;
+  fixture.set_owner_of_key_7(1);
+  fixture.link_down(1);
+  fixture.call_key(7);
+  for (const auto end = fixture.now + 5s; fixture.now < end;) {
+    REQUIRE(fixture.last_target() != node_number(1));
+    const auto before = fixture.sent_count();
+    for (fixture.redirect_to(node_number(1)); fixture.sent_count() == before; fixture.advance(1ms))
+      REQUIRE(fixture.finished_count() == 0);
   }
-  CHECK(it.core.counted().throttled == 0);
+  CHECK(fixture.sent_count() < 100);
+  CHECK(fixture.core.stats().failovers == 0);
+  const auto new_owner = fixture.last_target();
+  fixture.respond(fixture.last<send_attempt>().attempt);
+  CHECK(fixture.call_key(7) == new_owner);
 }
 
-TEST_CASE("safe calls that are lost with their owner all go on, however many they are") {
-  owner_fixture it;
-  it.settle_at(1);
-  for (int i = 0; i < 1000; ++i) it.call_key(7, rpc::idempotency::read_only);
-  it.down(1);
-  it.pass(100ms);
-  CHECK(it.transmits() == 2000);
+TEST_CASE(
+    "a slow or unresponsive owner is not hedged and only idempotent calls are retried once it is gone") {
+  owner_fixture fixture;
+  fixture.set_owner_of_key_7(1);
+  fixture.call_key(7, rpc::idempotency::idempotent);
+  fixture.call_key(7);
+  fixture.core.on_keepalive_timeout(node_number(1), fixture.now, fixture.out);
+  fixture.advance(5s);
+  CHECK(fixture.sent_count() == 2);
+  fixture.set_status(1, node_status::gone);
+  fixture.advance(100ms);
+  CHECK(fixture.sent_count() == 3);
+  CHECK(fixture.last_target() != node_number(1));
 }
 
-TEST_CASE("an owner that drains is asked only on another replica's word") {
-  owner_fixture it;
-  it.settle_at(1);
-  it.change(1, node_status::draining);
-  it.call_key(7);
-  for (int i = 0; i < 5; ++i, it.pass(200ms)) {
-    CHECK(it.asked() != node_number(1));
-    it.moved({});
+TEST_CASE("an overloaded owner is not bypassed and does not trigger the client throttle") {
+  owner_fixture fixture;
+  fixture.set_owner_of_key_7(1);
+  for (int i = 0; i < 500; ++i, fixture.out.clear(), fixture.advance(10ms)) {
+    REQUIRE(fixture.call_key(7) == node_number(1));
+    fixture.reject_no_retry(fixture.last<send_attempt>().attempt);
+    REQUIRE(fixture.finished_count() == 1);
   }
-  it.moved(node_number(1));
-  it.pass(200ms);
-  CHECK(it.asked() == node_number(1));
+  CHECK(fixture.core.stats().throttled == 0);
 }
 
-TEST_CASE("a call that is refused until its deadline ends with the reason, as one that was not executed") {
-  for (duration way = 1ms; way < 100ms; way += 7ms) {
-    owner_fixture it;
-    it.call_key(7);
-    for (std::size_t refused = 0; it.finishes() == 0; it.pass(1ms))
-      if (refused < it.transmits()) ++refused, it.pass(way), it.moved({});
-    CHECK(it.last<finish>().failure.code == code::unavailable);
+TEST_CASE("all read-only calls that are lost with their owner are retried regardless of the retry budget") {
+  owner_fixture fixture;
+  fixture.set_owner_of_key_7(1);
+  for (int i = 0; i < 1000; ++i) fixture.call_key(7, rpc::idempotency::read_only);
+  fixture.link_down(1);
+  fixture.advance(100ms);
+  CHECK(fixture.sent_count() == 2000);
+}
+
+TEST_CASE("a draining owner is called only if another replica redirects to it") {
+  owner_fixture fixture;
+  fixture.set_owner_of_key_7(1);
+  fixture.set_status(1, node_status::draining);
+  fixture.call_key(7);
+  for (int i = 0; i < 5; ++i, fixture.advance(200ms)) {
+    CHECK(fixture.last_target() != node_number(1));
+    fixture.redirect_to({});
+  }
+  fixture.redirect_to(node_number(1));
+  fixture.advance(200ms);
+  CHECK(fixture.last_target() == node_number(1));
+}
+
+TEST_CASE("a call that is redirected until its deadline fails as UNAVAILABLE rather than DEADLINE_EXCEEDED") {
+  for (duration latency = 1ms; latency < 100ms; latency += 7ms) {
+    owner_fixture fixture;
+    fixture.call_key(7);
+    for (std::size_t rejections = 0; fixture.finished_count() == 0; fixture.advance(1ms))
+      if (rejections < fixture.sent_count()) ++rejections, fixture.advance(latency), fixture.redirect_to({});
+    CHECK(fixture.last<finish>().failure.code == code::unavailable);
   }
 }

@@ -1,4 +1,4 @@
-// Whom the call book asks for its load, how often, and what it does with the answer.
+// Tests for load probes: which replicas the router probes, how often, and how it uses the responses.
 #include <map>
 
 #include <doctest/doctest.h>
@@ -11,132 +11,136 @@ using namespace troupe;
 using namespace troupe::router;
 using namespace troupe::router::test;
 
-constexpr rpc::load_report quiet{.in_flight = 1, .workers = 4, .limit = 100, .service_time = 2ms};
+constexpr rpc::load_report idle_load{.in_flight = 1, .workers = 4, .limit = 100, .service_time = 2ms};
 
-/// Calls one after the other, 10 ms apart, each answered after 2 ms by an idle replica.
-void make_calls(router_fixture& it, int count) {
+/// Makes `count` sequential calls, 10 ms apart. An idle replica responds to each after 2 ms.
+void make_calls(router_fixture& fixture, int count) {
   for (int i = 0; i < count; ++i) {
-    it.call();
-    const auto sent = it.last<send_attempt>();
-    it.pass(2ms);
-    it.answer(sent.attempt, code::ok, &quiet);
-    it.pass(8ms);
+    fixture.start_call();
+    const auto sent = fixture.last<send_attempt>();
+    fixture.advance(2ms);
+    fixture.respond(sent.attempt, code::ok, &idle_load);
+    fixture.advance(8ms);
   }
 }
 
 }  // namespace
 
-TEST_CASE("every second call asks one of the replicas for its load, after its own first attempt has left") {
-  router_fixture it;
-  it.connected(4);
-  std::map<node_id, int> asked;
+TEST_CASE("every second call probes a replica's load after sending its own first attempt") {
+  router_fixture fixture;
+  fixture.connect_nodes(4);
+  std::map<node_id, int> probe_counts;
   for (int i = 0; i < 400; ++i) {
-    const std::size_t before = it.out.size();
-    make_calls(it, 1);
-    REQUIRE(it.out.size() > before);
-    CHECK(std::holds_alternative<send_attempt>(it.out[before]));
-    for (int n = 1; n <= 4; ++n) it.tell(n, quiet);
+    const std::size_t before = fixture.out.size();
+    make_calls(fixture, 1);
+    REQUIRE(fixture.out.size() > before);
+    CHECK(std::holds_alternative<send_attempt>(fixture.out[before]));
+    for (int n = 1; n <= 4; ++n) fixture.report_load(n, idle_load);
   }
-  for (const probe& each : it.all<probe>()) {
-    CHECK(each.service == it.echo);
-    ++asked[each.to];
+  for (const probe& sent_probe : fixture.all<probe>()) {
+    CHECK(sent_probe.service == fixture.echo);
+    ++probe_counts[sent_probe.to];
   }
-  CHECK(it.all<probe>().size() == 200);
-  CHECK(asked.size() == 4);
-  for (const auto& [node, count] : asked) CHECK(count > 25);
-  CHECK(it.core.counted().probes == 200);
-  CHECK(it.core.counted().probe_responses == 1600);
+  CHECK(fixture.all<probe>().size() == 200);
+  CHECK(probe_counts.size() == 4);
+  for (const auto& [node, count] : probe_counts) CHECK(count > 25);
+  CHECK(fixture.core.stats().probes == 200);
+  CHECK(fixture.core.stats().probe_responses == 1600);
+}
+
+TEST_CASE("the router does not send probes that are disabled or useless") {
+  SUBCASE("no probes are sent if probes_per_call is 0") {
+    options config;
+    config.balancing.probes_per_call = 0;
+    router_fixture fixture(config);
+    fixture.connect_nodes(4);
+    make_calls(fixture, 100);
+    CHECK(fixture.all<probe>().empty());
+  }
+  SUBCASE("no probes are sent if there is only one replica") {
+    router_fixture fixture;
+    fixture.connect_nodes(1);
+    make_calls(fixture, 100);
+    CHECK(fixture.all<probe>().empty());
+  }
+  SUBCASE("a replica that does not respond to probes is probed once per second") {
+    router_fixture fixture;
+    fixture.connect_nodes(2);
+    make_calls(fixture, 1000);  // The calls take 10 s of virtual time in total.
+    CHECK(fixture.all<probe>().size() <= 22);
+    CHECK(fixture.all<probe>().size() >= 18);
+  }
 }
 
 TEST_CASE(
-    "probes stop at their share of the calls, however many attempts there are, and for a lone replica") {
-  SUBCASE("none where they are turned off") {
-    options settings;
-    settings.balancing.probes_per_call = 0;
-    router_fixture it(settings);
-    it.connected(4);
-    make_calls(it, 100);
-    CHECK(it.all<probe>().empty());
+    "the router sends no probes to itself or to nodes that are disconnected, congested or unresponsive") {
+  router_fixture fixture;
+  fixture.connect_nodes(6);
+  fixture.update_node(fixture.view(7));  // never connected
+  make_calls(fixture, 20);
+  node_view local_node = fixture.view(0);
+  fixture.update_node(local_node);
+  fixture.link_down(1, "connection reset");
+  fixture.core.on_link_congested(node_number(2), router_core::congested::yes, fixture.now, fixture.out);
+  fixture.core.on_keepalive_timeout(node_number(3), fixture.now, fixture.out);
+  fixture.set_status(4, node_status::gone);
+  fixture.out.clear();
+  for (int i = 0; i < 400; ++i) {
+    make_calls(fixture, 1);
+    for (const int n : {5, 6}) fixture.report_load(n, idle_load);
   }
-  SUBCASE("none for a replica that is alone") {
-    router_fixture it;
-    it.connected(1);
-    make_calls(it, 100);
-    CHECK(it.all<probe>().empty());
-  }
-  SUBCASE("and one that does not answer is asked once a second") {
-    router_fixture it;
-    it.connected(2);
-    make_calls(it, 1000);  // 10 s
-    CHECK(it.all<probe>().size() <= 22);
-    CHECK(it.all<probe>().size() >= 18);
-  }
+  CHECK(fixture.all<probe>().size() > 50);
+  for (const probe& sent_probe : fixture.all<probe>())
+    CHECK((sent_probe.to == node_number(5) || sent_probe.to == node_number(6)));
 }
 
 TEST_CASE(
-    "what cannot be called is not asked either: no link, a full one, a silent node, this very process") {
-  router_fixture it;
-  it.connected(6);
-  it.appear(it.view(7));  // never connected
-  make_calls(it, 20);
-  node_view here = it.view(0);
-  it.appear(here);
-  it.down(1, "connection reset");
-  it.core.link_congested(node_number(2), router_core::congested::yes, it.now, it.out);
-  it.core.fell_silent(node_number(3), it.now, it.out);
-  it.change(4, node_status::gone);
-  it.out.clear();
-  for (int i = 0; i < 400; ++i) {
-    make_calls(it, 1);
-    for (const int n : {5, 6}) it.tell(n, quiet);
-  }
-  CHECK(it.all<probe>().size() > 50);
-  for (const probe& each : it.all<probe>()) CHECK((each.to == node_number(5) || each.to == node_number(6)));
-}
-
-TEST_CASE("a node that ignores probes is not asked, nor taken for silent, until a new link says otherwise") {
-  router_fixture it;
-  it.connected(2);
-  it.appear(3);
-  it.core.link_up(node_number(3), it.now, it.out, probes::ignored);
-  const auto asked = [&] {
-    it.out.clear();
+    "a node without probe support is neither probed nor excluded and is probed once it reconnects with "
+    "support") {
+  router_fixture fixture;
+  fixture.connect_nodes(2);
+  fixture.add_node(3);
+  fixture.core.on_link_up(node_number(3), fixture.now, fixture.out, probe_support::unsupported);
+  const auto count_probes_to_node_3 = [&] {
+    fixture.out.clear();
     for (int i = 0; i < 400; ++i) {
-      make_calls(it, 1);
-      for (const int n : {1, 2}) it.tell(n, quiet);
+      make_calls(fixture, 1);
+      for (const int n : {1, 2}) fixture.report_load(n, idle_load);
     }
-    const auto all = it.all<probe>();
-    return std::count_if(all.begin(), all.end(), [](const probe& each) { return each.to == node_number(3); });
+    const auto sent_probes = fixture.all<probe>();
+    return std::count_if(sent_probes.begin(), sent_probes.end(),
+                         [](const probe& sent_probe) { return sent_probe.to == node_number(3); });
   };
-  CHECK(asked() == 0);
-  for (const auto& each : it.core.explain(it.echo, it.now).candidates) CHECK(each.exclusion_reason.empty());
-  it.down(3);
-  it.up(3);
-  CHECK(asked() > 0);
+  CHECK(count_probes_to_node_3() == 0);
+  for (const auto& candidate : fixture.core.explain(fixture.echo, fixture.now).candidates)
+    CHECK(candidate.exclusion_reason.empty());
+  fixture.link_down(3);
+  fixture.link_up(3);
+  CHECK(count_probes_to_node_3() > 0);
 }
 
-TEST_CASE("a probe's answer changes the next pick") {
-  for (const int busy : {1, 2}) {
-    router_fixture it;
-    it.connected(2);
-    make_calls(it, 50);
-    rpc::load_report full = quiet;
-    full.in_flight = 60;
+TEST_CASE("a probe response affects the next pick") {
+  for (const int busy_node : {1, 2}) {
+    router_fixture fixture;
+    fixture.connect_nodes(2);
+    make_calls(fixture, 50);
+    rpc::load_report high_load = idle_load;
+    high_load.in_flight = 60;
     for (int i = 0; i < 5; ++i) {
-      it.tell(busy, full);
-      it.tell(3 - busy, quiet);
-      it.call();
-      CHECK(it.last<send_attempt>().to == node_number(3 - busy));
+      fixture.report_load(busy_node, high_load);
+      fixture.report_load(3 - busy_node, idle_load);
+      fixture.start_call();
+      CHECK(fixture.last<send_attempt>().to == node_number(3 - busy_node));
     }
   }
 }
 
-TEST_CASE("the load of a node that is gone, or of a service that it does not offer, is nobody's") {
-  router_fixture it;
-  it.connected(2);
-  const service_ref other = it.core.intern("test.Other");
-  it.change(2, node_status::gone);
-  it.tell(2, quiet);
-  it.core.load_told(node_number(1), other, quiet, it.now);
-  CHECK(it.core.counted().probe_responses == 0);
+TEST_CASE("a probe response is ignored if the node is gone or does not host the service") {
+  router_fixture fixture;
+  fixture.connect_nodes(2);
+  const service_ref other_service = fixture.core.intern("test.Other");
+  fixture.set_status(2, node_status::gone);
+  fixture.report_load(2, idle_load);
+  fixture.core.on_probe_response(node_number(1), other_service, idle_load, fixture.now);
+  CHECK(fixture.core.stats().probe_responses == 0);
 }

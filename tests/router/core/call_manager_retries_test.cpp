@@ -1,4 +1,4 @@
-// What follows an attempt that failed, rule by rule.
+// Tests for the retry rules, grouped by the outcome of the failed attempt.
 #include <algorithm>
 #include <map>
 #include <set>
@@ -17,387 +17,397 @@ using retry::attempt_outcome;
 using rpc::idempotency;
 using rpc::retry_advice;
 
-/// Calls that take 20 ms each have been answered, so that a queue matters; what the answers said.
-rpc::load_report make_busy(router_fixture& it) {
+/// Completes 30 calls of 20 ms each, so that the router learns the service time. The router needs it to
+/// compute the load at which a busy replica should return a request unexecuted (the redirect threshold).
+/// Returns the load report that the replicas sent.
+rpc::load_report warm_up_with_slow_calls(router_fixture& fixture) {
   rpc::load_report load;
   load.in_flight = 1;
   load.workers = 1;
   load.limit = 100;
   load.service_time = 20ms;
   for (int i = 0; i < 30; ++i) {
-    it.call();
-    const auto sent = it.last<send_attempt>();
-    it.pass(20ms);
-    it.answer(sent.attempt, code::ok, &load);
+    fixture.start_call();
+    const auto sent = fixture.last<send_attempt>();
+    fixture.advance(20ms);
+    fixture.respond(sent.attempt, code::ok, &load);
   }
   return load;
 }
 
 }  // namespace
 
-// --- Never sent, and bounced ---------------------------------------------------------------------------
+// --- Unsent and redirected attempts -------------------------------------------------------------------
 
-TEST_CASE("what was never sent goes to another replica at once, free, also for non-idempotent methods") {
-  router_fixture it;
-  it.connected(3);
-  const double budget = it.core.retry_budget(it.echo, it.now);
+TEST_CASE(
+    "an unsent attempt is retried immediately on another replica at no budget cost even if non-idempotent") {
+  router_fixture fixture;
+  fixture.connect_nodes(3);
+  const double budget = fixture.core.retry_budget(fixture.echo, fixture.now);
   std::set<node_id> tried;
-  it.call(idempotency::none);
+  fixture.start_call(idempotency::none);
   for (int i = 0; i < 3; ++i) {
-    const auto sent = it.last<send_attempt>();
+    const auto sent = fixture.last<send_attempt>();
     tried.insert(sent.to);
-    it.core.unsent(sent.attempt, "link full", it.now, it.out);
+    fixture.core.on_send_failed(sent.attempt, "link full", fixture.now, fixture.out);
   }
   CHECK(tried.size() == 3);
-  CHECK(it.core.retry_budget(it.echo, it.now) >= budget);
-  SUBCASE("and waits for a backoff once all have been tried") {
-    CHECK(it.transmits() == 3);
-    CHECK(it.finishes() == 0);
-    it.pass(20ms);
-    CHECK(it.transmits() > 3);
+  CHECK(fixture.core.retry_budget(fixture.echo, fixture.now) >= budget);
+  SUBCASE("the call backs off once all replicas have been tried") {
+    CHECK(fixture.sent_count() == 3);
+    CHECK(fixture.finished_count() == 0);
+    fixture.advance(20ms);
+    CHECK(fixture.sent_count() > 3);
   }
-  SUBCASE("and goes on until the deadline without running out of attempt numbers") {
-    while (it.finishes() == 0) {
-      it.now = it.core.next_deadline();
-      it.core.tick(it.now, it.out);
-      if (it.finishes() == 0 && it.last<send_attempt>().attempt.value != 0)
-        it.core.unsent(it.last<send_attempt>().attempt, "link full", it.now, it.out);
+  SUBCASE("the call is retried until its deadline without running out of attempt numbers") {
+    while (fixture.finished_count() == 0) {
+      fixture.now = fixture.core.next_deadline();
+      fixture.core.tick(fixture.now, fixture.out);
+      if (fixture.finished_count() == 0 && fixture.last<send_attempt>().attempt.value != 0)
+        fixture.core.on_send_failed(fixture.last<send_attempt>().attempt, "link full", fixture.now,
+                                    fixture.out);
     }
-    CHECK(it.last<finish>().failure.code == code::unavailable);
-    CHECK(it.transmits() > 8);
-    CHECK(it.transmits() < 200);
-    for (const send_attempt& each : it.all<send_attempt>()) CHECK(each.number <= 15);
+    CHECK(fixture.last<finish>().failure.code == code::unavailable);
+    CHECK(fixture.sent_count() > 8);
+    CHECK(fixture.sent_count() < 200);
+    for (const send_attempt& sent : fixture.all<send_attempt>()) CHECK(sent.number <= 15);
   }
 }
 
-TEST_CASE("a call that bounces goes where it is better off, at once and free, and is let in there") {
-  router_fixture it;
-  it.connected(3);
-  const rpc::load_report usual = make_busy(it);
-  it.out.clear();
-  const call_id call = it.call(idempotency::none);
-  const double budget = it.core.retry_budget(it.echo, it.now);
-  const auto first = it.last<send_attempt>();
+TEST_CASE("a redirected call is resent immediately at no budget cost and cannot be redirected again") {
+  router_fixture fixture;
+  fixture.connect_nodes(3);
+  const rpc::load_report normal_load = warm_up_with_slow_calls(fixture);
+  fixture.out.clear();
+  const call_id call = fixture.start_call(idempotency::none);
+  const double budget = fixture.core.retry_budget(fixture.echo, fixture.now);
+  const auto first = fixture.last<send_attempt>();
   REQUIRE(first.redirect_threshold > 0);
-  rpc::load_report full = usual;
-  full.in_flight = first.redirect_threshold + 10;
-  it.bounce(first.attempt, full);
-  REQUIRE(it.transmits() == 2);
-  const auto second = it.last<send_attempt>();
+  rpc::load_report high_load = normal_load;
+  high_load.in_flight = first.redirect_threshold + 10;
+  fixture.redirect(first.attempt, high_load);
+  REQUIRE(fixture.sent_count() == 2);
+  const auto second = fixture.last<send_attempt>();
   CHECK(second.to != first.to);
   CHECK(second.redirect_threshold == 0);
-  CHECK(second.number == 1);  // it is no repeat to whoever turns repeats away first
+  // The busy replica returned the request unexecuted. Resending it is not a retry, so the attempt number is
+  // unchanged.
+  CHECK(second.number == 1);
   CHECK(second.attempt != first.attempt);
-  CHECK(it.core.retry_budget(it.echo, it.now) == doctest::Approx(budget));
-  CHECK(it.core.counted().redirects == 1);
-  CHECK(it.core.counted().failovers == 0);
+  CHECK(fixture.core.retry_budget(fixture.echo, fixture.now) == doctest::Approx(budget));
+  CHECK(fixture.core.stats().redirects == 1);
+  CHECK(fixture.core.stats().failovers == 0);
 
-  SUBCASE("and is no call that took several attempts") {
-    it.answer(second.attempt, code::ok, &usual);
-    REQUIRE(it.finishes() == 1);
-    CHECK(it.core.history(call)[0].outcome == attempt_outcome::redirected);
-    for (const recent_call* each : it.core.recent().list("", 100))
-      CHECK(each->record_reason != recent_call::reason::retried);
+  SUBCASE("the call is not recorded as retried") {
+    fixture.respond(second.attempt, code::ok, &normal_load);
+    REQUIRE(fixture.finished_count() == 1);
+    CHECK(fixture.core.history(call)[0].outcome == attempt_outcome::redirected);
+    for (const recent_call* recorded : fixture.core.recent().list("", 100))
+      CHECK(recorded->record_reason != recent_call::reason::retried);
   }
-  SUBCASE("and has all its repeats left") {
-    it.refuse(second.attempt, code::resource_exhausted);
-    REQUIRE(it.transmits() == 3);
-    CHECK(it.last<send_attempt>().number == 2);
-    it.refuse(it.last<send_attempt>().attempt, code::resource_exhausted);
-    it.pass(100ms);
-    REQUIRE(it.transmits() == 4);
-    it.refuse(it.last<send_attempt>().attempt, code::resource_exhausted);
-    REQUIRE(it.finishes() == 1);
-    CHECK(contains(it.last<finish>().failure.message, "all 3 attempts failed"));
+  SUBCASE("the redirect does not count against max_attempts") {
+    fixture.reject(second.attempt, code::resource_exhausted);
+    REQUIRE(fixture.sent_count() == 3);
+    CHECK(fixture.last<send_attempt>().number == 2);
+    fixture.reject(fixture.last<send_attempt>().attempt, code::resource_exhausted);
+    fixture.advance(100ms);
+    REQUIRE(fixture.sent_count() == 4);
+    fixture.reject(fixture.last<send_attempt>().attempt, code::resource_exhausted);
+    REQUIRE(fixture.finished_count() == 1);
+    CHECK(contains(fixture.last<finish>().failure.message, "all 3 attempts failed"));
   }
-  SUBCASE("and to bounce once more, unasked, is to refuse") {
-    it.bounce(second.attempt, full);
-    CHECK(it.core.counted().redirects == 1);
-    CHECK(it.core.history(call)[1].outcome == attempt_outcome::rejected);
+  SUBCASE("a second redirect is treated as a rejection") {
+    fixture.redirect(second.attempt, high_load);
+    CHECK(fixture.core.stats().redirects == 1);
+    CHECK(fixture.core.history(call)[1].outcome == attempt_outcome::rejected);
   }
 }
 
-TEST_CASE("a call at its key's owner, or for one node, is let in however many are there") {
-  router_fixture it;
-  it.connected(3);
-  make_busy(it);
-  call_spec pinned = it.spec();
+TEST_CASE("a pinned call or a call to its key's owner does not allow redirects") {
+  router_fixture fixture;
+  fixture.connect_nodes(3);
+  warm_up_with_slow_calls(fixture);
+  call_spec pinned = fixture.spec();
   pinned.pinned_node = node_number(1);
-  it.core.begin(pinned, it.now, it.out);
-  CHECK(it.last<send_attempt>().redirect_threshold == 0);
-  call_spec keyed = it.spec();
+  fixture.core.begin(pinned, fixture.now, fixture.out);
+  CHECK(fixture.last<send_attempt>().redirect_threshold == 0);
+  call_spec keyed = fixture.spec();
   keyed.affinity = 77;
-  it.core.begin(keyed, it.now, it.out);
-  CHECK(it.last<send_attempt>().redirect_threshold == 0);
+  fixture.core.begin(keyed, fixture.now, fixture.out);
+  CHECK(fixture.last<send_attempt>().redirect_threshold == 0);
 }
 
-// --- Refused ------------------------------------------------------------------------------------------
+// --- Rejected attempts --------------------------------------------------------------------------------
 
-TEST_CASE("a refusal fails over free once, then from the budget after a wait, at most max_attempts in all") {
-  router_fixture it;
-  it.connected(5);
-  const call_id call = it.call(idempotency::none);
-  const double budget = it.core.retry_budget(it.echo, it.now);
-  it.refuse(it.last<send_attempt>().attempt, code::resource_exhausted);
-  CHECK(it.transmits() == 2);
-  CHECK(it.core.retry_budget(it.echo, it.now) == doctest::Approx(budget));
-  it.refuse(it.last<send_attempt>().attempt, code::resource_exhausted);
-  CHECK(it.transmits() == 2);
-  CHECK(it.core.retry_budget(it.echo, it.now) == doctest::Approx(budget - 1));
-  it.pass(6ms);
-  REQUIRE(it.transmits() == 3);
-  it.refuse(it.last<send_attempt>().attempt, code::resource_exhausted, "too busy");
-  REQUIRE(it.finishes() == 1);
-  const auto done = it.last<finish>();
-  CHECK(done.failure.code == code::resource_exhausted);
-  CHECK(contains(done.failure.message, "all 3 attempts failed"));
-  CHECK(contains(done.failure.message, "too busy"));
-  const auto history = it.core.history(call);
+TEST_CASE(
+    "the first retry after a rejection is free and later retries back off and use the budget up to "
+    "max_attempts") {
+  router_fixture fixture;
+  fixture.connect_nodes(5);
+  const call_id call = fixture.start_call(idempotency::none);
+  const double budget = fixture.core.retry_budget(fixture.echo, fixture.now);
+  fixture.reject(fixture.last<send_attempt>().attempt, code::resource_exhausted);
+  CHECK(fixture.sent_count() == 2);
+  CHECK(fixture.core.retry_budget(fixture.echo, fixture.now) == doctest::Approx(budget));
+  fixture.reject(fixture.last<send_attempt>().attempt, code::resource_exhausted);
+  CHECK(fixture.sent_count() == 2);
+  CHECK(fixture.core.retry_budget(fixture.echo, fixture.now) == doctest::Approx(budget - 1));
+  fixture.advance(6ms);
+  REQUIRE(fixture.sent_count() == 3);
+  fixture.reject(fixture.last<send_attempt>().attempt, code::resource_exhausted, "too busy");
+  REQUIRE(fixture.finished_count() == 1);
+  const auto completion = fixture.last<finish>();
+  CHECK(completion.failure.code == code::resource_exhausted);
+  CHECK(contains(completion.failure.message, "all 3 attempts failed"));
+  CHECK(contains(completion.failure.message, "too busy"));
+  const auto history = fixture.core.history(call);
   REQUIRE(history.size() == 3);
   CHECK(std::set<node_id>{history[0].node, history[1].node, history[2].node}.size() == 3);
-  CHECK(it.core.counted().failovers == 2);
+  CHECK(fixture.core.stats().failovers == 2);
 }
 
-TEST_CASE("a lone replica that refuses is not asked again at once") {
-  router_fixture it;
-  it.connected(1);
-  it.call(idempotency::idempotent);
-  it.refuse(it.last<send_attempt>().attempt, code::unavailable, "starting");
-  CHECK(it.transmits() == 1);
-  it.pass(6ms);
-  CHECK(it.transmits() == 2);
+TEST_CASE("a call that the only replica rejects is retried after a backoff") {
+  router_fixture fixture;
+  fixture.connect_nodes(1);
+  fixture.start_call(idempotency::idempotent);
+  fixture.reject(fixture.last<send_attempt>().attempt, code::unavailable, "starting");
+  CHECK(fixture.sent_count() == 1);
+  fixture.advance(6ms);
+  CHECK(fixture.sent_count() == 2);
 }
 
-TEST_CASE("the only replica is waited for while it restarts, also by non-idempotent calls") {
-  for (const idempotency declared : {idempotency::none, idempotency::idempotent}) {
-    router_fixture it;
-    it.connected(1);
-    (void)it.core.begin(it.spec(declared, 5s), it.now, it.out);
-    const double budget = it.core.retry_budget(it.echo, it.now);
-    std::size_t refused = 0;
-    const time_point back = it.now + 1500ms;
-    while (it.now < back) {
-      const auto sent = it.all<send_attempt>();
-      if (sent.size() > refused) {
-        ++refused;
-        it.refuse(sent.back().attempt, code::unavailable, "the service is being restarted");
-        if (refused == 1) CHECK(it.core.retry_budget(it.echo, it.now) == doctest::Approx(budget));
-        if (refused == 2)
-          CHECK(it.core.retry_budget(it.echo, it.now) == doctest::Approx(budget - 1).epsilon(.001));
+TEST_CASE("even non-idempotent calls wait while the only replica restarts") {
+  for (const idempotency method_idempotency : {idempotency::none, idempotency::idempotent}) {
+    router_fixture fixture;
+    fixture.connect_nodes(1);
+    (void)fixture.core.begin(fixture.spec(method_idempotency, 5s), fixture.now, fixture.out);
+    const double budget = fixture.core.retry_budget(fixture.echo, fixture.now);
+    std::size_t rejections = 0;
+    const time_point restart_end = fixture.now + 1500ms;
+    while (fixture.now < restart_end) {
+      const auto sent = fixture.all<send_attempt>();
+      if (sent.size() > rejections) {
+        ++rejections;
+        fixture.reject(sent.back().attempt, code::unavailable, "the service is restarting");
+        if (rejections == 1)
+          CHECK(fixture.core.retry_budget(fixture.echo, fixture.now) == doctest::Approx(budget));
+        if (rejections == 2)
+          CHECK(fixture.core.retry_budget(fixture.echo, fixture.now) ==
+                doctest::Approx(budget - 1).epsilon(.001));
       }
-      it.pass(1ms);
+      fixture.advance(1ms);
     }
-    CHECK(refused > 5);
-    CHECK(refused < 40);
-    CHECK(it.finishes() == 0);
-    it.pass(250ms);
-    CHECK(it.transmits() == refused + 1);
-    it.answer(it.last<send_attempt>().attempt);
-    CHECK(it.last<finish>().winner == it.last<send_attempt>().attempt);
-    for (const auto& each : it.all<send_attempt>()) CHECK(each.number <= 15);
+    CHECK(rejections > 5);
+    CHECK(rejections < 40);
+    CHECK(fixture.finished_count() == 0);
+    fixture.advance(250ms);
+    CHECK(fixture.sent_count() == rejections + 1);
+    fixture.respond(fixture.last<send_attempt>().attempt);
+    CHECK(fixture.last<finish>().winner == fixture.last<send_attempt>().attempt);
+    for (const auto& sent : fixture.all<send_attempt>()) CHECK(sent.number <= 15);
   }
 }
 
-TEST_CASE("a replica that never returns ends the call at its deadline, as not executed") {
-  router_fixture it;
-  it.connected(1);
-  it.call(idempotency::none, 800ms);
-  std::size_t refused = 0;
-  while (it.finishes() == 0) {
-    if (it.transmits() > refused) {
-      ++refused;
-      it.refuse(it.last<send_attempt>().attempt, code::unavailable, "draining");
+TEST_CASE("a call fails at its deadline as not executed if the only replica stays unavailable") {
+  router_fixture fixture;
+  fixture.connect_nodes(1);
+  fixture.start_call(idempotency::none, 800ms);
+  std::size_t rejections = 0;
+  while (fixture.finished_count() == 0) {
+    if (fixture.sent_count() > rejections) {
+      ++rejections;
+      fixture.reject(fixture.last<send_attempt>().attempt, code::unavailable, "draining");
     }
-    it.pass(1ms);
+    fixture.advance(1ms);
   }
-  const auto failure = it.last<finish>().failure;
+  const auto failure = fixture.last<finish>().failure;
   CHECK(failure.code == code::unavailable);
   CHECK(contains(failure.message, "draining"));
   CHECK(contains(failure.message, "not executed"));
   CHECK(contains(failure.message, "800 ms"));
 }
 
-TEST_CASE("with somebody else to go to, a refusal by a restarting replica does not wait") {
-  router_fixture it;
-  it.connected(2);
-  it.call(idempotency::none);
-  const auto first = it.last<send_attempt>();
-  it.refuse(first.attempt, code::unavailable, "the service is being restarted");
-  REQUIRE(it.transmits() == 2);
-  CHECK(it.last<send_attempt>().to != first.to);
-}
-
-TEST_CASE("overload refusals of the only replica use up the attempts") {
-  router_fixture it;
-  it.connected(1);
-  it.call(idempotency::none, 5s);
-  for (int i = 0; i < 3; ++i) {
-    REQUIRE(it.finishes() == 0);
-    it.refuse(it.last<send_attempt>().attempt, code::resource_exhausted);
-    it.pass(100ms);
-  }
-  REQUIRE(it.finishes() == 1);
-  CHECK(it.transmits() == 3);
-  CHECK(it.last<finish>().failure.code == code::resource_exhausted);
-  CHECK(it.last<finish>().advice == retry_advice::may_retry);
-}
-
-TEST_CASE(
-    "a replica that advises against retrying speaks for itself while others accept: a repeat costs budget") {
-  router_fixture it;
-  know_replicas(it, 5);
-  const double budget = it.core.retry_budget(it.echo, it.now);
-  it.call();
-  const auto first = it.last<send_attempt>();
-  it.refuse_for_good(first.attempt);
-  REQUIRE(it.transmits() == 2);
-  CHECK(it.last<send_attempt>().to != first.to);
-  CHECK(it.core.retry_budget(it.echo, it.now) < budget);
-  it.answer(it.last<send_attempt>().attempt);
-  CHECK(it.last<finish>().winner);
-}
-
-TEST_CASE("an advice against retrying holds for all once most of them refuse, and goes up to the caller") {
-  router_fixture it;
-  know_replicas(it, 5);
-  int calls = 0;
-  finish done;
-  do {
-    it.out.clear();
-    it.call();
-    for (int attempts = 1; it.finishes() == 0 && attempts < 10; ++attempts) {
-      it.refuse_for_good(it.last<send_attempt>().attempt);
-      it.pass(5ms);
-    }
-    REQUIRE(it.finishes() == 1);
-    done = it.last<finish>();
-    REQUIRE(++calls < 200);
-  } while (!contains(done.failure.message, "no replica is likely to have more room"));
-  CHECK(calls > 10);  // of which each had two attempts, beside a hundred that were accepted
-  CHECK(done.failure.code == code::resource_exhausted);
-  CHECK(done.advice == retry_advice::do_not_retry);
-}
-
-TEST_CASE("a call is not retried at its only replica while that replica rejects most calls") {
+TEST_CASE("a call rejected by a restarting replica is retried immediately on another replica") {
   router_fixture fixture;
-  fixture.connected(1);
+  fixture.connect_nodes(2);
+  fixture.start_call(idempotency::none);
+  const auto first = fixture.last<send_attempt>();
+  fixture.reject(first.attempt, code::unavailable, "the service is restarting");
+  REQUIRE(fixture.sent_count() == 2);
+  CHECK(fixture.last<send_attempt>().to != first.to);
+}
+
+TEST_CASE("overload rejections by the only replica count against max_attempts") {
+  router_fixture fixture;
+  fixture.connect_nodes(1);
+  fixture.start_call(idempotency::none, 5s);
+  for (int i = 0; i < 3; ++i) {
+    REQUIRE(fixture.finished_count() == 0);
+    fixture.reject(fixture.last<send_attempt>().attempt, code::resource_exhausted);
+    fixture.advance(100ms);
+  }
+  REQUIRE(fixture.finished_count() == 1);
+  CHECK(fixture.sent_count() == 3);
+  CHECK(fixture.last<finish>().failure.code == code::resource_exhausted);
+  CHECK(fixture.last<finish>().advice == retry_advice::may_retry);
+}
+
+TEST_CASE("a call is retried from the budget despite do-not-retry advice while other replicas accept calls") {
+  router_fixture fixture;
+  warm_up_replicas(fixture, 5);
+  const double budget = fixture.core.retry_budget(fixture.echo, fixture.now);
+  fixture.start_call();
+  const auto first = fixture.last<send_attempt>();
+  fixture.reject_no_retry(first.attempt);
+  REQUIRE(fixture.sent_count() == 2);
+  CHECK(fixture.last<send_attempt>().to != first.to);
+  CHECK(fixture.core.retry_budget(fixture.echo, fixture.now) < budget);
+  fixture.respond(fixture.last<send_attempt>().attempt);
+  CHECK(fixture.last<finish>().winner);
+}
+
+TEST_CASE("do-not-retry advice is followed and passed to the caller once most attempts are rejected") {
+  router_fixture fixture;
+  warm_up_replicas(fixture, 5);
   int calls = 0;
-  for (; fixture.finishes() == 0 && calls < 100; ++calls) {
-    fixture.call(idempotency::idempotent);
-    fixture.refuse(fixture.last<send_attempt>().attempt, code::resource_exhausted);
+  finish completion;
+  do {
+    fixture.out.clear();
+    fixture.start_call();
+    for (int attempts = 1; fixture.finished_count() == 0 && attempts < 10; ++attempts) {
+      fixture.reject_no_retry(fixture.last<send_attempt>().attempt);
+      fixture.advance(5ms);
+    }
+    REQUIRE(fixture.finished_count() == 1);
+    completion = fixture.last<finish>();
+    REQUIRE(++calls < 200);
+  } while (!contains(completion.failure.message, "no other replica is likely to have spare capacity"));
+  CHECK(calls > 10);  // it takes many rejections to outweigh the 100 successful warm-up calls
+  CHECK(completion.failure.code == code::resource_exhausted);
+  CHECK(completion.advice == retry_advice::do_not_retry);
+}
+
+TEST_CASE("a call is not retried on the only replica while that replica rejects most calls") {
+  router_fixture fixture;
+  fixture.connect_nodes(1);
+  int calls = 0;
+  for (; fixture.finished_count() == 0 && calls < 100; ++calls) {
+    fixture.start_call(idempotency::idempotent);
+    fixture.reject(fixture.last<send_attempt>().attempt, code::resource_exhausted);
   }
-  CHECK(calls == 20);  // the earlier ones are waiting for their retries
-  CHECK(contains(fixture.last<finish>().failure.message, "not retried"));
+  CHECK(calls == 20);  // the 20th call fails; the first 19 are still waiting to be retried
+  CHECK(contains(fixture.last<finish>().failure.message, "not retried, because no other replica"));
 }
 
-TEST_CASE("an advice against retrying holds where there is no other replica") {
-  router_fixture it;
-  it.connected(1);
-  it.call(idempotency::idempotent);
-  it.refuse_for_good(it.last<send_attempt>().attempt);
-  REQUIRE(it.finishes() == 1);
-  CHECK(it.last<finish>().advice == retry_advice::do_not_retry);
-  CHECK(contains(it.last<finish>().failure.message, "not retried"));
+TEST_CASE("do-not-retry advice is followed if there is no other replica") {
+  router_fixture fixture;
+  fixture.connect_nodes(1);
+  fixture.start_call(idempotency::idempotent);
+  fixture.reject_no_retry(fixture.last<send_attempt>().attempt);
+  REQUIRE(fixture.finished_count() == 1);
+  CHECK(fixture.last<finish>().advice == retry_advice::do_not_retry);
+  CHECK(contains(fixture.last<finish>().failure.message, "not retried, because no other replica"));
 }
 
-// --- Lost ---------------------------------------------------------------------------------------------
+// --- Lost attempts ------------------------------------------------------------------------------------
 
-TEST_CASE("a broken link's safe attempts go elsewhere at once") {
-  router_fixture it;
-  it.connected(3);
-  std::map<call_id, node_id> first;
+TEST_CASE("read-only calls are retried immediately on another replica after a connection is lost") {
+  router_fixture fixture;
+  fixture.connect_nodes(3);
+  std::map<call_id, node_id> first_targets;
   for (int i = 0; i < 30; ++i) {
-    const call_id call = it.call(idempotency::read_only);
-    first[call] = it.last<send_attempt>().to;
+    const call_id call = fixture.start_call(idempotency::read_only);
+    first_targets[call] = fixture.last<send_attempt>().to;
   }
-  const auto on_one = static_cast<std::size_t>(std::count_if(
-      first.begin(), first.end(), [](const auto& each) { return each.second == node_number(1); }));
-  REQUIRE(on_one > 0);
-  it.down(1, "connection reset");
-  CHECK(it.transmits() == 30 + on_one);
-  CHECK(it.finishes() == 0);
-  for (const send_attempt& each : it.all<send_attempt>()) {
-    if (each.number == 1) continue;
-    CHECK(each.to != node_number(1));
-    CHECK(first[each.call] == node_number(1));
+  const auto calls_on_node_1 = static_cast<std::size_t>(
+      std::count_if(first_targets.begin(), first_targets.end(),
+                    [](const auto& entry) { return entry.second == node_number(1); }));
+  REQUIRE(calls_on_node_1 > 0);
+  fixture.link_down(1, "connection reset");
+  CHECK(fixture.sent_count() == 30 + calls_on_node_1);
+  CHECK(fixture.finished_count() == 0);
+  for (const send_attempt& sent : fixture.all<send_attempt>()) {
+    if (sent.number == 1) continue;
+    CHECK(sent.to != node_number(1));
+    CHECK(first_targets[sent.call] == node_number(1));
   }
 }
 
 TEST_CASE(
-    "a call whose replicas are lost one after the other gets one more, after a pause, and is told to be "
-    "suspect") {
-  router_fixture it;
-  it.connected(8);
-  it.call(idempotency::read_only, 5s);
-  it.core.link_down(it.last<send_attempt>().to, "connection reset", it.now, it.out);
-  REQUIRE(it.transmits() == 2);
-  it.core.link_down(it.last<send_attempt>().to, "connection reset", it.now, it.out);
-  it.pass(400ms);
-  REQUIRE(it.transmits() == 2);
-  it.pass(200ms);
-  REQUIRE(it.transmits() == 3);
-  SUBCASE("it was not the cause") {
-    it.answer(it.last<send_attempt>().attempt);
-    CHECK(it.last<finish>().winner == it.last<send_attempt>().attempt);
+    "a call that loses two replicas is suspected of being a poison call and gets one more attempt after a "
+    "pause") {
+  router_fixture fixture;
+  fixture.connect_nodes(8);
+  fixture.start_call(idempotency::read_only, 5s);
+  fixture.core.on_link_down(fixture.last<send_attempt>().to, "connection reset", fixture.now, fixture.out);
+  REQUIRE(fixture.sent_count() == 2);
+  fixture.core.on_link_down(fixture.last<send_attempt>().to, "connection reset", fixture.now, fixture.out);
+  fixture.advance(400ms);
+  REQUIRE(fixture.sent_count() == 2);
+  fixture.advance(200ms);
+  REQUIRE(fixture.sent_count() == 3);
+  SUBCASE("the call succeeds if the third replica responds") {
+    fixture.respond(fixture.last<send_attempt>().attempt);
+    CHECK(fixture.last<finish>().winner == fixture.last<send_attempt>().attempt);
   }
-  SUBCASE("it was") {
-    it.core.link_down(it.last<send_attempt>().to, "connection reset", it.now, it.out);
-    it.pass(5s);
-    CHECK(it.transmits() == 3);
-    CHECK(it.last<finish>().failure.code == code::unavailable);
-    CHECK(contains(it.last<finish>().failure.message, "3 replicas were lost while they executed this call"));
-    CHECK(contains(it.last<finish>().failure.message, "poison call"));
+  SUBCASE("the call fails as a poison call if the third replica is also lost") {
+    fixture.core.on_link_down(fixture.last<send_attempt>().to, "connection reset", fixture.now, fixture.out);
+    fixture.advance(5s);
+    CHECK(fixture.sent_count() == 3);
+    CHECK(fixture.last<finish>().failure.code == code::unavailable);
+    CHECK(contains(fixture.last<finish>().failure.message, "3 replicas were lost while executing this call"));
+    CHECK(contains(fixture.last<finish>().failure.message, "poison call"));
   }
 }
 
-TEST_CASE("a broken link's unsafe attempts end as UNAVAILABLE and are never sent again") {
-  router_fixture it;
-  it.connected(1);
-  const call_id call = it.call(idempotency::none);
-  it.appear(2);
-  it.up(2);
-  it.down(1, "connection reset");
-  REQUIRE(it.finishes() == 1);
-  const auto done = it.last<finish>();
-  CHECK(done.failure.code == code::unavailable);
-  CHECK(contains(done.failure.message, "connection reset"));
-  CHECK(contains(done.failure.message, "not repeated: the method is not declared safe"));
-  CHECK(contains(done.failure.message, "$Troupe.idempotency(idempotent)"));
-  CHECK(it.transmits() == 1);
-  CHECK(it.core.history(call)[0].outcome == attempt_outcome::lost);
+TEST_CASE("a non-idempotent call fails as UNAVAILABLE without a retry after its connection is lost") {
+  router_fixture fixture;
+  fixture.connect_nodes(1);
+  const call_id call = fixture.start_call(idempotency::none);
+  fixture.add_node(2);
+  fixture.link_up(2);
+  fixture.link_down(1, "connection reset");
+  REQUIRE(fixture.finished_count() == 1);
+  const auto completion = fixture.last<finish>();
+  CHECK(completion.failure.code == code::unavailable);
+  CHECK(contains(completion.failure.message, "connection reset"));
+  CHECK(contains(completion.failure.message, "not retried because the method is non-idempotent"));
+  CHECK(contains(completion.failure.message, "$Troupe.idempotency(idempotent)"));
+  CHECK(fixture.sent_count() == 1);
+  CHECK(fixture.core.history(call)[0].outcome == attempt_outcome::lost);
 }
 
-TEST_CASE("a safe call that lost its only replica is parked until a link comes up") {
-  router_fixture it;
-  it.connected(1);
-  it.call(idempotency::idempotent);
-  it.down(1);
-  CHECK(it.transmits() == 1);
-  it.pass(200ms);
-  it.up(1);
-  REQUIRE(it.transmits() == 2);
-  it.answer(it.last<send_attempt>().attempt);
-  CHECK(it.last<finish>().winner == it.all<send_attempt>()[1].attempt);
+TEST_CASE("an idempotent call that loses its only replica is parked until a connection is established") {
+  router_fixture fixture;
+  fixture.connect_nodes(1);
+  fixture.start_call(idempotency::idempotent);
+  fixture.link_down(1);
+  CHECK(fixture.sent_count() == 1);
+  fixture.advance(200ms);
+  fixture.link_up(1);
+  REQUIRE(fixture.sent_count() == 2);
+  fixture.respond(fixture.last<send_attempt>().attempt);
+  CHECK(fixture.last<finish>().winner == fixture.all<send_attempt>()[1].attempt);
 }
 
-TEST_CASE("an empty budget ends the call with its last error and says so") {
-  options settings;
-  settings.retry.initial_budget = 0;
-  settings.retry.budget_ratio = 0;
-  settings.retry.budget_per_second = 0;
-  router_fixture it(settings);
-  it.connected(3);
-  it.call(idempotency::idempotent);
-  const node_id on = it.last<send_attempt>().to;
-  it.core.link_down(on, "connection reset", it.now, it.out);
-  REQUIRE(it.finishes() == 1);
-  CHECK(it.last<finish>().failure.code == code::unavailable);
-  CHECK(contains(it.last<finish>().failure.message, "retry budget of the service is empty"));
-  CHECK(contains(it.last<finish>().failure.message, "connection reset"));
-  CHECK(it.core.counted().budget_exhausted == 1);
+TEST_CASE("a call fails with its last error if the retry budget is exhausted") {
+  options config;
+  config.retry.initial_budget = 0;
+  config.retry.budget_ratio = 0;
+  config.retry.budget_per_second = 0;
+  router_fixture fixture(config);
+  fixture.connect_nodes(3);
+  fixture.start_call(idempotency::idempotent);
+  const node_id target = fixture.last<send_attempt>().to;
+  fixture.core.on_link_down(target, "connection reset", fixture.now, fixture.out);
+  REQUIRE(fixture.finished_count() == 1);
+  CHECK(fixture.last<finish>().failure.code == code::unavailable);
+  CHECK(contains(fixture.last<finish>().failure.message, "the service's retry budget is exhausted"));
+  CHECK(contains(fixture.last<finish>().failure.message, "connection reset"));
+  CHECK(fixture.core.stats().budget_exhausted == 1);
 }
 
-TEST_CASE("an error says that the call may have been executed if any attempt has an unknown outcome") {
+TEST_CASE("an error warns that the call may have been executed if any attempt has an unknown outcome") {
   enum class first_attempt { rejected, lost, stalled };
   enum class later_attempts { overloaded, draining, unimplemented, redirected, handler_error };
   for (const auto first : {first_attempt::rejected, first_attempt::lost, first_attempt::stalled})
@@ -407,7 +417,7 @@ TEST_CASE("an error says that the call may have been executed if any attempt has
       CAPTURE(static_cast<int>(first));
       CAPTURE(static_cast<int>(later));
       router_fixture fixture;
-      fixture.connected(3);
+      fixture.connect_nodes(3);
       auto spec = fixture.spec(idempotency::idempotent);
       if (later == later_attempts::redirected) {
         fixture.core.declare_policy(fixture.echo, rpc::owner_policy);
@@ -415,28 +425,28 @@ TEST_CASE("an error says that the call may have been executed if any attempt has
       }
       const auto call = fixture.core.begin(spec, fixture.now, fixture.out);
       const auto sent = fixture.last<send_attempt>();
-      if (first == first_attempt::rejected) fixture.refuse(sent.attempt, code::unavailable, "draining");
-      if (first == first_attempt::lost) fixture.core.link_down(sent.to, "reset", fixture.now, fixture.out);
-      for (std::size_t handled = 1; fixture.finishes() == 0;) {
-        if (handled == fixture.transmits()) {
-          fixture.pass(1ms);
+      if (first == first_attempt::rejected) fixture.reject(sent.attempt, code::unavailable, "draining");
+      if (first == first_attempt::lost) fixture.core.on_link_down(sent.to, "reset", fixture.now, fixture.out);
+      for (std::size_t handled = 1; fixture.finished_count() == 0;) {
+        if (handled == fixture.sent_count()) {
+          fixture.advance(1ms);
           continue;
         }
         const auto attempt = fixture.all<send_attempt>()[handled++].attempt;
         if (later == later_attempts::handler_error)
-          fixture.answer(attempt, code::resource_exhausted);
+          fixture.respond(attempt, code::resource_exhausted);
         else
-          fixture.refuse(attempt, later == later_attempts::overloaded      ? code::resource_exhausted
+          fixture.reject(attempt, later == later_attempts::overloaded      ? code::resource_exhausted
                                   : later == later_attempts::unimplemented ? code::unimplemented
                                                                            : code::unavailable);
       }
       const auto history = fixture.core.history(call);
-      auto text = fixture.last<finish>().failure.message;
-      note_unknown_outcome(text, history, idempotency::idempotent);
-      CAPTURE(text);
+      auto message = fixture.last<finish>().failure.message;
+      append_unknown_outcome_warning(message, history, idempotency::idempotent);
+      CAPTURE(message);
       const bool is_unknown = first != first_attempt::rejected;
       CHECK(may_have_executed(history) == (is_unknown || later == later_attempts::handler_error));
-      CHECK(contains(text, "may or may not have been executed") == is_unknown);
-      if (is_unknown) CHECK_FALSE(contains(text, "not executed"));
+      CHECK(contains(message, "may or may not have been executed") == is_unknown);
+      if (is_unknown) CHECK_FALSE(contains(message, "not executed"));
     }
 }

@@ -1,4 +1,4 @@
-// Which calls the router remembers, and what of them.
+// Tests for which finished calls the router records for inspection, and which details it keeps.
 #include "router/core/call_sampler.hpp"
 
 #include <string>
@@ -17,92 +17,95 @@ using namespace troupe::router::test;
 
 }  // namespace
 
-TEST_CASE("a call that was refused and went elsewhere is remembered, with the reasons") {
-  router_fixture it;
-  it.connected(2);
-  auto spec = it.spec(rpc::idempotency::none, 500ms);
+TEST_CASE("a call that was rejected and retried is recorded with the reason for each step") {
+  router_fixture fixture;
+  fixture.connect_nodes(2);
+  auto spec = fixture.spec(rpc::idempotency::none, 500ms);
   spec.method_name = "greet";
-  const auto call = it.core.begin(spec, it.now, it.out);
-  const auto first = it.last<send_attempt>();
-  it.pass(3ms);
-  it.refuse(first.attempt, code::unavailable, "restarting");
-  const auto second = it.last<send_attempt>();
+  const auto call = fixture.core.begin(spec, fixture.now, fixture.out);
+  const auto first = fixture.last<send_attempt>();
+  fixture.advance(3ms);
+  fixture.reject(first.attempt, code::unavailable, "restarting");
+  const auto second = fixture.last<send_attempt>();
   REQUIRE(second.to != first.to);
-  it.pass(2ms);
-  it.answer(second.attempt);
+  fixture.advance(2ms);
+  fixture.respond(second.attempt);
 
-  const auto& told = kept(it, call);
-  CHECK(told.record_reason == recent_call::reason::retried);
-  CHECK(told.service == "test.Echo");
-  CHECK(told.method == "greet");
-  CHECK(told.policy == "dynamic_score");
-  CHECK(told.elapsed == 5ms);
-  CHECK(told.timeout == 500ms);
-  CHECK(told.code == code::ok);
-  REQUIRE(told.attempts().size() == 2);
-  CHECK(told.attempts()[0].record.node == first.to);
-  CHECK(told.attempts()[0].name.starts_with("echo-"));
-  CHECK(told.attempts()[0].address.ends_with(":7000"));
-  CHECK(told.next_step(0) == "tried elsewhere: it was not executed");
-  CHECK(told.next_step(1) == "its answer is the call's");
-  // Of an attempt that is made because another one failed, the terms are known to be wanted.
-  REQUIRE(told.attempts()[1].terms.size() == balancing::score_term_count);
-  CHECK(told.attempts()[1].terms.front().name == "ejected");
-  CHECK(told.pick_reason(0) != "");
+  const auto& recorded = recorded_call(fixture, call);
+  CHECK(recorded.record_reason == recent_call::reason::retried);
+  CHECK(recorded.service == "test.Echo");
+  CHECK(recorded.method == "greet");
+  CHECK(recorded.policy == "dynamic_score");
+  CHECK(recorded.elapsed == 5ms);
+  CHECK(recorded.timeout == 500ms);
+  CHECK(recorded.code == code::ok);
+  REQUIRE(recorded.attempts().size() == 2);
+  CHECK(recorded.attempts()[0].record.node == first.to);
+  CHECK(recorded.attempts()[0].name.starts_with("echo-"));
+  CHECK(recorded.attempts()[0].address.ends_with(":7000"));
+  CHECK(recorded.next_step(0) == "retried on another replica: the request was not executed");
+  CHECK(recorded.next_step(1) == "this response is the result of the call");
+  // A retry always records the components (`terms`) of its replica's load-balancing score, even if the call
+  // was not sampled.
+  REQUIRE(recorded.attempts()[1].terms.size() == balancing::score_term_count);
+  CHECK(recorded.attempts()[1].terms.front().name == "ejected");
+  CHECK(recorded.pick_reason(0) != "");
 }
 
-TEST_CASE("a failed call is remembered with what its caller was told, and why nothing followed") {
-  router_fixture it;
-  it.connected(1);
-  const auto lost = it.call(rpc::idempotency::none);
-  it.down(1, "connection reset");
-  const auto& told = kept(it, lost);
-  CHECK(told.record_reason == recent_call::reason::failed);
-  CHECK(told.code == code::unavailable);
-  CHECK(told.message == it.last<finish>().failure.message);
-  CHECK(told.next_step(0) == "not repeated: it may have been executed, and the method is non-idempotent");
-  CHECK(told.pick_reason(0) == "nobody else could take it");
+TEST_CASE("a failed call is recorded with its error and the reason why it was not retried") {
+  router_fixture fixture;
+  fixture.connect_nodes(1);
+  const auto lost = fixture.start_call(rpc::idempotency::none);
+  fixture.link_down(1, "connection reset");
+  const auto& recorded = recorded_call(fixture, lost);
+  CHECK(recorded.record_reason == recent_call::reason::failed);
+  CHECK(recorded.code == code::unavailable);
+  CHECK(recorded.message == fixture.last<finish>().failure.message);
+  CHECK(recorded.next_step(0) ==
+        "not retried: the request may have been executed, and the method is non-idempotent");
+  CHECK(recorded.pick_reason(0) == "the only eligible replica");
 
-  const auto parted = it.call();  // with nobody there
-  it.pass(1h);
-  CHECK(kept(it, parted).attempts().empty());
+  const auto parked = fixture.start_call();  // no replica is connected
+  fixture.advance(1h);
+  CHECK(recorded_call(fixture, parked).attempts().empty());
 }
 
-TEST_CASE("a backup is told from a repeat") {
-  router_fixture it;
-  it.connected(2);
-  const auto call = it.call(rpc::idempotency::idempotent, 2s);
-  const auto first = it.last<send_attempt>();
-  it.pass(1500ms);
-  REQUIRE(it.transmits() == 2);
-  it.answer(it.last<send_attempt>().attempt);
-  const auto& told = kept(it, call);
-  REQUIRE(told.attempts().size() == 2);
-  CHECK(told.attempts()[0].record.node == first.to);
-  CHECK(told.next_step(0) == "a backup was started elsewhere while it did not answer");
-  CHECK(outcome_text(told.attempts()[0].record) == "no response: withdrawn: another attempt answered first");
+TEST_CASE("the record of a call distinguishes a hedge from a retry") {
+  router_fixture fixture;
+  fixture.connect_nodes(2);
+  const auto call = fixture.start_call(rpc::idempotency::idempotent, 2s);
+  const auto first = fixture.last<send_attempt>();
+  fixture.advance(1500ms);
+  REQUIRE(fixture.sent_count() == 2);
+  fixture.respond(fixture.last<send_attempt>().attempt);
+  const auto& recorded = recorded_call(fixture, call);
+  REQUIRE(recorded.attempts().size() == 2);
+  CHECK(recorded.attempts()[0].record.node == first.to);
+  CHECK(recorded.next_step(0) == "hedged on another replica while waiting for a response");
+  CHECK(describe_outcome(recorded.attempts()[0].record) ==
+        "no response: cancelled: another attempt responded first");
 }
 
-TEST_CASE("calls answered with an error and slow calls are kept, others only one in 64") {
-  router_fixture it;
-  know_replicas(it, 3);
-  const auto declined = it.call();
-  it.answer(it.last<send_attempt>().attempt, code::not_found);
-  CHECK(kept(it, declined).record_reason == recent_call::reason::error_response);
-  CHECK(kept(it, declined).code == code::not_found);
+TEST_CASE("error responses and slow calls are always recorded and other calls are sampled at one in 64") {
+  router_fixture fixture;
+  warm_up_replicas(fixture, 3);
+  const auto error_call = fixture.start_call();
+  fixture.respond(fixture.last<send_attempt>().attempt, code::not_found);
+  CHECK(recorded_call(fixture, error_call).record_reason == recent_call::reason::error_response);
+  CHECK(recorded_call(fixture, error_call).code == code::not_found);
 
-  const auto slow = it.call(rpc::idempotency::none, 10s);
-  it.pass(2s);
-  it.answer(it.last<send_attempt>().attempt);
-  CHECK(kept(it, slow).record_reason == recent_call::reason::slow);
+  const auto slow = fixture.start_call(rpc::idempotency::none, 10s);
+  fixture.advance(2s);
+  fixture.respond(fixture.last<send_attempt>().attempt);
+  CHECK(recorded_call(fixture, slow).record_reason == recent_call::reason::slow);
 
   std::size_t sampled = 0;
   constexpr std::size_t calls = 20'000;
   for (std::size_t i = 0; i < calls; ++i) {
-    const auto call = it.call();
-    it.answer(it.last<send_attempt>().attempt);
-    it.out.clear();
-    const auto* found = it.core.recent().find(call);
+    const auto call = fixture.start_call();
+    fixture.respond(fixture.last<send_attempt>().attempt);
+    fixture.out.clear();
+    const auto* found = fixture.core.recent().find(call);
     if (found == nullptr) continue;
     ++sampled;
     CHECK(found->attempts()[0].terms.size() == balancing::score_term_count);
@@ -111,9 +114,9 @@ TEST_CASE("calls answered with an error and slow calls are kept, others only one
   CHECK(sampled < calls / 32);
 }
 
-TEST_CASE("of a first attempt the terms are noted where the call is sampled, of a further one always") {
-  parts_fixture parts;
-  parts.connected(1);
+TEST_CASE("score terms are captured for every retry but for a first attempt only if the call is sampled") {
+  components_fixture parts;
+  parts.connect_nodes(1);
   int sampled = 0;
   for (std::uint64_t id = 1; id <= 1000; ++id) {
     call_state call;
@@ -123,8 +126,8 @@ TEST_CASE("of a first attempt the terms are noted where the call is sampled, of 
       const auto picked = pick_replica(call, balancing::pick_args::reuse_policy::last_resort,
                                        parts.echo_state(), parts.random, parts.now);
       REQUIRE(picked);
-      call.open(*picked, node_number(1), parts.now);
-      note_terms(call, attempt, parts.echo_state());
+      call.open_attempt(*picked, node_number(1), parts.now);
+      capture_score_terms(call, attempt, parts.echo_state());
     }
     CHECK(call.states[0].terms.has_value() == call.sampled);
     CHECK(call.states[1].terms.has_value());
@@ -134,25 +137,26 @@ TEST_CASE("of a first attempt the terms are noted where the call is sampled, of 
   CHECK(sampled < 50);
 }
 
-TEST_CASE("a call is remembered for the first reason that holds") {
+TEST_CASE("a call is recorded under the first reason that applies") {
   using reason = recent_call::reason;
-  parts_fixture parts;
+  components_fixture parts;
   call_state call;
-  call.began = parts.now;
-  const auto why = [&](attempt_id winner, code ended_as = code::unavailable) {
-    return worth_remembering(call, winner, ended_as, parts.echo_state(), parts.now + 1h);
+  call.started = parts.now;
+  const auto reason_for = [&](attempt_id winner, code status = code::unavailable) {
+    return reason_to_record(call, winner, status, parts.echo_state(), parts.now + 1h);
   };
-  CHECK(why({}) == reason::failed);
-  CHECK(why({}, code::cancelled) == std::nullopt);  // its caller knows
-  call.open({}, node_number(1), parts.now);
-  CHECK(why(call.attempt(0)) == std::nullopt);  // nobody knows what would be slow
+  CHECK(reason_for({}) == reason::failed);
+  CHECK(reason_for({}, code::cancelled) == std::nullopt);  // the caller cancelled it
+  call.open_attempt({}, node_number(1), parts.now);
+  CHECK(reason_for(call.attempt(0)) == std::nullopt);  // not "slow", because no latency is known yet
   call.records[0].code = code::not_found;
-  CHECK(why(call.attempt(0)) == reason::error_response);
-  call.open({}, node_number(1), parts.now);
-  CHECK(why(call.attempt(1)) == reason::retried);
-  call.bounced = true;  // and was let in elsewhere: nothing has failed
-  CHECK(why(call.attempt(1)) == std::nullopt);
-  CHECK(why({}) == reason::failed);
+  CHECK(reason_for(call.attempt(0)) == reason::error_response);
+  call.open_attempt({}, node_number(1), parts.now);
+  CHECK(reason_for(call.attempt(1)) == reason::retried);
+  // A busy replica sent the first attempt back unexecuted, so the second does not count as a retry.
+  call.redirected = true;
+  CHECK(reason_for(call.attempt(1)) == std::nullopt);
+  CHECK(reason_for({}) == reason::failed);
   call.sampled = true;
-  CHECK(why(call.attempt(1)) == reason::sampled);
+  CHECK(reason_for(call.attempt(1)) == reason::sampled);
 }

@@ -1,4 +1,5 @@
-// Slots and ids of the calls under way.
+// Tests for `call_slab`, the table of calls in flight. It gives each call a reusable entry (slot) and a
+// unique ID.
 #include <doctest/doctest.h>
 
 #include "router_fixture.hpp"
@@ -11,50 +12,50 @@ using namespace troupe::router::test;
 
 }  // namespace
 
-TEST_CASE("a slot is reused under a new id, and ids of the ended call are ignored") {
-  router_fixture it;
-  it.connected(1);
-  const call_id first = it.call();
-  const auto old = it.last<send_attempt>();
-  it.answer(old.attempt);
-  CHECK(it.finishes() == 1);
-  const call_id second = it.call();
+TEST_CASE("a slot is reused with a new ID and events for the old ID are ignored") {
+  router_fixture fixture;
+  fixture.connect_nodes(1);
+  const call_id first = fixture.start_call();
+  const auto stale = fixture.last<send_attempt>();
+  fixture.respond(stale.attempt);
+  CHECK(fixture.finished_count() == 1);
+  const call_id second = fixture.start_call();
   CHECK(first != second);
   CHECK(router_core::slot_of(first) == router_core::slot_of(second));
-  it.answer(old.attempt);
-  it.core.unsent(old.attempt, "late", it.now, it.out);
-  it.core.cancel(first, it.now, it.out);
-  it.answer({old.attempt.value ^ 0xfff0000000});
-  it.answer({0});
-  CHECK(it.finishes() == 1);
-  CHECK(it.core.calls_under_way() == 1);
+  fixture.respond(stale.attempt);
+  fixture.core.on_send_failed(stale.attempt, "late", fixture.now, fixture.out);
+  fixture.core.cancel(first, fixture.now, fixture.out);
+  fixture.respond({stale.attempt.value ^ 0xfff0000000});
+  fixture.respond({0});
+  CHECK(fixture.finished_count() == 1);
+  CHECK(fixture.core.calls_in_flight() == 1);
 }
 
-TEST_CASE("beyond max_calls a call ends at once as RESOURCE_EXHAUSTED and the others are untouched") {
-  options settings;
-  settings.max_calls = 4;
-  router_fixture it(settings);
-  it.connected(1);
-  for (int i = 0; i < 3; ++i) CHECK(router_core::slot_of(it.call()) < 4);
-  const call_id refused = it.call();
-  const call_id another = it.call();
-  CHECK(refused != another);
-  CHECK(router_core::slot_of(refused) == 0);
-  REQUIRE(it.finishes() == 2);
-  CHECK(it.last<finish>().call == another);
-  CHECK(it.last<finish>().failure.code == code::resource_exhausted);
-  CHECK(contains(it.last<finish>().failure.message, "max_calls"));
-  CHECK(it.core.calls_under_way() == 3);
+TEST_CASE("a call beyond max_calls fails immediately as RESOURCE_EXHAUSTED without affecting other calls") {
+  options config;
+  config.max_calls = 4;
+  router_fixture fixture(config);
+  fixture.connect_nodes(1);
+  for (int i = 0; i < 3; ++i) CHECK(router_core::slot_of(fixture.start_call()) < 4);
+  const call_id rejected = fixture.start_call();
+  const call_id also_rejected = fixture.start_call();
+  CHECK(rejected != also_rejected);
+  CHECK(router_core::slot_of(rejected) == 0);
+  REQUIRE(fixture.finished_count() == 2);
+  CHECK(fixture.last<finish>().call == also_rejected);
+  CHECK(fixture.last<finish>().failure.code == code::resource_exhausted);
+  CHECK(contains(fixture.last<finish>().failure.message, "max_calls"));
+  CHECK(fixture.core.calls_in_flight() == 3);
 }
 
-TEST_CASE("slots are given from 1 on, and the last one that was freed first") {
+TEST_CASE("slots are numbered from 1 and the most recently freed slot is reused first") {
   call_slab slab(10);
   call_state* first = slab.acquire();
   CHECK(call_slab::slot_of(first->id) == 1);
   CHECK(first->phase == phase::parked);
   const call_id second = slab.acquire()->id;
   CHECK(call_slab::slot_of(second) == 2);
-  CHECK(slab.live() == 2);
+  CHECK(slab.live_count() == 2);
   slab.release(*slab.find(second));
   const call_id third = slab.acquire()->id;
   CHECK(call_slab::slot_of(third) == 2);
@@ -62,26 +63,26 @@ TEST_CASE("slots are given from 1 on, and the last one that was freed first") {
   CHECK(slab.size() == 3);
 }
 
-TEST_CASE("a call that has ended is found by whoever asks for those, until its slot is used again") {
+TEST_CASE("an ended call can be looked up until its slot is reused") {
   call_slab slab(10);
   const call_id id = slab.acquire()->id;
-  slab.at(1).open({}, {7}, {});
-  slab.at(1).close(0, {});
+  slab.at(1).open_attempt({}, {7}, {});
+  slab.at(1).close_attempt(0, {});
   slab.release(slab.at(1));
   CHECK(slab.find(id) == nullptr);
-  REQUIRE(slab.find_ended(id) != nullptr);
-  CHECK(slab.find_ended(id)->records.size() == 1);
+  REQUIRE(slab.find_including_ended(id) != nullptr);
+  CHECK(slab.find_including_ended(id)->records.size() == 1);
   CHECK(slab.acquire()->records.empty());
-  CHECK(slab.find_ended(id) == nullptr);
-  CHECK(slab.find_ended({0xffffff}) == nullptr);  // a slot that never was
+  CHECK(slab.find_including_ended(id) == nullptr);
+  CHECK(slab.find_including_ended({0xffffff}) == nullptr);  // this slot was never allocated
 }
 
-TEST_CASE("a full slab refuses with slot 0, each time under another id") {
+TEST_CASE("a full slab returns overflow slot 0 with a new ID each time") {
   call_slab slab(2);
   CHECK(slab.acquire() != nullptr);
   CHECK(slab.acquire() == nullptr);
-  const call_id refused = slab.refuse().id;
-  CHECK(call_slab::slot_of(refused) == 0);
-  CHECK(slab.refuse().id != refused);
-  CHECK(slab.live() == 1);
+  const call_id rejected = slab.acquire_overflow_slot().id;
+  CHECK(call_slab::slot_of(rejected) == 0);
+  CHECK(slab.acquire_overflow_slot().id != rejected);
+  CHECK(slab.live_count() == 1);
 }

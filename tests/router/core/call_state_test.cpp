@@ -1,4 +1,4 @@
-// One call's own record: its attempts, and which of them count.
+// Tests for `call_state`: attempt IDs, attempt records, and which attempts count against `max_attempts`.
 #include <doctest/doctest.h>
 
 #include "router_fixture.hpp"
@@ -11,11 +11,11 @@ using namespace troupe::router::test;
 
 }  // namespace
 
-TEST_CASE("an attempt's id is its call's id and the attempt's number") {
-  router_fixture it;
-  it.connected(1);
-  const call_id call = it.call();
-  const auto sent = it.last<send_attempt>();
+TEST_CASE("an attempt ID combines the call ID and the attempt number") {
+  router_fixture fixture;
+  fixture.connect_nodes(1);
+  const call_id call = fixture.start_call();
+  const auto sent = fixture.last<send_attempt>();
   CHECK(sent.call == call);
   CHECK(sent.number == 1);
   CHECK(sent.attempt.value == (call.value << 4 | 1));
@@ -24,58 +24,59 @@ TEST_CASE("an attempt's id is its call's id and the attempt's number") {
   CHECK(sent.remaining == 1s);
 }
 
-TEST_CASE("an id tells its call and the attempt's index; a number of 0 is no attempt's") {
+TEST_CASE("an attempt ID decodes to its call and index and attempt number 0 is invalid") {
   call_state call;
   call.id = {0x5000007};
   CHECK(call_state::call_of(call.attempt(3)) == call.id);
   CHECK(call_state::index_of(call.attempt(3)) == 3);
-  CHECK(call_state::index_of({0}) >= call_state::attempts_recorded_max);
+  CHECK(call_state::index_of({0}) >= call_state::max_recorded_attempts);
 }
 
-TEST_CASE("an attempt is under way, and lost as far as anybody knows, until it is closed") {
+TEST_CASE("an open attempt is in flight and has the provisional outcome lost") {
   call_state call;
   balancing::picked_replica picked;
   picked.score = 2.5;
-  CHECK(call.open(picked, node_number(1), time_point{3s}) == 0);
-  CHECK(call.open(picked, node_number(2), time_point{4s}) == 1);
-  CHECK(call.outstanding == 2);
-  CHECK(call.states[0].under_way);
+  CHECK(call.open_attempt(picked, node_number(1), time_point{3s}) == 0);
+  CHECK(call.open_attempt(picked, node_number(2), time_point{4s}) == 1);
+  CHECK(call.attempts_in_flight == 2);
+  CHECK(call.states[0].in_flight);
   CHECK(call.records[0].outcome == retry::attempt_outcome::lost);
   CHECK(call.records[0].score == 2.5);
   CHECK(call.records[0].ended == call.records[0].started);
-  call.close(0, time_point{5s});
-  CHECK(call.outstanding == 1);
-  CHECK_FALSE(call.states[0].under_way);
+  call.close_attempt(0, time_point{5s});
+  CHECK(call.attempts_in_flight == 1);
+  CHECK_FALSE(call.states[0].in_flight);
   CHECK(call.records[0].ended == time_point{5s});
   CHECK(call.may_have_attempt_on(node_number(1)));
   CHECK(call.may_have_attempt_on(node_number(2)));
 }
 
-TEST_CASE("what was never sent, what bounced and what is excused does not count as an attempt") {
+TEST_CASE("an attempt does not count against max_attempts if it was unsent, redirected or exempted") {
   call_state call;
-  const auto add = [&](retry::attempt_outcome fate) {
-    const auto index = call.open({}, node_number(1), {});
-    call.records[index].outcome = fate;
+  const auto add_attempt = [&](retry::attempt_outcome outcome) {
+    const auto index = call.open_attempt({}, node_number(1), {});
+    call.records[index].outcome = outcome;
     return index;
   };
-  CHECK_FALSE(call.counts(add(retry::attempt_outcome::never_sent)));
-  CHECK_FALSE(call.counts(add(retry::attempt_outcome::redirected)));
-  CHECK(call.counts(add(retry::attempt_outcome::rejected)));
-  CHECK(call.counts(add(retry::attempt_outcome::lost)));
-  CHECK(call.counts(add(retry::attempt_outcome::responded)));
-  CHECK(call.reached() == 3);
-  call.states[2].excused = true;
-  CHECK(call.reached() == 2);
+  CHECK_FALSE(call.counts_against_limit(add_attempt(retry::attempt_outcome::never_sent)));
+  CHECK_FALSE(call.counts_against_limit(add_attempt(retry::attempt_outcome::redirected)));
+  CHECK(call.counts_against_limit(add_attempt(retry::attempt_outcome::rejected)));
+  CHECK(call.counts_against_limit(add_attempt(retry::attempt_outcome::lost)));
+  CHECK(call.counts_against_limit(add_attempt(retry::attempt_outcome::responded)));
+  CHECK(call.counted_attempts() == 3);
+  call.states[2].exempt = true;
+  CHECK(call.counted_attempts() == 2);
 }
 
-TEST_CASE("of seven attempts that do not count the last lends its number to the next") {
+TEST_CASE("the last attempt number is reused once a call has seven uncounted attempts") {
   call_state call;
   for (std::size_t i = 0; i < 20; ++i) {
-    const auto index = call.open({}, node_number(1), {});
-    CHECK(index == std::min<std::size_t>(i, call_state::uncounted_recorded_max - 1));
+    const auto index = call.open_attempt({}, node_number(1), {});
+    CHECK(index == std::min<std::size_t>(i, call_state::max_uncounted_attempts - 1));
     call.records[index].outcome = retry::attempt_outcome::never_sent;
-    call.close(index, {});
+    call.close_attempt(index, {});
   }
-  call.records.back().outcome = retry::attempt_outcome::lost;  // one that counts keeps its number
-  CHECK(call.open({}, node_number(1), {}) == call_state::uncounted_recorded_max);
+  // A lost attempt counts against `max_attempts`, so its attempt number is not reused.
+  call.records.back().outcome = retry::attempt_outcome::lost;
+  CHECK(call.open_attempt({}, node_number(1), {}) == call_state::max_uncounted_attempts);
 }

@@ -1,4 +1,4 @@
-// Calls of a method that only some replicas have.
+// Tests for calls to a method that only some replicas implement, as during a rolling upgrade.
 #include <set>
 
 #include <doctest/doctest.h>
@@ -13,99 +13,105 @@ using namespace troupe::router::test;
 
 constexpr std::uint64_t old_method = 100, new_method = 101;
 
-struct release_fixture : router_fixture {
+struct upgrade_fixture : router_fixture {
   using router_fixture::router_fixture;
 
-  void tells(int number, std::vector<std::uint64_t> methods) {
-    auto it = view(number);
-    it.services.front().methods = method_set::of(std::move(methods));
-    appear(it);
+  void advertise_methods(int number, std::vector<std::uint64_t> methods) {
+    auto node = view(number);
+    node.services.front().methods = method_set::from_keys(std::move(methods));
+    update_node(node);
   }
-  /// Nodes 1 to `count`, without links; the last one alone has the new method.
-  void one_new_of(int count) {
-    for (int i = 1; i < count; ++i) tells(i, {old_method});
-    tells(count, {old_method, new_method});
+  /// Adds nodes 1 to `count` without connecting them. Only the last node implements `new_method`.
+  void add_nodes_with_last_upgraded(int count) {
+    for (int i = 1; i < count; ++i) advertise_methods(i, {old_method});
+    advertise_methods(count, {old_method, new_method});
   }
-  void call_of(std::uint64_t method) {
-    auto wanted = spec();
-    wanted.method = {.interface_id = method};
-    core.begin(wanted, now, out);
+  void call_method(std::uint64_t method) {
+    auto method_spec = spec();
+    method_spec.method = {.interface_id = method};
+    core.begin(method_spec, now, out);
   }
-  std::set<node_id> who_gets(std::uint64_t method) {
-    std::set<node_id> all;
+  // Makes 100 calls to `method` and returns the nodes that received them.
+  std::set<node_id> targets_of(std::uint64_t method) {
+    std::set<node_id> targets;
     for (int i = 0; i < 100; ++i) {
-      call_of(method);
-      pass(1ms);
-      all.insert(last<send_attempt>().to);
-      answer(last<send_attempt>().attempt);
+      call_method(method);
+      advance(1ms);
+      targets.insert(last<send_attempt>().to);
+      respond(last<send_attempt>().attempt);
     }
-    return all;
+    return targets;
   }
-  void lack() { refuse(last<send_attempt>().attempt, code::unimplemented, "not implemented"); }
+  void reject_as_unimplemented() {
+    reject(last<send_attempt>().attempt, code::unimplemented, "not implemented");
+  }
 };
 
 }  // namespace
 
-TEST_CASE("a call goes to the replicas that have its method, or have not told") {
-  release_fixture it;
-  it.connected(4);
-  it.one_new_of(3);
-  CHECK(it.who_gets(new_method) == std::set{node_number(3), node_number(4)});
-  CHECK(it.who_gets(old_method).size() == 4);
-  it.change(4, node_status::gone);
-  it.tells(1, {new_method});
-  CHECK(it.who_gets(new_method) == std::set{node_number(1), node_number(3)});
-  CHECK(it.who_gets(old_method) == std::set{node_number(2), node_number(3)});
+TEST_CASE("a call is sent only to replicas that advertise its method or advertise no method list") {
+  upgrade_fixture fixture;
+  fixture.connect_nodes(4);
+  fixture.add_nodes_with_last_upgraded(3);
+  CHECK(fixture.targets_of(new_method) == std::set{node_number(3), node_number(4)});
+  CHECK(fixture.targets_of(old_method).size() == 4);
+  fixture.set_status(4, node_status::gone);
+  fixture.advertise_methods(1, {new_method});
+  CHECK(fixture.targets_of(new_method) == std::set{node_number(1), node_number(3)});
+  CHECK(fixture.targets_of(old_method) == std::set{node_number(2), node_number(3)});
 }
 
-TEST_CASE("a call waits for the one replica that has its method, also beyond the aperture") {
-  options settings;
-  settings.aperture = 2;
-  release_fixture it(settings);
-  it.one_new_of(200);
-  for (int i = 201; i < 400; ++i) it.appear(it.view(i, "test.Caller"));  // who share the replicas
-  it.call_of(new_method);
-  REQUIRE(it.all<dial>().size() < 10);
-  REQUIRE(it.last<dial>().to == node_number(200));
-  for (int i = 1; i < 200; ++i) it.up(i);
-  it.pass(2s);
-  CHECK(it.transmits() == 0);
-  CHECK(it.last<finish>().failure.message.find("1 with this method") != std::string::npos);
-  it.call_of(new_method);
-  it.up(200);
-  CHECK(it.last<send_attempt>().to == node_number(200));
+TEST_CASE("a call waits for the only replica with its method even if that replica is outside the subset") {
+  options config;
+  config.aperture = 2;
+  upgrade_fixture fixture(config);
+  fixture.add_nodes_with_last_upgraded(200);
+  // Add many other callers. The more callers there are, the fewer replicas each of them connects to.
+  for (int i = 201; i < 400; ++i) fixture.update_node(fixture.view(i, "test.Caller"));
+  fixture.call_method(new_method);
+  REQUIRE(fixture.all<dial>().size() < 10);
+  REQUIRE(fixture.last<dial>().to == node_number(200));
+  for (int i = 1; i < 200; ++i) fixture.link_up(i);
+  fixture.advance(2s);
+  CHECK(fixture.sent_count() == 0);
+  CHECK(fixture.last<finish>().failure.message.find("1 with this method") != std::string::npos);
+  fixture.call_method(new_method);
+  fixture.link_up(200);
+  CHECK(fixture.last<send_attempt>().to == node_number(200));
 }
 
-TEST_CASE("of replicas that all lack a method one is asked") {
-  release_fixture it;
-  it.connected(3);
-  it.one_new_of(3);
-  it.call_of(new_method + 1);
-  it.lack();
-  CHECK(it.transmits() == 1);
-  CHECK(it.last<finish>().failure.code == code::unimplemented);
+TEST_CASE("only one replica is tried if no replica advertises the method") {
+  upgrade_fixture fixture;
+  fixture.connect_nodes(3);
+  fixture.add_nodes_with_last_upgraded(3);
+  fixture.call_method(new_method + 1);
+  fixture.reject_as_unimplemented();
+  CHECK(fixture.sent_count() == 1);
+  CHECK(fixture.last<finish>().failure.code == code::unimplemented);
 }
 
-TEST_CASE("replicas that have not told are asked for a method one after the other, seven at most") {
+TEST_CASE("at most seven replicas without a method list are tried for an unimplemented method") {
   for (const int replicas : {5, 30}) {
-    release_fixture it;
-    it.connected(replicas);
-    for (int i = 0; i < 200; ++i) {  // more than a budget pays for
-      it.out.clear();
-      it.call_of(new_method);
-      while (it.finishes() == 0) it.lack();
-      REQUIRE(it.transmits() == std::min(replicas, 7));
-      REQUIRE(it.last<finish>().failure.code == code::unimplemented);
+    upgrade_fixture fixture;
+    fixture.connect_nodes(replicas);
+    // Make enough calls to exhaust the retry budget, in case retries after UNIMPLEMENTED are wrongly charged
+    // to it.
+    for (int i = 0; i < 200; ++i) {
+      fixture.out.clear();
+      fixture.call_method(new_method);
+      while (fixture.finished_count() == 0) fixture.reject_as_unimplemented();
+      REQUIRE(fixture.sent_count() == std::min(replicas, 7));
+      REQUIRE(fixture.last<finish>().failure.code == code::unimplemented);
     }
   }
 }
 
-TEST_CASE("a method that one replica lacks is looked for at one whose link is being made") {
-  release_fixture it;
-  it.connected(1);
-  it.appear(2);
-  it.call_of(new_method);
-  it.lack();
-  it.up(2);
-  CHECK(it.last<send_attempt>().to == node_number(2));
+TEST_CASE("a call rejected as UNIMPLEMENTED waits for a replica that is still connecting") {
+  upgrade_fixture fixture;
+  fixture.connect_nodes(1);
+  fixture.add_node(2);
+  fixture.call_method(new_method);
+  fixture.reject_as_unimplemented();
+  fixture.link_up(2);
+  CHECK(fixture.last<send_attempt>().to == node_number(2));
 }

@@ -1,7 +1,7 @@
-// The nodes that are known, and how far apart zones are.
+// Tests for the router's table of known nodes, and for the distance between zones.
 #include <doctest/doctest.h>
 
-#include "parts_fixture.hpp"
+#include "components_fixture.hpp"
 
 namespace {
 
@@ -11,7 +11,7 @@ using namespace troupe::router::test;
 
 }  // namespace
 
-TEST_CASE("zones that share the part before the slash are one region") {
+TEST_CASE("zones with the same prefix before the slash are in the same region") {
   using balancing::distance;
   CHECK(distance_between("eu/a", "eu/a") == distance::same_zone);
   CHECK(distance_between("eu/a", "") == distance::same_zone);
@@ -19,7 +19,7 @@ TEST_CASE("zones that share the part before the slash are one region") {
   CHECK(distance_between("eu/a", "us/a") == distance::remote);
 }
 
-TEST_CASE("a node stays where it is while others come and go") {
+TEST_CASE("a pointer to a node stays valid while other nodes are added and erased") {
   node_table nodes;
   CHECK(nodes.find(node_number(0)) == nullptr);
   node_state* first = &nodes.add(node_number(0));
@@ -29,20 +29,20 @@ TEST_CASE("a node stays where it is while others come and go") {
   CHECK(nodes.find(node_number(1)) == nullptr);
 }
 
-TEST_CASE("a node takes calls over a link that is up and not congested") {
+TEST_CASE("a node accepts calls only if its connection is up and not congested") {
   node_state node;
-  CHECK_FALSE(node.takes_calls());
+  CHECK_FALSE(node.accepts_calls());
   node.link = link_state::up;
-  CHECK(node.takes_calls());
+  CHECK(node.accepts_calls());
   node.congested = true;
-  CHECK_FALSE(node.takes_calls());
+  CHECK_FALSE(node.accepts_calls());
 }
 
-TEST_CASE("a node is a replica of the services that it offers") {
+TEST_CASE("a node's replica is found by its service") {
   node_state node;
   node.replicas.push_back({3, 17});
   REQUIRE(node.find(3) != nullptr);
   CHECK(node.find(3)->index == 17);
-  CHECK_FALSE(node.find(3)->is_outside());
+  CHECK_FALSE(node.find(3)->is_outside_subset());
   CHECK(node.find(4) == nullptr);
 }

@@ -1,4 +1,4 @@
-// Options that make no sense.
+// Tests for the validation of routing options.
 #include <doctest/doctest.h>
 
 #include <troupe/router/core/options.hpp>
@@ -10,19 +10,19 @@ using namespace troupe::router;
 
 }  // namespace
 
-TEST_CASE("routing options that make no sense are refused by name") {
+TEST_CASE("invalid routing options are rejected") {
   CHECK(options{}.validate());
-  const auto refused = [](auto change) {
-    options wrong;
-    change(wrong);
-    return !wrong.validate();
+  const auto is_rejected = [](auto change) {
+    options config;
+    change(config);
+    return !config.validate();
   };
-  CHECK(refused([](options& o) { o.max_calls = 1; }));
-  CHECK(refused([](options& o) { o.max_calls = (1u << 24) + 1; }));
-  CHECK(refused([](options& o) { o.wait_for_ready_timeout = -1s; }));
-  CHECK(refused([](options& o) { o.stall_hedge_p99_multiplier = .5; }));
-  CHECK(refused([](options& o) { o.min_stall_hedge_delay = 0s; }));
-  CHECK(refused([](options& o) { o.max_reconnect_backoff = 1ms; }));
-  CHECK(refused([](options& o) { o.retry.max_attempts = 0; }));
-  CHECK(refused([](options& o) { o.balancing.score_tolerance = 2; }));
+  CHECK(is_rejected([](options& candidate) { candidate.max_calls = 1; }));
+  CHECK(is_rejected([](options& candidate) { candidate.max_calls = (1u << 24) + 1; }));
+  CHECK(is_rejected([](options& candidate) { candidate.wait_for_ready_timeout = -1s; }));
+  CHECK(is_rejected([](options& candidate) { candidate.stall_hedge_p99_multiplier = .5; }));
+  CHECK(is_rejected([](options& candidate) { candidate.min_stall_hedge_delay = 0s; }));
+  CHECK(is_rejected([](options& candidate) { candidate.max_reconnect_backoff = 1ms; }));
+  CHECK(is_rejected([](options& candidate) { candidate.retry.max_attempts = 0; }));
+  CHECK(is_rejected([](options& candidate) { candidate.balancing.score_tolerance = 2; }));
 }

@@ -1,9 +1,9 @@
-// What the statistics are told of a node.
+// Tests for how a node's state is mapped to the health flags of its replicas.
 #include "router/core/replica_health.hpp"
 
 #include <doctest/doctest.h>
 
-#include "parts_fixture.hpp"
+#include "components_fixture.hpp"
 
 namespace {
 
@@ -13,33 +13,33 @@ using namespace troupe::router::test;
 
 }  // namespace
 
-TEST_CASE("each thing that speaks against a node is told to the statistics, and taken back") {
+TEST_CASE("a replica's health flags follow the state of its node") {
   using balancing::health_flag;
-  parts_fixture parts;
-  parts.connected(1);
-  node_state& node = *parts.links.find(node_number(1));
-  const auto is = [&](health_flag asked) {
+  components_fixture parts;
+  parts.connect_nodes(1);
+  node_state& node = *parts.peers.find(node_number(1));
+  const auto has_flag = [&](health_flag flag) {
     update_replica_health(node, parts.services);
-    return parts.echo_state().replicas.is(node.replicas[0].index, asked);
+    return parts.echo_state().replicas.has_flag(node.replicas[0].index, flag);
   };
-  for (const health_flag each :
+  for (const health_flag flag :
        {health_flag::unreachable, health_flag::draining, health_flag::unresponsive, health_flag::suspected,
         health_flag::degraded, health_flag::outside_aperture})
-    CHECK_FALSE(is(each));
+    CHECK_FALSE(has_flag(flag));
   node.congested = true;
-  CHECK(is(health_flag::unreachable));
+  CHECK(has_flag(health_flag::unreachable));
   node.congested = false;
-  CHECK_FALSE(is(health_flag::unreachable));
+  CHECK_FALSE(has_flag(health_flag::unreachable));
   node.link = link_state::dialing;
-  CHECK(is(health_flag::unreachable));
+  CHECK(has_flag(health_flag::unreachable));
   node.status = node_status::draining;
-  CHECK(is(health_flag::draining));
-  node.silent = true;
-  CHECK(is(health_flag::unresponsive));
+  CHECK(has_flag(health_flag::draining));
+  node.unresponsive = true;
+  CHECK(has_flag(health_flag::unresponsive));
   node.suspected = true;
-  CHECK(is(health_flag::suspected));
+  CHECK(has_flag(health_flag::suspected));
   node.degraded = true;
-  CHECK(is(health_flag::degraded));
-  node.replicas[0].in = node_state::replica::place::outside;
-  CHECK(is(health_flag::outside_aperture));
+  CHECK(has_flag(health_flag::degraded));
+  node.replicas[0].position = node_state::replica::subset_position::outside;
+  CHECK(has_flag(health_flag::outside_aperture));
 }

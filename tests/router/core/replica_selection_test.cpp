@@ -1,5 +1,5 @@
-// Where whole routers send their calls, in virtual time: with application errors, varying await times and
-// bursts.
+// Tests for how routers pick replicas in a simulated cluster. The scenarios cover application errors,
+// handlers that wait for a backend, and bursts of calls.
 #include <cmath>
 #include <vector>
 
@@ -13,7 +13,7 @@ using namespace troupe;
 using namespace troupe::router;
 using namespace troupe::router::test;
 
-/// The first `faulty` of `total` replicas have the fault.
+/// Returns `total` replicas, of which the first `faulty` have `fault`.
 std::vector<replica_fault> replicas_with(const replica_fault& fault, std::size_t faulty, std::size_t total) {
   std::vector<replica_fault> replicas(faulty, fault);
   replicas.resize(total);
@@ -22,7 +22,8 @@ std::vector<replica_fault> replicas_with(const replica_fault& fault, std::size_t
 
 std::vector<replica_fault> healthy_replicas(std::size_t total) { return std::vector<replica_fault>(total); }
 
-/// Ten flows that together have about exponentially distributed work and wait, with the means of `flow`.
+/// Splits the traffic in `flow` into ten equal parts with different `work` and `wait` times. Together, these
+/// times approximate exponential distributions with the original means.
 std::vector<call_flow> with_varying_times(const call_flow& flow) {
   std::vector<call_flow> flows(10, flow);
   for (std::size_t i = 0; i < flows.size(); ++i) {
@@ -47,20 +48,20 @@ void check_even_shares(const virtual_cluster& cluster, std::size_t replicas, dur
 
 // --- Application errors ---------------------------------------------------------------------------------
 
-TEST_CASE("new routers avoid a majority of replicas that return an application error at once") {
+TEST_CASE("new routers avoid a majority of replicas that immediately return an application error") {
   virtual_cluster cluster(replicas_with({.code = code::aborted}, 6, 8), 10);
   const double round_robin = 6. / 8;
-  SUBCASE("successes take 10 ms") {
+  SUBCASE("successful calls take 10 ms") {
     cluster.run({{.rate = 100, .end = 40s, .work = 10ms}});
     CHECK(cluster.error_rate(0s, 5s) < round_robin / 2);
     CHECK(cluster.error_rate(5s) < .1);
   }
-  SUBCASE("successes take long enough to be hedged or to look like a slow replica") {
+  SUBCASE("successful calls are slow enough to be hedged or to suggest a slow replica") {
     cluster.run(with_varying_times({.rate = 8, .end = 200s, .work = 100ms}));
     CHECK(cluster.error_rate(0s, 20s) < round_robin);
     CHECK(cluster.error_rate(20s) < round_robin / 2);
   }
-  SUBCASE("successes wait for a backend") {
+  SUBCASE("successful calls wait for a backend") {
     cluster.run({{.rate = 100, .end = 20s, .work = 1ms, .wait = 100ms}});
     CHECK(cluster.error_rate(0s, 5s) < round_robin);
     CHECK(cluster.error_rate(5s) < .1);
@@ -76,55 +77,56 @@ TEST_CASE("new routers prefer the only replica of eight that succeeds") {
 
 TEST_CASE("a replica that returns an error for every key loses its keys until it recovers") {
   options config;
-  SUBCASE("dynamic_score") {}
-  SUBCASE("consistent_hash") { config.policy = balancing::policy_kind::consistent_hash; }
-  SUBCASE("maglev") { config.policy = balancing::policy_kind::maglev; }
+  SUBCASE("the policy is dynamic_score") {}
+  SUBCASE("the policy is consistent_hash") { config.policy = balancing::policy_kind::consistent_hash; }
+  SUBCASE("the policy is maglev") { config.policy = balancing::policy_kind::maglev; }
   virtual_cluster cluster(replicas_with({.code = code::aborted, .end = 10s}, 1, 5), 1, config);
-  cluster.run({{.rate = 200, .end = 25s, .work = 5ms, .keys = 100}});
-  CHECK(cluster.error_rate(0s, 2s) < .1);  // round robin: 0.2
+  cluster.run({{.rate = 200, .end = 25s, .work = 5ms, .key_count = 100}});
+  CHECK(cluster.error_rate(0s, 2s) < .1);  // round robin would give 0.2
   CHECK(cluster.error_rate(2s, 10s) < .01);
   CHECK(cluster.traffic_share(0, 20s) > .1);
 }
 
-TEST_CASE("errors that depend on the key move no keys") {
+TEST_CASE("errors that depend on the key do not move keys to other replicas") {
   std::vector<call_flow> flows;
-  SUBCASE("some keys are missing, and one of them is popular") {
-    flows = {{.rate = 280, .keys = 70},
-             {.rate = 80, .first_key = 100, .keys = 30, .code = code::not_found},
-             {.rate = 40, .first_key = 999, .keys = 1, .code = code::not_found}};
+  SUBCASE("some keys are missing and one of them is popular") {
+    flows = {{.rate = 280, .key_count = 70},
+             {.rate = 80, .first_key = 100, .key_count = 30, .code = code::not_found},
+             {.rate = 40, .first_key = 999, .key_count = 1, .code = code::not_found}};
   }
-  SUBCASE("most keys are missing, but one popular key is present") {
-    flows = {{.rate = 300, .keys = 1},
-             {.rate = 30, .first_key = 10, .keys = 3000},
-             {.rate = 70, .first_key = 10'000, .keys = 7000, .code = code::not_found}};
+  SUBCASE("most keys are missing but one popular key is present") {
+    flows = {{.rate = 300, .key_count = 1},
+             {.rate = 30, .first_key = 10, .key_count = 3000},
+             {.rate = 70, .first_key = 10'000, .key_count = 7000, .code = code::not_found}};
   }
-  SUBCASE("a scan of missing keys begins") {
-    flows = {{.rate = 100, .keys = 100},
-             {.rate = 400, .begin = 5s, .first_key = 100, .keys = 10'000, .code = code::not_found}};
+  SUBCASE("a scan of missing keys starts") {
+    flows = {{.rate = 100, .key_count = 100},
+             {.rate = 400, .begin = 5s, .first_key = 100, .key_count = 10'000, .code = code::not_found}};
   }
   for (call_flow& flow : flows) flow.end = 10s;
   virtual_cluster cluster(healthy_replicas(4));
   cluster.run(flows);
   CHECK_FALSE(cluster.has_ejected());
-  // Some calls move in any case, because their key's owner is busy.
+  // Compare with a run without errors, because even then some calls spill over to another replica when the
+  // replica for their key is busy.
   for (call_flow& flow : flows) flow.code = code::ok;
   virtual_cluster without_errors(healthy_replicas(4));
   without_errors.run(flows);
   CHECK(cluster.moved_share() < without_errors.moved_share() + .005);
 }
 
-TEST_CASE("errors that are faster or slower than successes eject no healthy replica") {
+TEST_CASE("errors that are faster or slower than successes do not eject a healthy replica") {
   std::vector<call_flow> flows{{.rate = 200, .end = 5s}, {.rate = 200, .end = 5s, .code = code::not_found}};
-  SUBCASE("faster") { flows[0].wait = 400ms; }
-  SUBCASE("slower") { flows[1].wait = 400ms; }
+  SUBCASE("errors are faster") { flows[0].wait = 400ms; }
+  SUBCASE("errors are slower") { flows[1].wait = 400ms; }
   virtual_cluster cluster(replicas_with({.connect_time = 2s}, 1, 4));
   cluster.run(flows);
   CHECK_FALSE(cluster.has_ejected());
 }
 
-// --- Await times ----------------------------------------------------------------------------------------
+// --- Handlers that wait for a backend -----------------------------------------------------------------
 
-TEST_CASE("equal replicas get equal shares if only some calls await something") {
+TEST_CASE("identical replicas get equal shares of traffic if only some calls await a backend") {
   for (const double long_share : {.3, .5, .7, .9}) {
     CAPTURE(long_share);
     virtual_cluster cluster(healthy_replicas(4));
@@ -135,17 +137,17 @@ TEST_CASE("equal replicas get equal shares if only some calls await something") 
   }
 }
 
-TEST_CASE("replicas with a slow backend are avoided until it recovers") {
-  for (const std::size_t slow : {1u, 3u}) {
-    CAPTURE(slow);
-    virtual_cluster cluster(replicas_with({.wait_factor = 10, .end = 15s}, slow, 4));
+TEST_CASE("replicas with a slow backend are avoided until the backend recovers") {
+  for (const std::size_t slow_count : {1u, 3u}) {
+    CAPTURE(slow_count);
+    virtual_cluster cluster(replicas_with({.wait_factor = 10, .end = 15s}, slow_count, 4));
     cluster.run(with_varying_times({.rate = 200, .end = 45s, .work = 1ms, .wait = 50ms}));
     CHECK(cluster.traffic_share(0, 8s, 15s) < .05);
     check_even_shares(cluster, 4, 40s, 45s);
   }
 }
 
-TEST_CASE("a replica whose backend has recovered rarely stays without calls") {
+TEST_CASE("a replica is rarely starved of calls after its backend has recovered") {
   int starved = 0;
   for (std::uint64_t seed = 1; seed <= 30; ++seed) {
     virtual_cluster cluster(replicas_with({.wait_factor = 10, .end = 15s}, 3, 4), 1, {}, seed);
@@ -153,15 +155,15 @@ TEST_CASE("a replica whose backend has recovered rarely stays without calls") {
     for (std::size_t replica = 0; replica < 3; ++replica)
       starved += cluster.traffic_share(replica, 40s, 45s) < .15 ? 1 : 0;
   }
-  CHECK(starved <= 4);  // of 90
+  CHECK(starved <= 4);  // out of 90 (3 recovered replicas in each of 30 runs)
 }
 
 // --- Bursts ---------------------------------------------------------------------------------------------
 
-TEST_CASE("bursts spread evenly, although the replicas last served different calls") {
+TEST_CASE("bursts are spread evenly even if the replicas last served different calls") {
   std::uint16_t method = 0;
-  SUBCASE("of the same method") {}
-  SUBCASE("of another method") { method = 3; }
+  SUBCASE("the bursts call the same method as the background traffic") {}
+  SUBCASE("the bursts call a different method") { method = 3; }
   std::vector<call_flow> flows{{.rate = 20, .end = 27s, .work = 1ms, .timeout = 10s}};
   for (duration begin = 3s; begin < 27s; begin += 6s)
     flows.push_back({.burst = 900,
@@ -176,11 +178,12 @@ TEST_CASE("bursts spread evenly, although the replicas last served different cal
   for (duration begin = 3s; begin < 27s; begin += 6s) check_even_shares(cluster, 3, begin, begin + 1s);
 }
 
-// A stream stays where its first call went, so this is also how a new client's streams spread.
-TEST_CASE("a new router's first burst spreads over all replicas") {
+// This test also covers how a new client's streams are spread, because a stream stays on the replica that
+// receives its opening call.
+TEST_CASE("a new router spreads its first burst over all replicas") {
   std::vector<call_flow> flows{{.burst = 150, .work = 100us}};
-  SUBCASE("while its links come up") {}
-  SUBCASE("when only one replica has responded") {
+  SUBCASE("the burst starts while the router is still connecting") {}
+  SUBCASE("the burst starts when only one replica has responded") {
     flows[0].begin = 100ms;
     flows.push_back({.burst = 1, .work = 100us});
   }
@@ -189,42 +192,43 @@ TEST_CASE("a new router's first burst spreads over all replicas") {
   check_even_shares(cluster, 3, 0s, 1s);
 }
 
-TEST_CASE("a link that does not come up delays only a new router's first calls, and only briefly") {
+TEST_CASE("a replica that never connects briefly delays only a new router's first calls") {
   virtual_cluster cluster(replicas_with({.connect_time = 1h}, 1, 3));
   cluster.run({{.burst = 10}, {.burst = 10, .begin = 10ms, .timeout = 20ms}, {.burst = 10, .begin = 60ms}});
   CHECK(cluster.error_rate() == 0);
-  CHECK(cluster.calls().front().latency < 6ms);  // one connection setup
+  CHECK(cluster.calls().front().latency < 6ms);  // the first call waits only for one connection to be set up
   for (const call_record& call : cluster.calls())
     CHECK(call.latency < (call.sent < 60ms ? options{}.connect_wait_timeout + 10ms : 1ms));
 }
 
-// --- Each cause of ejection is needed (decision 25) -----------------------------------------------------
+// --- Each outlier detection rule is needed (decision 25) ----------------------------------------------
 
-TEST_CASE("ejection moves the keys of a faulty replica, which consistent hashing alone does not") {
-  options with;
-  with.policy = balancing::policy_kind::consistent_hash;
-  options without = with;
+TEST_CASE("ejection moves the keys of a failing replica while consistent hashing alone does not") {
+  options with_detection;
+  with_detection.policy = balancing::policy_kind::consistent_hash;
+  options without_detection = with_detection;
   replica_fault fault;
-  SUBCASE("consecutive failures") {
+  SUBCASE("the replica is ejected for consecutive failures") {
     fault = {.code = code::internal};
-    without.balancing.outlier_detection.consecutive_failures = 1'000'000;
+    without_detection.balancing.outlier_detection.consecutive_failures = 1'000'000;
   }
-  SUBCASE("success rate") {
+  SUBCASE("the replica is ejected for a low success rate") {
     fault = {.code = code::internal, .share = .3};
-    without.balancing.outlier_detection.success_rate_request_volume = 1'000'000;
+    without_detection.balancing.outlier_detection.success_rate_request_volume = 1'000'000;
   }
-  SUBCASE("slowness") {
+  SUBCASE("the replica is ejected for high latency") {
     fault = {.work_factor = 50};
-    without.balancing.outlier_detection.slow_factor = 1e6;
+    without_detection.balancing.outlier_detection.slow_factor = 1e6;
   }
   const auto failed_or_slow = [&](const options& config) {
     virtual_cluster cluster(replicas_with(fault, 1, 5), 5, config);
     cluster.run(
-        {{.rate = 50, .end = 120s, .work = 5ms, .idempotency = rpc::idempotency::none, .keys = 1000}});
+        {{.rate = 50, .end = 120s, .work = 5ms, .idempotency = rpc::idempotency::none, .key_count = 1000}});
     return cluster.share_of([](const call_record& call) { return call.failed || call.latency > 100ms; });
   };
-  const double with_cause = failed_or_slow(with);
-  const double without_cause = failed_or_slow(without);
-  MESSAGE("failed or slower than 100 ms: ", 100 * with_cause, "% with, ", 100 * without_cause, "% without");
-  CHECK(without_cause > 1.1 * with_cause);
+  const double rate_with_detection = failed_or_slow(with_detection);
+  const double rate_without_detection = failed_or_slow(without_detection);
+  MESSAGE("failed or slower than 100 ms: ", 100 * rate_with_detection, "% with the rule, ",
+          100 * rate_without_detection, "% without it");
+  CHECK(rate_without_detection > 1.1 * rate_with_detection);
 }

@@ -1,4 +1,4 @@
-// What holds for one service, by name: what can be said, what it changes, and what is refused.
+// Tests for per-service option overrides: parsing, formatting, validation and their effect.
 #include <string>
 
 #include <doctest/doctest.h>
@@ -11,124 +11,126 @@ using namespace troupe::router;
 
 namespace {
 
-std::string problem(std::string_view name, std::string_view value) {
-  service_options of;
-  const auto done = of.set(name, value);
-  REQUIRE_FALSE(done);
-  CHECK(done.error().code == code::invalid_argument);
-  return done.error().message;
+std::string error_from_set(std::string_view name, std::string_view value) {
+  service_options overrides;
+  const auto status = overrides.set(name, value);
+  REQUIRE_FALSE(status);
+  CHECK(status.error().code == code::invalid_argument);
+  return status.error().message;
 }
 
-/// The first option of this name with another value than the usual one, which is within the bounds.
+/// Returns a valid value for the option `spec` that differs from its default in `Struct`.
 template <class Struct>
-std::string other_value(const option& of) {
-  const Struct usual;
-  const double value = std::get<double>(of.read(&usual));
-  if (of.kind == option_kind::flag) return value != 0 ? "false" : "true";
-  if (of.kind == option_kind::time) return std::to_string(static_cast<std::int64_t>(value) + 1000) + "ns";
-  if (of.kind == option_kind::integer) return std::to_string(static_cast<std::int64_t>(value) + 1);
+std::string other_value(const option& spec) {
+  const Struct defaults;
+  const double value = std::get<double>(spec.read(&defaults));
+  if (spec.kind == option_kind::flag) return value != 0 ? "false" : "true";
+  if (spec.kind == option_kind::time) return std::to_string(static_cast<std::int64_t>(value) + 1000) + "ns";
+  if (spec.kind == option_kind::integer) return std::to_string(static_cast<std::int64_t>(value) + 1);
   return std::to_string(value * 1.01);
 }
 
 }  // namespace
 
-TEST_CASE("each option of balancing and retry can be another one for one service") {
-  const auto check = [](const auto& list, auto usual_of, auto of_service) {
-    for (const auto& each : list.options) {
-      CAPTURE(each.name);
-      service_options own;
-      using home = std::remove_cvref_t<decltype(usual_of(std::declval<const options&>()))>;
-      const auto value = other_value<home>(each);
-      REQUIRE(own.set(list.full_name(each), value));
-      options all;
-      all.services["shop.Cart"] = own;
-      REQUIRE(all.validate());
-      const auto& usual = usual_of(all);
-      home expected = usual;
-      REQUIRE(each.set(&expected, value, each.name));
-      CHECK(each.read(&expected) != each.read(&usual));
-      const auto changed = of_service(all, "shop.Cart");
-      CHECK(each.read(&changed) == each.read(&expected));
-      const auto other = of_service(all, "shop.Other");
-      CHECK(each.read(&other) == each.read(&usual));
+TEST_CASE("every balancing and retry option can be overridden for one service") {
+  const auto check = [](const auto& list, auto global_section, auto service_section) {
+    for (const auto& spec : list.options) {
+      CAPTURE(spec.name);
+      service_options overrides;
+      using section_type = std::remove_cvref_t<decltype(global_section(std::declval<const options&>()))>;
+      const auto value = other_value<section_type>(spec);
+      REQUIRE(overrides.set(list.full_name(spec), value));
+      options config;
+      config.services["shop.Cart"] = overrides;
+      REQUIRE(config.validate());
+      const auto& defaults = global_section(config);
+      section_type expected = defaults;
+      REQUIRE(spec.set(&expected, value, spec.name));
+      CHECK(spec.read(&expected) != spec.read(&defaults));
+      const auto overridden = service_section(config, "shop.Cart");
+      CHECK(spec.read(&overridden) == spec.read(&expected));
+      const auto unaffected = service_section(config, "shop.Other");
+      CHECK(spec.read(&unaffected) == spec.read(&defaults));
     }
   };
-  const auto balancing = [](const options& of, const char* service) {
-    return of.balancing_options_of(service);
+  const auto balancing = [](const options& config, const char* service) {
+    return config.balancing_options_of(service);
   };
   check(
-      balancing::options::list(), [](const options& of) -> auto& { return of.balancing; }, balancing);
+      balancing::options::list(), [](const options& config) -> auto& { return config.balancing; }, balancing);
   check(
-      balancing::weights::list(), [](const options& of) -> auto& { return of.balancing.weight; },
-      [&](const options& of, const char* service) { return balancing(of, service).weight; });
+      balancing::weights::list(), [](const options& config) -> auto& { return config.balancing.weight; },
+      [&](const options& config, const char* service) { return balancing(config, service).weight; });
   check(
       balancing::outlier_detection_options::list(),
-      [](const options& of) -> auto& { return of.balancing.outlier_detection; },
-      [&](const options& of, const char* service) { return balancing(of, service).outlier_detection; });
+      [](const options& config) -> auto& { return config.balancing.outlier_detection; },
+      [&](const options& config, const char* service) {
+        return balancing(config, service).outlier_detection;
+      });
   check(
-      retry::options::list(), [](const options& of) -> auto& { return of.retry; },
-      [](const options& of, const char* service) { return of.retry_options_of(service); });
+      retry::options::list(), [](const options& config) -> auto& { return config.retry; },
+      [](const options& config, const char* service) { return config.retry_options_of(service); });
 }
 
-TEST_CASE("an option of one service is refused by its name, its value and its bounds") {
-  CHECK(problem("balancing.hash_balance_factor", "1") ==
+TEST_CASE("a service option with an unknown name or an invalid value is rejected") {
+  CHECK(error_from_set("balancing.hash_balance_factor", "1") ==
         "option balancing.hash_balance_factor is '1': it must be above 1");
-  CHECK(problem("retry.max-attempts", "9") == "option retry.max_attempts is '9': it must be 1 to 8");
-  CHECK(problem("aperture", "many").find("option aperture is 'many': it must be a whole number") == 0);
-  CHECK(problem("policy", "round_robbin").find("did you mean 'round_robin'?") != std::string::npos);
-  CHECK(problem("weights.lod", "1").find("\"lod\" is no term of the score. There are: ejected, ") == 0);
-  CHECK(problem("lod", "1").find("'lod' means nothing of a service; there are policy, ") == 0);
-  CHECK(problem("lod", "1").find("did you mean 'load'?") != std::string::npos);
-  CHECK(problem("balancing.slow_start_windov", "1s").find("did you mean 'balancing.slow_start_window'?") !=
-        std::string::npos);
-  CHECK(problem("max_calls", "5").find("means nothing of a service") != std::string::npos);
+  CHECK(error_from_set("retry.max-attempts", "9") == "option retry.max_attempts is '9': it must be 1 to 8");
+  CHECK(error_from_set("aperture", "many").find("option aperture is 'many': it must be an integer") == 0);
+  CHECK(error_from_set("policy", "round_robbin").find("did you mean 'round_robin'?") != std::string::npos);
+  CHECK(error_from_set("weights.lod", "1")
+            .find("\"lod\" is not a score term. The valid terms are: ejected, ") == 0);
+  CHECK(error_from_set("lod", "1").find("unknown service option 'lod'; expected 'policy', ") == 0);
+  CHECK(error_from_set("lod", "1").find("did you mean 'load'?") != std::string::npos);
+  CHECK(error_from_set("balancing.slow_start_windov", "1s")
+            .find("did you mean 'balancing.slow_start_window'?") != std::string::npos);
+  CHECK(error_from_set("max_calls", "5").find("unknown service option") != std::string::npos);
 }
 
-TEST_CASE("options of a service that do not fit together are refused with the service's name") {
-  options all;
-  REQUIRE(all.services["shop.Cart"].set("balancing.outlier_detection.max_ejection_time", "500ms"));
-  const auto checked = all.validate();
-  REQUIRE_FALSE(checked);
-  CHECK(checked.error().message ==
+TEST_CASE("the error for inconsistent service options names the service") {
+  options config;
+  REQUIRE(config.services["shop.Cart"].set("balancing.outlier_detection.max_ejection_time", "500ms"));
+  const auto status = config.validate();
+  REQUIRE_FALSE(status);
+  CHECK(status.error().message ==
         "service shop.Cart: option balancing.outlier_detection.max_ejection_time is 500 ms: it must be at "
         "least "
         "balancing.outlier_detection.base_ejection_time, 1 s");
-  REQUIRE(all.services["shop.Cart"].set("balancing.outlier_detection.base_ejection_time", "100ms"));
-  CHECK(all.validate());
+  REQUIRE(config.services["shop.Cart"].set("balancing.outlier_detection.base_ejection_time", "100ms"));
+  CHECK(config.validate());
 }
 
-TEST_CASE("a weight may exceed the usual ones where the bar is raised as well") {
-  options all;
-  auto& own = all.services["shop.Cart"];
-  REQUIRE(own.set("cost", "99"));
-  CHECK_FALSE(all.validate());
-  REQUIRE(own.set("balancing.weight.ejected", "200"));
-  CHECK(all.validate());
-  CHECK(all.balancing_options_of("shop.Cart").weight.cost == 99);
+TEST_CASE("a weight may exceed the default ejected weight if that weight is also raised") {
+  options config;
+  auto& overrides = config.services["shop.Cart"];
+  REQUIRE(overrides.set("cost", "99"));
+  CHECK_FALSE(config.validate());
+  REQUIRE(overrides.set("balancing.weight.ejected", "200"));
+  CHECK(config.validate());
+  CHECK(config.balancing_options_of("shop.Cart").weight.cost == 99);
 }
 
-TEST_CASE("changed options are in a service's line, too") {
-  const auto read =
+TEST_CASE("overridden balancing and retry options survive formatting and parsing") {
+  const auto parsed =
       parse_service_options("shop.Cart:balancing.slow_start_window=.1s,load=.5,retry.max_attempts=2");
-  REQUIRE(read);
-  CHECK(format_service_options(*read) ==
+  REQUIRE(parsed);
+  CHECK(format_service_options(*parsed) ==
         "shop.Cart:load=0.5,balancing.slow_start_window=.1s,retry.max_attempts=2");
-  const auto again = parse_service_options(format_service_options(*read));
-  REQUIRE(again);
-  CHECK(format_service_options(*again) == format_service_options(*read));
+  const auto reparsed = parse_service_options(format_service_options(*parsed));
+  REQUIRE(reparsed);
+  CHECK(format_service_options(*reparsed) == format_service_options(*parsed));
 }
 
-TEST_CASE("a service's options are read from one line, and written back") {
-  const auto read = parse_service_options("shop.Cart:policy=consistent_hash,cost=1,load=.5");
-  REQUIRE(read);
-  CHECK(format_service_options(*read) == "shop.Cart:policy=consistent_hash,cost=1,load=0.5");
+TEST_CASE("service options are parsed from one line and formatted back") {
+  const auto parsed = parse_service_options("shop.Cart:policy=consistent_hash,cost=1,load=.5");
+  REQUIRE(parsed);
+  CHECK(format_service_options(*parsed) == "shop.Cart:policy=consistent_hash,cost=1,load=0.5");
   CHECK(format_service_options(*parse_service_options("a:")) == "a:");
-  const auto problem = [](std::string_view text) { return parse_service_options(text).error().message; };
-  CHECK(problem("shop.Cart").find("is not SERVICE:KEY=VALUE") != std::string::npos);
-  CHECK(
-      problem("a:policy=fast").find("service a: \"fast\" is no balancing policy. There are: dynamic_score") ==
-      0);
-  CHECK(problem("a:load").find("'load' is not KEY=VALUE") != std::string::npos);
+  const auto parse_error = [](std::string_view text) { return parse_service_options(text).error().message; };
+  CHECK(parse_error("shop.Cart").find("does not have the form SERVICE:KEY=VALUE") != std::string::npos);
+  CHECK(parse_error("a:policy=fast")
+            .find("service a: unknown balancing policy \"fast\"; valid policies: dynamic_score") == 0);
+  CHECK(parse_error("a:load").find("'load' does not have the form KEY=VALUE") != std::string::npos);
   for (const auto* weight : {"a:load=", "a:load=x", "a:load=nan", "a:load=1e", "a:load=inf"})
-    CHECK(problem(weight).find(": it must be a number, at least 0") != std::string::npos);
+    CHECK(parse_error(weight).find(": it must be a number, at least 0") != std::string::npos);
 }

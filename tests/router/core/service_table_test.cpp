@@ -1,4 +1,5 @@
-// Services by name, and what may be chosen for one of them.
+// Tests for `service_table`, which maps service names to numeric handles and holds each service's
+// load-balancing policy, options and statistics.
 #include <doctest/doctest.h>
 
 #include "router_fixture.hpp"
@@ -10,64 +11,67 @@ using namespace troupe::router;
 using namespace troupe::router::test;
 
 options with_service(const char* text) {
-  options settings;
-  const auto read = parse_service_options(text);
-  REQUIRE(read);
-  settings.services[read->service] = read->options;
-  return settings;
+  options config;
+  const auto parsed = parse_service_options(text);
+  REQUIRE(parsed);
+  config.services[parsed->service] = parsed->options;
+  return config;
 }
 
 }  // namespace
 
 TEST_CASE("services are interned once and listed by name") {
-  router_fixture it;
-  CHECK(it.core.intern("test.Echo") == it.echo);
-  const service_ref other = it.core.intern("test.Another");
-  CHECK(other != it.echo);
-  CHECK(it.core.name_of(other) == "test.Another");
-  CHECK(it.core.services() == std::vector<std::string>{"test.Another", "test.Echo"});
+  router_fixture fixture;
+  CHECK(fixture.core.intern("test.Echo") == fixture.echo);
+  const service_ref other_service = fixture.core.intern("test.Another");
+  CHECK(other_service != fixture.echo);
+  CHECK(fixture.core.name_of(other_service) == "test.Another");
+  CHECK(fixture.core.services() == std::vector<std::string>{"test.Another", "test.Echo"});
 }
 
-TEST_CASE("names that were called once do not stay for ever, and those in use do") {
-  router_fixture it;
-  it.connected(1);
-  const service_ref chosen = it.core.intern("test.Chosen");
-  REQUIRE(it.core.set_policy("test.Chosen", balancing::policy_kind::random));
-  const service_ref called = it.core.intern("test.Called");
-  it.core.begin({.service = called, .deadline = it.now + 10s}, it.now, it.out);
+TEST_CASE("unused service names are evicted and names in use are kept") {
+  router_fixture fixture;
+  fixture.connect_nodes(1);
+  const service_ref configured = fixture.core.intern("test.Chosen");
+  REQUIRE(fixture.core.set_policy("test.Chosen", balancing::policy_kind::random));
+  const service_ref called = fixture.core.intern("test.Called");
+  fixture.core.begin({.service = called, .deadline = fixture.now + 10s}, fixture.now, fixture.out);
   for (int i = 0; i < 20'000; ++i) {
-    const service_ref one = it.core.intern("tenant." + std::to_string(i));
-    CHECK(it.core.name_of(one) == "tenant." + std::to_string(i));
+    const service_ref tenant = fixture.core.intern("tenant." + std::to_string(i));
+    CHECK(fixture.core.name_of(tenant) == "tenant." + std::to_string(i));
   }
-  CHECK(it.core.services().size() <= service_table::names_usual);
-  CHECK(it.core.intern("test.Echo") == it.echo);
-  CHECK(it.core.intern("test.Chosen") == chosen);
-  CHECK(it.core.intern("test.Called") == called);
+  CHECK(fixture.core.services().size() <= service_table::reuse_threshold);
+  CHECK(fixture.core.intern("test.Echo") == fixture.echo);
+  CHECK(fixture.core.intern("test.Chosen") == configured);
+  CHECK(fixture.core.intern("test.Called") == called);
 }
 
-TEST_CASE("the policy of a service can be changed while running") {
-  router_fixture it;
-  it.connected(3);
-  REQUIRE(it.core.set_policy("test.Echo", balancing::policy_kind::round_robin));
-  std::vector<node_id> order;
+TEST_CASE("a service's policy can be changed at runtime") {
+  router_fixture fixture;
+  fixture.connect_nodes(3);
+  REQUIRE(fixture.core.set_policy("test.Echo", balancing::policy_kind::round_robin));
+  std::vector<node_id> targets;
   for (int i = 0; i < 6; ++i) {
-    it.call();
-    order.push_back(it.last<send_attempt>().to);
+    fixture.start_call();
+    targets.push_back(fixture.last<send_attempt>().to);
   }
-  CHECK(order[0] == order[3]);
-  CHECK(order[1] == order[4]);
-  CHECK(order[0] != order[1]);
-  CHECK(it.core.explain(it.echo, it.now).policy == "round_robin");
-  const auto refused = it.core.set_policy("test.Nothing", balancing::policy_kind::random);
-  REQUIRE_FALSE(refused);
-  CHECK(refused.error().code == code::not_found);
+  CHECK(targets[0] == targets[3]);
+  CHECK(targets[1] == targets[4]);
+  CHECK(targets[0] != targets[1]);
+  CHECK(fixture.core.explain(fixture.echo, fixture.now).policy == "round_robin");
+  const auto status = fixture.core.set_policy("test.Nothing", balancing::policy_kind::random);
+  REQUIRE_FALSE(status);
+  CHECK(status.error().code == code::not_found);
 }
 
-TEST_CASE("an order goes before options, options before the IDL, the IDL before the default") {
-  const auto policy_of = [](const router_fixture& it) { return it.core.explain(it.echo, it.now).policy; };
-  options settings;
-  settings.policy = balancing::policy_kind::random;
-  router_fixture plain(settings);
+TEST_CASE(
+    "a service's policy comes from the first of a runtime change, the options, the IDL and the default") {
+  const auto policy_of = [](const router_fixture& fixture) {
+    return fixture.core.explain(fixture.echo, fixture.now).policy;
+  };
+  options config;
+  config.policy = balancing::policy_kind::random;
+  router_fixture plain(config);
   CHECK(policy_of(plain) == "random");
   plain.core.declare_policy(plain.echo, "a policy of next year");
   CHECK(policy_of(plain) == "random");
@@ -81,38 +85,42 @@ TEST_CASE("an order goes before options, options before the IDL, the IDL before 
   configured.core.declare_policy(configured.echo, "round_robin");
   CHECK(policy_of(configured) == "least_loaded");
 
-  router_fixture weighed(with_service("test.Echo:load=.9"));  // weights only: the IDL's policy counts
-  weighed.core.declare_policy(weighed.echo, "round_robin");
-  CHECK(policy_of(weighed) == "round_robin");
+  // These options set a weight but no policy, so the policy declared in the schema applies.
+  router_fixture weights_only(with_service("test.Echo:load=.9"));
+  weights_only.core.declare_policy(weights_only.echo, "round_robin");
+  CHECK(policy_of(weights_only) == "round_robin");
 }
 
-TEST_CASE("a service's weights are its own, and can be changed while it runs") {
-  router_fixture it(with_service("test.Echo:load=.9"));
-  it.connected(1);
-  const auto other = it.core.intern("test.Other");
-  it.appear(it.view(2, "test.Other"));
-  const auto weight_of = [&](service_ref service, std::string_view term) {
-    const auto seen = it.core.explain(service, it.now);
-    for (const auto& each : seen.candidates.front().terms)
-      if (each.name == term) return each.weight;
+TEST_CASE("score weights are per service and can be changed at runtime") {
+  router_fixture fixture(with_service("test.Echo:load=.9"));
+  fixture.connect_nodes(1);
+  const auto other_service = fixture.core.intern("test.Other");
+  fixture.update_node(fixture.view(2, "test.Other"));
+  const auto weight_of = [&](service_ref service, std::string_view term_name) {
+    const auto explanation = fixture.core.explain(service, fixture.now);
+    for (const auto& term : explanation.candidates.front().terms)
+      if (term.name == term_name) return term.weight;
     return -1.;
   };
-  CHECK(weight_of(it.echo, "load") == .9);
-  CHECK(weight_of(other, "load") == balancing::weights{}.load);
-  REQUIRE(it.core.set_options("test.Echo", {std::nullopt, {{"load", .2}}}));
-  CHECK(weight_of(it.echo, "load") == .2);
-  const auto wrong = it.core.set_options("test.Echo", {balancing::policy_kind::random, {{"lod", 1}}});
-  REQUIRE_FALSE(wrong);
-  CHECK(wrong.error().code == code::invalid_argument);
-  CHECK(wrong.error().message.find("There are: ejected, cost") != std::string::npos);
-  CHECK(it.core.explain(it.echo, it.now).policy == "dynamic_score");               // nothing has changed
-  CHECK_FALSE(it.core.set_options("test.Echo", {std::nullopt, {{"cost", 100}}}));  // barred would not bar
-  CHECK(it.core.set_options("test.Nothing", {}).error().code == code::not_found);
-  CHECK_FALSE(it.core.knows("test.Nothing"));
+  CHECK(weight_of(fixture.echo, "load") == .9);
+  CHECK(weight_of(other_service, "load") == balancing::weights{}.load);
+  REQUIRE(fixture.core.set_options("test.Echo", {std::nullopt, {{"load", .2}}}));
+  CHECK(weight_of(fixture.echo, "load") == .2);
+  const auto status = fixture.core.set_options("test.Echo", {balancing::policy_kind::random, {{"lod", 1}}});
+  REQUIRE_FALSE(status);
+  CHECK(status.error().code == code::invalid_argument);
+  CHECK(status.error().message.find("The valid terms are: ejected, cost") != std::string::npos);
+  // The rejected update must not have changed the policy.
+  CHECK(fixture.core.explain(fixture.echo, fixture.now).policy == "dynamic_score");
+  // A weight of 100 for the score term `cost` is rejected, because the weight of the term `ejected` must
+  // exceed the sum of all other weights.
+  CHECK_FALSE(fixture.core.set_options("test.Echo", {std::nullopt, {{"cost", 100}}}));
+  CHECK(fixture.core.set_options("test.Nothing", {}).error().code == code::not_found);
+  CHECK_FALSE(fixture.core.has_service("test.Nothing"));
 }
 
-TEST_CASE("what is chosen for a service that nobody has interned is refused, and interns nothing") {
-  parts_fixture parts;
+TEST_CASE("configuring an unknown service fails and does not intern its name") {
+  components_fixture parts;
   CHECK(parts.services.set_policy("test.Nothing", balancing::policy_kind::random).error().code ==
         code::not_found);
   CHECK(parts.services.set_options("test.Nothing", {}).error().code == code::not_found);
@@ -120,71 +128,72 @@ TEST_CASE("what is chosen for a service that nobody has interned is refused, and
   CHECK(parts.services.size() == 1);
 }
 
-TEST_CASE("a service's aperture is taken with its options, unless its weights are refused") {
-  parts_fixture parts;
+TEST_CASE("a service's aperture is applied only if its other options are valid") {
+  components_fixture parts;
   REQUIRE(parts.services.set_options("test.Echo", {std::nullopt, {}, 7}));
   CHECK(parts.echo_state().aperture == 7);
   CHECK_FALSE(parts.services.set_options("test.Echo", {std::nullopt, {{"lod", 1}}, 9}));
   CHECK(parts.echo_state().aperture == 7);
 }
 
-TEST_CASE("times are told of the groups of methods that were measured") {
-  parts_fixture parts;
-  parts.connected(1);
-  CHECK(parts.services.times_of(parts.echo).empty());
+TEST_CASE("latencies are reported only for methods that have been measured") {
+  components_fixture parts;
+  parts.connect_nodes(1);
+  CHECK(parts.services.method_latencies(parts.echo).empty());
   for (int i = 0; i < 100; ++i) {
     call_spec spec = parts.spec();
     spec.method.ordinal = 3;
     parts.out.clear();
     parts.calls.begin(spec, parts.now, parts.out);
-    const auto sent = all_of<send_attempt>(parts.out);
+    const auto sent = actions_of_type<send_attempt>(parts.out);
     parts.now += 20ms;
-    parts.calls.answered(sent.at(0).attempt, {}, parts.now, parts.out);
+    parts.calls.on_response(sent.at(0).attempt, {}, parts.now, parts.out);
   }
-  const auto times = parts.services.times_of(parts.echo);
-  REQUIRE(times.size() == 1);
-  CHECK(times[0].method.ordinal == 3);
-  CHECK(times[0].median > 15ms);
-  CHECK(times[0].p99 >= times[0].median);
+  const auto latencies = parts.services.method_latencies(parts.echo);
+  REQUIRE(latencies.size() == 1);
+  CHECK(latencies[0].method.ordinal == 3);
+  CHECK(latencies[0].median > 15ms);
+  CHECK(latencies[0].p99 >= latencies[0].median);
 }
 
-TEST_CASE("an explanation tells whose turn it is, and takes nobody's") {
+TEST_CASE("explain predicts the next round-robin pick without advancing the rotation") {
   for (const auto kind : {balancing::policy_kind::round_robin, balancing::policy_kind::weighted}) {
-    router_fixture it;
-    it.connected(3);
-    REQUIRE(it.core.set_policy("test.Echo", kind));
+    router_fixture fixture;
+    fixture.connect_nodes(3);
+    REQUIRE(fixture.core.set_policy("test.Echo", kind));
     for (int i = 0; i < 5; ++i) {
-      const auto told = it.core.explain(it.echo, it.now);
-      (void)it.call();
-      for (const auto& each : told.candidates)
-        CHECK(each.pick_probability == (each.node == it.last<send_attempt>().to ? 1 : 0));
+      const auto explanation = fixture.core.explain(fixture.echo, fixture.now);
+      (void)fixture.start_call();
+      for (const auto& candidate : explanation.candidates)
+        CHECK(candidate.pick_probability == (candidate.node == fixture.last<send_attempt>().to ? 1 : 0));
     }
   }
 }
 
 TEST_CASE(
-    "methods with the same ordinal, or the same sum of interface id and ordinal, have their own statistics") {
+    "methods have separate statistics even if their ordinals or the sums of interface ID and ordinal are "
+    "equal") {
   const std::vector<std::pair<method_id, duration>> methods = {
       {{100, 1}, 2ms}, {{900, 1}, 20ms}, {{101, 0}, 200ms}};
   router_fixture fixture;
-  fixture.connected(1);
+  fixture.connect_nodes(1);
   for (int round = 0; round < 50; ++round)
     for (const auto& [method, latency] : methods) {
       auto spec = fixture.spec();
       spec.method = method;
       fixture.out.clear();
       fixture.core.begin(spec, fixture.now, fixture.out);
-      fixture.pass(latency);
-      fixture.answer(fixture.last<send_attempt>().attempt);
+      fixture.advance(latency);
+      fixture.respond(fixture.last<send_attempt>().attempt);
     }
-  const auto times = fixture.core.times_of(fixture.echo);
-  const auto totals = fixture.core.accounts(fixture.now).at(0).methods;
-  REQUIRE(times.size() == methods.size());
+  const auto latencies = fixture.core.method_latencies(fixture.echo);
+  const auto totals = fixture.core.snapshot_metrics(fixture.now).at(0).methods;
+  REQUIRE(latencies.size() == methods.size());
   REQUIRE(totals.size() == methods.size());
   for (std::size_t i = 0; i < methods.size(); ++i) {
-    CHECK(times[i].method == methods[i].first);
-    CHECK(times[i].median > methods[i].second / 2);
-    CHECK(times[i].median < methods[i].second * 2);
-    CHECK(totals[i].total == 50 * methods[i].second);
+    CHECK(latencies[i].method == methods[i].first);
+    CHECK(latencies[i].median > methods[i].second / 2);
+    CHECK(latencies[i].median < methods[i].second * 2);
+    CHECK(totals[i].total_duration == 50 * methods[i].second);
   }
 }

@@ -1,4 +1,5 @@
-// Whom a router is connected to where a service has more replicas than its aperture.
+// Tests for connection subsetting. If a service has more replicas than the `aperture` option, a router
+// connects only to a subset of them.
 #include <map>
 #include <memory>
 #include <set>
@@ -15,290 +16,295 @@ using namespace troupe::router::test;
 
 namespace {
 
-options narrow(std::uint32_t aperture) {
-  options settings;
-  settings.aperture = aperture;
-  return settings;
+options with_aperture(std::uint32_t aperture) {
+  options config;
+  config.aperture = aperture;
+  return config;
 }
 
-/// Nodes that the fixture's router is connected to, or trying to be.
-std::set<node_id> linked(const router_fixture& on) {
-  std::set<node_id> to;
-  for (const action& each : on.out) {
-    if (const auto* it = std::get_if<dial>(&each)) to.insert(it->to);
-    if (const auto* it = std::get_if<disconnect>(&each)) to.erase(it->to);
+/// Returns the nodes that the router has dialed and not disconnected since.
+std::set<node_id> dialed_nodes(const router_fixture& fixture) {
+  std::set<node_id> nodes;
+  for (const action& entry : fixture.out) {
+    if (const auto* dialed = std::get_if<dial>(&entry)) nodes.insert(dialed->to);
+    if (const auto* closed = std::get_if<disconnect>(&entry)) nodes.erase(closed->to);
   }
-  return to;
+  return nodes;
 }
 
-/// Other nodes that call, as this one does: so many that no replica depends on one caller.
-void surround(router_fixture& with, int callers = 60) {
-  for (int i = 0; i < callers; ++i) with.appear(with.view(1000 + i, "test.Front"));
+/// Adds other calling nodes to the cluster. The more callers there are, the fewer replicas each must connect
+/// to for all replicas to get traffic.
+void add_callers(router_fixture& fixture, int callers = 60) {
+  for (int i = 0; i < callers; ++i) fixture.update_node(fixture.view(1000 + i, "test.Front"));
 }
 
-/// Connects whatever has been asked for since the last time.
-void connect_all(router_fixture& on) {
-  for (const dial& each : on.all<dial>()) on.core.link_up(each.to, on.now, on.out);
+/// Reports the connection as established for every dial so far.
+void connect_all(router_fixture& fixture) {
+  for (const dial& request : fixture.all<dial>())
+    fixture.core.on_link_up(request.to, fixture.now, fixture.out);
 }
 
-router_fixture& answer_last(router_fixture& on) {
-  on.answer(on.last<send_attempt>().attempt);
-  return on;
+router_fixture& respond_to_last(router_fixture& fixture) {
+  fixture.respond(fixture.last<send_attempt>().attempt);
+  return fixture;
 }
 
 }  // namespace
 
-TEST_CASE("of a service with many replicas, a router dials as many as its aperture, and calls only these") {
-  router_fixture it(narrow(10));
-  surround(it);
-  for (int i = 1; i <= 100; ++i) it.appear(i);
-  it.call();
-  CHECK(linked(it).size() == 10);
-  connect_all(it);
+TEST_CASE("a router dials and calls only as many replicas as its aperture allows") {
+  router_fixture fixture(with_aperture(10));
+  add_callers(fixture);
+  for (int i = 1; i <= 100; ++i) fixture.add_node(i);
+  fixture.start_call();
+  CHECK(dialed_nodes(fixture).size() == 10);
+  connect_all(fixture);
   for (int i = 0; i < 200; ++i) {
-    it.call();
-    answer_last(it);
+    fixture.start_call();
+    respond_to_last(fixture);
   }
-  for (const auto& sent : it.all<send_attempt>()) CHECK(linked(it).contains(sent.to));
-  it.pass(5min);
-  CHECK(linked(it).size() == 10);
-  CHECK(it.all<disconnect>().empty());
-}
-
-TEST_CASE("an aperture of 0, and one that is not reached, mean everybody; so does being the only caller") {
-  for (const std::uint32_t aperture : {0u, 40u, 10u}) {
-    router_fixture it(narrow(aperture));
-    if (aperture != 10) surround(it);
-    for (int i = 1; i <= 40; ++i) it.appear(i);
-    it.call();
-    CHECK(linked(it).size() == 40);
-  }
-}
-
-TEST_CASE("the windows of many callers leave no replica out, and differ by one in how often they hold one") {
-  constexpr int replicas = 120;
-  constexpr int callers = 40;
-  std::map<node_id, int> held;
-  for (int caller = 0; caller < callers; ++caller) {
-    time_point now{1000s};
-    actions out;
-    router_core one(narrow(12), node_number(1000 + caller), "eu/a", 1, now);
-    const router_fixture views;
-    for (int i = 1; i <= replicas; ++i) one.node_changed(views.view(i), now, out);
-    for (int other = 0; other < callers; ++other)
-      if (other != caller) one.node_changed(views.view(1000 + other, "test.Front"), now, out);
-    call_spec spec;
-    spec.service = one.intern("test.Echo");
-    spec.deadline = now + 1s;
-    one.begin(spec, now, out);
-    for (const action& each : out)
-      if (const auto* it = std::get_if<dial>(&each)) ++held[it->to];
-  }
-  CHECK(held.size() == replicas);
-  for (const auto& [who, times] : held) CHECK(times == callers * 12 / replicas);
-}
-
-TEST_CASE("who comes and goes moves the window by little: most links stay, the others are let go when idle") {
-  router_fixture it(narrow(10));
-  surround(it);
-  for (int i = 1; i <= 100; ++i) it.appear(i);
-  it.call();
-  connect_all(it);
-  answer_last(it);
-  const std::set<node_id> before = linked(it);
-  for (int i = 101; i <= 105; ++i) it.appear(i);
-  for (int i = 1; i <= 5; ++i) it.change(i, node_status::gone);
-  it.pass(1s);
-  connect_all(it);
-  it.pass(2s);
-  std::set<node_id> gone;
-  for (int i = 1; i <= 5; ++i) gone.insert(node_number(i));
-  std::size_t window = 0;
-  std::size_t kept = 0;
-  for (const node_id each : linked(it)) {
-    if (gone.contains(each)) continue;
-    ++window;
-    kept += before.contains(each);
-  }
-  CHECK(window == 10);
-  CHECK(kept >= 5);
-}
-
-TEST_CASE("a link that leaves the window is let go only when nothing is under way on it") {
-  router_fixture it(narrow(1));
-  it.appear(it.view(1000, "test.Front"));
-  it.appear(1);
-  it.appear(2);
-  const call_id waiting = it.call(rpc::idempotency::none, 1min);
-  connect_all(it);
-  const node_id first = it.last<send_attempt>().to;
-  // More callers appear, until the window has moved to the other replica.
-  for (int i = 1; i < 60 && linked(it).size() < 2; ++i) {
-    it.appear(it.view(1000 + i, "test.Front"));
-    it.pass(200ms);
-  }
-  REQUIRE(linked(it).size() == 2);
-  connect_all(it);
-  it.pass(2s);
-  CHECK(it.all<disconnect>().empty());
-  answer_last(it);
-  CHECK(it.last<finish>().call == waiting);
-  it.pass(3s);
-  REQUIRE(it.all<disconnect>().size() == 1);
-  CHECK(it.last<disconnect>().to == first);
-  // That its connection ends is what was wanted: no failure, no dial.
-  const auto dials = it.all<dial>().size();
-  it.core.link_down(first, "closed", it.now, it.out);
-  it.pass(10s);
-  CHECK(it.all<dial>().size() == dials);
+  for (const auto& sent : fixture.all<send_attempt>()) CHECK(dialed_nodes(fixture).contains(sent.to));
+  fixture.advance(5min);
+  CHECK(dialed_nodes(fixture).size() == 10);
+  CHECK(fixture.all<disconnect>().empty());
 }
 
 TEST_CASE(
-    "a call for one node goes there though it is beyond the aperture, and its link is kept for a minute") {
-  router_fixture it(narrow(2));
-  surround(it);
-  for (int i = 1; i <= 30; ++i) it.appear(i);
-  it.call();
-  connect_all(it);
-  answer_last(it);
+    "a router dials all replicas if subsetting is disabled, if the aperture is not exceeded, or if it is the "
+    "only caller") {
+  for (const std::uint32_t aperture : {0u, 40u, 10u}) {
+    router_fixture fixture(with_aperture(aperture));
+    if (aperture != 10) add_callers(fixture);
+    for (int i = 1; i <= 40; ++i) fixture.add_node(i);
+    fixture.start_call();
+    CHECK(dialed_nodes(fixture).size() == 40);
+  }
+}
+
+TEST_CASE("the subsets of many callers cover all replicas evenly") {
+  constexpr int replicas = 120;
+  constexpr int callers = 40;
+  std::map<node_id, int> subset_counts;
+  for (int caller = 0; caller < callers; ++caller) {
+    time_point now{1000s};
+    actions out;
+    router_core core(with_aperture(12), node_number(1000 + caller), "eu/a", 1, now);
+    const router_fixture views;
+    for (int i = 1; i <= replicas; ++i) core.on_node_changed(views.view(i), now, out);
+    for (int other = 0; other < callers; ++other)
+      if (other != caller) core.on_node_changed(views.view(1000 + other, "test.Front"), now, out);
+    call_spec spec;
+    spec.service = core.intern("test.Echo");
+    spec.deadline = now + 1s;
+    core.begin(spec, now, out);
+    for (const action& entry : out)
+      if (const auto* dialed = std::get_if<dial>(&entry)) ++subset_counts[dialed->to];
+  }
+  CHECK(subset_counts.size() == replicas);
+  for (const auto& [node, count] : subset_counts) CHECK(count == callers * 12 / replicas);
+}
+
+TEST_CASE(
+    "a membership change keeps most of the subset and closes the other connections once they are idle") {
+  router_fixture fixture(with_aperture(10));
+  add_callers(fixture);
+  for (int i = 1; i <= 100; ++i) fixture.add_node(i);
+  fixture.start_call();
+  connect_all(fixture);
+  respond_to_last(fixture);
+  const std::set<node_id> before = dialed_nodes(fixture);
+  for (int i = 101; i <= 105; ++i) fixture.add_node(i);
+  for (int i = 1; i <= 5; ++i) fixture.set_status(i, node_status::gone);
+  fixture.advance(1s);
+  connect_all(fixture);
+  fixture.advance(2s);
+  std::set<node_id> departed;
+  for (int i = 1; i <= 5; ++i) departed.insert(node_number(i));
+  std::size_t subset_size = 0;
+  std::size_t retained = 0;
+  for (const node_id node : dialed_nodes(fixture)) {
+    if (departed.contains(node)) continue;
+    ++subset_size;
+    retained += before.contains(node);
+  }
+  CHECK(subset_size == 10);
+  CHECK(retained >= 5);
+}
+
+TEST_CASE("a connection that leaves the subset is closed only after its calls have finished") {
+  router_fixture fixture(with_aperture(1));
+  fixture.update_node(fixture.view(1000, "test.Front"));
+  fixture.add_node(1);
+  fixture.add_node(2);
+  const call_id pending_call = fixture.start_call(rpc::idempotency::none, 1min);
+  connect_all(fixture);
+  const node_id first = fixture.last<send_attempt>().to;
+  // Add callers until this router's subset, which holds one replica, switches to the other replica.
+  for (int i = 1; i < 60 && dialed_nodes(fixture).size() < 2; ++i) {
+    fixture.update_node(fixture.view(1000 + i, "test.Front"));
+    fixture.advance(200ms);
+  }
+  REQUIRE(dialed_nodes(fixture).size() == 2);
+  connect_all(fixture);
+  fixture.advance(2s);
+  CHECK(fixture.all<disconnect>().empty());
+  respond_to_last(fixture);
+  CHECK(fixture.last<finish>().call == pending_call);
+  fixture.advance(3s);
+  REQUIRE(fixture.all<disconnect>().size() == 1);
+  CHECK(fixture.last<disconnect>().to == first);
+  // The router requested this close, so it must not reconnect.
+  const auto dials = fixture.all<dial>().size();
+  fixture.core.on_link_down(first, "closed", fixture.now, fixture.out);
+  fixture.advance(10s);
+  CHECK(fixture.all<dial>().size() == dials);
+}
+
+TEST_CASE("a pinned call reaches a node outside the subset and its connection is kept for a minute") {
+  router_fixture fixture(with_aperture(2));
+  add_callers(fixture);
+  for (int i = 1; i <= 30; ++i) fixture.add_node(i);
+  fixture.start_call();
+  connect_all(fixture);
+  respond_to_last(fixture);
   int outside = 1;
-  while (linked(it).contains(node_number(outside))) ++outside;
-  call_spec spec = it.spec();
+  while (dialed_nodes(fixture).contains(node_number(outside))) ++outside;
+  call_spec spec = fixture.spec();
   spec.pinned_node = node_number(outside);
-  it.core.begin(spec, it.now, it.out);
-  CHECK(it.last<dial>().to == node_number(outside));
-  it.up(outside);
-  CHECK(it.last<send_attempt>().to == node_number(outside));
-  answer_last(it);
-  it.pass(50s);
-  CHECK(it.all<disconnect>().empty());
-  it.pass(15s);
-  CHECK(it.last<disconnect>().to == node_number(outside));
+  fixture.core.begin(spec, fixture.now, fixture.out);
+  CHECK(fixture.last<dial>().to == node_number(outside));
+  fixture.link_up(outside);
+  CHECK(fixture.last<send_attempt>().to == node_number(outside));
+  respond_to_last(fixture);
+  fixture.advance(50s);
+  CHECK(fixture.all<disconnect>().empty());
+  fixture.advance(15s);
+  CHECK(fixture.last<disconnect>().to == node_number(outside));
 }
 
-TEST_CASE("a call for one node makes a link to that node, not to its service's others") {
-  router_fixture it;
-  for (int i = 1; i <= 5; ++i) it.appear(i);
-  call_spec spec = it.spec();
+TEST_CASE("a pinned call dials only its own node") {
+  router_fixture fixture;
+  for (int i = 1; i <= 5; ++i) fixture.add_node(i);
+  call_spec spec = fixture.spec();
   spec.pinned_node = node_number(3);
-  it.core.begin(spec, it.now, it.out);
-  REQUIRE(it.all<dial>().size() == 1);
-  CHECK(it.last<dial>().to == node_number(3));
+  fixture.core.begin(spec, fixture.now, fixture.out);
+  REQUIRE(fixture.all<dial>().size() == 1);
+  CHECK(fixture.last<dial>().to == node_number(3));
 }
 
-TEST_CASE("a call for one node that comes before the news of that node gets its link with the news") {
-  router_fixture it;
-  call_spec spec = it.spec();
+TEST_CASE("a call pinned to an unknown node dials that node as soon as it joins") {
+  router_fixture fixture;
+  call_spec spec = fixture.spec();
   spec.pinned_node = node_number(3);
-  it.core.begin(spec, it.now, it.out);
-  CHECK(it.all<dial>().empty());
-  it.pass(50ms);
-  it.appear(3);
-  REQUIRE(it.all<dial>().size() == 1);
-  it.up(3);
-  CHECK(it.last<send_attempt>().to == node_number(3));
+  fixture.core.begin(spec, fixture.now, fixture.out);
+  CHECK(fixture.all<dial>().empty());
+  fixture.advance(50ms);
+  fixture.add_node(3);
+  REQUIRE(fixture.all<dial>().size() == 1);
+  fixture.link_up(3);
+  CHECK(fixture.last<send_attempt>().to == node_number(3));
 }
 
-TEST_CASE("a key's owner is the same whatever the aperture, and gets its link when a call needs it") {
-  router_fixture all(narrow(0));
-  router_fixture few(narrow(3));
-  for (router_fixture* each : {&all, &few}) {
-    surround(*each);
-    for (int i = 1; i <= 40; ++i) each->appear(i);
-    each->call();
-    connect_all(*each);
-    answer_last(*each);
-    REQUIRE(each->core.set_policy("test.Echo", balancing::policy_kind::consistent_hash));
+TEST_CASE("a key's owner does not depend on the aperture and is dialed on demand") {
+  router_fixture unrestricted(with_aperture(0));
+  router_fixture subsetted(with_aperture(3));
+  for (router_fixture* fixture : {&unrestricted, &subsetted}) {
+    add_callers(*fixture);
+    for (int i = 1; i <= 40; ++i) fixture->add_node(i);
+    fixture->start_call();
+    connect_all(*fixture);
+    respond_to_last(*fixture);
+    REQUIRE(fixture->core.set_policy("test.Echo", balancing::policy_kind::consistent_hash));
   }
   for (std::uint64_t key = 0; key < 100; ++key) {
     node_id owner[2];
     int n = 0;
-    for (router_fixture* each : {&all, &few}) {
-      call_spec spec = each->spec();
+    for (router_fixture* fixture : {&unrestricted, &subsetted}) {
+      call_spec spec = fixture->spec();
       spec.affinity = key;
-      each->core.begin(spec, each->now, each->out);
-      connect_all(*each);
-      owner[n++] = each->last<send_attempt>().to;
-      answer_last(*each);
+      fixture->core.begin(spec, fixture->now, fixture->out);
+      connect_all(*fixture);
+      owner[n++] = fixture->last<send_attempt>().to;
+      respond_to_last(*fixture);
     }
     CHECK(owner[0] == owner[1]);
   }
 }
 
-TEST_CASE("when nobody in the window can be reached, others are tried") {
-  router_fixture it(narrow(2));
-  surround(it);
-  for (int i = 1; i <= 30; ++i) it.appear(i);
-  const auto waiting = it.call(rpc::idempotency::none, 5s);
-  const auto window = it.all<dial>();
-  REQUIRE(window.size() == 2);
-  for (const dial& each : window) it.core.link_down(each.to, "refused", it.now, it.out);
-  it.call();
-  const auto dials = it.all<dial>();
+TEST_CASE("replicas outside the subset are tried if no replica in the subset is reachable") {
+  router_fixture fixture(with_aperture(2));
+  add_callers(fixture);
+  for (int i = 1; i <= 30; ++i) fixture.add_node(i);
+  const auto pending_call = fixture.start_call(rpc::idempotency::none, 5s);
+  const auto subset_dials = fixture.all<dial>();
+  REQUIRE(subset_dials.size() == 2);
+  for (const dial& request : subset_dials)
+    fixture.core.on_link_down(request.to, "refused", fixture.now, fixture.out);
+  fixture.start_call();
+  const auto dials = fixture.all<dial>();
   REQUIRE(dials.size() > 2);
-  it.core.link_up(dials.back().to, it.now, it.out);
-  CHECK(it.all<send_attempt>().front().call == waiting);
+  fixture.core.on_link_up(dials.back().to, fixture.now, fixture.out);
+  CHECK(fixture.all<send_attempt>().front().call == pending_call);
 }
 
-TEST_CASE("the aperture of one service is read, written and changed while running") {
-  const auto read = parse_service_options("test.Echo:aperture=7,policy=random");
-  REQUIRE(read);
-  CHECK(read->options.aperture == 7u);
-  CHECK(format_service_options(*read) == "test.Echo:policy=random,aperture=7");
+TEST_CASE("the aperture option of a single service can be parsed, formatted and changed at runtime") {
+  const auto parsed = parse_service_options("test.Echo:aperture=7,policy=random");
+  REQUIRE(parsed);
+  CHECK(parsed->options.aperture == 7u);
+  CHECK(format_service_options(*parsed) == "test.Echo:policy=random,aperture=7");
   CHECK_FALSE(parse_service_options("test.Echo:aperture=many"));
-  router_fixture it(narrow(0));
-  surround(it);
-  for (int i = 1; i <= 30; ++i) it.appear(i);
-  it.call();
-  connect_all(it);
-  answer_last(it);
-  REQUIRE(it.core.set_options("test.Echo", read->options));
-  it.pass(2s);
-  CHECK(linked(it).size() == 7);
+  router_fixture fixture(with_aperture(0));
+  add_callers(fixture);
+  for (int i = 1; i <= 30; ++i) fixture.add_node(i);
+  fixture.start_call();
+  connect_all(fixture);
+  respond_to_last(fixture);
+  REQUIRE(fixture.core.set_options("test.Echo", parsed->options));
+  fixture.advance(2s);
+  CHECK(dialed_nodes(fixture).size() == 7);
 }
 
-// --- Without a router ---------------------------------------------------------------------------------
+// --- Subsetting without router_core -------------------------------------------------------------------
 
-TEST_CASE("as long as nobody has more replicas than the aperture there is nothing to move") {
-  parts_fixture parts(narrow(5));
-  parts.connected(5);
-  parts.links.subsets().open(parts.echo, parts.out);
-  parts.links.subsets().move_soon(parts.now);
-  CHECK(parts.links.subsets().next_deadline() == never);
-  CHECK_FALSE(parts.links.subsets().reach_beyond(parts.echo, 0, parts.now, parts.out));
+TEST_CASE("no subset update is scheduled while no service has more replicas than the aperture") {
+  components_fixture parts(with_aperture(5));
+  parts.connect_nodes(5);
+  parts.peers.subsets().activate(parts.echo, parts.out);
+  parts.peers.subsets().schedule_update(parts.now);
+  CHECK(parts.peers.subsets().next_deadline() == never);
+  CHECK_FALSE(parts.peers.subsets().connect_outside_subset(parts.echo, 0, parts.now, parts.out));
 }
 
-TEST_CASE("windows move 100 ms after a change, or with the next tick when they must") {
-  parts_fixture parts(narrow(2));
+TEST_CASE("subsets are updated 100 ms after a change or on the next tick if the update is urgent") {
+  components_fixture parts(with_aperture(2));
   for (int i = 1; i <= 60; ++i)
-    parts.links.node_changed(view_of(1000 + i, "test.Front"), parts.now, parts.out);
-  for (int i = 1; i <= 10; ++i) parts.links.node_changed(view_of(i), parts.now, parts.out);
-  subsetting& windows = parts.links.subsets();
-  windows.open(parts.echo, parts.out);
-  CHECK(all_of<dial>(parts.out).size() == 2);
-  windows.move_soon(parts.now);
-  windows.move_soon(parts.now + 50ms);
-  CHECK(windows.next_deadline() == parts.now + 100ms);
+    parts.peers.on_node_changed(view_of(1000 + i, "test.Front"), parts.now, parts.out);
+  for (int i = 1; i <= 10; ++i) parts.peers.on_node_changed(view_of(i), parts.now, parts.out);
+  subsetting& subsets = parts.peers.subsets();
+  subsets.activate(parts.echo, parts.out);
+  CHECK(actions_of_type<dial>(parts.out).size() == 2);
+  subsets.schedule_update(parts.now);
+  subsets.schedule_update(parts.now + 50ms);
+  CHECK(subsets.next_deadline() == parts.now + 100ms);
   parts.echo_state().aperture = 4;
-  windows.tick(parts.now + 99ms, parts.out);
-  CHECK(all_of<dial>(parts.out).size() == 2);
-  windows.move_at_once();
-  windows.tick(parts.now + 99ms, parts.out);
-  CHECK(all_of<dial>(parts.out).size() == 4);
-  CHECK(windows.next_deadline() == never);
+  subsets.tick(parts.now + 99ms, parts.out);
+  CHECK(actions_of_type<dial>(parts.out).size() == 2);
+  subsets.update_on_next_tick();
+  subsets.tick(parts.now + 99ms, parts.out);
+  CHECK(actions_of_type<dial>(parts.out).size() == 4);
+  CHECK(subsets.next_deadline() == never);
 }
 
-TEST_CASE("whoever is reached out to is needed for a minute") {
-  parts_fixture parts;
-  parts.links.node_changed(view_of(1), parts.now, parts.out);
-  node_state& node = *parts.links.find(node_number(1));
-  parts.links.subsets().reach_out(node, parts.now, parts.out);
-  CHECK(all_of<dial>(parts.out).size() == 1);
-  parts.links.link_up(node_number(1), parts.now);
-  CHECK(parts.links.next_deadline() == parts.now + 1min);
-  parts.links.tick(parts.now + 1min - 1ns, parts.out);
-  CHECK(all_of<disconnect>(parts.out).empty());
-  parts.links.tick(parts.now + 1min, parts.out);
-  CHECK(all_of<disconnect>(parts.out).size() == 1);
+TEST_CASE("an on-demand connection is kept for one minute") {
+  components_fixture parts;
+  parts.peers.on_node_changed(view_of(1), parts.now, parts.out);
+  node_state& node = *parts.peers.find(node_number(1));
+  parts.peers.subsets().connect_on_demand(node, parts.now, parts.out);
+  CHECK(actions_of_type<dial>(parts.out).size() == 1);
+  parts.peers.on_link_up(node_number(1), parts.now);
+  CHECK(parts.peers.next_deadline() == parts.now + 1min);
+  parts.peers.tick(parts.now + 1min - 1ns, parts.out);
+  CHECK(actions_of_type<disconnect>(parts.out).empty());
+  parts.peers.tick(parts.now + 1min, parts.out);
+  CHECK(actions_of_type<disconnect>(parts.out).size() == 1);
   CHECK(node.link == link_state::idle);
 }

@@ -1,4 +1,4 @@
-// The timer wheel beside a model of it.
+// Tests for `timer_wheel`, including a randomized comparison with a simple reference model.
 #include "router/core/timer_wheel.hpp"
 
 #include <map>
@@ -14,7 +14,7 @@ using namespace troupe::router;
 
 }  // namespace
 
-TEST_CASE("the timer wheel agrees with a sorted map over random use") {
+TEST_CASE("the timer wheel matches a reference model under random operations") {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     CAPTURE(seed);
     random_source random(seed);
@@ -27,29 +27,30 @@ TEST_CASE("the timer wheel agrees with a sorted map over random use") {
         wheel.disarm(index);
         model.erase(index);
       } else {
-        const auto far = random.below(10) == 0 ? 20'000'000'000. : 20'000'000.;
-        model[index] = now + duration{static_cast<std::int64_t>(random.uniform() * far)};
+        const auto max_delay = random.below(10) == 0 ? 20'000'000'000. : 20'000'000.;
+        model[index] = now + duration{static_cast<std::int64_t>(random.uniform() * max_delay)};
         wheel.arm(index, model[index]);
       }
       if (random.below(3) != 0) continue;
-      const duration pass{static_cast<std::int64_t>(random.uniform() * (random.below(50) == 0 ? 9e9 : 5e6))};
-      // Nothing may be due before the next deadline.
+      const duration elapsed{
+          static_cast<std::int64_t>(random.uniform() * (random.below(50) == 0 ? 9e9 : 5e6))};
+      // `next_deadline` must be at most one tick (1 ms) later than the earliest timer.
       const time_point next = wheel.next_deadline();
-      for (const auto& [who, due] : model) REQUIRE(next <= due + 1ms);
-      now += pass;
+      for (const auto& [timer, due_time] : model) REQUIRE(next <= due_time + 1ms);
+      now += elapsed;
       std::vector<std::uint32_t> due;
       wheel.advance(now, due);
-      for (std::uint32_t who : due) {
-        REQUIRE(model.contains(who));
-        REQUIRE(model[who] <= now);
-        model.erase(who);
+      for (std::uint32_t timer : due) {
+        REQUIRE(model.contains(timer));
+        REQUIRE(model[timer] <= now);
+        model.erase(timer);
       }
-      for (const auto& [who, when] : model) REQUIRE(when > now - 1ms);
+      for (const auto& [timer, due_time] : model) REQUIRE(due_time > now - 1ms);
     }
   }
 }
 
-TEST_CASE("a timer that is armed again moves, and one that is disarmed is never due") {
+TEST_CASE("rearming a timer reschedules it and a disarmed timer never fires") {
   const time_point now{1000s};
   timer_wheel wheel(now);
   CHECK(wheel.next_deadline() == never);
@@ -57,7 +58,7 @@ TEST_CASE("a timer that is armed again moves, and one that is disarmed is never 
   wheel.arm(3, now + 50ms);
   wheel.arm(4, now + 20ms);
   wheel.disarm(4);
-  wheel.disarm(99);  // was never armed
+  wheel.disarm(99);  // this timer was never armed
   std::vector<std::uint32_t> due;
   wheel.advance(now + 49ms, due);
   CHECK(due.empty());
@@ -67,8 +68,7 @@ TEST_CASE("a timer that is armed again moves, and one that is disarmed is never 
   CHECK(wheel.next_deadline() == never);
 }
 
-TEST_CASE(
-    "what is due already is due with the next tick of the wheel, and what is never due is no deadline soon") {
+TEST_CASE("an overdue timer fires on the next tick and a timer armed for never does not fire") {
   const time_point now{1000s};
   timer_wheel wheel(now);
   wheel.arm(0, now - 1h);

@@ -1,7 +1,8 @@
-// A small cluster in virtual time for tests of replica selection: real routers, and replicas that are
-// modelled as FIFO queues with one worker and no admission control.
+// A small simulated cluster for testing replica selection in virtual time. The routers are real. Each replica
+// is modeled as a FIFO queue with one worker and no admission control.
 //
-// Unlike the simulator's scenarios, it has application errors, bursts, and links that come up one by one.
+// Unlike the load-balancing simulator, this model includes application errors, bursts, and connections that
+// are established one by one.
 #pragma once
 
 #include <algorithm>
@@ -14,45 +15,46 @@
 
 #include <troupe/base/hash.hpp>
 
-#include "parts_fixture.hpp"
+#include "components_fixture.hpp"
 #include "router/core/router_core.hpp"
 
 namespace troupe::router::test {
 
-/// Calls of one kind: a Poisson process from `begin` to `end`, and `burst` calls at `begin`.
+/// A source of identical calls. It sends `burst` calls at time `begin`, and further calls with Poisson
+/// arrivals at `rate` from `begin` to `end`.
 struct call_flow {
   double rate = 0;  // calls per second
   int burst = 0;
   duration begin{0}, end{0};
-  duration work{0};  // occupies the worker
-  duration wait{0};  // follows the work, with the handler suspended
+  duration work{0};  // time that each call occupies the replica's worker
+  duration wait{0};  // time that each call then waits for a backend, without using the worker
   duration timeout = 2s;
   std::uint16_t method = 0;
   rpc::idempotency idempotency = rpc::idempotency::idempotent;
-  std::uint32_t first_key = 0, keys = 0;  // affinity keys; none if `keys` is 0
-  troupe::code code = code::ok;           // the response of a healthy replica
+  std::uint32_t first_key = 0, key_count = 0;  // first affinity key and key count (0 for calls without a key)
+  troupe::code code = code::ok;                // the code that a healthy replica returns
 };
 
-/// How one replica misbehaves from `begin` to `end`. The default is a healthy replica.
+/// A fault that affects one replica from `begin` to `end`. The default value describes a healthy replica.
 struct replica_fault {
-  troupe::code code = code::ok;  // returned without any work
-  double share = 1;              // of the calls that get `code`
+  troupe::code code = code::ok;  // if not `ok`, the replica fails calls at once with this code
+  double share = 1;              // fraction of calls that return `code`
   double work_factor = 1, wait_factor = 1;
   duration begin{0}, end = 24h;
-  duration connect_time{0};  // in addition to the normal 0.5 to 5 ms
+  duration connect_time{0};  // extra connection setup time, on top of the normal 0.5 to 5 ms
 };
 
 struct call_record {
   call_flow flow;
   std::uint64_t key = 0;
   duration sent{0}, latency{0};
-  std::size_t replica = 0;  // of the last attempt
-  bool failed = false;      // it did not get the response of a healthy replica
+  std::size_t replica = 0;  // the target of the last attempt
+  bool failed = false;      // true unless the call got the response code `flow.code`
 };
 
 class virtual_cluster {
  public:
-  /// One replica for each element of `faults`. The routers are new: they have no links and no statistics.
+  /// Creates one replica for each element of `faults`. The routers start without connections or statistics.
   explicit virtual_cluster(const std::vector<replica_fault>& faults, std::size_t routers = 1,
                            const options& config = {}, std::uint64_t seed = 1)
       : random_(seed) {
@@ -63,18 +65,19 @@ class virtual_cluster {
                                                                 mix(seed * 1000 + i), now_)});
       service_ = clients_.back().core->intern("test.Echo");
       for (int number = 0; number < std::ssize(faults); ++number)
-        clients_.back().core->node_changed(view_of(number), now_, actions_);
+        clients_.back().core->on_node_changed(view_of(number), now_, actions_);
     }
   }
 
-  /// Runs until every call has completed. Call it once.
+  /// Sends the calls that `flows` describe, and runs the simulation until all have completed. May be called
+  /// only once.
   void run(const std::vector<call_flow>& flows) {
     for (const call_flow& flow : flows) {
       const auto send = [this, &flow] { begin_call(flow); };
-      for (int i = 0; i < flow.burst; ++i) after(flow.begin + i * 20us, send);
+      for (int i = 0; i < flow.burst; ++i) run_after(flow.begin + i * 20us, send);
       for (duration time = flow.begin;
            flow.rate > 0 && (time += from_seconds(random_.exponential(1 / flow.rate))) < flow.end;)
-        after(time, send);
+        run_after(time, send);
       unfinished_ = events_.size();
     }
     while (unfinished_ > 0) {
@@ -86,7 +89,7 @@ class virtual_cluster {
 
   const std::vector<call_record>& calls() const { return calls_; }
 
-  /// The share of the calls sent from `begin` to `end` that satisfy `predicate`.
+  /// Returns the fraction of the calls sent in [`begin`, `end`) that satisfy `predicate`.
   double share_of(const std::function<bool(const call_record&)>& predicate, duration begin = 0s,
                   duration end = 24h) const {
     double total = 0, matching = 0;
@@ -103,29 +106,31 @@ class virtual_cluster {
   double traffic_share(std::size_t replica, duration begin = 0s, duration end = 24h) const {
     return share_of([&](const call_record& call) { return call.replica == replica; }, begin, end);
   }
-  /// The share of the calls that went to another replica than most calls with the same key.
+  /// Measures key affinity. Returns the fraction of calls that went to a replica other than the one that
+  /// received the most calls for their key.
   double moved_share() const {
-    std::map<std::uint64_t, std::vector<int>> counts;  // by key and replica
+    std::map<std::uint64_t, std::vector<int>> counts;  // calls per key and replica
     for (const call_record& call : calls_)
       ++counts.try_emplace(call.key, replicas_.size()).first->second[call.replica];
-    double at_owner = 0;
-    for (const auto& entry : counts) at_owner += *std::max_element(entry.second.begin(), entry.second.end());
-    return 1 - at_owner / static_cast<double>(calls_.size());
+    double calls_at_owner = 0;
+    for (const auto& entry : counts)
+      calls_at_owner += *std::max_element(entry.second.begin(), entry.second.end());
+    return 1 - calls_at_owner / static_cast<double>(calls_.size());
   }
-  /// True if any router has ever ejected a replica.
+  /// Returns true if any router has ever ejected a replica.
   bool has_ejected() const {
     return std::any_of(clients_.begin(), clients_.end(), [&](const client& caller) {
-      return caller.core->accounts(now_).front().ejections > 0;
+      return caller.core->snapshot_metrics(now_).front().ejections > 0;
     });
   }
 
  private:
-  static constexpr duration one_way = 100us;
+  static constexpr duration network_latency = 100us;
   static constexpr time_point start{1000s};
 
   struct client {
     std::unique_ptr<router_core> core;
-    std::map<std::uint64_t, std::size_t> records;  // by call id
+    std::map<std::uint64_t, std::size_t> records;  // maps call IDs to indexes in `calls_`
     time_point timer = never;
   };
   struct request {
@@ -135,14 +140,16 @@ class virtual_cluster {
   };
   struct server {
     replica_fault fault;
-    std::vector<std::uint32_t> in_flight;  // by client
-    std::deque<request> queue;             // the first one is executing
+    std::vector<std::uint32_t> in_flight;  // requests in flight from each client
+    std::deque<request> queue;             // the front request is executing
     std::uint32_t suspended = 0;
-    double work_sum = 0, work_count = 0;  // decaying, over about 20 requests
+    double work_sum = 0, work_count = 0;  // decaying sums, for the mean service time
     time_point last_work{};
   };
 
-  void after(duration delay, std::function<void()> event) { events_.emplace(now_ + delay, std::move(event)); }
+  void run_after(duration delay, std::function<void()> event) {
+    events_.emplace(now_ + delay, std::move(event));
+  }
   static std::size_t index_of(node_id node) { return node.value - node_number(0).value; }
 
   void begin_call(const call_flow& flow) {
@@ -151,7 +158,8 @@ class virtual_cluster {
     call_spec spec{.service = service_, .deadline = now_ + flow.timeout};
     spec.method.ordinal = flow.method;
     spec.traits.idempotency = flow.idempotency;
-    if (flow.keys > 0) spec.affinity = record.key = mix(flow.first_key + random_.below(flow.keys) + 1);
+    if (flow.key_count > 0)
+      spec.affinity = record.key = mix(flow.first_key + random_.below(flow.key_count) + 1);
     clients_[index].records[clients_[index].core->begin(spec, now_, actions_).value] = calls_.size();
     calls_.push_back(record);
     perform_actions(index);
@@ -161,25 +169,26 @@ class virtual_cluster {
     client& caller = clients_[index];
     for (const action& next : std::exchange(actions_, {})) {
       if (const auto* sent = std::get_if<send_attempt>(&next)) {
-        const request message{index, caller.records.at(sent->call.value), *sent, now_ + one_way};
+        const request message{index, caller.records.at(sent->call.value), *sent, now_ + network_latency};
         calls_[message.record].replica = index_of(sent->to);
-        after(one_way, [this, message] { receive(message); });
-      } else if (const auto* done = std::get_if<finish>(&next)) {
-        call_record& record = calls_[caller.records.at(done->call.value)];
+        run_after(network_latency, [this, message] { receive(message); });
+      } else if (const auto* completion = std::get_if<finish>(&next)) {
+        call_record& record = calls_[caller.records.at(completion->call.value)];
         record.latency = now_ - start - record.sent;
         record.failed =
-            !done->winner ||
-            caller.core->history(done->call)[call_state::index_of(done->winner)].code != record.flow.code;
+            !completion->winner ||
+            caller.core->history(completion->call)[call_state::index_of(completion->winner)].code !=
+                record.flow.code;
         --unfinished_;
-      } else if (const auto* dialled = std::get_if<dial>(&next)) {
-        connect(index, dialled->to);
+      } else if (const auto* dialed = std::get_if<dial>(&next)) {
+        connect(index, dialed->to);
       } else if (const auto* probed = std::get_if<probe>(&next)) {
-        after(one_way, [this, index, node = probed->to] { answer_probe(index, node); });
+        run_after(network_latency, [this, index, node = probed->to] { respond_to_probe(index, node); });
       }
     }
     if (caller.core->next_deadline() >= caller.timer) return;
     caller.timer = std::max(caller.core->next_deadline(), now_);
-    after(caller.timer - now_, [this, index] {
+    run_after(caller.timer - now_, [this, index] {
       if (clients_[index].timer > now_) return;
       clients_[index].timer = never;
       clients_[index].core->tick(now_, actions_);
@@ -188,9 +197,9 @@ class virtual_cluster {
   }
 
   void connect(std::size_t index, node_id node) {
-    const duration usual = from_seconds(random_.between(.0005, .005));
-    after(usual + replicas_[index_of(node)].fault.connect_time, [this, index, node] {
-      clients_[index].core->link_up(node, now_, actions_);
+    const duration base_delay = from_seconds(random_.between(.0005, .005));
+    run_after(base_delay + replicas_[index_of(node)].fault.connect_time, [this, index, node] {
+      clients_[index].core->on_link_up(node, now_, actions_);
       perform_actions(index);
     });
   }
@@ -199,17 +208,17 @@ class virtual_cluster {
     const bool measured = replica.work_count > 0;
     return {.in_flight = static_cast<std::uint32_t>(replica.queue.size()) + replica.suspended,
             .suspended = replica.suspended,
-            .yours = replica.in_flight[index],
+            .caller_in_flight = replica.in_flight[index],
             .workers = 1,
             .limit = 10'000,
             .service_time = measured ? from_seconds(replica.work_sum / replica.work_count) : 0s,
-            .service_age = measured && replica.queue.empty() ? now_ - replica.last_work : 0s};
+            .service_time_age = measured && replica.queue.empty() ? now_ - replica.last_work : 0s};
   }
 
-  void answer_probe(std::size_t index, node_id node) {
-    after(one_way, [this, index, node, load = load_of(replicas_[index_of(node)], index)] {
-      clients_[index].core->heard_from(node, now_);
-      clients_[index].core->load_told(node, service_, load, now_);
+  void respond_to_probe(std::size_t index, node_id node) {
+    run_after(network_latency, [this, index, node, load = load_of(replicas_[index_of(node)], index)] {
+      clients_[index].core->on_frame_received(node, now_);
+      clients_[index].core->on_probe_response(node, service_, load, now_);
     });
   }
 
@@ -231,16 +240,16 @@ class virtual_cluster {
     const replica_fault fault = faulty ? replica.fault : replica_fault{};
     const bool fails = fault.code != code::ok && random_.uniform() < fault.share;
     const rpc::time_spent spent{
-        .waited = now_ - message.arrived,
-        .worked = 20us + from_seconds(fails ? 0 : to_seconds(flow.work) * fault.work_factor),
-        .awaited = from_seconds(fails ? 0 : to_seconds(flow.wait) * fault.wait_factor)};
-    after(spent.worked, [this, &replica, message, spent, status = fails ? fault.code : flow.code] {
-      replica.work_sum = .95 * replica.work_sum + to_seconds(spent.worked);
+        .queued = now_ - message.arrived,
+        .executing = 20us + from_seconds(fails ? 0 : to_seconds(flow.work) * fault.work_factor),
+        .suspended = from_seconds(fails ? 0 : to_seconds(flow.wait) * fault.wait_factor)};
+    run_after(spent.executing, [this, &replica, message, spent, status = fails ? fault.code : flow.code] {
+      replica.work_sum = .95 * replica.work_sum + to_seconds(spent.executing);
       replica.work_count = .95 * replica.work_count + 1;
       replica.last_work = now_;
       replica.queue.pop_front();
       ++replica.suspended;
-      after(spent.awaited, [this, &replica, message, spent, status] {
+      run_after(spent.suspended, [this, &replica, message, spent, status] {
         rpc::load_report load = load_of(replica, message.client);
         load.suspended = --replica.suspended;
         load.spent = spent;
@@ -251,12 +260,12 @@ class virtual_cluster {
     });
   }
 
-  void respond(const request& message, retry::attempt_outcome fate, troupe::code status,
+  void respond(const request& message, retry::attempt_outcome outcome, troupe::code status,
                const rpc::load_report& load) {
-    after(one_way, [this, message, fate, status, load] {
+    run_after(network_latency, [this, message, outcome, status, load] {
       router_core& core = *clients_[message.client].core;
-      core.heard_from(message.sent.to, now_);
-      core.answered(message.sent.attempt, {fate, status, {}, &load}, now_, actions_);
+      core.on_frame_received(message.sent.to, now_);
+      core.on_response(message.sent.attempt, {outcome, status, {}, &load}, now_, actions_);
       perform_actions(message.client);
     });
   }

@@ -1,4 +1,4 @@
-// What may be repeated, how soon, and how often.
+// Tests for the retry policy, the retry budget and the backoff.
 #include <doctest/doctest.h>
 
 #include <troupe/base/random.hpp>
@@ -15,193 +15,195 @@ using namespace troupe::retry;
 using namespace troupe::rpc;
 
 constexpr time_point start{1000s};
-constexpr idempotency all_safeties[] = {idempotency::none, idempotency::idempotent, idempotency::read_only};
+constexpr idempotency all_idempotencies[] = {idempotency::none, idempotency::idempotent,
+                                             idempotency::read_only};
 
 }  // namespace
 
-TEST_CASE("an attempt that never left is repeated at once, whatever the method") {
-  for (idempotency each : all_safeties)
-    CHECK(decide(attempt_outcome::never_sent, each) == retry_decision::at_once);
+TEST_CASE("an unsent attempt is always retried for free regardless of idempotency") {
+  for (idempotency level : all_idempotencies)
+    CHECK(decide(attempt_outcome::never_sent, level) == retry_decision::always_free);
 }
 
-TEST_CASE("a refusal fails over free once, whatever the method") {
-  for (idempotency each : all_safeties)
-    CHECK(decide(attempt_outcome::rejected, each) == retry_decision::free_once);
+TEST_CASE("a rejected attempt is retried once for free regardless of idempotency") {
+  for (idempotency level : all_idempotencies)
+    CHECK(decide(attempt_outcome::rejected, level) == retry_decision::free_once);
 }
 
-TEST_CASE("an answer is final, whatever the method") {
-  for (idempotency each : all_safeties)
-    CHECK(decide(attempt_outcome::responded, each) == retry_decision::final_answer);
+TEST_CASE("a response is final regardless of idempotency") {
+  for (idempotency level : all_idempotencies)
+    CHECK(decide(attempt_outcome::responded, level) == retry_decision::final_response);
 }
 
-TEST_CASE("what may have been executed is repeated from the budget when the method is declared safe") {
+TEST_CASE("a lost attempt is retried from the budget if the method is idempotent or read-only") {
   CHECK(decide(attempt_outcome::lost, idempotency::idempotent) == retry_decision::from_budget);
   CHECK(decide(attempt_outcome::lost, idempotency::read_only) == retry_decision::from_budget);
 }
 
-TEST_CASE(
-    "what may have been executed is never repeated when the method is non-idempotent or its idempotency is "
-    "unknown") {
-  CHECK(decide(attempt_outcome::lost, idempotency::none) == retry_decision::not_repeatable);
-  CHECK(decide(attempt_outcome::lost, static_cast<idempotency>(77)) == retry_decision::not_repeatable);
+TEST_CASE("a lost attempt is never retried if the method is non-idempotent or its idempotency is unknown") {
+  CHECK(decide(attempt_outcome::lost, idempotency::none) == retry_decision::not_retryable);
+  CHECK(decide(attempt_outcome::lost, static_cast<idempotency>(77)) == retry_decision::not_retryable);
   CHECK_FALSE(may_overlap(idempotency::none));
   CHECK_FALSE(may_overlap(static_cast<idempotency>(77)));
   CHECK(may_overlap(idempotency::idempotent));
 }
 
-TEST_CASE("every idempotency and fate has a name") {
-  for (idempotency each : all_safeties) CHECK(to_string(each) != "?");
-  for (attempt_outcome each : {attempt_outcome::never_sent, attempt_outcome::rejected, attempt_outcome::lost,
-                               attempt_outcome::responded})
-    CHECK(to_string(each) != "?");
+TEST_CASE("every idempotency level and attempt outcome has a name") {
+  for (idempotency level : all_idempotencies) CHECK(to_string(level) != "?");
+  for (attempt_outcome outcome : {attempt_outcome::never_sent, attempt_outcome::rejected,
+                                  attempt_outcome::lost, attempt_outcome::responded})
+    CHECK(to_string(outcome) != "?");
   CHECK(to_string(static_cast<attempt_outcome>(9)) == "?");
   CHECK(to_string(static_cast<idempotency>(9)) == "?");
 }
 
-TEST_CASE("the budget") {
-  options settings;
-  settings.initial_budget = 2;
-  settings.max_budget = 5;
-  budget it(settings.retry_budget(), start);
+TEST_CASE("the retry budget is a token bucket that is refilled by calls and by time") {
+  options config;
+  config.initial_budget = 2;
+  config.max_budget = 5;
+  budget bucket(config.retry_budget(), start);
 
-  SUBCASE("starts with its initial balance and refuses when less than one is left") {
-    CHECK(it.spend(start));
-    CHECK(it.spend(start));
-    CHECK_FALSE(it.spend(start));
-    CHECK(it.balance(start) == doctest::Approx(0));
+  SUBCASE("the budget starts at its initial balance and denies a retry below one token") {
+    CHECK(bucket.spend(start));
+    CHECK(bucket.spend(start));
+    CHECK_FALSE(bucket.spend(start));
+    CHECK(bucket.balance(start) == doctest::Approx(0));
   }
-  SUBCASE("earns a tenth of an attempt with each call") {
-    while (it.spend(start)) {
+  SUBCASE("each call earns a tenth of a token") {
+    while (bucket.spend(start)) {
     }
-    for (int i = 0; i < 9; ++i) it.earn(start);
-    CHECK_FALSE(it.spend(start));
-    it.earn(start);
-    it.earn(start);
-    CHECK(it.spend(start));
+    for (int i = 0; i < 9; ++i) bucket.earn(start);
+    CHECK_FALSE(bucket.spend(start));
+    bucket.earn(start);
+    bucket.earn(start);
+    CHECK(bucket.spend(start));
   }
-  SUBCASE("lets a quiet service repeat once a second") {
-    while (it.spend(start)) {
+  SUBCASE("an idle service earns one token per second") {
+    while (bucket.spend(start)) {
     }
-    CHECK_FALSE(it.spend(start + 900ms));
-    CHECK(it.spend(start + 1s));
-    CHECK_FALSE(it.spend(start + 1s));
+    CHECK_FALSE(bucket.spend(start + 900ms));
+    CHECK(bucket.spend(start + 1s));
+    CHECK_FALSE(bucket.spend(start + 1s));
   }
-  SUBCASE("cannot be saved beyond its cap") {
-    for (int i = 0; i < 1000; ++i) it.earn(start);
-    CHECK(it.balance(start) == doctest::Approx(5));
-    CHECK(it.balance(start + 1h) == doctest::Approx(5));
+  SUBCASE("the balance is capped at max_budget") {
+    for (int i = 0; i < 1000; ++i) bucket.earn(start);
+    CHECK(bucket.balance(start) == doctest::Approx(5));
+    CHECK(bucket.balance(start + 1h) == doctest::Approx(5));
   }
-  SUBCASE("forgets what calls earned, but not what time grants") {
-    settings.max_budget = 1000;
-    budget rich(settings.retry_budget(), start);
-    for (int i = 0; i < 1000; ++i) rich.earn(start);
-    CHECK(rich.balance(start) == doctest::Approx(102));
-    CHECK(rich.balance(start + 5s) < 55);
-    CHECK(rich.balance(start + 1h) == doctest::Approx(5).epsilon(.05));
-    // Of a steady stream, about half a second's calls can be repeated at once.
+  SUBCASE("tokens earned by calls decay while the time-based refill continues") {
+    config.max_budget = 1000;
+    budget large_bucket(config.retry_budget(), start);
+    for (int i = 0; i < 1000; ++i) large_bucket.earn(start);
+    CHECK(large_bucket.balance(start) == doctest::Approx(102));
+    CHECK(large_bucket.balance(start + 5s) < 55);
+    CHECK(large_bucket.balance(start + 1h) == doctest::Approx(5).epsilon(.05));
+    // At a steady 1,000 calls per second, the balance levels off at 500 tokens: enough to retry half a second
+    // of calls.
     time_point now = start;
-    for (int i = 0; i < 100'000; ++i) rich.earn(now += 1ms);
-    CHECK(rich.balance(now) == doctest::Approx(500).epsilon(.05));
+    for (int i = 0; i < 100'000; ++i) large_bucket.earn(now += 1ms);
+    CHECK(large_bucket.balance(now) == doctest::Approx(500).epsilon(.05));
   }
 }
 
-TEST_CASE("the backoff") {
-  const options settings;
+TEST_CASE("the retry backoff is exponential with jitter") {
+  const options config;
   random_source random(7);
 
-  SUBCASE("is nothing for the first failover") {
-    CHECK(backoff(settings, 1, 20ms, 1s, random) == 0s);
-    CHECK(backoff(settings, 0, 20ms, 1s, random) == 0s);
+  SUBCASE("the first retry has no backoff") {
+    CHECK(backoff(config, 1, 20ms, 1s, random) == 0s);
+    CHECK(backoff(config, 0, 20ms, 1s, random) == 0s);
   }
-  SUBCASE("is full jitter over a span that doubles") {
+  SUBCASE("the backoff uses full jitter over a range that doubles") {
     for (std::uint32_t failover : {2u, 3u, 4u}) {
       const duration span = 20ms * (1 << (failover - 2));
-      duration least = 1h;
-      duration most{0};
+      duration min_wait = 1h;
+      duration max_wait{0};
       for (int i = 0; i < 1000; ++i) {
-        const duration wait = backoff(settings, failover, 20ms, 1h, random);
-        least = std::min(least, wait);
-        most = std::max(most, wait);
+        const duration wait = backoff(config, failover, 20ms, 1h, random);
+        min_wait = std::min(min_wait, wait);
+        max_wait = std::max(max_wait, wait);
       }
       CAPTURE(failover);
-      CHECK(least < span / 20);
-      CHECK(most > span * 9 / 10);
-      CHECK(most < span);
+      CHECK(min_wait < span / 20);
+      CHECK(max_wait > span * 9 / 10);
+      CHECK(max_wait < span);
     }
   }
-  SUBCASE("takes the median latency between 5 and 50 ms as its span") {
-    duration most_short{0};
-    duration most_long{0};
+  SUBCASE("the initial range is the median latency clamped to between 5 and 50 ms") {
+    duration max_wait_fast{0};
+    duration max_wait_slow{0};
     for (int i = 0; i < 1000; ++i) {
-      most_short = std::max(most_short, backoff(settings, 2, 0s, 1h, random));
-      most_long = std::max(most_long, backoff(settings, 2, 10s, 1h, random));
+      max_wait_fast = std::max(max_wait_fast, backoff(config, 2, 0s, 1h, random));
+      max_wait_slow = std::max(max_wait_slow, backoff(config, 2, 10s, 1h, random));
     }
-    CHECK(most_short > 4ms);
-    CHECK(most_short < 5ms);
-    CHECK(most_long > 45ms);
-    CHECK(most_long < 50ms);
+    CHECK(max_wait_fast > 4ms);
+    CHECK(max_wait_fast < 5ms);
+    CHECK(max_wait_slow > 45ms);
+    CHECK(max_wait_slow < 50ms);
   }
-  SUBCASE("stays bounded after many failovers") {
-    for (int i = 0; i < 1000; ++i) CHECK(backoff(settings, 4'000'000, 50ms, 1h, random) <= 1s);
+  SUBCASE("the backoff stays bounded after many retries") {
+    for (int i = 0; i < 1000; ++i) CHECK(backoff(config, 4'000'000, 50ms, 1h, random) <= 1s);
   }
-  SUBCASE("never passes the remaining time") {
+  SUBCASE("the backoff is at most half of the remaining time") {
     for (int i = 0; i < 1000; ++i) {
-      const duration wait = backoff(settings, 6, 50ms, 4ms, random);
+      const duration wait = backoff(config, 6, 50ms, 4ms, random);
       CHECK(wait >= 0s);
       CHECK(wait <= 2ms);
     }
-    CHECK(backoff(settings, 6, 50ms, 0s, random) == 0s);
-    CHECK(backoff(settings, 6, 50ms, -5ms, random) == 0s);
+    CHECK(backoff(config, 6, 50ms, 0s, random) == 0s);
+    CHECK(backoff(config, 6, 50ms, -5ms, random) == 0s);
   }
 }
 
-TEST_CASE("the wait for a replica's return is full jitter from 5 ms up to 200 ms, within what remains") {
-  const options settings;
+TEST_CASE(
+    "the backoff for an unavailable replica uses full jitter from 5 ms up to 200 ms within the remaining "
+    "time") {
+  const options config;
   random_source random(7);
-  const auto longest_of = [&](std::uint32_t times, duration remaining) {
+  const auto max_backoff = [&](std::uint32_t rejections, duration remaining) {
     duration longest{0};
     for (int i = 0; i < 1000; ++i)
-      longest = std::max(longest, wait_for_return(settings, times, remaining, random));
+      longest = std::max(longest, unavailable_backoff(config, rejections, remaining, random));
     return longest;
   };
-  CHECK(longest_of(1, 1h) > 4500us);
-  CHECK(longest_of(1, 1h) < 5ms);
-  CHECK(longest_of(3, 1h) > 18ms);
-  CHECK(longest_of(3, 1h) < 20ms);
-  CHECK(longest_of(100, 1h) > 190ms);
-  CHECK(longest_of(100, 1h) < 200ms);
-  CHECK(longest_of(100, 10ms) <= 5ms);
+  CHECK(max_backoff(1, 1h) > 4500us);
+  CHECK(max_backoff(1, 1h) < 5ms);
+  CHECK(max_backoff(3, 1h) > 18ms);
+  CHECK(max_backoff(3, 1h) < 20ms);
+  CHECK(max_backoff(100, 1h) > 190ms);
+  CHECK(max_backoff(100, 1h) < 200ms);
+  CHECK(max_backoff(100, 10ms) <= 5ms);
 }
 
-TEST_CASE("hedges have a budget of their own: one in fifty calls, and no saving up") {
-  budget it(options{}.hedge_budget(), start);
-  CHECK(it.spend(start));
-  CHECK_FALSE(it.spend(start + 1h));
-  for (int i = 0; i < 49; ++i) it.earn(start);
-  CHECK_FALSE(it.spend(start));
-  it.earn(start);
-  it.earn(start);
-  CHECK(it.spend(start));
-  for (int i = 0; i < 100'000; ++i) it.earn(start);
-  CHECK(it.balance(start) == doctest::Approx(20));
+TEST_CASE("the hedge budget earns one token for every fifty calls, is capped, and is not refilled by time") {
+  budget bucket(options{}.hedge_budget(), start);
+  CHECK(bucket.spend(start));
+  CHECK_FALSE(bucket.spend(start + 1h));
+  for (int i = 0; i < 49; ++i) bucket.earn(start);
+  CHECK_FALSE(bucket.spend(start));
+  bucket.earn(start);
+  bucket.earn(start);
+  CHECK(bucket.spend(start));
+  for (int i = 0; i < 100'000; ++i) bucket.earn(start);
+  CHECK(bucket.balance(start) == doctest::Approx(20));
 }
 
-TEST_CASE("retry options that make no sense are refused by name") {
+TEST_CASE("invalid retry options are rejected with an error message") {
   CHECK(options{}.validate());
-  const auto refused = [](auto change) {
-    options wrong;
-    change(wrong);
-    const auto checked = wrong.validate();
-    return !checked && checked.error().code == code::invalid_argument && !checked.error().message.empty();
+  const auto is_rejected = [](auto change) {
+    options config;
+    change(config);
+    const auto status = config.validate();
+    return !status && status.error().code == code::invalid_argument && !status.error().message.empty();
   };
-  CHECK(refused([](options& o) { o.max_attempts = 0; }));
-  CHECK(refused([](options& o) { o.max_attempts = 9; }));
-  CHECK(refused([](options& o) { o.budget_ratio = 1.5; }));
-  CHECK(refused([](options& o) { o.budget_per_second = -1; }));
-  CHECK(refused([](options& o) { o.initial_budget = 2000; }));
-  CHECK(refused([](options& o) { o.min_initial_backoff = 0s; }));
-  CHECK(refused([](options& o) { o.max_initial_backoff = 1ms; }));
-  CHECK(refused([](options& o) { o.hedge_budget_ratio = .5; }));
-  CHECK(refused([](options& o) { o.initial_unavailable_backoff = 0s; }));
-  CHECK(refused([](options& o) { o.max_unavailable_backoff = 1ms; }));
+  CHECK(is_rejected([](options& candidate) { candidate.max_attempts = 0; }));
+  CHECK(is_rejected([](options& candidate) { candidate.max_attempts = 9; }));
+  CHECK(is_rejected([](options& candidate) { candidate.budget_ratio = 1.5; }));
+  CHECK(is_rejected([](options& candidate) { candidate.budget_per_second = -1; }));
+  CHECK(is_rejected([](options& candidate) { candidate.initial_budget = 2000; }));
+  CHECK(is_rejected([](options& candidate) { candidate.min_initial_backoff = 0s; }));
+  CHECK(is_rejected([](options& candidate) { candidate.max_initial_backoff = 1ms; }));
+  CHECK(is_rejected([](options& candidate) { candidate.hedge_budget_ratio = .5; }));
+  CHECK(is_rejected([](options& candidate) { candidate.initial_unavailable_backoff = 0s; }));
+  CHECK(is_rejected([](options& candidate) { candidate.max_unavailable_backoff = 1ms; }));
 }

@@ -1,4 +1,4 @@
-// Parsing and matching of authorization rules.
+// Tests for parsing and matching authorization rules.
 #include "security/authorization/authorization_policy.hpp"
 
 #include <doctest/doctest.h>
@@ -23,7 +23,7 @@ bool may_call(const char* principal, const char* method, const char* annotations
 
 }  // namespace
 
-TEST_CASE("a method with rules is for the principals that they list, and one without is for all") {
+TEST_CASE("a method with rules allows only the listed principals and a method without rules allows all") {
   CHECK(may_call("node:cart-1", "shop.Payment.charge"));
   CHECK(may_call("client:bob", "shop.Payment.charge"));
   CHECK(may_call("node:cart-1", "shop.Payment.refund"));
@@ -35,7 +35,7 @@ TEST_CASE("a method with rules is for the principals that they list, and one wit
   CHECK(may_call("anonymous", "shop.Cart.get"));
 }
 
-TEST_CASE("an explanation names the rule and the place that its comment gives") {
+TEST_CASE("an explanation names the rule and the location in its comment") {
   const auto policy = policy_of({.allow = {"shop.Report.*: client:bi  # cluster.toml:4"}});
   const auto report = policy.policy_for("shop.Report.read", "");
   CHECK(report.explain("node:x") ==
@@ -51,7 +51,7 @@ TEST_CASE("rules that match no method and roles without members are reported") {
   CHECK(shop_policy.undefined_roles("role:clerk & role:boss node:*") == std::vector<std::string>{"boss"});
 }
 
-TEST_CASE("a rule for all methods does not apply to the admin service, but to any other") {
+TEST_CASE("a rule for all methods applies to every service except the admin service") {
   const auto broad = policy_of({.allow = {"*: node:*", "troupe.Admin.explain: client:ann"}});
   CHECK_FALSE(may_call("client:ann", "shop.Cart.get", "", broad));
   CHECK_FALSE(may_call("client:ann", "troupe.Extra.get", "", broad));
@@ -60,7 +60,7 @@ TEST_CASE("a rule for all methods does not apply to the admin service, but to an
   CHECK(may_call("client:ann", "troupe.Admin.explain", "operator:*", broad));
 }
 
-TEST_CASE("annotations apply only if no allow rule matches, and all of them must be satisfied") {
+TEST_CASE("all annotations of a method must be satisfied unless an allow rule matches it") {
   CHECK(may_call("node:cart-1", "shop.Payment.charge", "operator:*"));
   CHECK(may_call("client:ann", "shop.Cart.clear", "node:admin role:clerk"));
   CHECK(may_call("client:ann", "shop.Cart.clear", "role:clerk & client:a*"));
@@ -73,13 +73,13 @@ TEST_CASE("a malformed annotation or an undefined role denies every principal") 
   CHECK_FALSE(may_call("client:ann", "shop.Cart.clear", "role:boss"));
 }
 
-TEST_CASE("every principal may do what anonymous may") {
+TEST_CASE("a method that allows anonymous callers allows every principal") {
   for (const auto* principal : {"anonymous", "client:low", "node:cart-1"})
     CHECK(may_call(principal, "shop.Cart.get", "anonymous"));
   CHECK_FALSE(may_call("anonymous", "shop.Cart.get", "client:* operator:* node:*"));
 }
 
-TEST_CASE("a node may impersonate only the principals that a rule gives it") {
+TEST_CASE("a node may impersonate only the principals that a rule lists for it") {
   CHECK_FALSE(shop_policy.may_impersonate("node:gateway-1", "client:ann"));
   const auto policy = policy_of({.impersonate = {"node:gateway-*: client:*"}});
   CHECK(policy.may_impersonate("node:gateway-1", "client:ann"));
@@ -103,7 +103,7 @@ TEST_CASE("a served_by rule in the form of an allow rule still applies, and an u
   CHECK(policy.unused_service_subjects({"shop.Cart"}) == std::vector<std::string>{"shop.Crat"});
 }
 
-TEST_CASE("extra spaces are ignored, and two definitions of a role add up") {
+TEST_CASE("extra spaces are ignored and two definitions of a role are merged") {
   const auto policy = policy_of({.allow = {" shop.Cart.* :  role:clerk ", "shop.Payment.charge: client:eve"},
                                  .roles = {"clerk: client:ann", " clerk: client:bob"}});
   for (const auto* principal : {"client:ann", "client:bob"})
@@ -112,7 +112,7 @@ TEST_CASE("extra spaces are ignored, and two definitions of a role add up") {
   CHECK_FALSE(may_call("client:ann", "shop.Payment.charge", "", policy));
 }
 
-TEST_CASE("an invalid rule is rejected with its expected form") {
+TEST_CASE("the error for an invalid rule describes the expected form") {
   const auto rejects = [](const authorization_rules& rules, const std::string& message) {
     const auto parsed = authorization_policy::parse(rules);
     REQUIRE_FALSE(parsed);
@@ -122,8 +122,8 @@ TEST_CASE("an invalid rule is rejected with its expected form") {
   rejects({.allow = {"shop.Payment.*: cart-1"}}, "'cart-1' is not a principal");
   rejects({.allow = {"shop.Payment.*: "}}, "the list of principals is empty");
   rejects({.allow = {"shop.Payment.*: role:clerk"}}, "role 'clerk' is not defined");
-  rejects({.allow = {"shop.Payment: node:cart-1"}}, "it matches no method");
-  rejects({.allow = {"shop.A.* shop.B.*: node:cart-1"}}, "it matches no method");
+  rejects({.allow = {"shop.Payment: node:cart-1"}}, "the text before the colon cannot match a method");
+  rejects({.allow = {"shop.A.* shop.B.*: node:cart-1"}}, "the text before the colon cannot match a method");
   rejects({.roles = {"clerk: client:ann", "boss: role:clerk"}}, "a role cannot contain another role");
   rejects({.impersonate = {"client:web: client:*"}}, "write node:NAME, then the clients and operators");
   rejects({.impersonate = {"node:gateway: node:*"}}, "write node:NAME, then the clients and operators");

@@ -1,5 +1,5 @@
-// A fixed policy, and a plain function that says what the authorizer must decide under it. The unit test and
-// the fuzzer compare the two.
+// A reference implementation of authorization for one fixed policy. The unit test and the fuzzer compare its
+// decisions with those of `authorizer`.
 #pragma once
 
 #include <array>
@@ -12,7 +12,8 @@
 
 namespace troupe::security::reference {
 
-// The ids are adjacent, so that the sums of id and ordinal collide.
+// The interface IDs are consecutive, so that different methods have the same sum of interface ID and ordinal.
+// This exposes a lookup that relies on the sum alone.
 inline constexpr std::uint64_t base_id = 0xa000000000001000, vault_id = base_id + 1;
 
 inline authorizer make_authorizer() {
@@ -48,7 +49,7 @@ inline bool has_valid_name(std::string_view principal, std::string_view prefix) 
              std::string_view::npos;
 }
 
-/// The status that a request must get: ok, permission_denied or unimplemented.
+/// Returns the correct status for a request: ok, permission_denied or unimplemented.
 inline code expected(const peer& sender, std::string_view on_behalf_of, std::uint64_t interface_id,
                      std::uint16_t ordinal) {
   if (!(interface_id == base_id && ordinal <= 1) && !(interface_id == vault_id && ordinal <= 2))
@@ -69,12 +70,12 @@ inline code expected(const peer& sender, std::string_view on_behalf_of, std::uin
   return allowed ? code::ok : code::permission_denied;
 }
 
-/// The status that `checked` gives a request.
-inline code actual(const authorizer& checked, const peer& sender, std::string_view on_behalf_of,
+/// Returns the status that `under_test` gives the request.
+inline code actual(const authorizer& under_test, const peer& sender, std::string_view on_behalf_of,
                    std::uint64_t interface_id, std::uint16_t ordinal) {
-  const auto* const method = checked.find(interface_id, ordinal);
+  const auto* const method = under_test.find(interface_id, ordinal);
   if (method == nullptr) return code::unimplemented;
-  const auto allowed = checked.authorize(*method, sender, on_behalf_of);
+  const auto allowed = under_test.authorize(*method, sender, on_behalf_of);
   return allowed ? code::ok : allowed.error().code;
 }
 

@@ -1,4 +1,4 @@
-// A log whose reader does not read.
+// Tests that logging neither blocks nor kills the process if stderr is not read or cannot be written.
 #include "telemetry/logging/stderr_sink.hpp"
 
 #include <algorithm>
@@ -20,87 +20,87 @@
 
 namespace {
 
-constexpr int patience = 30'000;  // milliseconds
+constexpr int timeout_ms = 30'000;
 
-/// What is read until it is enough, or nothing more comes.
-std::string read_until(int from, const std::function<bool(const std::string&)>& enough) {
-  std::string all;
-  std::array<char, 4096> some{};
-  pollfd waiting{.fd = from, .events = POLLIN, .revents = 0};
-  while (!enough(all) && ::poll(&waiting, 1, patience) == 1) {
-    const auto got = ::read(from, some.data(), some.size());
-    if (got <= 0) break;
-    all.append(some.data(), static_cast<std::size_t>(got));
+/// Reads from `fd` until `is_complete` accepts the output, the pipe closes or a read times out.
+std::string read_until(int fd, const std::function<bool(const std::string&)>& is_complete) {
+  std::string output;
+  std::array<char, 4096> buffer{};
+  pollfd poll_entry{.fd = fd, .events = POLLIN, .revents = 0};
+  while (!is_complete(output) && ::poll(&poll_entry, 1, timeout_ms) == 1) {
+    const auto received = ::read(fd, buffer.data(), buffer.size());
+    if (received <= 0) break;
+    output.append(buffer.data(), static_cast<std::size_t>(received));
   }
-  return all;
+  return output;
 }
 
-/// How many lines it shows, and says it left out.
-std::pair<int, int> shown_and_left_out(const std::string& log) {
-  std::pair<int, int> counted{0, 0};
+/// Returns the number of test lines in `log`, and the number of lines that it reports as dropped.
+std::pair<int, int> count_lines(const std::string& log) {
+  std::pair<int, int> counts{0, 0};
   std::istringstream lines(log);
-  for (std::string each; std::getline(lines, each);) {
-    const auto text = each.substr(std::min(each.size(), each.rfind("] ") + 2));
-    if (text.starts_with("line ")) ++counted.first;
-    if (text.find(" lines were left out") != std::string::npos) counted.second += std::stoi(text);
+  for (std::string line; std::getline(lines, line);) {
+    const auto text = line.substr(std::min(line.size(), line.rfind("] ") + 2));
+    if (text.starts_with("line ")) ++counts.first;
+    if (text.find(" log lines were dropped") != std::string::npos) counts.second += std::stoi(text);
   }
-  return counted;
+  return counts;
 }
 
 }  // namespace
 
-TEST_CASE("a log that nobody reads stops nobody; what was left out is counted once there is room") {
-  std::array<int, 2> log{}, steps{}, more{};
+TEST_CASE("logging does not block if stderr is not read and dropped lines are counted") {
+  std::array<int, 2> log{}, progress_pipe{}, resume_pipe{};
   REQUIRE(::pipe(log.data()) == 0);
-  REQUIRE(::pipe(steps.data()) == 0);
-  REQUIRE(::pipe(more.data()) == 0);
+  REQUIRE(::pipe(progress_pipe.data()) == 0);
+  REQUIRE(::pipe(resume_pipe.data()) == 0);
   const auto child = ::fork();
   if (child == 0) {
     ::dup2(log[1], STDERR_FILENO);
-    char one = 0;
+    char token = 0;
     {
-      spdlog::logger it("node", std::make_shared<troupe::stderr_sink>());
-      for (int i = 0; i < 10'000; ++i) it.info("line {}", i);
-      (void)!::write(steps[1], &one, 1);
-      (void)!::read(more[0], &one, 1);
-      it.info("the last line");
+      spdlog::logger logger("node", std::make_shared<troupe::stderr_sink>());
+      for (int i = 0; i < 10'000; ++i) logger.info("line {}", i);
+      (void)!::write(progress_pipe[1], &token, 1);
+      (void)!::read(resume_pipe[0], &token, 1);
+      logger.info("the last line");
     }
     ::_exit(0);
   }
-  pollfd done{.fd = steps[0], .events = POLLIN, .revents = 0};
-  const bool went_on = ::poll(&done, 1, patience) == 1;
-  CHECK(went_on);
-  if (!went_on) ::kill(child, SIGKILL);
-  const auto first = read_until(log[0], [](const std::string& all) {
-    const auto [shown, left_out] = shown_and_left_out(all);
-    return all.ends_with('\n') && shown + left_out >= 10'000;
+  pollfd done{.fd = progress_pipe[0], .events = POLLIN, .revents = 0};
+  const bool has_finished = ::poll(&done, 1, timeout_ms) == 1;
+  CHECK(has_finished);
+  if (!has_finished) ::kill(child, SIGKILL);
+  const auto first = read_until(log[0], [](const std::string& output) {
+    const auto [written, dropped] = count_lines(output);
+    return output.ends_with('\n') && written + dropped >= 10'000;
   });
-  const auto [shown, left_out] = shown_and_left_out(first);
-  CHECK(left_out > 0);
-  CHECK(shown + left_out == 10'000);
-  (void)!::write(more[1], "x", 1);
-  const auto last = read_until(log[0], [](const std::string& all) { return all.ends_with('\n'); });
+  const auto [written, dropped] = count_lines(first);
+  CHECK(dropped > 0);
+  CHECK(written + dropped == 10'000);
+  (void)!::write(resume_pipe[1], "x", 1);
+  const auto last = read_until(log[0], [](const std::string& output) { return output.ends_with('\n'); });
   CHECK(last.find("the last line\n") != std::string::npos);
   int status = -1;
   CHECK(::waitpid(child, &status, 0) == child);
   CHECK(status == 0);
 }
 
-TEST_CASE("a log that cannot be written ends nobody") {
-  const auto reader_gone = [] {
+TEST_CASE("a process survives if its log cannot be written") {
+  const auto closed_pipe = [] {
     std::array<int, 2> log{};
     (void)!::pipe(log.data());
     ::close(log[0]);
     return log[1];
   };
   const auto disk_full = [] { return ::open("/dev/full", O_WRONLY); };
-  const auto ends = [](auto open_log) {
-    return troupe::test::end_of([&] {
+  const auto log_in_child = [](auto open_log) {
+    return troupe::test::run_forked([&] {
       ::dup2(open_log(), STDERR_FILENO);
-      spdlog::logger it("node", std::make_shared<troupe::stderr_sink>());
-      for (int i = 0; i < 10'000; ++i) it.info("line {}", i);
+      spdlog::logger logger("node", std::make_shared<troupe::stderr_sink>());
+      for (int i = 0; i < 10'000; ++i) logger.info("line {}", i);
     });
   };
-  CHECK(ends(disk_full).status == 0);
-  CHECK(ends(reader_gone).status == 0);
+  CHECK(log_in_child(disk_full).status == 0);
+  CHECK(log_in_child(closed_pipe).status == 0);
 }

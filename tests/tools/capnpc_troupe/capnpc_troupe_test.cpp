@@ -1,7 +1,8 @@
-// Runs the schema compiler with the plugin, as users do: what it writes is compared to the goldens beside the
-// schemas in data/, what it refuses to the texts in data/refused/.
+// Runs the Cap'n Proto compiler with the capnpc-troupe plugin. Generated code is compared with the golden
+// files next to the schemas in data/, and error messages with the .expected files in data/rejected/.
 //
-// TROUPE_UPDATE_GOLDEN=1 in the environment writes the goldens anew; read the difference before keeping it.
+// Set TROUPE_UPDATE_GOLDEN=1 in the environment to regenerate the golden files, and review the diff before
+// committing it.
 #include <algorithm>
 #include <cstdlib>
 #include <filesystem>
@@ -16,7 +17,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "scratch_folder.hpp"
+#include "scratch_directory.hpp"
 
 namespace fs = std::filesystem;
 
@@ -24,26 +25,26 @@ namespace {
 
 const fs::path data_dir = TEST_DATA_DIR;
 
-bool updates_goldens() {
-  const char* said = std::getenv("TROUPE_UPDATE_GOLDEN");
-  return said != nullptr && std::string_view(said) == "1";
+bool should_update_goldens() {
+  const char* value = std::getenv("TROUPE_UPDATE_GOLDEN");
+  return value != nullptr && std::string_view(value) == "1";
 }
 
-std::string read(const fs::path& path) {
-  std::ifstream in(path, std::ios::binary);
-  return {std::istreambuf_iterator<char>(in), {}};
+std::string read_file(const fs::path& path) {
+  std::ifstream stream(path, std::ios::binary);
+  return {std::istreambuf_iterator<char>(stream), {}};
 }
 
-void write(const fs::path& path, std::string_view text) {
+void write_file(const fs::path& path, std::string_view text) {
   fs::create_directories(path.parent_path());
   std::ofstream(path, std::ios::binary) << text;
 }
 
-/// Where the plugin writes.
-struct output_folder : scratch_folder {
+/// A temporary directory for the plugin's output.
+struct output_directory : scratch_directory {
   fs::path out() const { return path() / "out"; }
 
-  std::set<std::string> written() const {
+  std::set<std::string> written_files() const {
     std::set<std::string> names;
     for (const auto& entry : fs::recursive_directory_iterator(out()))
       if (entry.is_regular_file()) names.insert(fs::relative(entry.path(), out()).string());
@@ -51,91 +52,91 @@ struct output_folder : scratch_folder {
   }
 };
 
-struct outcome {
+struct compile_result {
   int exit_code;
-  std::string errors;  // what the plugin said, without the compiler's own last line
+  std::string errors;  // the plugin's stderr, without the compiler's final "plugin failed" line
 };
 
 int exit_code_of(int status) { return WIFEXITED(status) ? WEXITSTATUS(status) : -1; }
 
-/// Compiles schemas (paths relative to `folder`) into the scratch folder.
-outcome compile(const output_folder& scratch, const fs::path& folder, std::string_view schemas) {
+/// Compiles `schemas`, a space-separated list of paths relative to `directory`, into `scratch`.
+compile_result compile(const output_directory& scratch, const fs::path& directory, std::string_view schemas) {
   fs::create_directories(scratch.out());
   const auto log = scratch.path() / "errors";
-  const auto command = "cd '" + folder.string() +
+  const auto command = "cd '" + directory.string() +
                        "' && capnp compile -I '" TROUPE_IDL_DIR "' -o'" CAPNPC_TROUPE_PATH "':'" +
                        scratch.out().string() + "' " + std::string(schemas) + " 2> '" + log.string() + "'";
-  outcome answer;
-  answer.exit_code = exit_code_of(std::system(command.c_str()));
-  answer.errors = read(log);
-  const auto last = answer.errors.find(CAPNPC_TROUPE_PATH ": plugin failed");
-  answer.errors.resize(std::min(answer.errors.size(), last));
-  return answer;
+  compile_result compiled;
+  compiled.exit_code = exit_code_of(std::system(command.c_str()));
+  compiled.errors = read_file(log);
+  const auto trailer = compiled.errors.find(CAPNPC_TROUPE_PATH ": plugin failed");
+  compiled.errors.resize(std::min(compiled.errors.size(), trailer));
+  return compiled;
 }
 
-/// `text` is what the golden says, or becomes it.
+/// Compares `text` with the golden file, or overwrites the file if TROUPE_UPDATE_GOLDEN=1.
 void check_golden(const fs::path& golden, const std::string& text) {
-  if (updates_goldens()) return write(golden, text);
-  INFO("golden: ", golden.string(), "; TROUPE_UPDATE_GOLDEN=1 writes it anew");
+  if (should_update_goldens()) return write_file(golden, text);
+  INFO("golden: ", golden.string(), "; set TROUPE_UPDATE_GOLDEN=1 to regenerate it");
   REQUIRE(fs::exists(golden));
-  CHECK(text == read(golden));
+  CHECK(text == read_file(golden));
 }
 
-/// The plugin's answer to cart.capnp with this text after the usual opening.
-outcome compile_text(const output_folder& scratch, std::string_view text) {
-  write(scratch.path() / "in" / "cart.capnp",
-        "@0xd5b1e7a2f0c34981;\n"
-        "using Troupe = import \"/troupe/annotations.capnp\";\n"
-        "using Cxx = import \"/capnp/c++.capnp\";\n" +
-            std::string(text));
+/// Compiles a cart.capnp that consists of a file ID, the standard imports and `text`.
+compile_result compile_text(const output_directory& scratch, std::string_view text) {
+  write_file(scratch.path() / "in" / "cart.capnp",
+             "@0xd5b1e7a2f0c34981;\n"
+             "using Troupe = import \"/troupe/annotations.capnp\";\n"
+             "using Cxx = import \"/capnp/c++.capnp\";\n" +
+                 std::string(text));
   return compile(scratch, scratch.path() / "in", "cart.capnp");
 }
 
 }  // namespace
 
-TEST_CASE("the generated files are those beside the schemas") {
-  const output_folder scratch;
-  const auto made =
+TEST_CASE("the generated code matches the golden files") {
+  const output_directory scratch;
+  const auto compiled =
       compile(scratch, data_dir, "cart.capnp everything.capnp lib/base.capnp plain.capnp streams.capnp");
-  REQUIRE(made.errors == "");
-  REQUIRE(made.exit_code == 0);
+  REQUIRE(compiled.errors == "");
+  REQUIRE(compiled.exit_code == 0);
   const std::set<std::string> expected = {
       "cart.troupe.hpp",     "cart.troupe.cpp",     "everything.troupe.hpp", "everything.troupe.cpp",
       "lib/base.troupe.hpp", "lib/base.troupe.cpp", "plain.troupe.hpp",      "plain.troupe.cpp",
       "streams.troupe.hpp",  "streams.troupe.cpp"};
-  CHECK(scratch.written() == expected);
-  for (const auto& name : expected) check_golden(data_dir / name, read(scratch.out() / name));
+  CHECK(scratch.written_files() == expected);
+  for (const auto& name : expected) check_golden(data_dir / name, read_file(scratch.out() / name));
 }
 
-TEST_CASE("a schema that cannot be served is refused with a line for each problem, and nothing is written") {
+TEST_CASE("an invalid schema is rejected with one line per error and no files are written") {
   std::vector<fs::path> schemas;
-  for (const auto& entry : fs::directory_iterator(data_dir / "refused"))
+  for (const auto& entry : fs::directory_iterator(data_dir / "rejected"))
     if (entry.path().extension() == ".capnp") schemas.push_back(entry.path());
   REQUIRE(schemas.size() >= 11);
   for (const auto& schema : schemas) {
     CAPTURE(schema.filename().string());
-    const output_folder scratch;
-    const auto refused = compile(scratch, data_dir / "refused", schema.filename().string());
-    CHECK(refused.exit_code == 1);
-    CHECK(refused.errors != "");
-    CHECK(scratch.written().empty());
-    check_golden(fs::path(schema).replace_extension(".expected"), refused.errors);
+    const output_directory scratch;
+    const auto rejected = compile(scratch, data_dir / "rejected", schema.filename().string());
+    CHECK(rejected.exit_code == 1);
+    CHECK(rejected.errors != "");
+    CHECK(scratch.written_files().empty());
+    check_golden(fs::path(schema).replace_extension(".expected"), rejected.errors);
   }
 }
 
-TEST_CASE("one refused schema keeps the others of the same run from being written") {
-  const output_folder scratch;
-  const auto refused = compile(scratch, data_dir, "cart.capnp refused/streaming.capnp");
-  CHECK(refused.exit_code == 1);
-  CHECK(refused.errors ==
-        "refused/streaming.capnp: Feed.push: -> stream is not supported; for many results return "
-        "one of the type Troupe.Stream\n");
-  CHECK(scratch.written().empty());
+TEST_CASE("one invalid schema prevents the output of all schemas in the same run") {
+  const output_directory scratch;
+  const auto rejected = compile(scratch, data_dir, "cart.capnp rejected/streaming.capnp");
+  CHECK(rejected.exit_code == 1);
+  CHECK(rejected.errors ==
+        "rejected/streaming.capnp: Feed.push: '-> stream' is not supported; use a parameter or result of "
+        "type Troupe.Stream\n");
+  CHECK(scratch.written_files().empty());
 }
 
-TEST_CASE("a method's annotation goes before its interface's, which goes before the default") {
-  const output_folder scratch;
-  const auto made = compile_text(scratch, R"(
+TEST_CASE("a method annotation overrides the interface annotation and both override the default") {
+  const output_directory scratch;
+  const auto compiled = compile_text(scratch, R"(
 interface Cart $Troupe.service("c") $Troupe.timeout("2m") $Troupe.idempotency(idempotent)
     $Troupe.criticality(sheddable) $Troupe.hedge(true) {
   inherits @0 ();
@@ -144,12 +145,12 @@ interface Cart $Troupe.service("c") $Troupe.timeout("2m") $Troupe.idempotency(id
 }
 interface Silent $Troupe.service("s") { silent @0 (); }
 )");
-  REQUIRE(made.errors == "");
-  const auto header = read(scratch.out() / "cart.troupe.hpp");
-  CHECK(header.find("/// inherits @0, idempotency idempotent, within 2 m\n") != header.npos);
-  CHECK(header.find("/// differs @1, idempotency none, within 250 us\n") != header.npos);
-  CHECK(header.find("/// silent @0, idempotency none, within 1 s\n") != header.npos);
-  const auto source = read(scratch.out() / "cart.troupe.cpp");
+  REQUIRE(compiled.errors == "");
+  const auto header = read_file(scratch.out() / "cart.troupe.hpp");
+  CHECK(header.find("/// inherits @0, idempotency idempotent, timeout 2 m\n") != header.npos);
+  CHECK(header.find("/// differs @1, idempotency none, timeout 250 us\n") != header.npos);
+  CHECK(header.find("/// silent @0, idempotency none, timeout 1 s\n") != header.npos);
+  const auto source = read_file(scratch.out() / "cart.troupe.cpp");
   CHECK(source.find(R"(.name = "inherits",
      .traits = [] {
        ::troupe::rpc::method_traits traits;
@@ -169,63 +170,63 @@ interface Silent $Troupe.service("s") { silent @0 (); }
   CHECK(source.find(".name = \"silent\"}") != source.npos);
 }
 
-TEST_CASE("a policy's name is checked, and those that there are are listed") {
-  const output_folder scratch;
-  const auto refused = compile_text(
+TEST_CASE("an unknown policy annotation is rejected with a list of the valid policies") {
+  const output_directory scratch;
+  const auto rejected = compile_text(
       scratch, R"(interface Cart $Troupe.service("c") $Troupe.policy("fastest") { get @0 (); })");
-  CHECK(refused.exit_code == 1);
-  CHECK(refused.errors.starts_with(
-      "cart.capnp: Cart: $Troupe.policy: \"fastest\" is no balancing policy. There "
-      "are: dynamic_score, "));
+  CHECK(rejected.exit_code == 1);
+  CHECK(
+      rejected.errors.starts_with("cart.capnp: Cart: $Troupe.policy: unknown balancing policy \"fastest\"; "
+                                  "valid policies: dynamic_score, "));
 }
 
-TEST_CASE("a superclass's annotations count for its methods, not its heir's") {
-  const output_folder scratch;
-  const auto made = compile_text(scratch, R"(
+TEST_CASE("an inherited method keeps the annotations of the interface that declares it") {
+  const output_directory scratch;
+  const auto compiled = compile_text(scratch, R"(
 interface Base $Troupe.timeout("5s") { base @0 (); }
 interface Heir extends(Base) $Troupe.service("h") $Troupe.timeout("7s") $Troupe.idempotency(readOnly) {
   own @0 ();
 }
 )");
-  REQUIRE(made.errors == "");
-  const auto header = read(scratch.out() / "cart.troupe.hpp");
-  CHECK(header.find("/// base @0, idempotency none, within 5 s\n") != header.npos);
-  CHECK(header.find("/// own @0, idempotency readOnly, within 7 s\n") != header.npos);
+  REQUIRE(compiled.errors == "");
+  const auto header = read_file(scratch.out() / "cart.troupe.hpp");
+  CHECK(header.find("/// base @0, idempotency none, timeout 5 s\n") != header.npos);
+  CHECK(header.find("/// own @0, idempotency readOnly, timeout 7 s\n") != header.npos);
 }
 
-TEST_CASE("a service may hold an interface that is none") {
-  const output_folder scratch;
-  const auto made = compile_text(scratch, R"(
+TEST_CASE("a nested interface that is not a service is ignored") {
+  const output_directory scratch;
+  const auto compiled = compile_text(scratch, R"(
 interface Cart $Troupe.service("c") {
   get @0 ();
   interface Other(T) { any @0 (what :T) -> stream; }
 }
 )");
-  CHECK(made.errors == "");
-  CHECK(made.exit_code == 0);
-  const auto header = read(scratch.out() / "cart.troupe.hpp");
+  CHECK(compiled.errors == "");
+  CHECK(compiled.exit_code == 0);
+  const auto header = read_file(scratch.out() / "cart.troupe.hpp");
   CHECK(header.find("class CartService") != header.npos);
   CHECK(header.find("Other") == header.npos);
 }
 
-TEST_CASE("what is no request of the schema compiler is refused") {
-  const output_folder scratch;
+TEST_CASE("input that is not a CodeGeneratorRequest is rejected") {
+  const output_directory scratch;
   const auto run = [&](const std::string& input) {
     const auto log = scratch.path() / "errors";
     const auto command = input + " | '" CAPNPC_TROUPE_PATH "' 2> '" + log.string() + "'";
     const auto status = exit_code_of(std::system(command.c_str()));
-    return std::pair(status, read(log));
+    return std::pair(status, read_file(log));
   };
   for (const std::string input :
        {"printf ''", "printf 'no schema at all, but long enough for a frame'", "head -c 4096 /dev/zero"}) {
     CAPTURE(input);
     const auto [status, errors] = run(input);
     CHECK(status == 1);
-    CHECK(errors.starts_with("capnpc-troupe: standard input is not a schema compiler's request: "));
+    CHECK(errors.starts_with("capnpc-troupe: standard input is not a valid CodeGeneratorRequest: "));
   }
 }
 
-TEST_CASE("thousands of structs and methods are compiled") {
+TEST_CASE("a schema with thousands of structs and methods compiles") {
   constexpr int interfaces = 300;
   std::string text;
   for (int i = 0; i < interfaces; ++i) {
@@ -234,13 +235,14 @@ TEST_CASE("thousands of structs and methods are compiled") {
       text += "struct S" + number + "x" + std::to_string(part) + " { text @0 :Text; }\n";
     text += "interface I" + number + " $Troupe.service(\"big.I" + number + "\") {\n";
     for (int method = 0; method < 12; ++method) {
-      const auto is = std::to_string(method);
-      text += "  m" + is + " @" + is + " (a :S" + number + "x" + std::to_string(method % 10) + ") -> ();\n";
+      const auto ordinal = std::to_string(method);
+      text += "  m" + ordinal + " @" + ordinal + " (a :S" + number + "x" + std::to_string(method % 10) +
+              ") -> ();\n";
     }
     text += "}\n";
   }
-  const output_folder scratch;
-  const auto made = compile_text(scratch, text);
-  CHECK(made.errors == "");
-  CHECK(made.exit_code == 0);
+  const output_directory scratch;
+  const auto compiled = compile_text(scratch, text);
+  CHECK(compiled.errors == "");
+  CHECK(compiled.exit_code == 0);
 }

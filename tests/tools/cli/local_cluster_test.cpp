@@ -1,5 +1,5 @@
-// Processes of this machine under a cluster's names: started, signalled, ended, and never mistaken. The
-// programs are shell scripts: nothing here asks whether a node serves.
+// Tests how a local cluster starts, signals, stops and identifies its processes. The node programs are shell
+// scripts, so these tests do not check that a node serves requests.
 #include "local_cluster/local_cluster.hpp"
 
 #include <array>
@@ -18,32 +18,33 @@
 #include <unistd.h>
 
 #include "local_cluster/cluster_state.hpp"
-#include "scratch_folder.hpp"
+#include "scratch_directory.hpp"
 
 using namespace troupe::local;
 using namespace std::chrono_literals;
 
 namespace {
 
-constexpr const char* sleeper = "echo \"$@\"\nexec sleep 60\n";
-constexpr const char* stubborn = "trap '' TERM\necho up\nwhile :; do sleep 0.02; done\n";
+constexpr const char* sleeping_script = "echo \"$@\"\nexec sleep 60\n";
+constexpr const char* sigterm_ignoring_script = "trap '' TERM\necho up\nwhile :; do sleep 0.02; done\n";
 
-std::string content_of(const std::filesystem::path& file) {
+std::string contents_of(const std::filesystem::path& file) {
   std::ifstream stream(file);
   return {std::istreambuf_iterator<char>(stream), {}};
 }
 
 template <class Condition>
-bool soon(Condition holds, std::chrono::milliseconds within = 5s) {
-  for (const auto end = std::chrono::steady_clock::now() + within; std::chrono::steady_clock::now() < end;) {
-    if (holds()) return true;
+bool eventually(Condition condition, std::chrono::milliseconds timeout = 5s) {
+  for (const auto deadline = std::chrono::steady_clock::now() + timeout;
+       std::chrono::steady_clock::now() < deadline;) {
+    if (condition()) return true;
     std::this_thread::sleep_for(2ms);
   }
   return false;
 }
 
-cluster_file file_of(const std::filesystem::path& program, unsigned replicas,
-                     std::vector<std::string> arguments = {}) {
+cluster_file make_cluster_file(const std::filesystem::path& program, unsigned replicas,
+                               std::vector<std::string> arguments = {}) {
   return {.name = "test", .groups = {{"one", program, replicas, std::move(arguments)}}, .insecure = true};
 }
 
@@ -51,187 +52,192 @@ cluster_file file_of(const std::filesystem::path& program, unsigned replicas,
 
 namespace {
 
-/// A cluster of three sleepers.
-struct three_replicas {
-  three_replicas() {
-    REQUIRE(made);
-    nodes = made->nodes();
+/// A running cluster of three processes that print their arguments and then sleep.
+struct three_replica_fixture {
+  three_replica_fixture() {
+    REQUIRE(cluster);
+    nodes = cluster->nodes();
     REQUIRE(nodes.size() == 3);
     const auto expected = "--name one-2 --cluster test --listen " + nodes[1].address + " --join " +
                           nodes[0].address + " --join " + nodes[2].address +
                           " --log-level warn --allow-faults true --shard 2/3\n";
-    REQUIRE(soon([&] { return content_of(nodes[1].log) == expected; }));
+    REQUIRE(eventually([&] { return contents_of(nodes[1].log) == expected; }));
   }
 
-  scratch_folder here;
-  cluster_file file = file_of(here.write_program("program", sleeper), 3, {"--shard", "{n}/{replicas}"});
-  std::filesystem::path state = here.path() / "state";
-  troupe::result<local_cluster> made = local_cluster::up(file, {state, lifetime::bound, "warn"});
+  scratch_directory scratch;
+  cluster_file file =
+      make_cluster_file(scratch.write_script("program", sleeping_script), 3, {"--shard", "{n}/{replicas}"});
+  std::filesystem::path state = scratch.path() / "state";
+  troupe::result<local_cluster> cluster = local_cluster::up(file, {state, lifetime::bound, "warn"});
   std::vector<node_status> nodes;
 };
 
 }  // namespace
 
-TEST_CASE("each replica is started under its name and address, with the others as seeds") {
-  const three_replicas it;
-  CHECK(it.made->addresses().size() == 3);
-  const auto& second = it.nodes[1];
+TEST_CASE("each replica starts with its own name and address and with the others as seeds") {
+  const three_replica_fixture fixture;
+  CHECK(fixture.cluster->addresses().size() == 3);
+  const auto& second = fixture.nodes[1];
   CHECK(second.name == "one-2");
   CHECK(second.state == process_state::running);
-  CHECK(second.address != it.nodes[0].address);
+  CHECK(second.address != fixture.nodes[0].address);
 }
 
-TEST_CASE("a cluster that goes down leaves nothing") {
-  three_replicas it;
-  const auto forced = it.made->down(10s);
-  REQUIRE(forced);
-  CHECK(forced->empty());
-  for (const auto& node : it.nodes) CHECK(look_at(node.process).state == process_state::exited);
-  CHECK_FALSE(std::filesystem::exists(it.state));
-  CHECK(it.made->nodes().empty());
+TEST_CASE("stopping a cluster leaves no processes or files") {
+  three_replica_fixture fixture;
+  const auto force_killed = fixture.cluster->down(10s);
+  REQUIRE(force_killed);
+  CHECK(force_killed->empty());
+  for (const auto& node : fixture.nodes) CHECK(inspect_process(node.process).state == process_state::exited);
+  CHECK_FALSE(std::filesystem::exists(fixture.state));
+  CHECK(fixture.cluster->nodes().empty());
 }
 
-TEST_CASE("another object stands for the same cluster") {
-  three_replicas it;
-  auto other = local_cluster::open(it.state);
-  REQUIRE(other);
-  CHECK(other->name() == "test");
-  REQUIRE(other->kill("one-1", SIGKILL));
-  const auto killed = it.made->find("one-1");
+TEST_CASE("a cluster that is opened a second time shares its state with the first handle") {
+  three_replica_fixture fixture;
+  auto reopened = local_cluster::open(fixture.state);
+  REQUIRE(reopened);
+  CHECK(reopened->name() == "test");
+  REQUIRE(reopened->kill("one-1", SIGKILL));
+  const auto killed = fixture.cluster->find("one-1");
   REQUIRE(killed);
   CHECK(killed->state == process_state::exited);
-  CHECK(killed->ending == "killed by SIGKILL");
-  CHECK(it.made->addresses().size() == 2);
+  CHECK(killed->exit_reason == "killed by SIGKILL");
+  CHECK(fixture.cluster->addresses().size() == 2);
 
-  const auto again = it.made->kill("one-1", SIGTERM);
-  REQUIRE_FALSE(again);
-  CHECK(again.error().code == troupe::code::failed_precondition);
-  REQUIRE(it.made->restart("one-1"));
-  CHECK(other->find("one-1")->state == process_state::running);
-  CHECK(other->find("one-1")->address == it.nodes[0].address);
+  const auto second_kill = fixture.cluster->kill("one-1", SIGTERM);
+  REQUIRE_FALSE(second_kill);
+  CHECK(second_kill.error().code == troupe::code::failed_precondition);
+  REQUIRE(fixture.cluster->restart("one-1"));
+  CHECK(reopened->find("one-1")->state == process_state::running);
+  CHECK(reopened->find("one-1")->address == fixture.nodes[0].address);
 }
 
-TEST_CASE("a second cluster does not take the place of one that is up") {
-  const three_replicas it;
-  const auto refused = local_cluster::up(it.file, {it.state, lifetime::bound});
-  REQUIRE_FALSE(refused);
-  CHECK(refused.error().code == troupe::code::already_exists);
-  CHECK(it.made->addresses().size() == 3);
+TEST_CASE("a cluster cannot start in the directory of a running cluster") {
+  const three_replica_fixture fixture;
+  const auto rejected = local_cluster::up(fixture.file, {fixture.state, lifetime::bound});
+  REQUIRE_FALSE(rejected);
+  CHECK(rejected.error().code == troupe::code::already_exists);
+  CHECK(fixture.cluster->addresses().size() == 3);
 }
 
-TEST_CASE("replicas come and go") {
-  three_replicas it;
-  const auto added = it.made->add("one");
+TEST_CASE("replicas can be added and removed") {
+  three_replica_fixture fixture;
+  const auto added = fixture.cluster->add("one");
   REQUIRE(added);
   CHECK(*added == "one-4");
-  CHECK(
-      soon([&] { return content_of(it.made->find("one-4")->log).find("--shard 4/4") != std::string::npos; }));
-  REQUIRE(it.made->remove("one-4"));
-  CHECK_FALSE(it.made->find("one-4"));
-  CHECK(it.made->groups().front().replicas == 3);
-  const auto nobody = it.made->add("two");
-  REQUIRE_FALSE(nobody);
-  CHECK(nobody.error().message == "cluster test has no group 'two'; there are one");
+  CHECK(eventually([&] {
+    return contents_of(fixture.cluster->find("one-4")->log).find("--shard 4/4") != std::string::npos;
+  }));
+  REQUIRE(fixture.cluster->remove("one-4"));
+  CHECK_FALSE(fixture.cluster->find("one-4"));
+  CHECK(fixture.cluster->groups().front().replicas == 3);
+  const auto unknown_group = fixture.cluster->add("two");
+  REQUIRE_FALSE(unknown_group);
+  CHECK(unknown_group.error().message == "cluster test has no group 'two'; its groups are one");
 }
 
-TEST_CASE("a paused replica is asked last, and still ends") {
-  three_replicas it;
-  REQUIRE(it.made->pause("one-1"));
-  CHECK(soon([&] { return it.made->find("one-1")->state == process_state::paused; }));
-  CHECK(it.made->addresses() == std::vector{it.nodes[1].address, it.nodes[2].address, it.nodes[0].address});
-  const auto forced = it.made->down(10s);
-  REQUIRE(forced);
-  CHECK(forced->empty());
+TEST_CASE("a paused replica is listed last and still shuts down gracefully") {
+  three_replica_fixture fixture;
+  REQUIRE(fixture.cluster->pause("one-1"));
+  CHECK(eventually([&] { return fixture.cluster->find("one-1")->state == process_state::paused; }));
+  CHECK(fixture.cluster->addresses() ==
+        std::vector{fixture.nodes[1].address, fixture.nodes[2].address, fixture.nodes[0].address});
+  const auto force_killed = fixture.cluster->down(10s);
+  REQUIRE(force_killed);
+  CHECK(force_killed->empty());
 }
 
-TEST_CASE("what does not end in time is killed, and named") {
-  const scratch_folder here;
-  auto made = local_cluster::up(file_of(here.write_program("program", stubborn), 1),
-                                {here.path() / "s", lifetime::bound});
-  REQUIRE(made);
-  REQUIRE(soon([&] { return content_of(made->nodes()[0].log) == "up\n"; }));
-  const auto process = made->nodes()[0].process;
-  const auto forced = made->down(100ms);
-  REQUIRE(forced);
-  CHECK(*forced == std::vector<std::string>{"one-1"});
-  CHECK(look_at(process).state == process_state::exited);
+TEST_CASE("a process that does not exit in time is killed and reported") {
+  const scratch_directory scratch;
+  auto cluster =
+      local_cluster::up(make_cluster_file(scratch.write_script("program", sigterm_ignoring_script), 1),
+                        {scratch.path() / "s", lifetime::bound});
+  REQUIRE(cluster);
+  REQUIRE(eventually([&] { return contents_of(cluster->nodes()[0].log) == "up\n"; }));
+  const auto process = cluster->nodes()[0].process;
+  const auto force_killed = cluster->down(100ms);
+  REQUIRE(force_killed);
+  CHECK(*force_killed == std::vector<std::string>{"one-1"});
+  CHECK(inspect_process(process).state == process_state::exited);
 }
 
-TEST_CASE("how a process ended is known to whoever started it, and stays known") {
-  const scratch_folder here;
-  auto made = local_cluster::up(file_of(here.write_program("program", "exit 3\n"), 1),
-                                {here.path() / "s", lifetime::bound});
-  REQUIRE(made);
-  REQUIRE(soon([&] { return made->nodes()[0].state == process_state::exited; }));
-  CHECK(made->nodes()[0].ending == "exited with code 3");
-  CHECK(made->nodes()[0].ending == "exited with code 3");
+TEST_CASE("the exit reason of a child process is reported and remembered") {
+  const scratch_directory scratch;
+  auto cluster = local_cluster::up(make_cluster_file(scratch.write_script("program", "exit 3\n"), 1),
+                                   {scratch.path() / "s", lifetime::bound});
+  REQUIRE(cluster);
+  REQUIRE(eventually([&] { return cluster->nodes()[0].state == process_state::exited; }));
+  CHECK(cluster->nodes()[0].exit_reason == "exited with code 3");
+  CHECK(cluster->nodes()[0].exit_reason == "exited with code 3");
 }
 
-TEST_CASE("a bound cluster ends with its object, and with a program that cannot start nothing is left") {
-  const scratch_folder here;
+TEST_CASE("a bound cluster cleans up when it is destroyed or when a program fails to start") {
+  const scratch_directory scratch;
   process_id process;
   {
-    auto made = local_cluster::up(file_of(here.write_program("program", sleeper), 1),
-                                  {here.path() / "s", lifetime::bound});
-    REQUIRE(made);
-    process = made->nodes()[0].process;
+    auto cluster = local_cluster::up(make_cluster_file(scratch.write_script("program", sleeping_script), 1),
+                                     {scratch.path() / "s", lifetime::bound});
+    REQUIRE(cluster);
+    process = cluster->nodes()[0].process;
   }
-  CHECK(look_at(process).state == process_state::exited);
-  CHECK_FALSE(std::filesystem::exists(here.path() / "s"));
+  CHECK(inspect_process(process).state == process_state::exited);
+  CHECK_FALSE(std::filesystem::exists(scratch.path() / "s"));
 
-  auto file = file_of(here.path() / "program", 2);
-  file.groups.push_back({"two", here.write("no_program", ""), 1, {}});
-  const auto failed = local_cluster::up(file, {here.path() / "s", lifetime::bound});
+  auto file = make_cluster_file(scratch.path() / "program", 2);
+  file.groups.push_back({"two", scratch.write("no_program", ""), 1, {}});
+  const auto failed = local_cluster::up(file, {scratch.path() / "s", lifetime::bound});
   REQUIRE_FALSE(failed);
   CHECK(failed.error().message.find("no_program: exec: Permission denied") != std::string::npos);
-  CHECK_FALSE(std::filesystem::exists(here.path() / "s"));
+  CHECK_FALSE(std::filesystem::exists(scratch.path() / "s"));
 }
 
-TEST_CASE("a process that has another one's number is not signalled") {
-  const scratch_folder here;
-  const auto started = start_process({here.write_program("program", sleeper), {}, here.path() / "log"});
+TEST_CASE("a process that reuses the pid of another is not signaled") {
+  const scratch_directory scratch;
+  const auto started =
+      start_process({scratch.write_script("program", sleeping_script), {}, scratch.path() / "log"});
   REQUIRE(started);
-  auto other = *started;
-  ++other.started;
-  CHECK_FALSE(send_signal(other, SIGKILL));
-  CHECK(look_at(other).state == process_state::exited);
-  CHECK(look_at(*started).state == process_state::running);
+  auto same_pid = *started;
+  ++same_pid.start_ticks;
+  CHECK_FALSE(send_signal(same_pid, SIGKILL));
+  CHECK(inspect_process(same_pid).state == process_state::exited);
+  CHECK(inspect_process(*started).state == process_state::running);
   CHECK(send_signal(*started, SIGKILL));
-  CHECK(soon([&] { return look_at(*started).state == process_state::exited; }));
+  CHECK(eventually([&] { return inspect_process(*started).state == process_state::exited; }));
 }
 
-TEST_CASE("a process hears neither the ^C of the terminal it was started from nor its end") {
-  const scratch_folder here;
-  const process_order order{here.write_program("program", sleeper), {}, here.path() / "log"};
-  std::array<int, 2> ends{};
-  REQUIRE(::pipe(ends.data()) == 0);
+TEST_CASE("a started process survives Ctrl-C and the closing of its terminal") {
+  const scratch_directory scratch;
+  const process_spec spec{scratch.write_script("program", sleeping_script), {}, scratch.path() / "log"};
+  std::array<int, 2> pipe_fds{};
+  REQUIRE(::pipe(pipe_fds.data()) == 0);
   int terminal = -1;
-  const auto command = ::forkpty(&terminal, nullptr, nullptr, nullptr);
-  REQUIRE(command >= 0);
-  if (command == 0) {
+  const auto parent = ::forkpty(&terminal, nullptr, nullptr, nullptr);
+  REQUIRE(parent >= 0);
+  if (parent == 0) {
     ::signal(SIGINT, SIG_DFL);
-    const auto started = start_process(order);
-    const auto told = started ? *started : process_id{};
-    (void)!::write(ends[1], &told, sizeof told);
+    const auto started = start_process(spec);
+    const auto started_id = started ? *started : process_id{};
+    (void)!::write(pipe_fds[1], &started_id, sizeof started_id);
     ::pause();
     ::_exit(0);
   }
-  ::close(ends[1]);
+  ::close(pipe_fds[1]);
   process_id process;
-  REQUIRE(::read(ends[0], &process, sizeof process) == sizeof process);
+  REQUIRE(::read(pipe_fds[0], &process, sizeof process) == sizeof process);
   constexpr char interrupt = 3;
   REQUIRE(::write(terminal, &interrupt, 1) == 1);
   int status = 0;
-  REQUIRE(::waitpid(command, &status, 0) == command);
+  REQUIRE(::waitpid(parent, &status, 0) == parent);
   CHECK(WTERMSIG(status) == SIGINT);
   ::close(terminal);
-  ::close(ends[0]);
-  CHECK_FALSE(soon([&] { return look_at(process).state == process_state::exited; }, 100ms));
+  ::close(pipe_fds[0]);
+  CHECK_FALSE(eventually([&] { return inspect_process(process).state == process_state::exited; }, 100ms));
   CHECK(send_signal(process, SIGKILL));
 }
 
-TEST_CASE("the state of a cluster comes back as it was written") {
-  const scratch_folder here;
+TEST_CASE("the cluster state survives a save and a load") {
+  const scratch_directory scratch;
   cluster_state state{"shop",
                       "warn",
                       lifetime::bound,
@@ -239,130 +245,135 @@ TEST_CASE("the state of a cluster comes back as it was written") {
                       {"shop.Cart:policy=random"},
                       {}};
   state.nodes.push_back({"cart-2", "cart", 2, 65535, {4321, 9'007'199'254'740'993u}, -1, "killed"});
-  REQUIRE(save_state(here.path(), state));
-  const auto read = load_state(here.path());
-  REQUIRE(read);
-  CHECK(read->cluster == "shop");
-  CHECK(read->log_level == "warn");
-  CHECK(read->lifetime == lifetime::bound);
-  REQUIRE(read->groups.size() == 1);
-  CHECK(read->groups[0].program == "/bin/cart");
-  CHECK(read->groups[0].replicas == 2);
-  CHECK(read->groups[0].arguments == state.groups[0].arguments);
-  CHECK(read->services == state.services);
-  REQUIRE(read->nodes.size() == 1);
-  CHECK(read->nodes[0].name == "cart-2");
-  CHECK(read->nodes[0].port == 65535);
-  CHECK(read->nodes[0].process.pid == 4321);
-  CHECK(read->nodes[0].process.started == 9'007'199'254'740'993u);
-  CHECK(read->nodes[0].started_micros == -1);
-  CHECK(read->nodes[0].ending == "killed");
+  REQUIRE(save_state(scratch.path(), state));
+  const auto loaded = load_state(scratch.path());
+  REQUIRE(loaded);
+  CHECK(loaded->cluster == "shop");
+  CHECK(loaded->log_level == "warn");
+  CHECK(loaded->lifetime == lifetime::bound);
+  REQUIRE(loaded->groups.size() == 1);
+  CHECK(loaded->groups[0].program == "/bin/cart");
+  CHECK(loaded->groups[0].replicas == 2);
+  CHECK(loaded->groups[0].arguments == state.groups[0].arguments);
+  CHECK(loaded->services == state.services);
+  REQUIRE(loaded->nodes.size() == 1);
+  CHECK(loaded->nodes[0].name == "cart-2");
+  CHECK(loaded->nodes[0].port == 65535);
+  CHECK(loaded->nodes[0].process.pid == 4321);
+  CHECK(loaded->nodes[0].process.start_ticks == 9'007'199'254'740'993u);
+  CHECK(loaded->nodes[0].started_micros == -1);
+  CHECK(loaded->nodes[0].exit_reason == "killed");
 
   state.cluster = "\xff";
-  CHECK(save_state(here.path(), state).error().code == troupe::code::invalid_argument);
-  CHECK(load_state(here.path())->cluster == "shop");
+  CHECK(save_state(scratch.path(), state).error().code == troupe::code::invalid_argument);
+  CHECK(load_state(scratch.path())->cluster == "shop");
 }
 
-TEST_CASE("a cluster's state is its user's alone: it tells what its programs are told, and what to run") {
-  const scratch_folder here;
-  REQUIRE(save_state(here.path(), cluster_state{.cluster = "test"}));
-  const auto file = here.path() / "state.json";
+TEST_CASE("the state file is private and is rejected if another user owns it") {
+  const scratch_directory scratch;
+  REQUIRE(save_state(scratch.path(), cluster_state{.cluster = "test"}));
+  // The file contains the programs to run and their arguments, so other users must not read or supply it.
+  const auto file = scratch.path() / "state.json";
   CHECK((std::filesystem::status(file).permissions() & std::filesystem::perms::all) ==
         (std::filesystem::perms::owner_read | std::filesystem::perms::owner_write));
-  CHECK(load_state(here.path()));
-  if (::chown(file.c_str(), 65534, 65534) != 0) return;  // only root may give it away
-  const auto read = load_state(here.path());
-  REQUIRE_FALSE(read);
-  CHECK(read.error().message.find("another user's") != std::string::npos);
+  CHECK(load_state(scratch.path()));
+  if (::chown(file.c_str(), 65534, 65534) != 0) return;  // only root can change the owner
+  const auto loaded = load_state(scratch.path());
+  REQUIRE_FALSE(loaded);
+  CHECK(loaded.error().message.find("belongs to another user") != std::string::npos);
 }
 
-TEST_CASE("a state that was tampered with is refused, naming the field") {
-  const scratch_folder here;
+TEST_CASE("a corrupt state file is rejected with the name of the invalid field") {
+  const scratch_directory scratch;
   cluster_state state{"shop", "warn", lifetime::bound, {{"cart", "/bin/cart", 2, {"--x"}}}, {}};
   state.nodes.push_back({"cart-1", "cart", 1, 7000, {4321, 1}, 1, ""});
-  REQUIRE(save_state(here.path(), state));
-  const auto good = nlohmann::ordered_json::parse(content_of(here.path() / "state.json"));
-  const auto refusal = [&](const std::string& text) {
-    here.write("state.json", text);
-    const auto read = load_state(here.path());
-    REQUIRE_FALSE(read);
-    CHECK(read.error().code == troupe::code::data_loss);
-    return read.error().message;
+  REQUIRE(save_state(scratch.path(), state));
+  const auto valid_state = nlohmann::ordered_json::parse(contents_of(scratch.path() / "state.json"));
+  const auto load_error = [&](const std::string& text) {
+    scratch.write("state.json", text);
+    const auto loaded = load_state(scratch.path());
+    REQUIRE_FALSE(loaded);
+    CHECK(loaded.error().code == troupe::code::data_loss);
+    return loaded.error().message;
   };
-  const auto spoiled = [&](const char* field, const nlohmann::ordered_json& value) {
+  const auto load_error_with_field = [&](const char* field, const nlohmann::ordered_json& value) {
     CAPTURE(field);
-    auto bad = good;
-    bad.at(nlohmann::ordered_json::json_pointer(field)) = value;
-    return refusal(bad.dump());
+    auto corrupt_state = valid_state;
+    corrupt_state.at(nlohmann::ordered_json::json_pointer(field)) = value;
+    return load_error(corrupt_state.dump());
   };
-  const auto names = [](const std::string& text, const char* part) {
+  const auto contains = [](const std::string& text, const char* part) {
     return text.find(part) != std::string::npos;
   };
-  CHECK(names(refusal("{\"cluster\":}"), "line 1"));
-  CHECK(names(refusal(""), "cannot be read"));
-  CHECK(names(refusal("[]"), "cluster is missing"));
-  CHECK(names(refusal("7"), "cluster is missing"));
-  CHECK(names(refusal("{\"cluster\": \"shop\"}"), "logLevel is missing"));
-  CHECK(names(spoiled("/bound", 1), "bound is not what"));
-  CHECK(names(spoiled("/groups", "none"), "groups is not what"));
-  CHECK(names(spoiled("/groups/0/arguments", {"a", 1}), "groups[0].arguments is not what"));
-  CHECK(names(spoiled("/groups/0/replicas", -1), "groups[0].replicas is not what"));
-  CHECK(names(spoiled("/nodes/0", "cart-1"), "nodes[0].name is missing"));
-  CHECK(names(spoiled("/nodes/0/port", 65536), "nodes[0].port is not what"));
-  CHECK(names(spoiled("/nodes/0/pid", 1e30), "nodes[0].pid is not what"));
+  CHECK(contains(load_error("{\"cluster\":}"), "line 1"));
+  CHECK(contains(load_error(""), "is corrupt"));
+  CHECK(contains(load_error("[]"), "cluster is missing"));
+  CHECK(contains(load_error("7"), "cluster is missing"));
+  CHECK(contains(load_error("{\"cluster\": \"shop\"}"), "logLevel is missing"));
+  CHECK(contains(load_error_with_field("/bound", 1), "bound has the wrong type or is out of range"));
+  CHECK(contains(load_error_with_field("/groups", "none"), "groups has the wrong type or is out of range"));
+  CHECK(contains(load_error_with_field("/groups/0/arguments", {"a", 1}),
+                 "groups[0].arguments has the wrong type or is out of range"));
+  CHECK(contains(load_error_with_field("/groups/0/replicas", -1),
+                 "groups[0].replicas has the wrong type or is out of range"));
+  CHECK(contains(load_error_with_field("/nodes/0", "cart-1"), "nodes[0].name is missing"));
+  CHECK(contains(load_error_with_field("/nodes/0/port", 65536),
+                 "nodes[0].port has the wrong type or is out of range"));
+  CHECK(contains(load_error_with_field("/nodes/0/pid", 1e30),
+                 "nodes[0].pid has the wrong type or is out of range"));
 }
 
-TEST_CASE("a program whose starter dies before it has noted the process never runs") {
-  const scratch_folder here;
-  const process_order order{here.write_program("program", "touch \"$0.ran\"\n"), {}, here.path() / "log"};
-  std::array<int, 2> ends{};
-  REQUIRE(::pipe(ends.data()) == 0);
-  const auto command = ::fork();
-  REQUIRE(command >= 0);
-  if (command == 0) {
-    (void)start_process(order, [&](process_id made) -> troupe::result<void> {
-      (void)!::write(ends[1], &made, sizeof made);
+TEST_CASE("a program never runs if its parent dies or fails before recording the process") {
+  const scratch_directory scratch;
+  const process_spec spec{scratch.write_script("program", "touch \"$0.ran\"\n"), {}, scratch.path() / "log"};
+  std::array<int, 2> pipe_fds{};
+  REQUIRE(::pipe(pipe_fds.data()) == 0);
+  const auto parent = ::fork();
+  REQUIRE(parent >= 0);
+  if (parent == 0) {
+    (void)start_process(spec, [&](process_id child) -> troupe::result<void> {
+      (void)!::write(pipe_fds[1], &child, sizeof child);
       (void)::raise(SIGKILL);
       return {};
     });
     ::_exit(0);
   }
   process_id process;
-  REQUIRE(::read(ends[0], &process, sizeof process) == sizeof process);
-  for (const int end : ends) ::close(end);
-  REQUIRE(::waitpid(command, nullptr, 0) == command);
-  CHECK(soon([&] { return look_at(process).state == process_state::exited; }));
-  CHECK_FALSE(std::filesystem::exists(here.path() / "program.ran"));
+  REQUIRE(::read(pipe_fds[0], &process, sizeof process) == sizeof process);
+  for (const int fd : pipe_fds) ::close(fd);
+  REQUIRE(::waitpid(parent, nullptr, 0) == parent);
+  CHECK(eventually([&] { return inspect_process(process).state == process_state::exited; }));
+  CHECK_FALSE(std::filesystem::exists(scratch.path() / "program.ran"));
 
-  const auto refused = start_process(order, [](process_id) -> troupe::result<void> {
-    return troupe::error{troupe::code::unavailable, "no room to note it"};
+  const auto rejected = start_process(spec, [](process_id) -> troupe::result<void> {
+    return troupe::error{troupe::code::unavailable, "cannot record the process"};
   });
-  REQUIRE_FALSE(refused);
-  CHECK(refused.error().message == "no room to note it");
-  CHECK_FALSE(std::filesystem::exists(here.path() / "program.ran"));
+  REQUIRE_FALSE(rejected);
+  CHECK(rejected.error().message == "cannot record the process");
+  CHECK_FALSE(std::filesystem::exists(scratch.path() / "program.ran"));
 }
 
-TEST_CASE("up and down delete nothing that up did not make") {
-  const scratch_folder here;
-  const auto program = here.write_program("program", sleeper);
-  auto file = file_of(program, 1);
+TEST_CASE("up and down delete only the files that up created") {
+  const scratch_directory scratch;
+  const auto program = scratch.write_script("program", sleeping_script);
+  auto file = make_cluster_file(program, 1);
   for (const auto* name : {"..", ".", "a/b", ""}) {
     file.name = name;
-    const auto refused = local_cluster::up(file, {here.path(), lifetime::bound});
-    REQUIRE_FALSE(refused);
-    CHECK(refused.error().message.find("cannot name a cluster") != std::string::npos);
+    const auto rejected = local_cluster::up(file, {scratch.path(), lifetime::bound});
+    REQUIRE_FALSE(rejected);
+    CHECK(rejected.error().message.find("is not a valid cluster name") != std::string::npos);
   }
   file.name = "test";
-  std::filesystem::create_directory(here.path() / "logs");
-  const auto refused = local_cluster::up(file, {here.path(), lifetime::bound});
-  REQUIRE_FALSE(refused);
-  CHECK(refused.error().message.find("holds other things than a cluster's state") != std::string::npos);
-  CHECK(std::filesystem::exists(here.path() / "logs"));
+  std::filesystem::create_directory(scratch.path() / "logs");
+  const auto rejected = local_cluster::up(file, {scratch.path(), lifetime::bound});
+  REQUIRE_FALSE(rejected);
+  CHECK(rejected.error().message.find("contains unrelated files") != std::string::npos);
+  CHECK(std::filesystem::exists(scratch.path() / "logs"));
 
-  auto made = local_cluster::up(file, {here.path() / "own", lifetime::bound});
-  REQUIRE(made);
-  here.write("own/notes.txt", "mine");
-  CHECK(made->down(1s));
-  CHECK(content_of(here.path() / "own" / "notes.txt") == "mine");
-  CHECK_FALSE(std::filesystem::exists(here.path() / "own" / "logs"));
+  auto cluster = local_cluster::up(file, {scratch.path() / "own", lifetime::bound});
+  REQUIRE(cluster);
+  scratch.write("own/notes.txt", "mine");
+  CHECK(cluster->down(1s));
+  CHECK(contents_of(scratch.path() / "own" / "notes.txt") == "mine");
+  CHECK_FALSE(std::filesystem::exists(scratch.path() / "own" / "logs"));
 }

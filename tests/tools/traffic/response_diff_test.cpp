@@ -1,4 +1,4 @@
-// Where two answers differ.
+// Tests the field-by-field comparison of a recorded and a replayed response.
 #include "traffic/response_diff.hpp"
 
 #include <string>
@@ -10,26 +10,27 @@
 
 namespace {
 
-std::string between_owners(const std::string& was, const std::string& is,
-                           const std::vector<std::string>& ignored = {}) {
-  const vault::params before("{\"owner\": " + was + "}"), now("{\"owner\": " + is + "}");
+std::string diff_owners(const std::string& recorded_json, const std::string& replayed_json,
+                        const std::vector<std::string>& ignored = {}) {
+  const vault::params recorded("{\"owner\": " + recorded_json + "}"),
+      replayed("{\"owner\": " + replayed_json + "}");
   std::string text;
-  for (const auto& each :
-       troupe::traffic::diff_responses(before.filled.asReader(), now.filled.asReader(), ignored))
-    text += each.path + ": " + each.was + " -> " + each.is + ";";
+  for (const auto& diff :
+       troupe::traffic::diff_responses(recorded.builder.asReader(), replayed.builder.asReader(), ignored))
+    text += diff.path + ": " + diff.recorded + " -> " + diff.replayed + ";";
   return text;
 }
 
 }  // namespace
 
-TEST_CASE("a difference is told by its path, once") {
-  CHECK(between_owners(R"({"heirs": [[{}, {}]]})", R"({"heirs": [[{"name": "a"}, {"name": "b"}]]})") ==
+TEST_CASE("a difference is reported once per field path") {
+  CHECK(diff_owners(R"({"heirs": [[{}, {}]]})", R"({"heirs": [[{"name": "a"}, {"name": "b"}]]})") ==
         R"(owner.heirs.name: "" -> "a";)");
-  CHECK(between_owners("{}", R"({"heirs": [[]], "word": "hush"})") ==
+  CHECK(diff_owners("{}", R"({"heirs": [[]], "word": "hush"})") ==
         "owner: unproven -> word;owner.heirs: a list of 0 -> a list of 1;");
 }
 
-TEST_CASE("secrets, ignored fields and defaults that are spelled out are no differences") {
-  CHECK(between_owners("{}", R"({"pin": 1, "name": "", "heirs": [], "agent": {"content": {}}})").empty());
-  CHECK(between_owners("{}", R"({"agent": {"content": {"name": "a"}}})", {"owner.agent"}).empty());
+TEST_CASE("secret fields and ignored fields and explicit defaults are not reported as differences") {
+  CHECK(diff_owners("{}", R"({"pin": 1, "name": "", "heirs": [], "agent": {"content": {}}})").empty());
+  CHECK(diff_owners("{}", R"({"agent": {"content": {"name": "a"}}})", {"owner.agent"}).empty());
 }

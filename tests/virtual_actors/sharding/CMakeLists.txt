@@ -1,5 +1,5 @@
 troupe_add_test(sharding
   SOURCES
-    shards_test.cpp
+    shard_placement_test.cpp
     shard_lease_manager_test.cpp
   LINKS troupe_virtual_actors_sharding)

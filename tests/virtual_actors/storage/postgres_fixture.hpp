@@ -1,4 +1,5 @@
-// A real server of PostgreSQL's in a folder of its own, reached by a socket there. It goes with this.
+// A real PostgreSQL server for tests. It runs in a temporary directory and listens on a Unix socket there.
+// The destructor stops the server and removes the directory.
 #pragma once
 
 #include <cstdlib>
@@ -13,20 +14,22 @@ namespace troupe::test {
 
 class postgres_fixture {
  public:
-  /// Where Debian has them; empty: no server is installed.
-  static std::string programs() {
-    std::error_code none;
-    for (const auto& each : std::filesystem::directory_iterator("/usr/lib/postgresql", none))
-      if (exists(each.path() / "bin/initdb")) return each.path() / "bin";
+  /// Returns the directory in which Debian installs the server binaries, or an empty string if PostgreSQL is
+  /// not installed.
+  static std::string bin_directory() {
+    std::error_code ignored;
+    for (const auto& entry : std::filesystem::directory_iterator("/usr/lib/postgresql", ignored))
+      if (exists(entry.path() / "bin/initdb")) return entry.path() / "bin";
     return "";
   }
 
-  /// With `primary` it is a standby of that. All throw std::runtime_error.
+  /// Starts a server, as a standby of `primary` if that is not null. Throws `std::runtime_error` on failure,
+  /// as do `start`, `promote`, `execute` and `run`.
   explicit postgres_fixture(const postgres_fixture* primary = nullptr)
-      : folder_(std::filesystem::temp_directory_path() / "troupe-postgres-XXXXXX") {
-    if (::mkdtemp(folder_.data()) == nullptr ||
-        (::geteuid() == 0 && ::chown(folder_.c_str(), nobody, nobody) != 0))
-      throw std::runtime_error("no folder for PostgreSQL");
+      : directory_(std::filesystem::temp_directory_path() / "troupe-postgres-XXXXXX") {
+    if (::mkdtemp(directory_.data()) == nullptr ||
+        (::geteuid() == 0 && ::chown(directory_.c_str(), unprivileged_id, unprivileged_id) != 0))
+      throw std::runtime_error("cannot create a temporary directory for PostgreSQL");
     run(primary != nullptr ? "pg_basebackup -D data -R -N -c fast -d '" + primary->uri() + "'"
                            : "initdb -D data -N -A trust -U troupe --no-locale");
     start();
@@ -35,37 +38,40 @@ class postgres_fixture {
   ~postgres_fixture() {
     crash();
     std::error_code ignored;
-    std::filesystem::remove_all(folder_, ignored);
+    std::filesystem::remove_all(directory_, ignored);
   }
 
-  const std::string& host() const { return folder_; }
-  /// Further hosts may follow, behind commas.
-  std::string uri() const { return "postgresql:///postgres?user=troupe&host=" + folder_; }
+  const std::string& host() const { return directory_; }
+  /// Returns the connection URI. The host comes last, so that more hosts can be appended, separated by
+  /// commas.
+  std::string uri() const { return "postgresql:///postgres?user=troupe&host=" + directory_; }
 
-  void start() const { run("pg_ctl -D data -l log -o \"-h '' -k " + folder_ + "\" start"); }
-  void crash() const { (void)succeeds("pg_ctl -D data -m immediate stop"); }
+  void start() const { run("pg_ctl -D data -l log -o \"-h '' -k " + directory_ + "\" start"); }
+  void crash() const { (void)try_run("pg_ctl -D data -m immediate stop"); }
   void promote() const { run("pg_ctl -D data promote"); }
   void execute(const std::string& sql) const { run("psql '" + uri() + "' -c \"" + sql + "\""); }
-  /// One of its programs; what that says.
+  /// Runs a program from `bin_directory()` and returns its output.
   std::string run(const std::string& command) const {
-    const bool done = succeeds(command);
-    std::ifstream file(folder_ + "/said");
-    std::string said(std::istreambuf_iterator<char>(file), {});
-    if (!done) throw std::runtime_error(command + ": " + said);
-    return said;
+    const bool succeeded = try_run(command);
+    std::ifstream file(directory_ + "/output");
+    std::string output(std::istreambuf_iterator<char>(file), {});
+    if (!succeeded) throw std::runtime_error(command + ": " + output);
+    return output;
   }
 
  private:
-  static constexpr unsigned nobody = 65534;  // it does not run as root
+  static constexpr unsigned unprivileged_id = 65534;  // the user "nobody"; PostgreSQL cannot run as root
 
-  bool succeeds(const std::string& command) const {
-    const auto id = std::to_string(nobody);
-    const auto as = ::geteuid() == 0 ? "setpriv --clear-groups --reuid " + id + " --regid " + id + " " : "";
+  bool try_run(const std::string& command) const {
+    const auto id = std::to_string(unprivileged_id);
+    const auto user_prefix =
+        ::geteuid() == 0 ? "setpriv --clear-groups --reuid " + id + " --regid " + id + " " : "";
     return std::system(
-               ("cd " + folder_ + " && " + as + programs() + "/" + command + " >said 2>&1").c_str()) == 0;
+               ("cd " + directory_ + " && " + user_prefix + bin_directory() + "/" + command + " >output 2>&1")
+                   .c_str()) == 0;
   }
 
-  std::string folder_;
+  std::string directory_;
 };
 
 }  // namespace troupe::test

@@ -1,4 +1,4 @@
-// One contract for all stores, and what may happen to each.
+// Runs the same contract tests against every store backend, and tests the failures specific to each backend.
 #include <future>
 
 #include <doctest/doctest.h>
@@ -7,7 +7,7 @@
 #include <troupe/virtual_actors/storage/store.hpp>
 
 #include "postgres_fixture.hpp"
-#include "scratch_folder.hpp"
+#include "scratch_directory.hpp"
 
 namespace {
 
@@ -15,97 +15,104 @@ using namespace troupe;
 using namespace troupe::storage;
 using test::postgres_fixture;
 
-template <class Question, class Answer>
-std::future<result<Answer>> begin(store& in, void (store::*verb)(Question, callback<Answer>),
-                                  std::type_identity_t<Question> what) {
-  const auto told = std::make_shared<std::promise<result<Answer>>>();
-  auto answer = told->get_future();
-  (in.*verb)(std::move(what), [told](result<Answer> said) { told->set_value(std::move(said)); });
-  return answer;
+template <class Request, class Response>
+std::future<result<Response>> start_operation(store& backend,
+                                              void (store::*method)(Request, callback<Response>),
+                                              std::type_identity_t<Request> request) {
+  const auto promise = std::make_shared<std::promise<result<Response>>>();
+  auto future = promise->get_future();
+  (backend.*method)(std::move(request),
+                    [promise](result<Response> response) { promise->set_value(std::move(response)); });
+  return future;
 }
 
 template <class Value>
-Value sure(result<Value> got) {
-  if (!got) FAIL(got.error().describe());
-  return std::move(*got);
+Value value_or_fail(result<Value> outcome) {
+  if (!outcome) FAIL(outcome.error().describe());
+  return std::move(*outcome);
 }
-row load(store& from, const row& known) { return sure(begin(from, &store::load, known).get()); }
-save_result save(store& to, const row& next) { return sure(begin(to, &store::save, next).get()); }
+row load(store& backend, const row& cached) {
+  return value_or_fail(start_operation(backend, &store::load, cached).get());
+}
+save_result save(store& backend, const row& next) {
+  return value_or_fail(start_operation(backend, &store::save, next).get());
+}
 
-std::string keys_in(store& from, scan_range which) {
+std::string scan_keys(store& backend, scan_range range) {
   std::string keys;
-  for (which.limit = 2;;) {
-    const auto page = sure(begin(from, &store::scan, which).get());
+  for (range.limit = 2;;) {
+    const auto page = value_or_fail(start_operation(backend, &store::scan, range).get());
     if (page.empty()) return keys;
-    for (const auto& each : page) keys += each.key;
-    which.after = page.back();
+    for (const auto& entry : page) keys += entry.key;
+    range.after = page.back();
   }
 }
 
-void check_scans(store& it) {
-  for (const row& each : {row{"s", "a", 1, 0, 30}, row{"s", "b", 1, 2, 10}, row{"s", "c", 1, 1, 10},
-                          row{"s", "d", 1, 0, 10}, row{"s", "e", 1, 0, 10}, row{"s", "f", 1, 0, 31},
-                          row{"s", "g", 1, 0, 5}, row{"s", "g", 2, 0, 0}, row{"r", "h", 1, 0, 10}})
-    CHECK(save(it, each) == save_result::ok);
-  CHECK(keys_in(it, {}) == "habcdefg");
-  CHECK(keys_in(it, {.due = {{"s", 30, "101"}}}) == "bdea");
+void check_scans(store& backend) {
+  for (const row& entry : {row{"s", "a", 1, 0, 30}, row{"s", "b", 1, 2, 10}, row{"s", "c", 1, 1, 10},
+                           row{"s", "d", 1, 0, 10}, row{"s", "e", 1, 0, 10}, row{"s", "f", 1, 0, 31},
+                           row{"s", "g", 1, 0, 5}, row{"s", "g", 2, 0, 0}, row{"r", "h", 1, 0, 10}})
+    CHECK(save(backend, entry) == save_result::ok);
+  CHECK(scan_keys(backend, {}) == "habcdefg");
+  CHECK(scan_keys(backend, {.due = {{"s", 30, "101"}}}) == "bdea");
 }
 
-void check_versions(store& it) {
+void check_versions(store& backend) {
   for (const auto& key : {std::string(), std::string("\0\xff'", 3), std::string(1024, 'k')}) {
-    CHECK(load(it, {"s", key}).version == 0);
-    CHECK(save(it, {"s", key, 1}) == save_result::ok);
-    CHECK(save(it, {"s", key, 1}) == save_result::conflict);
-    CHECK(save(it, {"s", key, 3}) == save_result::conflict);
+    CHECK(load(backend, {"s", key}).version == 0);
+    CHECK(save(backend, {"s", key, 1}) == save_result::ok);
+    CHECK(save(backend, {"s", key, 1}) == save_result::conflict);
+    CHECK(save(backend, {"s", key, 3}) == save_result::conflict);
     const auto bytes = key + std::string(2 << 20, '\0');
-    CHECK(save(it, {"s", key, 2, 0, 0, bytes}) == save_result::ok);
-    CHECK((load(it, {"s", key, 1}).bytes == bytes));
-    CHECK(load(it, {"s", key, 2}).bytes.empty());
-    CHECK(load(it, {"r", key}).version == 0);
+    CHECK(save(backend, {"s", key, 2, 0, 0, bytes}) == save_result::ok);
+    CHECK((load(backend, {"s", key, 1}).bytes == bytes));
+    CHECK(load(backend, {"s", key, 2}).bytes.empty());
+    CHECK(load(backend, {"r", key}).version == 0);
   }
 }
 
-void check_races(store& one, store& other) {
+void check_races(store& first, store& second) {
   for (std::uint64_t version = 1; version <= 3; ++version) {
-    std::vector<std::future<result<save_result>>> all;
+    std::vector<std::future<result<save_result>>> saves;
     for (int i = 0; i < 400; ++i)
-      all.push_back(begin(i % 2 == 0 ? one : other, &store::save,
-                          {"race", std::to_string(i / 4), version, 0, 0, std::to_string(i)}));
+      saves.push_back(start_operation(i % 2 == 0 ? first : second, &store::save,
+                                      {"race", std::to_string(i / 4), version, 0, 0, std::to_string(i)}));
     int winners = 0;
-    for (std::size_t i = 0; i < all.size(); ++i) {
-      if (sure(all[i].get()) == save_result::conflict) continue;
+    for (std::size_t i = 0; i < saves.size(); ++i) {
+      if (value_or_fail(saves[i].get()) == save_result::conflict) continue;
       ++winners;
-      CHECK(load(one, {"race", std::to_string(i / 4)}).bytes == std::to_string(i));
+      CHECK(load(first, {"race", std::to_string(i / 4)}).bytes == std::to_string(i));
     }
     CHECK(winners == 100);
   }
 }
 
-/// It is made by two at once.
-void check_contract(const std::string& place) {
-  auto opening = std::async(std::launch::async, [&] { return open(place); });
-  const auto one = sure(open(place)), other = sure(opening.get());
-  check_scans(*one);
-  check_versions(*one);
-  check_races(*one, place == "memory" ? *one : *other);
+/// Checks scans, versioned saves and concurrent saves on the store at `location`. Opens the store from two
+/// threads at once, which also tests for races in the creation of its tables.
+void check_contract(const std::string& location) {
+  auto opening = std::async(std::launch::async, [&] { return open(location); });
+  const auto first = value_or_fail(open(location)), second = value_or_fail(opening.get());
+  check_scans(*first);
+  check_versions(*first);
+  check_races(*first, location == "memory" ? *first : *second);
 }
 
 bool has_postgres() {
-  if (postgres_fixture::programs().empty())
-    MESSAGE("skipped: PostgreSQL is not installed (tools/test --all does it)");
-  return !postgres_fixture::programs().empty();
+  if (postgres_fixture::bin_directory().empty())
+    MESSAGE("skipped because PostgreSQL is not installed; tools/test --all installs it");
+  return !postgres_fixture::bin_directory().empty();
 }
 
 }  // namespace
 
-TEST_CASE("memory keeps the contract of a store") { check_contract("memory"); }
+TEST_CASE("the in-memory store satisfies the store contract") { check_contract("memory"); }
 
-TEST_CASE("SQLite keeps the contract of a store, and tables of a later release are left alone") {
-  const scratch_folder here;
-  const std::string file = here.path() / "a store.db";
+TEST_CASE("SQLite satisfies the store contract and rejects a newer schema version") {
+  const scratch_directory directory;
+  const std::string file = directory.path() / "a store.db";
   CHECK(open(file, if_missing::fail).error().code == code::not_found);
   check_contract(file);
-  CHECK(load(*sure(open("sqlite:" + file + "?synchronous=full")), {"s", "g"}).version == 2);
+  CHECK(load(*value_or_fail(open("sqlite:" + file + "?synchronous=full")), {"s", "g"}).version == 2);
   sqlite3* raw = nullptr;
   sqlite3_open(file.c_str(), &raw);
   sqlite3_exec(raw, "UPDATE troupe_schema SET version = 2", nullptr, nullptr, nullptr);
@@ -113,40 +120,40 @@ TEST_CASE("SQLite keeps the contract of a store, and tables of a later release a
   CHECK(open(file).error().code == code::failed_precondition);
 }
 
-TEST_CASE("nothing is said to be saved in a file that was deleted") {
-  const scratch_folder here;
-  const auto it = sure(open((here.path() / "a.db").string()));
-  std::filesystem::remove(here.path() / "a.db");
-  CHECK(!begin(*it, &store::save, {"s", "ann", 1}).get());
+TEST_CASE("a save fails if the SQLite file has been deleted") {
+  const scratch_directory directory;
+  const auto backend = value_or_fail(open((directory.path() / "a.db").string()));
+  std::filesystem::remove(directory.path() / "a.db");
+  CHECK(!start_operation(*backend, &store::save, {"s", "ann", 1}).get());
 }
 
-TEST_CASE("the log beside a file shrinks again after a peak") {
-  const scratch_folder here;
-  const auto it = sure(open((here.path() / "a.db").string()));
-  save(*it, {.service = "s", .key = "peak", .version = 1, .bytes = std::string(80u << 20, 'x')});
-  for (std::uint64_t version = 1; version <= 3; ++version) save(*it, {"s", "ann", version});
-  CHECK(std::filesystem::file_size(here.path() / "a.db-wal") <= 64u << 20);
+TEST_CASE("the SQLite write-ahead log shrinks after a large write") {
+  const scratch_directory directory;
+  const auto backend = value_or_fail(open((directory.path() / "a.db").string()));
+  save(*backend, {.service = "s", .key = "peak", .version = 1, .bytes = std::string(80u << 20, 'x')});
+  for (std::uint64_t version = 1; version <= 3; ++version) save(*backend, {"s", "ann", version});
+  CHECK(std::filesystem::file_size(directory.path() / "a.db-wal") <= 64u << 20);
 }
 
-TEST_CASE("what is no store is refused, and no password is repeated") {
-  const scratch_folder here;
-  CHECK(open(here.write("notes", std::string(200, 'x')).string())
+TEST_CASE("an invalid store location is rejected without revealing the password") {
+  const scratch_directory directory;
+  CHECK(open(directory.write("notes", std::string(200, 'x')).string())
             .error()
             .message.ends_with("file is not a database"));
-  CHECK(!open((here.path() / "no" / "folder.db").string()));
-  for (const auto* place :
+  CHECK(!open((directory.path() / "no" / "folder.db").string()));
+  for (const auto* location :
        {"", ":memory:", "mysql://ann:secret@db", "host=db password=secret", "a.db?fast",
         "postgresql://ann:secret@[::1", "postgresql://ann:secret@127.0.0.1:1/bank",
         "postgresql://ann:secret%zz@127.0.0.1:1/bank", "postgresql://ann:x@secret@127.0.0.1:1/bank",
         "postgresql://127.0.0.1:secret/x@127.0.0.1:1/bank",
         "postgresql://127.0.0.1:1/bank?password=a&secret=b", "postgresql://[::1/bank?password=secret"})
-    CHECK(open(place).error().message.find("secret") == std::string::npos);
+    CHECK(open(location).error().message.find("secret") == std::string::npos);
   CHECK(open("postgresql://ann:secret@127.0.0.1:1/bank").error().message.find("refused") !=
         std::string::npos);
   CHECK(open("postgresql://ann:%zz@127.0.0.1:1/bank").error().message.find("malformed") != std::string::npos);
 }
 
-TEST_CASE("PostgreSQL keeps the contract of a store, through a crash and a failover") {
+TEST_CASE("PostgreSQL satisfies the store contract and survives a crash and a failover") {
   if (!has_postgres()) return;
   const postgres_fixture primary;
   CHECK(open(primary.uri(), if_missing::fail).error().code == code::not_found);
@@ -154,18 +161,18 @@ TEST_CASE("PostgreSQL keeps the contract of a store, through a crash and a failo
 
   const postgres_fixture standby(&primary);
   primary.execute("ALTER SYSTEM SET synchronous_standby_names = '*'");
-  const auto it = sure(open(standby.uri() + "," + primary.host()));
-  CHECK(save(*it, {"s", "ann", 1}) == save_result::ok);
+  const auto backend = value_or_fail(open(standby.uri() + "," + primary.host()));
+  CHECK(save(*backend, {"s", "ann", 1}) == save_result::ok);
   primary.crash();
   primary.start();
-  standby.crash();  // else it looks for its primary in 5 s
+  standby.crash();  // restarting avoids the standby's 5 s reconnect delay
   standby.start();
-  CHECK(save(*it, {"s", "ann", 2}) == save_result::ok);
+  CHECK(save(*backend, {"s", "ann", 2}) == save_result::ok);
   primary.crash();
-  CHECK(begin(*it, &store::save, {"s", "ann", 3}).get().error().code == code::unavailable);
+  CHECK(start_operation(*backend, &store::save, {"s", "ann", 3}).get().error().code == code::unavailable);
   standby.promote();
-  CHECK(load(*it, {"s", "ann"}).version == 2);
-  CHECK(save(*it, {"s", "ann", 3}) == save_result::ok);
+  CHECK(load(*backend, {"s", "ann"}).version == 2);
+  CHECK(save(*backend, {"s", "ann", 3}) == save_result::ok);
 
   standby.execute("UPDATE troupe_schema SET version = 2");
   CHECK(open(standby.uri()).error().code == code::failed_precondition);

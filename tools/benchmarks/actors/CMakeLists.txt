@@ -1,4 +1,4 @@
-# What virtual actors cost (tools/bench actors), and whether they hold in every trouble at once (tools/bench chaos_actors).
+# Virtual actor benchmarks (tools/bench actors) and chaos test (tools/bench chaos_actors).
 set(tests "${PROJECT_SOURCE_DIR}/tests")
 troupe_add_replica_benchmark(actors)
 troupe_add_idl(actors_idl "${tests}/virtual_actors/cell.capnp")

@@ -1,8 +1,10 @@
-// What virtual actors cost, with real processes: calls, activations, memory, saves, a join, a kill.
+// Virtual actor benchmarks, run against real server processes. They measure call throughput, activation
+// latency, memory per actor, save throughput, rebalancing after a node joins, and recovery after a node is
+// killed.
 #include <cstdio>
 #include <fstream>
 #include <future>
-#include <load_generator/steady_load.hpp>
+#include <load_generator/open_loop_load.hpp>
 #include <median.hpp>
 #include <thread>
 
@@ -11,7 +13,7 @@
 
 #include <troupe/admin.troupe.hpp>
 
-#include "../memory_of.hpp"
+#include "../process_memory.hpp"
 #include "actors.troupe.hpp"
 #include "cell.troupe.hpp"
 #include "fixture.hpp"
@@ -24,143 +26,155 @@ using namespace troupe::actors_bench;
 
 constexpr int rounds = 7;
 
-struct keepers : fixture {
-  explicit keepers(unsigned replicas, const std::vector<std::string>& arguments = {},
-                   kept_in store = kept_in::sqlite)
+struct actor_cluster : fixture {
+  explicit actor_cluster(unsigned replicas, const std::vector<std::string>& arguments = {},
+                         store_kind store = store_kind::sqlite)
       : fixture({{"keeper", "bench_actors_server", replicas, arguments}}, store) {
-    std::this_thread::sleep_for(1s);  // until each has its shards
+    std::this_thread::sleep_for(1s);  // Wait until the replicas have divided the actor keys among themselves.
   }
 
-  /// Of the registers, over all nodes.
-  double count(std::uint64_t (admin::ActorTotals::Reader::*what)() const) const {
+  /// Queries every node for the counter of the `test.Cell` actors that `getter` selects, and returns the sum.
+  double sum_counter(std::uint64_t (admin::ActorTotals::Reader::*getter)() const) const {
     std::this_thread::sleep_for(100ms);
     std::uint64_t sum = 0;
     for (const auto& member : caller->members()) {
-      const auto told = caller->client<admin::Admin>().services().to_node(member.id.node).wait();
-      for (const auto each : told.value().getServices())
-        if (each.getName() == "test.Cell") sum += (each.getActors().*what)();
+      const auto reply = caller->client<admin::Admin>().services().to_node(member.id.node).wait();
+      for (const auto service_info : reply.value().getServices())
+        if (service_info.getName() == "test.Cell") sum += (service_info.getActors().*getter)();
     }
     return static_cast<double>(sum);
   }
-  double resident_bytes() const { return ::bench::memory_of(cluster->nodes().front().process.pid).resident; }
+  double resident_bytes() const {
+    return ::bench::process_memory(cluster->nodes().front().process.pid).resident;
+  }
 
   client<cells::Cell> cells = caller->client<cells::Cell>();
   client<bench::Ordinary> ordinary = caller->client<bench::Ordinary>();
   client<bench::Stateless> stateless = caller->client<bench::Stateless>();
 };
 
-/// Calls a second, of `make(0)` to `make(calls - 1)` with so many in flight.
-template <class Make>
-double rate_of(std::int64_t calls, int in_flight, Make make) {
-  std::atomic<std::int64_t> begun = 0, failures = 0, lanes = in_flight;
-  std::string problem;
-  std::promise<void> ended;
-  const std::function<void()> next = [&] {
-    if (const auto number = begun++; number < calls)
-      make(number).then([&](const auto& reply) {
-        if (!reply && failures++ == 0) problem = reply.error().describe();
-        next();
+/// Runs `start_call(0)` to `start_call(calls - 1)` with `concurrency` calls in flight, and returns the rate
+/// in calls per second. Throws `std::runtime_error` if a call fails.
+template <class StartCall>
+double measure_rate(std::int64_t calls, int concurrency, StartCall start_call) {
+  std::atomic<std::int64_t> next_number = 0, failures = 0, active_chains = concurrency;
+  std::string first_error;
+  std::promise<void> completion_promise;
+  const std::function<void()> start_next = [&] {
+    if (const auto number = next_number++; number < calls)
+      start_call(number).then([&](const auto& reply) {
+        if (!reply && failures++ == 0) first_error = reply.error().describe();
+        start_next();
       });
-    else if (--lanes == 0)
-      std::exchange(ended, {}).set_value();
+    else if (--active_chains == 0)
+      std::exchange(completion_promise, {}).set_value();
   };
-  const auto end = ended.get_future();
-  const auto began = runtime::now();
-  for (int i = 0; i < in_flight; ++i) next();
-  end.wait();
-  if (!problem.empty()) throw std::runtime_error(problem);
-  return static_cast<double>(calls) / to_seconds(runtime::now() - began);
+  const auto completion_future = completion_promise.get_future();
+  const auto start = runtime::now();
+  for (int i = 0; i < concurrency; ++i) start_next();
+  completion_future.wait();
+  if (!first_error.empty()) throw std::runtime_error(first_error);
+  return static_cast<double>(calls) / to_seconds(runtime::now() - start);
 }
 
-std::int64_t one_of(std::uint64_t keys, std::integral auto number) {
+std::int64_t hash_to_key(std::uint64_t keys, std::integral auto number) {
   return static_cast<std::int64_t>(mix(static_cast<std::uint64_t>(number)) % keys);
 }
 
-void compare_calls(const keepers& it, std::uint64_t keys, const char* where) {
+// Prints the throughput of calls to `keys` active actors, and its ratio to the throughput of an ordinary
+// service.
+void compare_calls(const actor_cluster& testbed, std::uint64_t keys, const char* label) {
   std::vector<double> rates, ratios;
   for (int round = 0; round < rounds; ++round) {
-    const auto usual = rate_of(200'000, 64, [&](auto i) { return it.ordinary.get(i); });
-    rates.push_back(
-        rate_of(200'000, 64, [&](auto i) { return it.cells.get(one_of(keys, i + 200'000 * round)); }));
-    ratios.push_back(rates.back() / usual);
+    const auto ordinary_rate = measure_rate(200'000, 64, [&](auto i) { return testbed.ordinary.get(i); });
+    rates.push_back(measure_rate(
+        200'000, 64, [&](auto i) { return testbed.cells.get(hash_to_key(keys, i + 200'000 * round)); }));
+    ratios.push_back(rates.back() / ordinary_rate);
   }
-  std::printf("calls to %s live actors %s: %.0f/s, %.0f%% of ordinary calls\n", std::to_string(keys).c_str(),
-              where, median(rates), 100 * median(ratios));
+  std::printf("calls to %s active actors %s: %.0f/s, %.0f%% of the rate of an ordinary service\n",
+              std::to_string(keys).c_str(), label, median(rates), 100 * median(ratios));
 }
 
 void measure_calls() {
-  compare_calls(keepers(1), 1000, "on the pool");
-  compare_calls(keepers(1, {"--event-loop"}), 1000, "on the event loop");
-  compare_calls(keepers(1, {"--leases"}), 1000, "on the pool, with leases");
+  compare_calls(actor_cluster(1), 1000, "on the pool");
+  compare_calls(actor_cluster(1, {"--event-loop"}), 1000, "on the event loop");
+  compare_calls(actor_cluster(1, {"--leases"}), 1000, "on the pool, with leases");
 }
 
 void measure_memory() {
-  const keepers it(1);
-  const auto before = it.resident_bytes();
-  rate_of(1'000'000, 256, [&](auto i) { return it.cells.set(i, 1); });
-  const auto live = it.count(&admin::ActorTotals::Reader::getLive);
-  std::printf("%.0f live actors in one node: %.0f bytes each, with their states\n", live,
-              (it.resident_bytes() - before) / live);
-  compare_calls(it, 1'000'000, "on the pool");
+  const actor_cluster testbed(1);
+  const auto bytes_before = testbed.resident_bytes();
+  measure_rate(1'000'000, 256, [&](auto i) { return testbed.cells.set(i, 1); });
+  const auto active_actors = testbed.sum_counter(&admin::ActorTotals::Reader::getLive);
+  std::printf("%.0f active actors on one node: %.0f bytes each, including state\n", active_actors,
+              (testbed.resident_bytes() - bytes_before) / active_actors);
+  compare_calls(testbed, 1'000'000, "on the pool");
 }
 
-/// How much longer a first call takes than a second one, in us.
+/// Returns the cost of activating an actor, in microseconds: how much longer the first call to an actor takes
+/// than the second.
 template <class Client>
-double activation_of(const Client& actors) {
-  std::vector<double> more;
+double measure_activation_overhead(const Client& actors) {
+  std::vector<double> overheads;
   for (int round = 0; round < rounds; ++round) {
-    const auto each_once = [&] {
-      return 1e6 / rate_of(3000, 1, [&](auto i) { return actors.get(i * 31 + round); });
+    const auto measure_latency = [&] {
+      return 1e6 / measure_rate(3000, 1, [&](auto i) { return actors.get(i * 31 + round); });
     };
-    const auto first = each_once();
-    more.push_back(first - each_once());
+    const auto first_latency = measure_latency();
+    overheads.push_back(first_latency - measure_latency());
   }
-  return median(more);
+  return median(overheads);
 }
 
 void measure_activation() {
-  keepers it(1);
-  rate_of(100'000, 256, [&](auto i) { return it.cells.set(i, 1); });
-  must(it.cluster->restart("keeper-1"));
+  actor_cluster testbed(1);
+  measure_rate(100'000, 256, [&](auto i) { return testbed.cells.set(i, 1); });
+  value_or_throw(testbed.cluster->restart("keeper-1"));
   std::this_thread::sleep_for(2s);
-  std::printf("activation without a state: %.1f us\n", activation_of(it.stateless));
-  std::printf("activation from SQLite: %.1f us\n", activation_of(it.cells));
+  std::printf("activation (first-call overhead) of a stateless actor: %.1f us\n",
+              measure_activation_overhead(testbed.stateless));
+  std::printf("activation (first-call overhead) with state loaded from SQLite: %.1f us\n",
+              measure_activation_overhead(testbed.cells));
 }
 
-/// Rows a second by the store's statement, of which 64 are in flight on so many connections.
-double pgbench(const test::postgres_fixture& server, int connections, int round) {
+/// Measures a baseline for the PostgreSQL store by running the store's upsert statement through pgbench.
+/// Returns rows per second. 64 rows are in flight, divided evenly among `connections`.
+double run_pgbench(const test::postgres_fixture& server, int connections, int round) {
   const auto rows = 64 / connections;
-  const auto alike = [&](const std::string& value) {
+  const auto repeated_array = [&](const std::string& value) {
     return "array_fill(" + value + ", '{" + std::to_string(rows) + "}')";
   };
   std::ofstream script(server.host() + "/save.sql");
-  // Each client goes through rows of its own, again and again.
+  // Each pgbench client updates its own set of rows, so the clients never conflict.
   script << "\\set first (:done % 156) * 64 + :client_id * " << rows << "\n\\set version :done / 156 + 1\n"
          << "\\set done :done + 1\nINSERT INTO troupe_rows AS kept SELECT * FROM unnest("
-         << alike("'pgbench" + std::to_string(100 * round + rows) + "'::text") << ", ARRAY[";
+         << repeated_array("'pgbench" + std::to_string(100 * round + rows) + "'::text") << ", ARRAY[";
   for (int i = 0; i < rows; ++i) script << (i > 0 ? ", " : "") << "int8send(:first::bigint + " << i << ")";
-  script << "], " << alike(":version::bigint") << ", " << alike("0::bigint") << ", " << alike("0::bigint")
-         << ", " << alike("'" + std::string(56, 'x') + "'::bytea")
+  script << "], " << repeated_array(":version::bigint") << ", " << repeated_array("0::bigint") << ", "
+         << repeated_array("0::bigint") << ", " << repeated_array("'" + std::string(56, 'x') + "'::bytea")
          << ") ORDER BY 1, 2 ON CONFLICT (service, key) DO UPDATE SET "
          << "version = excluded.version, due = excluded.due, bytes = excluded.bytes "
          << "WHERE kept.version = excluded.version - 1 RETURNING service, key\n";
   script.close();
-  const auto said = server.run("pgbench -n -M prepared -T 2 -D done=0 -f save.sql -c " +
-                               std::to_string(connections) + " '" + server.uri() + "'");
-  return rows * std::stod(said.substr(said.find("tps = ") + 6));
+  const auto output = server.run("pgbench -n -M prepared -T 2 -D done=0 -f save.sql -c " +
+                                 std::to_string(connections) + " '" + server.uri() + "'");
+  return rows * std::stod(output.substr(output.find("tps = ") + 6));
 }
 
-/// The same by the store alone, without calls and actors.
-double saves_alone(const test::postgres_fixture& server, int round) {
-  struct save {
-    storage::store& to;
-    storage::row next;
-    void then(storage::callback<storage::save_result> told) { to.save(std::move(next), std::move(told)); }
+/// Returns how many rows per second the PostgreSQL store saves if it is called directly, without RPCs or
+/// actors.
+double measure_store_saves(const test::postgres_fixture& server, int round) {
+  struct pending_save {
+    storage::store& target;
+    storage::row row_to_save;
+    void then(storage::callback<storage::save_result> on_saved) {
+      target.save(std::move(row_to_save), std::move(on_saved));
+    }
   };
   const auto store = open_store(server.uri());
   const auto save_all = [&](std::uint64_t version) {
-    return rate_of(10'000, 64, [&](auto i) {
-      return save{*store, {"alone", std::to_string(i), version, 0, 0, std::string(56, 'x')}};
+    return measure_rate(10'000, 64, [&](auto i) {
+      return pending_save{*store, {"alone", std::to_string(i), version, 0, 0, std::string(56, 'x')}};
     });
   };
   std::vector<double> rates;
@@ -170,97 +184,102 @@ double saves_alone(const test::postgres_fixture& server, int round) {
 }
 
 void measure_saves() {
-  for (const auto store : {kept_in::sqlite, kept_in::postgres}) {
-    const keepers it(1, {}, store);
-    std::vector<double> own, alone, single, batched;
+  for (const auto store : {store_kind::sqlite, store_kind::postgres}) {
+    const actor_cluster testbed(1, {}, store);
+    std::vector<double> actor_rates, store_rates, single_row_rates, batched_rates;
     for (int round = 0; round < 5; ++round) {
-      own.push_back(rate_of(50'000, 64, [&](auto i) {
-        return it.cells.set(one_of(10'000, i), static_cast<std::uint64_t>(i + round));
+      actor_rates.push_back(measure_rate(50'000, 64, [&](auto i) {
+        return testbed.cells.set(hash_to_key(10'000, i), static_cast<std::uint64_t>(i + round));
       }));
-      if (!it.postgres) continue;
-      alone.push_back(saves_alone(*it.postgres, round));
-      single.push_back(pgbench(*it.postgres, 64, round));
-      batched.push_back(pgbench(*it.postgres, 2, round));
+      if (!testbed.postgres) continue;
+      store_rates.push_back(measure_store_saves(*testbed.postgres, round));
+      single_row_rates.push_back(run_pgbench(*testbed.postgres, 64, round));
+      batched_rates.push_back(run_pgbench(*testbed.postgres, 2, round));
     }
-    std::printf("calls that save, 64 in flight, %s: %.0f/s\n", it.postgres ? "PostgreSQL" : "SQLite",
-                median(own));
-    if (it.postgres)
+    std::printf("calls that save state, 64 in flight, %s: %.0f/s\n",
+                testbed.postgres ? "PostgreSQL" : "SQLite", median(actor_rates));
+    if (testbed.postgres)
       std::printf(
-          "  rows/s: %.0f by the store alone; by pgbench %.0f with 64 clients, %.0f with 2 of 32 rows\n",
-          median(alone), median(single), median(batched));
+          "  rows/s: store only %.0f; pgbench with 64 clients %.0f, with 2 clients and 32-row batches %.0f\n",
+          median(store_rates), median(single_row_rates), median(batched_rates));
   }
 }
 
 void measure_join() {
   constexpr int actors = 100'000;
-  keepers it(4);
-  rate_of(actors, 256, [&](auto i) { return it.cells.set(i, 1); });
-  load::steady_load calls(2000, [&](std::uint64_t i, load::steady_load::done done) {
-    if (i % 10 == 0) return it.cells.set(one_of(actors, i), i).then(load::tell(std::move(done)));
-    it.cells.get(one_of(actors, i)).then(load::tell(std::move(done)));
+  actor_cluster testbed(4);
+  measure_rate(actors, 256, [&](auto i) { return testbed.cells.set(i, 1); });
+  load::steady_load calls(2000, [&](std::uint64_t i, load::steady_load::done_callback done) {
+    if (i % 10 == 0)
+      return testbed.cells.set(hash_to_key(actors, i), i).then(load::report_outcome(std::move(done)));
+    testbed.cells.get(hash_to_key(actors, i)).then(load::report_outcome(std::move(done)));
   });
   std::this_thread::sleep_for(8s);
-  const auto joined = runtime::now();
-  must(it.cluster->add("keeper"));
+  const auto join_time = runtime::now();
+  value_or_throw(testbed.cluster->add("keeper"));
   std::this_thread::sleep_for(6s);
-  const auto moved = it.count(&admin::ActorTotals::Reader::getHandoffs);
+  const auto moved = testbed.sum_counter(&admin::ActorTotals::Reader::getHandoffs);
   std::this_thread::sleep_for(2s);
   calls.stop_sending();
-  calls.drained(20s);
+  calls.wait_until_drained(20s);
   std::printf(
-      "a fifth node: %.0f of %d actors moved within 6 s, %.0f later; %s calls failed; p99 %s before, %s "
-      "meanwhile\n",
-      moved, actors, it.count(&admin::ActorTotals::Reader::getHandoffs) - moved,
+      "fifth node joins: %.0f of %d actors moved within 6 s, and %.0f more in the next 2 s; %s calls failed; "
+      "p99 %s before the "
+      "join, %s after it\n",
+      moved, actors, testbed.sum_counter(&admin::ActorTotals::Reader::getHandoffs) - moved,
       std::to_string(calls.records().failed()).c_str(),
-      format_duration(calls.records().over(joined - 6s, joined).p99).c_str(),
-      format_duration(calls.records().over(joined, joined + 6s).p99).c_str());
+      format_duration(calls.records().summarize(join_time - 6s, join_time).p99).c_str(),
+      format_duration(calls.records().summarize(join_time, join_time + 6s).p99).c_str());
 }
 
-/// Waits until any of the others holds it for dead.
-time_point death_known(const keepers& it, const std::string& victim) {
-  for (const auto members = it.caller->members();; std::this_thread::sleep_for(5ms))
-    for (const auto& asked : members) {
-      if (asked.name == victim) continue;
-      const auto told = it.caller->client<admin::Admin>().members().to_node(asked.id.node).wait();
-      for (const auto each : told.value().getMembers())
-        if (each.getName().cStr() == victim && each.getState() == "dead") return runtime::now();
+/// Polls the surviving nodes until one of them has declared `victim` dead, and returns the current time.
+time_point wait_until_declared_dead(const actor_cluster& testbed, const std::string& victim) {
+  for (const auto members = testbed.caller->members();; std::this_thread::sleep_for(5ms))
+    for (const auto& survivor : members) {
+      if (survivor.name == victim) continue;
+      const auto reply = testbed.caller->client<admin::Admin>().members().to_node(survivor.id.node).wait();
+      for (const auto member : reply.value().getMembers())
+        if (member.getName().cStr() == victim && member.getState() == "dead") return runtime::now();
     }
 }
 
 void measure_kill() {
-  for (const auto* const leases : {"--leases=false", "--leases=true"}) {
-    keepers it(4, {leases});
-    rate_of(4000, 64, [&](auto i) { return it.cells.set(i, 1); });
-    std::vector<std::int64_t> its_keys;
+  for (const auto* const lease_flag : {"--leases=false", "--leases=true"}) {
+    actor_cluster testbed(4, {lease_flag});
+    measure_rate(4000, 64, [&](auto i) { return testbed.cells.set(i, 1); });
+    std::vector<std::int64_t> victim_keys;
     for (int key = 0; key < 4000; ++key)
-      if (const auto told = it.cells.get(key).wait(); told.value().getNode() == "keeper-2")
-        its_keys.push_back(key);
-    const auto killed = runtime::now();
-    must(it.cluster->kill("keeper-2", SIGKILL));
-    auto known = std::async(std::launch::async, [&] { return death_known(it, "keeper-2"); });
-    const auto count = static_cast<int>(its_keys.size());
-    rate_of(count, count, [&](auto i) { return it.cells.get(its_keys[static_cast<std::size_t>(i)]); });
-    const auto answered = runtime::now(), since = known.get();
-    std::printf("a kill (%s): known after %s; %s later the last of its %d actors has answered\n", leases,
-                format_duration(since - killed).c_str(), format_duration(answered - since).c_str(), count);
+      if (const auto reply = testbed.cells.get(key).wait(); reply.value().getNode() == "keeper-2")
+        victim_keys.push_back(key);
+    const auto kill_time = runtime::now();
+    value_or_throw(testbed.cluster->kill("keeper-2", SIGKILL));
+    auto detection =
+        std::async(std::launch::async, [&] { return wait_until_declared_dead(testbed, "keeper-2"); });
+    const auto count = static_cast<int>(victim_keys.size());
+    measure_rate(count, count,
+                 [&](auto i) { return testbed.cells.get(victim_keys[static_cast<std::size_t>(i)]); });
+    const auto recovery_time = runtime::now(), detection_time = detection.get();
+    std::printf("node killed (%s): declared dead after %s; %s later, all %d of its actors had responded\n",
+                lease_flag, format_duration(detection_time - kill_time).c_str(),
+                format_duration(recovery_time - detection_time).c_str(), count);
   }
 }
 
 }  // namespace
 
 int main(int argc, char** argv) {
-  const std::map<std::string, void (*)()> parts{
+  const std::map<std::string, void (*)()> benchmarks{
       {"calls", measure_calls}, {"memory", measure_memory}, {"activation", measure_activation},
       {"saves", measure_saves}, {"join", measure_join},     {"kill", measure_kill}};
-  std::vector<std::string> wanted;
-  for (const auto& [name, measure] : parts) wanted.push_back(name);
-  CLI::App parser("Measures virtual actors.");
-  parser.add_option("PART", wanted, "all unless said")->check(CLI::IsMember(parts));
+  std::vector<std::string> selected;
+  for (const auto& [name, measure] : benchmarks) selected.push_back(name);
+  CLI::App parser("Measure the throughput, latency, memory use and recovery time of virtual actors.");
+  parser.add_option("PART", selected, "benchmarks to run (default: all)")->check(CLI::IsMember(benchmarks));
   CLI11_PARSE(parser, argc, argv);
   std::puts("Transport: Unix sockets, between nodes and from both Troupe and pgbench to PostgreSQL");
   try {
-    for (const auto& name : wanted) parts.at(name)(), std::fflush(stdout);
-  } catch (const std::exception& problem) {
-    return std::fprintf(stderr, "bench_actors: %s\n", problem.what()), 1;
+    for (const auto& name : selected) benchmarks.at(name)(), std::fflush(stdout);
+  } catch (const std::exception& exception) {
+    return std::fprintf(stderr, "bench_actors: %s\n", exception.what()), 1;
   }
 }

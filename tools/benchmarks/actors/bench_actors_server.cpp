@@ -1,4 +1,5 @@
-// One method in three services: an ordinary one, virtual actors without a state, and some with one.
+// Server for `bench_actors`. It hosts the same `get` method in three services: an ordinary service, stateless
+// virtual actors, and virtual actors with persistent state.
 #include <string>
 
 #include <troupe/troupe.hpp>
@@ -9,9 +10,9 @@
 namespace {
 
 template <class Base>
-class constant final : public Base {
+class constant_service final : public Base {
  public:
-  explicit constant(const troupe::actor_key& = {}) {}
+  explicit constant_service(const troupe::actor_key& = {}) {}
 
   troupe::task<> get(troupe::context&, typename Base::GetParams::Reader,
                      typename Base::GetResults::Builder results) override {
@@ -24,19 +25,19 @@ class constant final : public Base {
 }  // namespace
 
 int main(int argc, char** argv) {
-  std::string place;
+  std::string store_uri;
   bool on_event_loop = false, with_leases = false;
-  troupe::program_options own;
-  own.add_required("store", place, "Of the actors.");
-  own.add("event_loop", on_event_loop, "Else they run on the pool.");
-  own.add("leases", with_leases, "Else only saves are fenced.");
-  return troupe::run(argc, argv, own, [&](troupe::node& node) {
-    troupe::service_config how;
-    if (on_event_loop) how.runs_on = troupe::placement::event_loop;
-    if (with_leases) how.actors.consistency = troupe::consistency::lease;
-    const auto store = troupe::open_store(place);
-    node.host<constant<bench::OrdinaryService>>(how);
-    node.host_virtual<constant<bench::StatelessService>>(how, store);
-    node.host_virtual<troupe::test::cell>(how, store, node.name());
+  troupe::program_options options;
+  options.add_required("store", store_uri, "SQLite file or PostgreSQL URI where actor state is stored.");
+  options.add("event_loop", on_event_loop, "Run the services on the event loop instead of the thread pool.");
+  options.add("leases", with_leases, "Use leases, so that reads are linearizable as well as writes.");
+  return troupe::run(argc, argv, options, [&](troupe::node& node) {
+    troupe::service_config config;
+    if (on_event_loop) config.runs_on = troupe::placement::event_loop;
+    if (with_leases) config.actors.consistency = troupe::consistency::lease;
+    const auto store = troupe::open_store(store_uri);
+    node.host<constant_service<bench::OrdinaryService>>(config);
+    node.host_virtual<constant_service<bench::StatelessService>>(config, store);
+    node.host_virtual<troupe::test::cell>(config, store, node.name());
   });
 }

@@ -1,4 +1,6 @@
-// A branch of examples/bank that has registers, too: some with leases, and some without.
+// Server for `chaos_actors`. It hosts the accounts and tellers of examples/bank, and two services whose
+// actors each store one integer. Actors of the first service serve calls only while their node holds a lease.
+// The second service uses no leases, and relies on the store to reject writes of stale state (fencing).
 #include <string>
 
 #include <troupe/troupe.hpp>
@@ -8,11 +10,11 @@
 #include "virtual_actors/cell.hpp"
 
 int main(int argc, char** argv) {
-  std::string place;
-  troupe::program_options own;
-  own.add_required("store", place, "Of the actors.");
-  return troupe::run(argc, argv, own, [&](troupe::node& node) {
-    const auto store = troupe::open_store(place);
+  std::string store_uri;
+  troupe::program_options options;
+  options.add_required("store", store_uri, "SQLite file or PostgreSQL URI where actor state is stored.");
+  return troupe::run(argc, argv, options, [&](troupe::node& node) {
+    const auto store = troupe::open_store(store_uri);
     const troupe::service_config leased{.actors = {.consistency = troupe::consistency::lease}};
     node.host_virtual<account>(leased, store);
     node.host_virtual<teller>(leased, store, node.client<bank::Account>());

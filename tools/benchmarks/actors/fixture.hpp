@@ -1,4 +1,5 @@
-// Processes with a store of their own, and a node that calls them. All throws std::runtime_error.
+// Fixture for the virtual actor benchmarks: a local cluster with a temporary state store, and a client node.
+// Failures are thrown as `std::runtime_error`.
 #pragma once
 
 #include <filesystem>
@@ -16,39 +17,43 @@
 namespace troupe::actors_bench {
 
 template <class Value>
-Value must(result<Value> got) {
-  if (!got) throw std::runtime_error(got.error().message);
-  if constexpr (!std::is_void_v<Value>) return std::move(*got);
+Value value_or_throw(result<Value> outcome) {
+  if (!outcome) throw std::runtime_error(outcome.error().message);
+  if constexpr (!std::is_void_v<Value>) return std::move(*outcome);
 }
 
-enum class kept_in : bool { sqlite, postgres };
+enum class store_kind : bool { sqlite, postgres };
 
-struct own_folder {
+/// A temporary directory that is removed, with its contents, on destruction.
+struct temp_directory {
   const std::filesystem::path path =
       std::filesystem::temp_directory_path() / ("troupe-actors-" + std::to_string(::getpid()));
 
-  own_folder() { std::filesystem::create_directories(path); }
-  own_folder(const own_folder&) = delete;
-  ~own_folder() {
+  temp_directory() { std::filesystem::create_directories(path); }
+  temp_directory(const temp_directory&) = delete;
+  ~temp_directory() {
     std::error_code ignored;
     std::filesystem::remove_all(path, ignored);
   }
 };
 
 struct fixture {
-  /// The groups' programs lie beside this one.
-  fixture(std::vector<local::node_group> groups, kept_in store) {
-    if (store == kept_in::postgres) postgres.emplace();
-    for (auto& each : groups) {
-      each.program = std::filesystem::read_symlink("/proc/self/exe").parent_path() / each.program;
-      each.arguments.insert(each.arguments.end(),
-                            {"--store", postgres ? postgres->uri() : (folder.path / "store.db").string()});
+  /// Starts the cluster and connects `caller` to it. Each `program` in `groups` is a path relative to the
+  /// directory of this executable.
+  fixture(std::vector<local::node_group> groups, store_kind store) {
+    if (store == store_kind::postgres) postgres.emplace();
+    for (auto& group : groups) {
+      group.program = std::filesystem::read_symlink("/proc/self/exe").parent_path() / group.program;
+      group.arguments.insert(
+          group.arguments.end(),
+          {"--store", postgres ? postgres->uri() : (directory.path / "store.db").string()});
     }
-    cluster.emplace(must(local::start_ready({"actors", std::move(groups)}, folder.path / "cluster")));
-    caller.emplace(must(local::observe(*cluster)));
+    cluster.emplace(
+        value_or_throw(local::start_ready({"actors", std::move(groups)}, directory.path / "cluster")));
+    caller.emplace(value_or_throw(local::observe(*cluster)));
   }
 
-  own_folder folder;
+  temp_directory directory;
   std::optional<test::postgres_fixture> postgres;
   std::optional<local::local_cluster> cluster;
   std::optional<node> caller;

@@ -1,12 +1,13 @@
-// What others notice when a node gets many links in one go, as after its restart: one process of
-// examples/hello under a steady load, and this one, which dials it a thousand times at once.
+// Connection storm benchmark. It measures how existing callers are affected when a node accepts many
+// connections at once, as it does after a restart. One replica of examples/hello serves a steady load while
+// this program opens 1,000 connections to it.
 //
 //   tools/bench connections --connections 1000 --certificates
 #include <cstdio>
 #include <filesystem>
 #include <functional>
 #include <future>
-#include <load_generator/steady_load.hpp>
+#include <load_generator/open_loop_load.hpp>
 #include <local_cluster/local_cluster.hpp>
 #include <local_cluster/readiness.hpp>
 #include <memory>
@@ -33,113 +34,115 @@ namespace {
 using namespace std::chrono_literals;
 using namespace troupe;
 
-/// Dials all at once, says hello on each, and is done when the last one is welcome.
-class crowd final : net::connection::owner {
+/// Opens many connections to one node at once and performs the handshake on each.
+class connection_storm final : net::connection::owner {
  public:
-  crowd(const local::local_cluster& to, std::size_t size)
-      : keys_(security::read_ring_file(to.keyring()).value()),
-        own_(to.certificate().empty()
-                 ? std::nullopt
-                 : std::optional(security::read_credentials_file(to.certificate()).value())),
-        tls_(keys_, own_),
+  connection_storm(const local::local_cluster& target, std::size_t connection_count)
+      : keys_(security::read_keyring_file(target.keyring()).value()),
+        credentials_(target.certificate().empty()
+                         ? std::nullopt
+                         : std::optional(security::read_credentials_file(target.certificate()).value())),
+        tls_(keys_, credentials_),
         connector_(
-            engine_.loop(), {},
-            [this](int fd, net::side which, const endpoint& peer) { return tls_.connect(fd, which, peer); }),
-        cluster_(to.name()),
-        address_(parse_endpoint(to.addresses().front()).value()),
-        size_(size) {}
-  ~crowd() override {
-    std::promise<void> gone;
-    engine_.loop().post([&] {
-      for (auto& each : links_) {
-        each->close("it is over");
-        engine_.loop().dispose(std::move(each));
+            runtime_.loop(), {},
+            [this](int fd, net::side side, const endpoint& peer) { return tls_.connect(fd, side, peer); }),
+        cluster_(target.name()),
+        address_(parse_endpoint(target.addresses().front()).value()),
+        connection_count_(connection_count) {}
+  ~connection_storm() override {
+    std::promise<void> disposed;
+    runtime_.loop().post([&] {
+      for (auto& connection : connections_) {
+        connection->close("benchmark finished");
+        runtime_.loop().dispose(std::move(connection));
       }
-      engine_.loop().post([&] { gone.set_value(); });
+      runtime_.loop().post([&] { disposed.set_value(); });
     });
-    gone.get_future().wait();
+    disposed.get_future().wait();
   }
 
-  /// Until all are welcome. Errors: what became of one that is not.
-  result<duration> come() {
-    const auto begun = runtime::now();
-    engine_.loop().post([this] {
-      for (std::size_t i = 0; i < size_; ++i) {
-        auto dialled = connector_.dial(address_, *this);
-        if (!dialled) return done_.set_value(dialled.error());
-        links_.push_back(std::move(*dialled));
-        links_.back()->tag = i + 1;
-        links_.back()->start();
+  /// Opens the connections, waits for all handshakes, and returns the elapsed time. Returns an error if a
+  /// connection cannot be opened or closes early.
+  result<duration> connect_all() {
+    const auto start = runtime::now();
+    runtime_.loop().post([this] {
+      for (std::size_t i = 0; i < connection_count_; ++i) {
+        auto dialed = connector_.dial(address_, *this);
+        if (!dialed) return completion_.set_value(dialed.error());
+        connections_.push_back(std::move(*dialed));
+        connections_.back()->tag = i + 1;
+        connections_.back()->start();
       }
     });
-    const auto outcome = done_.get_future().get();
+    const auto outcome = completion_.get_future().get();
     if (!outcome) return outcome.error();
-    return runtime::now() - begun;
+    return runtime::now() - start;
   }
 
  private:
-  void on_open(net::connection& which) override {
-    const auto name = std::to_string(which.tag);
-    const auto id = wire::observer_id_of(cluster_, name, own_ ? &own_->who : nullptr);
-    const wire::hello who{.cluster = cluster_, .from = {id, {1}}, .name = name};
-    (void)which.send(wire::control_frame_builder(who), net::connection::when_full::append);
+  void on_open(net::connection& connection) override {
+    const auto name = std::to_string(connection.tag);
+    const auto id = wire::observer_id_of(cluster_, name, credentials_ ? &credentials_->subject : nullptr);
+    const wire::hello hello_message{.cluster = cluster_, .from = {id, {1}}, .name = name};
+    (void)connection.send(wire::control_frame_builder(hello_message), net::connection::when_full::append);
   }
   void on_frames(net::connection&, std::vector<wire::frame>& frames) override {
-    welcome_ += frames.size();
-    if (welcome_ == size_) done_.set_value({});
+    handshake_count_ += frames.size();
+    if (handshake_count_ == connection_count_) completion_.set_value({});
   }
-  void on_closed(net::connection&, const std::string& why) override {
-    if (welcome_ < size_ && !std::exchange(failed_, true)) done_.set_value(error{code::unavailable, why});
+  void on_closed(net::connection&, const std::string& reason) override {
+    if (handshake_count_ < connection_count_ && !std::exchange(failed_, true))
+      completion_.set_value(error{code::unavailable, reason});
   }
   void on_congestion(net::connection&, congestion) override {}
 
-  runtime::actor_runtime engine_{1};
+  runtime::actor_runtime runtime_{1};
   security::keyring keys_;
-  std::optional<security::credentials> own_;
+  std::optional<security::credentials> credentials_;
   net::tls tls_;
   net::connector connector_;
   std::string cluster_;
   endpoint address_;
-  std::size_t size_, welcome_ = 0;
+  std::size_t connection_count_, handshake_count_ = 0;
   bool failed_ = false;
-  std::vector<std::unique_ptr<net::connection>> links_;
-  std::promise<result<void>> done_;
+  std::vector<std::unique_ptr<net::connection>> connections_;
+  std::promise<result<void>> completion_;
 };
 
 struct settings {
-  std::size_t links = 1000;
+  std::size_t connections = 1000;
   double rate = 2000;
   unsigned rounds = 5;
   bool certificates = false;
 };
 
-result<void> run_round(const settings& how, const std::filesystem::path& folder) {
+result<void> run_round(const settings& config, const std::filesystem::path& directory) {
   auto file = local::read_cluster_file(TROUPE_HELLO_EXAMPLE);
   if (!file) return file.error();
   for (auto& group : file->groups) group.replicas = 1;
-  file->certificates = how.certificates;
-  auto cluster = local::start_ready(*file, folder);
+  file->certificates = config.certificates;
+  auto cluster = local::start_ready(*file, directory);
   if (!cluster) return cluster.error();
   auto caller = local::observe(*cluster);
   if (!caller) return caller.error();
   const auto greeter = caller->client<hello::Greeter>();
-  load::steady_load load(how.rate, [&greeter](std::uint64_t, load::steady_load::done done) {
-    greeter.greet("ann").then(load::tell(std::move(done)));
+  load::steady_load load(config.rate, [&greeter](std::uint64_t, load::steady_load::done_callback done) {
+    greeter.greet("ann").then(load::report_outcome(std::move(done)));
   });
   std::this_thread::sleep_for(1s);
-  const auto struck = runtime::now();
-  crowd all(*cluster, how.links);
-  const auto took = all.come();
-  const auto over = runtime::now();
+  const auto storm_start = runtime::now();
+  connection_storm storm(*cluster, config.connections);
+  const auto elapsed = storm.connect_all();
+  const auto storm_end = runtime::now();
   std::this_thread::sleep_for(200ms);
   load.stop_sending();
-  (void)load.drained(5s);
-  if (!took) return took.error();
-  const auto before = load.records().over(struck - 500ms, struck);
-  const auto during = load.records().over(struck, over);
-  std::printf("%9s  %10s %10s  %10s %10s  %llu\n", format_duration(*took).c_str(),
-              format_duration(before.p99).c_str(), format_duration(before.worst).c_str(),
-              format_duration(during.p99).c_str(), format_duration(during.worst).c_str(),
+  (void)load.wait_until_drained(5s);
+  if (!elapsed) return elapsed.error();
+  const auto before = load.records().summarize(storm_start - 500ms, storm_start);
+  const auto during = load.records().summarize(storm_start, storm_end);
+  std::printf("%9s  %10s %10s  %10s %10s  %llu\n", format_duration(*elapsed).c_str(),
+              format_duration(before.p99).c_str(), format_duration(before.max_latency).c_str(),
+              format_duration(during.p99).c_str(), format_duration(during.max_latency).c_str(),
               static_cast<unsigned long long>(load.records().failed()));
   return {};
 }
@@ -147,20 +150,25 @@ result<void> run_round(const settings& how, const std::filesystem::path& folder)
 }  // namespace
 
 int main(int argc, char** argv) {
-  settings how;
-  CLI::App app("A node gets many links at once: how long until all are served, and what its callers notice.");
-  app.add_option("--connections", how.links, "how many")->check(CLI::Range(1, 10'000))->capture_default_str();
-  app.add_option("--rate", how.rate, "calls a second meanwhile")->capture_default_str();
-  app.add_option("--rounds", how.rounds, "how often")->capture_default_str();
-  app.add_flag("--certificates", how.certificates, "by certificate instead of by the cluster's key");
+  settings config;
+  CLI::App app(
+      "Open many connections to a node at once. Measure the time until all are established, and the latency "
+      "of concurrent calls.");
+  app.add_option("--connections", config.connections, "number of connections to open")
+      ->check(CLI::Range(1, 10'000))
+      ->capture_default_str();
+  app.add_option("--rate", config.rate, "background load, in calls per second")->capture_default_str();
+  app.add_option("--rounds", config.rounds, "number of rounds")->capture_default_str();
+  app.add_flag("--certificates", config.certificates,
+               "authenticate with certificates instead of the cluster key");
   CLI11_PARSE(app, argc, argv);
-  const auto folder =
+  const auto directory =
       std::filesystem::temp_directory_path() / ("troupe-bench-connections-" + std::to_string(::getpid()));
   std::puts("Transport: Unix sockets");
-  std::printf("%9s  %10s %10s  %10s %10s  %s\n", "all in", "p99 before", "worst", "p99 during", "worst",
-              "failed calls");
-  for (unsigned i = 0; i < how.rounds; ++i)
-    if (const auto ran = run_round(how, folder); !ran)
-      return std::fprintf(stderr, "bench_connections: %s\n", ran.error().message.c_str()), 1;
+  std::printf("%9s  %10s %10s  %10s %10s  %s\n", "elapsed", "p99 before", "max before", "p99 during",
+              "max during", "failed calls");
+  for (unsigned i = 0; i < config.rounds; ++i)
+    if (const auto outcome = run_round(config, directory); !outcome)
+      return std::fprintf(stderr, "bench_connections: %s\n", outcome.error().message.c_str()), 1;
   return 0;
 }

@@ -1,8 +1,8 @@
-# The echo benchmark: Troupe's client and server, those of its peers, and bench_echo, which runs them all.
+# Echo benchmark: a client and a server for each RPC system, and the driver bench_echo, which runs them all.
 add_library(echo_measurement STATIC measurement.cpp)
 troupe_set_warnings(echo_measurement)
 
-# The schemas' code, generated once: the Troupe programs and the Cap'n Proto RPC ones share it.
+# The Troupe and Cap'n Proto RPC programs share the code generated from the schema.
 add_library(echo_idl STATIC)
 troupe_add_idl(echo_idl echo.capnp)
 target_link_libraries(echo_idl PUBLIC troupe_static_troupe)

@@ -1,8 +1,9 @@
-// Runs the echo benchmark: every system, every window, several rounds, interleaved so that what disturbs the
-// machine disturbs all of them; then the medians, and how they compare with gRPC's.
+// Driver of the echo benchmark. It runs every RPC system at every concurrency level for several rounds, then
+// prints the medians and their ratios to gRPC. Runs are interleaved so that noise on the machine affects all
+// systems alike.
 //
-// Each run is a server process and a client process on loopback, on a port that the kernel chose. Absolute
-// figures swing from machine to machine and from hour to hour: compare only within one run of this program.
+// Each run starts one server process on an ephemeral loopback port, and one client process. Absolute numbers
+// vary between machines and over time, so compare only results from the same invocation.
 #include <algorithm>
 #include <array>
 #include <cerrno>
@@ -37,14 +38,15 @@ struct candidate {
   std::string name;
   std::vector<std::string> server;
   std::vector<std::string> client;
-  bool uses_unix_socket = false;  // otherwise TCP over loopback
+  bool uses_unix_socket = false;  // If false, the client uses TCP over loopback.
 
   bool is_troupe() const { return name.starts_with("troupe"); }
   const char* transport() const { return uses_unix_socket ? "Unix" : "TCP"; }
 };
 
-// "event loop" and "pool" are where Troupe's service runs. All rows use TCP, except the one that shows what
-// Troupe's default between the nodes of one machine adds.
+// The systems to compare. "event loop" and "pool" say where the Troupe server runs its handlers. All
+// candidates use TCP except "Unix socket", which is Troupe's default transport between nodes on the same
+// machine.
 const std::vector<candidate> candidates = {
     {"troupe, event loop", {"troupe_echo_server", "event_loop"}, {"troupe_echo_client"}},
     {"troupe, pool", {"troupe_echo_server", "pool"}, {"troupe_echo_client"}},
@@ -56,32 +58,33 @@ const std::vector<candidate> candidates = {
     {"capnp-rpc", {"capnp_rpc_echo_server"}, {"capnp_rpc_echo_client"}},
     {"tcp", {"tcp_echo_server"}, {"tcp_echo_client"}},
 };
-const std::string reference = "grpc";
+const std::string baseline_name = "grpc";
 
-// In the order in which the clients print them.
-constexpr std::array quantities = {
+// The JSON keys that are read from a client's report. `print_table` depends on their order.
+constexpr std::array metric_names = {
     "calls_per_s", "p50_us", "p99_us", "p999_us", "client_cpu_us_per_call", "server_cpu_us_per_call",
     "grown_mib"};
-using figures = std::array<double, quantities.size()>;
+using measurements = std::array<double, metric_names.size()>;
 
 struct settings {
   unsigned rounds = 5;
   double seconds = .7;
   double warm_up = .3;
-  std::vector<unsigned> windows = {1, 64, 1024};
+  std::vector<unsigned> concurrency_levels = {1, 64, 1024};
   std::string bytes = "64";
-  std::string way = "both";
-  std::string beside = "0";
-  std::string beside_items = "0";
-  std::string only;  // part of a candidate's name
+  std::string mode = "both";
+  std::string background_bytes = "0";
+  std::string background_stream_bytes = "0";
+  std::string name_filter;  // If not empty, only candidates whose name contains this string are run.
   bool json = false;
   bool tls = false;
 };
 
-/// A process of ours, its standard output in a pipe, ended when it goes out of scope.
-class child {
+/// A child process whose standard output is read through a pipe. The destructor sends SIGTERM, followed by
+/// SIGKILL if the process has not exited within 2 s.
+class child_process {
  public:
-  explicit child(std::vector<std::string> words) {
+  explicit child_process(std::vector<std::string> arguments) {
     std::array<int, 2> pipe_ends{};
     if (pipe(pipe_ends.data()) != 0) std::perror("pipe"), std::exit(1);
     pid_ = fork();
@@ -90,19 +93,19 @@ class child {
       close(pipe_ends[0]);
       close(pipe_ends[1]);
       std::vector<char*> argv;
-      for (auto& word : words) argv.push_back(word.data());
+      for (auto& argument : arguments) argv.push_back(argument.data());
       argv.push_back(nullptr);
       execv(argv[0], argv.data());
       std::perror(argv[0]);
       _exit(127);
     }
     close(pipe_ends[1]);
-    out_ = pipe_ends[0];
+    stdout_fd_ = pipe_ends[0];
   }
-  child(const child&) = delete;
-  child& operator=(const child&) = delete;
-  ~child() {
-    close(out_);
+  child_process(const child_process&) = delete;
+  child_process& operator=(const child_process&) = delete;
+  ~child_process() {
+    close(stdout_fd_);
     if (pid_ <= 0) return;
     kill(pid_, SIGTERM);
     for (int waited_ms = 0; waited_ms < 2000; waited_ms += 5) {
@@ -115,240 +118,261 @@ class child {
 
   pid_t pid() const { return pid_; }
 
-  /// Its next line; nothing when it ends or says nothing for so long.
-  std::optional<std::string> line(std::chrono::milliseconds patience) {
-    const auto limit = std::chrono::steady_clock::now() + patience;
+  /// Returns the next line of output, or `nullopt` on end of file or timeout.
+  std::optional<std::string> read_line(std::chrono::milliseconds timeout) {
+    const auto deadline = std::chrono::steady_clock::now() + timeout;
     std::string text;
     for (;;) {
-      const auto left =
-          std::chrono::duration_cast<std::chrono::milliseconds>(limit - std::chrono::steady_clock::now());
-      pollfd watched{out_, POLLIN, 0};
-      if (left.count() <= 0 || poll(&watched, 1, static_cast<int>(left.count())) <= 0) return {};
-      char next = 0;
-      if (read(out_, &next, 1) != 1) return {};
-      if (next == '\n') return text;
-      text += next;
+      const auto remaining =
+          std::chrono::duration_cast<std::chrono::milliseconds>(deadline - std::chrono::steady_clock::now());
+      pollfd poll_fd{stdout_fd_, POLLIN, 0};
+      if (remaining.count() <= 0 || poll(&poll_fd, 1, static_cast<int>(remaining.count())) <= 0) return {};
+      char character = 0;
+      if (read(stdout_fd_, &character, 1) != 1) return {};
+      if (character == '\n') return text;
+      text += character;
     }
   }
 
  private:
   pid_t pid_ = -1;
-  int out_ = -1;
+  int stdout_fd_ = -1;
 };
 
-std::vector<std::string> command(const fs::path& folder, std::vector<std::string> words) {
-  words.front() = (folder / words.front()).string();
-  return words;
+std::vector<std::string> resolve_command(const fs::path& directory, std::vector<std::string> arguments) {
+  arguments.front() = (directory / arguments.front()).string();
+  return arguments;
 }
 
-double field(const std::string& json, const std::string& name) {
-  const auto at = json.find("\"" + name + "\":");
-  return at == std::string::npos ? 0 : std::strtod(json.c_str() + at + name.size() + 3, nullptr);
+double read_json_number(const std::string& json, const std::string& name) {
+  const auto position = json.find("\"" + name + "\":");
+  return position == std::string::npos ? 0 : std::strtod(json.c_str() + position + name.size() + 3, nullptr);
 }
 
-/// One run. Nothing where it failed; the programs have said why.
-std::optional<figures> run(const fs::path& folder, const candidate& what, unsigned window,
-                           const settings& how) {
+/// Runs the server and the client of `contender` once, and returns the client's measurements. Returns
+/// `nullopt` on failure; the child processes print their own errors.
+std::optional<measurements> run(const fs::path& directory, const candidate& contender, unsigned concurrency,
+                                const settings& config) {
   using namespace std::chrono_literals;
-  auto server_command = command(folder, what.server);
-  // The client uses TCP if the server does not listen on a Unix socket.
-  if (what.is_troupe() && !what.uses_unix_socket)
+  auto server_command = resolve_command(directory, contender.server);
+  // Disable the server's Unix socket, which makes the Troupe client fall back to TCP.
+  if (contender.is_troupe() && !contender.uses_unix_socket)
     server_command.emplace_back("--connections.unix-sockets=false");
-  child server(server_command);
-  const auto address = server.line(5s);
+  child_process server(server_command);
+  const auto address = server.read_line(5s);
   if (!address) return {};
-  auto words = command(folder, what.client);
-  words.insert(words.end(), {*address, "--concurrency", std::to_string(window), "--bytes", how.bytes,
-                             "--mode", how.way, "--background-bytes", how.beside, "--background-stream-bytes",
-                             how.beside_items, "--seconds", std::to_string(how.seconds), "--warm-up",
-                             std::to_string(how.warm_up), "--server", std::to_string(server.pid())});
-  child client(words);
-  const auto said = client.line(10s + std::chrono::milliseconds(static_cast<int>(how.seconds * 1000)));
-  if (!said || field(*said, "failed") > 0) return {};
-  figures read{};
-  for (std::size_t i = 0; i < read.size(); ++i) read[i] = field(*said, quantities[i]);
-  return read;
+  auto client_command = resolve_command(directory, contender.client);
+  client_command.insert(
+      client_command.end(),
+      {*address, "--concurrency", std::to_string(concurrency), "--bytes", config.bytes, "--mode", config.mode,
+       "--background-bytes", config.background_bytes, "--background-stream-bytes",
+       config.background_stream_bytes, "--seconds", std::to_string(config.seconds), "--warm-up",
+       std::to_string(config.warm_up), "--server", std::to_string(server.pid())});
+  child_process client(client_command);
+  const auto report =
+      client.read_line(10s + std::chrono::milliseconds(static_cast<int>(config.seconds * 1000)));
+  if (!report || read_json_number(*report, "failed") > 0) return {};
+  measurements values{};
+  for (std::size_t i = 0; i < values.size(); ++i) values[i] = read_json_number(*report, metric_names[i]);
+  return values;
 }
 
-figures medians(const std::vector<figures>& runs) {
-  figures middle{};
-  for (std::size_t i = 0; i < middle.size(); ++i) {
+measurements medians(const std::vector<measurements>& runs) {
+  measurements median_values{};
+  for (std::size_t i = 0; i < median_values.size(); ++i) {
     std::vector<double> values;
-    for (const auto& each : runs) values.push_back(each[i]);
-    middle[i] = median(std::move(values));
+    for (const auto& sample : runs) values.push_back(sample[i]);
+    median_values[i] = median(std::move(values));
   }
-  return middle;
+  return median_values;
 }
 
-using outcomes = std::map<std::pair<unsigned, std::string>, std::vector<figures>>;  // by window and name
+// The measurements of all rounds, keyed by the number of calls in flight and the candidate's name.
+using result_map = std::map<std::pair<unsigned, std::string>, std::vector<measurements>>;
 
-void print_table(const outcomes& results, const std::vector<candidate>& there, const settings& how) {
-  for (const auto window : how.windows) {
-    std::printf("\n%s bytes %s, %u in flight\n", how.bytes.c_str(),
-                how.way == "both" ? "there and back" : how.way.c_str(), window);
-    std::printf("  %-20s %-9s %10s %9s %9s %9s %9s %9s  %s\n", "", "transport", "calls/s", "to gRPC",
-                "p50 us", "p99 us", "p999 us", "MiB more", "CPU us/call, client + server");
-    const auto grpc = results.find({window, reference});
-    for (const auto& each : there) {
-      const auto found = results.find({window, each.name});
-      if (found == results.end()) {
-        std::printf("  %-20s failed\n", each.name.c_str());
+void print_table(const result_map& results, const std::vector<candidate>& selected, const settings& config) {
+  for (const auto concurrency : config.concurrency_levels) {
+    std::printf("\n%s bytes, %s, %u in flight\n", config.bytes.c_str(),
+                config.mode == "both" ? "both directions" : config.mode.c_str(), concurrency);
+    std::printf("  %-20s %-9s %10s %9s %9s %9s %9s %9s  %s\n", "", "transport", "calls/s", "vs gRPC",
+                "p50 us", "p99 us", "p999 us", "RSS +MiB", "CPU us/call, client + server");
+    const auto baseline = results.find({concurrency, baseline_name});
+    for (const auto& contender : selected) {
+      const auto entry = results.find({concurrency, contender.name});
+      if (entry == results.end()) {
+        std::printf("  %-20s failed\n", contender.name.c_str());
         continue;
       }
-      const auto middle = medians(found->second);
+      const auto values = medians(entry->second);
       char ratio[16] = "-";
-      if (grpc != results.end())
-        std::snprintf(ratio, sizeof ratio, "%.2f", middle[0] / medians(grpc->second)[0]);
-      std::printf("  %-20s %-9s %10.0f %9s %9.1f %9.1f %9.1f %9.1f  %.2f + %.2f\n", each.name.c_str(),
-                  each.transport(), middle[0], ratio, middle[1], middle[2], middle[3], middle[6], middle[4],
-                  middle[5]);
+      if (baseline != results.end())
+        std::snprintf(ratio, sizeof ratio, "%.2f", values[0] / medians(baseline->second)[0]);
+      std::printf("  %-20s %-9s %10.0f %9s %9.1f %9.1f %9.1f %9.1f  %.2f + %.2f\n", contender.name.c_str(),
+                  contender.transport(), values[0], ratio, values[1], values[2], values[3], values[6],
+                  values[4], values[5]);
     }
   }
 }
 
-void print_json(const outcomes& results, const std::vector<candidate>& contenders) {
+void print_json(const result_map& results, const std::vector<candidate>& contenders) {
   std::printf("[");
   const char* separator = "";
-  for (const auto& [of, runs] : results) {
-    const auto middle = medians(runs);
-    const auto grpc = results.find({of.first, reference});
-    std::printf("%s\n  {\"system\": \"%s\", \"window\": %u, \"rounds\": %zu", separator, of.second.c_str(),
-                of.first, runs.size());
+  for (const auto& [key, runs] : results) {
+    const auto values = medians(runs);
+    const auto baseline = results.find({key.first, baseline_name});
+    std::printf("%s\n  {\"system\": \"%s\", \"window\": %u, \"rounds\": %zu", separator, key.second.c_str(),
+                key.first, runs.size());
     for (const auto& contender : contenders)
-      if (contender.name == of.second) std::printf(", \"transport\": \"%s\"", contender.transport());
-    for (std::size_t i = 0; i < middle.size(); ++i) std::printf(", \"%s\": %.3f", quantities[i], middle[i]);
-    if (grpc != results.end()) std::printf(", \"to_grpc\": %.3f", middle[0] / medians(grpc->second)[0]);
+      if (contender.name == key.second) std::printf(", \"transport\": \"%s\"", contender.transport());
+    for (std::size_t i = 0; i < values.size(); ++i) std::printf(", \"%s\": %.3f", metric_names[i], values[i]);
+    if (baseline != results.end())
+      std::printf(", \"to_grpc\": %.3f", values[0] / medians(baseline->second)[0]);
     std::printf("}");
     separator = ",";
   }
   std::printf("\n]\n");
 }
 
-/// What the programs of all runs speak TLS with: Troupe a key of its own, gRPC a certificate. Gone with it.
-class secrets {
+/// Temporary TLS credentials for all runs: a cluster key for Troupe and a self-signed certificate for gRPC.
+/// Child processes find them through environment variables. The destructor deletes the files.
+class tls_credentials {
  public:
-  secrets() {
-    std::string name = (fs::temp_directory_path() / "bench-echo-XXXXXX").string();
-    if (mkdtemp(name.data()) == nullptr) std::perror("mkdtemp"), std::exit(1);
-    folder_ = name;
-    const auto made =
-        std::system(("cd " + name +
+  tls_credentials() {
+    std::string path = (fs::temp_directory_path() / "bench-echo-XXXXXX").string();
+    if (mkdtemp(path.data()) == nullptr) std::perror("mkdtemp"), std::exit(1);
+    directory_ = path;
+    const auto status =
+        std::system(("cd " + path +
                      " && openssl rand -base64 32 >secret && openssl req -x509 -newkey ec -pkeyopt "
                      "ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN=localhost -addext "
                      "subjectAltName=DNS:localhost -keyout key.pem -out certificate.pem 2>errors "
                      "|| cat errors >&2")
                         .c_str());
-    std::ifstream file(folder_ / "secret");
+    std::ifstream file(directory_ / "secret");
     std::string secret;
-    if (made != 0 || !(file >> secret)) std::fputs("openssl made no key\n", stderr), std::exit(1);
+    if (status != 0 || !(file >> secret))
+      std::fputs("openssl failed to generate the TLS credentials; is it installed?\n", stderr), std::exit(1);
     setenv("TROUPE_CLUSTER_KEY", secret.c_str(), 1);
-    setenv("BENCH_ECHO_TLS", name.c_str(), 1);
+    setenv("BENCH_ECHO_TLS", path.c_str(), 1);
   }
-  /// Troupe by certificates, and the same with rules for who may call, of which the last allows it.
-  std::vector<candidate> by_certificate() const {
-    const std::vector<std::string> client = {"troupe_echo_client", "--certificate", issue("caller")};
-    std::vector<std::string> server = {"troupe_echo_server", "event_loop",   "--name", "server",
-                                       "--certificate",      issue("server")};
-    const candidate plain{"troupe, certificates", server, client};
+  /// Returns two more Troupe configurations to benchmark, both of which authenticate with certificates. The
+  /// second also has 100 authorization rules, of which only the last matches the caller.
+  std::vector<candidate> certificate_candidates() const {
+    const std::vector<std::string> client = {"troupe_echo_client", "--certificate",
+                                             issue_certificate_file("caller")};
+    std::vector<std::string> server = {"troupe_echo_server",
+                                       "event_loop",
+                                       "--name",
+                                       "server",
+                                       "--certificate",
+                                       issue_certificate_file("server")};
+    const candidate without_rules{"troupe, certificates", server, client};
     constexpr int rules = 100;
     for (int i = 1; i < rules; ++i) server.push_back("--allow=bench.Echo.*: node:other-" + std::to_string(i));
     server.emplace_back("--allow=bench.Echo.*: node:caller");
-    return {plain, {"troupe, 100 rules", server, client}};
+    return {without_rules, {"troupe, 100 rules", server, client}};
   }
-  secrets(const secrets&) = delete;
-  secrets& operator=(const secrets&) = delete;
-  ~secrets() {
+  tls_credentials(const tls_credentials&) = delete;
+  tls_credentials& operator=(const tls_credentials&) = delete;
+  ~tls_credentials() {
     std::error_code ignored;
-    fs::remove_all(folder_, ignored);
+    fs::remove_all(directory_, ignored);
   }
 
  private:
-  std::string issue(const std::string& name) const {
-    auto file = (folder_ / (name + ".pem")).string();
-    const auto made =
-        troupe::security::issue(authority_, {"troupe", "node", name}, valid, std::time(nullptr));
-    if (!made || !troupe::security::write_private_file("the certificate", file, *made))
-      std::fputs("no certificate was made\n", stderr), std::exit(1);
+  std::string issue_certificate_file(const std::string& name) const {
+    auto file = (directory_ / (name + ".pem")).string();
+    const auto pem =
+        troupe::security::issue_certificate(ca_, {"troupe", "node", name}, validity, std::time(nullptr));
+    if (!pem || !troupe::security::write_private_file("the certificate", file, *pem))
+      std::fputs("cannot issue or write a node certificate\n", stderr), std::exit(1);
     return file;
   }
 
-  static constexpr troupe::duration valid = std::chrono::hours(48);
-  fs::path folder_;
-  std::string authority_ = troupe::security::make_authority("troupe", valid, std::time(nullptr));
+  static constexpr troupe::duration validity = std::chrono::hours(48);
+  fs::path directory_;
+  std::string ca_ = troupe::security::create_ca("troupe", validity, std::time(nullptr));
 };
 
-/// Those that speak no TLS, and one kind of message at a time.
-bool is_plain(const std::string& name) { return name == "capnp-rpc" || name == "tcp"; }
+/// Returns true for the systems whose benchmark programs support neither TLS nor background traffic.
+bool lacks_tls_and_background_traffic(const std::string& name) {
+  return name == "capnp-rpc" || name == "tcp";
+}
 
-/// Those that are wanted, and there.
-std::vector<candidate> built_of(const std::vector<candidate>& all, const fs::path& folder,
-                                const settings& how) {
-  std::vector<candidate> there;
-  for (const auto& each : all) {
-    if (each.name.find(how.only) == std::string::npos || (how.way == "stream" && each.name == "capnp-rpc") ||
-        (how.way == "upload" && !each.is_troupe()) ||
-        ((how.tls || how.beside != "0" || how.beside_items != "0") && is_plain(each.name)))
+/// Returns the candidates that match the name filter, support the requested options, and have been built.
+std::vector<candidate> select_candidates(const std::vector<candidate>& all_candidates,
+                                         const fs::path& directory, const settings& config) {
+  std::vector<candidate> selected;
+  for (const auto& contender : all_candidates) {
+    if (contender.name.find(config.name_filter) == std::string::npos ||
+        (config.mode == "stream" && contender.name == "capnp-rpc") ||
+        (config.mode == "upload" && !contender.is_troupe()) ||
+        ((config.tls || config.background_bytes != "0" || config.background_stream_bytes != "0") &&
+         lacks_tls_and_background_traffic(contender.name)))
       continue;
-    if (fs::exists(folder / each.server.front()))
-      there.push_back(each);
+    if (fs::exists(directory / contender.server.front()))
+      selected.push_back(contender);
     else
-      std::fprintf(stderr, "%s is left out: it was not built\n", each.name.c_str());
+      std::fprintf(stderr, "skipping %s: it was not built\n", contender.name.c_str());
   }
-  return there;
+  return selected;
 }
 
-int usage(int code) {
+int print_usage(int exit_code) {
   std::fputs(
-      "usage: bench_echo [--rounds N] [--seconds S] [--concurrency N]... [--bytes N] [--mode "
-      "up|down|both|stream|upload]\n"
-      "                  [--background-bytes N] [--background-stream-bytes N] [--only PART_OF_NAME] [--tls] "
-      "[-o json]\n"
-      "Echo over loopback by Troupe and, where they are installed, by gRPC and Cap'n Proto RPC, and what TCP "
-      "alone\n"
-      "carries; with --tls by Troupe and gRPC. --mode: where a body goes one way, a byte goes the other; "
-      "stream: items of one stream in place of calls. "
-      "--background-bytes:\n"
-      "with an answer of so many bytes always under way on the same link; --background-stream-bytes: with a "
-      "stream at "
-      "full speed.\nMiB more: by how much the resident memory of client and server together has grown at its "
-      "peak.\nAll rows use TCP, except \"troupe, Unix socket\" (service on the event loop).\n",
-      code == 0 ? stdout : stderr);
-  return code;
+      "usage: bench_echo [OPTION]...\n"
+      "Measure echo calls over loopback with Troupe, gRPC (if installed), Cap'n Proto RPC and plain TCP.\n\n"
+      "  --rounds N                   number of rounds; medians are reported\n"
+      "  --seconds S                  measurement time per run\n"
+      "  --concurrency N              calls in flight; may be repeated\n"
+      "  --bytes N                    payload size\n"
+      "  --mode up|down|both          direction of the payload; the other direction carries one byte\n"
+      "  --mode stream|upload         measure items of a server or client stream instead of calls\n"
+      "  --background-bytes N         keep a response of N bytes in flight on the same connection\n"
+      "  --background-stream-bytes N  stream items of N bytes at full speed on the same connection\n"
+      "  --only TEXT                  run only the systems whose name contains TEXT\n"
+      "  --tls                        use TLS (Troupe and gRPC only)\n"
+      "  -o json                      print JSON instead of a table\n\n"
+      "\"RSS +MiB\" is the peak growth in resident memory of client and server together.\n"
+      "All rows use TCP, except \"troupe, Unix socket\" (service on the event loop).\n",
+      exit_code == 0 ? stdout : stderr);
+  return exit_code;
 }
 
-/// The exit code, where nothing is to be measured.
-std::optional<int> read_words(int argc, char** argv, settings& how) {
-  bool windows_said = false;
+/// Parses the command line into `config`. Returns an exit code if the program should exit without running the
+/// benchmark.
+std::optional<int> parse_arguments(int argc, char** argv, settings& config) {
+  bool has_concurrency_flag = false;
   for (int i = 1; i < argc; ++i) {
-    const std::string word = argv[i];
-    if (word == "-h" || word == "--help") return usage(0);
-    if (word == "--tls") {
-      how.tls = true;
+    const std::string flag = argv[i];
+    if (flag == "-h" || flag == "--help") return print_usage(0);
+    if (flag == "--tls") {
+      config.tls = true;
       continue;
     }
-    if (++i == argc) return usage(2);
+    if (++i == argc) return print_usage(2);
     const std::string value = argv[i];
-    if (word == "--rounds") {
-      how.rounds = static_cast<unsigned>(std::clamp(std::atoi(argv[i]), 1, 1000));
-    } else if (word == "--seconds") {
-      how.seconds = std::clamp(std::atof(argv[i]), .05, 3600.);
-    } else if (word == "--concurrency") {
-      if (!std::exchange(windows_said, true)) how.windows.clear();
-      how.windows.push_back(static_cast<unsigned>(std::clamp(std::atoi(argv[i]), 1, 1024)));
-    } else if (word == "--bytes") {
-      how.bytes = std::to_string(std::clamp(std::atoll(argv[i]), 1ll, 32ll << 20));
-    } else if (word == "--mode" && (value == "up" || value == "down" || value == "both" ||
+    if (flag == "--rounds") {
+      config.rounds = static_cast<unsigned>(std::clamp(std::atoi(argv[i]), 1, 1000));
+    } else if (flag == "--seconds") {
+      config.seconds = std::clamp(std::atof(argv[i]), .05, 3600.);
+    } else if (flag == "--concurrency") {
+      if (!std::exchange(has_concurrency_flag, true)) config.concurrency_levels.clear();
+      config.concurrency_levels.push_back(static_cast<unsigned>(std::clamp(std::atoi(argv[i]), 1, 1024)));
+    } else if (flag == "--bytes") {
+      config.bytes = std::to_string(std::clamp(std::atoll(argv[i]), 1ll, 32ll << 20));
+    } else if (flag == "--mode" && (value == "up" || value == "down" || value == "both" ||
                                     value == "stream" || value == "upload")) {
-      how.way = value;
-    } else if (word == "--background-bytes" || word == "--background-stream-bytes") {
+      config.mode = value;
+    } else if (flag == "--background-bytes" || flag == "--background-stream-bytes") {
       const auto bytes = std::to_string(std::clamp(std::atoll(argv[i]), 0ll, 32ll << 20));
-      (word == "--background-bytes" ? how.beside : how.beside_items) = bytes;
-    } else if (word == "--only") {
-      how.only = value;
-    } else if (word == "-o" && value == "json") {
-      how.json = true;
+      (flag == "--background-bytes" ? config.background_bytes : config.background_stream_bytes) = bytes;
+    } else if (flag == "--only") {
+      config.name_filter = value;
+    } else if (flag == "-o" && value == "json") {
+      config.json = true;
     } else {
-      return usage(2);
+      return print_usage(2);
     }
   }
   return std::nullopt;
@@ -357,31 +381,32 @@ std::optional<int> read_words(int argc, char** argv, settings& how) {
 }  // namespace
 
 int main(int argc, char** argv) {
-  settings how;
-  if (const auto code = read_words(argc, argv, how)) return *code;
-  const auto folder = fs::read_symlink("/proc/self/exe").parent_path();
-  std::optional<secrets> kept;
-  auto all = candidates;
-  if (how.tls)
-    for (auto& each : kept.emplace().by_certificate()) all.push_back(std::move(each));
-  const auto there = built_of(all, folder, how);
-  outcomes results;
+  settings config;
+  if (const auto exit_code = parse_arguments(argc, argv, config)) return *exit_code;
+  const auto directory = fs::read_symlink("/proc/self/exe").parent_path();
+  std::optional<tls_credentials> credentials;
+  auto all_candidates = candidates;
+  if (config.tls)
+    for (auto& contender : credentials.emplace().certificate_candidates())
+      all_candidates.push_back(std::move(contender));
+  const auto selected = select_candidates(all_candidates, directory, config);
+  result_map results;
   bool failed = false;
-  for (unsigned round = 0; round < how.rounds; ++round)
-    for (const auto window : how.windows)
-      for (const auto& each : there) {
-        std::fprintf(stderr, "\rround %u of %u: %u in flight, %-20s", round + 1, how.rounds, window,
-                     each.name.c_str());
-        if (const auto measured = run(folder, each, window, how))
-          results[{window, each.name}].push_back(*measured);
+  for (unsigned round = 0; round < config.rounds; ++round)
+    for (const auto concurrency : config.concurrency_levels)
+      for (const auto& contender : selected) {
+        std::fprintf(stderr, "\rround %u of %u: %u in flight, %-20s", round + 1, config.rounds, concurrency,
+                     contender.name.c_str());
+        if (const auto measured = run(directory, contender, concurrency, config))
+          results[{concurrency, contender.name}].push_back(*measured);
         else
           failed = true;
       }
   std::fprintf(stderr, "\r%60s\r", "");
-  if (how.json)
-    print_json(results, there);
+  if (config.json)
+    print_json(results, selected);
   else
-    print_table(results, there, how);
-  if (failed) std::fputs("a run failed: see above\n", stderr);
+    print_table(results, selected, config);
+  if (failed) std::fputs("at least one run failed; see the errors above\n", stderr);
   return failed ? 1 : 0;
 }

@@ -1,4 +1,4 @@
-// Cap'n Proto RPC's side of the echo benchmark, serving: kj's event loop, one thread.
+// Cap'n Proto RPC server of the echo benchmark. It runs on a single-threaded KJ event loop.
 #include <cstdio>
 
 #include <capnp/ez-rpc.h>

@@ -1,6 +1,6 @@
 @0xc5a1e07b93d24f68;
-# What the echo benchmark calls: 64 bytes there and back. Served by Troupe and, as it is an ordinary
-# interface, by Cap'n Proto's own RPC; echo.proto is the same for gRPC.
+# Schema of the echo benchmark. `Echo` is an ordinary Cap'n Proto interface, so both Troupe and Cap'n Proto RPC
+# serve it. echo.proto is the gRPC equivalent.
 
 using Troupe = import "/troupe/annotations.capnp";
 using Cxx = import "/capnp/c++.capnp";
@@ -8,16 +8,16 @@ $Cxx.namespace("bench");
 
 interface Echo $Troupe.service("bench.Echo") $Troupe.idempotency(idempotent) {
   echo @0 (id :UInt64, body :Data, wanted :UInt32) -> (id :UInt64, body :Data);
-  # Where some are wanted, a body of so many bytes instead of one's own.
+  # Echoes `body` if `wanted` is 0. Otherwise returns a body of `wanted` bytes.
   flow @1 (wanted :UInt32) -> (bodies :Troupe.Stream(Data));
-  # Of so many bytes each, without an end.
+  # Returns an endless stream of items of `wanted` bytes each.
   drain @2 (bodies :Troupe.Stream(Data)) -> (bytes :UInt64);
-  # As many as its caller sends.
+  # Reads the stream to its end and returns the number of bytes received.
 }
 
 interface Driver $Troupe.service("bench.Driver") $Troupe.timeout("5m") {
-  # Hosted by the client itself, to make its calls from an actor.
+  # The client hosts this service itself, so that it can issue its calls from an actor.
 
   drive @0 ();
-  # One of the calls in flight, again and again until the measurement is over.
+  # Issues one call after another until the measurement ends.
 }

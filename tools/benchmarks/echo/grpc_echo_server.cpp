@@ -1,4 +1,5 @@
-// gRPC's side of the echo benchmark, serving: the asynchronous interface, one completion queue, one thread.
+// gRPC server of the echo benchmark. Unary calls use the asynchronous API with one completion queue and one
+// thread.
 #include <cstdio>
 #include <memory>
 #include <string>
@@ -10,56 +11,56 @@
 
 namespace {
 
-using hybrid = bench::EchoService::WithAsyncMethod_Echo<bench::EchoService::Service>;
+using hybrid_service = bench::EchoService::WithAsyncMethod_Echo<bench::EchoService::Service>;
 
-/// Streams have a thread each, which is what gRPC is quickest with.
-class echo_service final : public hybrid {
-  grpc::Status Flow(grpc::ServerContext*, const bench::EchoMessage* asked,
-                    grpc::ServerWriter<bench::EchoMessage>* bodies) override {
+/// Serves streams with the blocking API and one thread per stream, which is gRPC's fastest option.
+class echo_service final : public hybrid_service {
+  grpc::Status Flow(grpc::ServerContext*, const bench::EchoMessage* request,
+                    grpc::ServerWriter<bench::EchoMessage>* writer) override {
     bench::EchoMessage item;
-    item.set_body(std::string(asked->wanted(), '\0'));
-    while (bodies->Write(item)) {
+    item.set_body(std::string(request->wanted(), '\0'));
+    while (writer->Write(item)) {
     }
     return grpc::Status::OK;
   }
 };
 
-/// One request, from its arrival to the end of its answer; then it waits for another one.
-class exchange {
+/// State machine that accepts a unary call, sends its response, and then waits for the next call.
+class call_slot {
  public:
-  exchange(hybrid& service, grpc::ServerCompletionQueue& queue) : service_(service), queue_(queue) {
-    await();
+  call_slot(hybrid_service& service, grpc::ServerCompletionQueue& queue) : service_(service), queue_(queue) {
+    request_next_call();
   }
 
   void proceed() {
-    if (answered_) return await();
-    answered_ = true;
-    now_->reply.set_id(now_->request.id());
-    if (const auto wanted = now_->request.wanted(); wanted > 0)
-      now_->reply.set_body(std::string(wanted, '\0'));
+    if (responded_) return request_next_call();
+    responded_ = true;
+    call_->reply.set_id(call_->request.id());
+    if (const auto response_bytes = call_->request.wanted(); response_bytes > 0)
+      call_->reply.set_body(std::string(response_bytes, '\0'));
     else
-      now_->reply.set_body(now_->request.body());
-    now_->writer.Finish(now_->reply, grpc::Status::OK, this);
+      call_->reply.set_body(call_->request.body());
+    call_->writer.Finish(call_->reply, grpc::Status::OK, this);
   }
 
  private:
-  struct state {
+  struct call_state {
     grpc::ServerContext context;
     bench::EchoMessage request;
     bench::EchoMessage reply;
     grpc::ServerAsyncResponseWriter<bench::EchoMessage> writer{&context};
   };
 
-  void await() {
-    answered_ = false;
-    now_ = std::make_unique<state>();
-    service_.RequestEcho(&now_->context, &now_->request, &now_->writer, &queue_, &queue_, this);
+  void request_next_call() {
+    responded_ = false;
+    call_ = std::make_unique<call_state>();
+    service_.RequestEcho(&call_->context, &call_->request, &call_->writer, &queue_, &queue_, this);
   }
 
-  hybrid& service_;
+  hybrid_service& service_;
   grpc::ServerCompletionQueue& queue_;
-  std::unique_ptr<state> now_;
-  bool answered_ = false;
+  std::unique_ptr<call_state> call_;
+  bool responded_ = false;
 };
 
 }  // namespace
@@ -73,11 +74,12 @@ int main() {
   builder.RegisterService(&service);
   const auto queue = builder.AddCompletionQueue();
   const auto server = builder.BuildAndStart();
-  // As many as the largest window, so that no request waits for one to be free.
-  std::vector<std::unique_ptr<exchange>> exchanges;
-  for (int i = 0; i < 1024; ++i) exchanges.push_back(std::make_unique<exchange>(service, *queue));
+  // The asynchronous API needs one `call_slot` per concurrent call. Create enough for the benchmark's maximum
+  // concurrency, so that no request has to wait.
+  std::vector<std::unique_ptr<call_slot>> slots;
+  for (int i = 0; i < 1024; ++i) slots.push_back(std::make_unique<call_slot>(service, *queue));
   std::printf("127.0.0.1:%d\n", port);
   std::fflush(stdout);
   void* tag = nullptr;
-  for (bool fine = false; queue->Next(&tag, &fine) && fine;) static_cast<exchange*>(tag)->proceed();
+  for (bool ok = false; queue->Next(&tag, &ok) && ok;) static_cast<call_slot*>(tag)->proceed();
 }

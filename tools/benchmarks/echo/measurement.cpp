@@ -8,134 +8,140 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "../cpu_of.hpp"
-#include "../memory_of.hpp"
+#include "../process_cpu.hpp"
+#include "../process_memory.hpp"
 
 namespace bench {
 
 namespace {
 
-double seconds(const timeval& value) {
+double to_seconds(const timeval& value) {
   return static_cast<double>(value.tv_sec) + static_cast<double>(value.tv_usec) / 1e6;
 }
 
-[[noreturn]] void refuse(const char* program, const char* why) {
+[[noreturn]] void exit_with_usage(const char* program, const char* message) {
   std::fprintf(stderr,
                "%s: %s\nusage: %s ADDRESS:PORT [--concurrency N] [--warm-up S] [--seconds S] [--server PID] "
                "[--client-mode then|event_loop|pool]\n",
-               program, why, program);
+               program, message, program);
   std::exit(2);
 }
 
 }  // namespace
 
-plan read_plan(int argc, char** argv) {
-  plan said;
+client_options parse_client_options(int argc, char** argv) {
+  client_options options;
   for (int i = 1; i < argc; ++i) {
-    const std::string word = argv[i];
-    if (!word.starts_with("--")) {
-      said.address = word;
+    const std::string argument = argv[i];
+    if (!argument.starts_with("--")) {
+      options.address = argument;
       continue;
     }
-    if (++i == argc) refuse(argv[0], ("a value is missing after " + word).c_str());
-    if (word == "--concurrency")
-      said.window = static_cast<unsigned>(std::atoi(argv[i]));
-    else if (word == "--bytes")
-      said.bytes = static_cast<std::size_t>(std::atoll(argv[i]));
-    else if (word == "--mode")
-      said.way = argv[i];
-    else if (word == "--background-bytes")
-      said.beside = static_cast<std::size_t>(std::atoll(argv[i]));
-    else if (word == "--background-stream-bytes")
-      said.beside_items = static_cast<std::size_t>(std::atoll(argv[i]));
-    else if (word == "--warm-up")
-      said.warm_up = std::atof(argv[i]);
-    else if (word == "--seconds")
-      said.seconds = std::atof(argv[i]);
-    else if (word == "--server")
-      said.server = std::atoi(argv[i]);
-    else if (word == "--client-mode")
-      said.drive = argv[i];
-    else if (word == "--certificate")
-      said.certificate = argv[i];
+    if (++i == argc) exit_with_usage(argv[0], ("missing value for " + argument).c_str());
+    if (argument == "--concurrency")
+      options.concurrency = static_cast<unsigned>(std::atoi(argv[i]));
+    else if (argument == "--bytes")
+      options.bytes = static_cast<std::size_t>(std::atoll(argv[i]));
+    else if (argument == "--mode")
+      options.mode = argv[i];
+    else if (argument == "--background-bytes")
+      options.background_bytes = static_cast<std::size_t>(std::atoll(argv[i]));
+    else if (argument == "--background-stream-bytes")
+      options.background_stream_bytes = static_cast<std::size_t>(std::atoll(argv[i]));
+    else if (argument == "--warm-up")
+      options.warm_up = std::atof(argv[i]);
+    else if (argument == "--seconds")
+      options.seconds = std::atof(argv[i]);
+    else if (argument == "--server")
+      options.server_pid = std::atoi(argv[i]);
+    else if (argument == "--client-mode")
+      options.client_mode = argv[i];
+    else if (argument == "--certificate")
+      options.certificate = argv[i];
     else
-      refuse(argv[0], ("unknown option " + word).c_str());
+      exit_with_usage(argv[0], ("unknown option " + argument).c_str());
   }
-  if (said.address.empty()) refuse(argv[0], "whom to call is missing");
-  if (said.window < 1 || said.window > 100'000) refuse(argv[0], "--concurrency is 1 to 100000");
-  if (said.seconds <= 0 || said.warm_up < 0) refuse(argv[0], "--seconds is positive, --warm-up 0 or more");
-  return said;
+  if (options.address.empty()) exit_with_usage(argv[0], "missing server address");
+  if (options.concurrency < 1 || options.concurrency > 100'000)
+    exit_with_usage(argv[0], "--concurrency must be between 1 and 100000");
+  if (options.seconds <= 0 || options.warm_up < 0)
+    exit_with_usage(argv[0], "--seconds must be positive, and --warm-up must not be negative");
+  return options;
 }
 
-void latencies::add(std::chrono::nanoseconds took) {
-  const auto value = static_cast<std::uint64_t>(took.count()) | (1u << fine_bits);
-  const auto shift = static_cast<unsigned>(std::bit_width(value)) - 1 - fine_bits;
-  ++buckets_[(shift << fine_bits) + ((value >> shift) & ((1u << fine_bits) - 1))];
+void latency_histogram::add(std::chrono::nanoseconds latency) {
+  const auto value = static_cast<std::uint64_t>(latency.count()) | (1u << sub_bucket_bits);
+  const auto shift = static_cast<unsigned>(std::bit_width(value)) - 1 - sub_bucket_bits;
+  ++buckets_[(shift << sub_bucket_bits) + ((value >> shift) & ((1u << sub_bucket_bits) - 1))];
   ++count_;
 }
 
-double latencies::quantile_us(double share) const {
-  const auto rank = static_cast<std::uint64_t>(share * static_cast<double>(count_));
-  std::uint64_t seen = 0;
+double latency_histogram::quantile_us(double quantile) const {
+  const auto rank = static_cast<std::uint64_t>(quantile * static_cast<double>(count_));
+  std::uint64_t cumulative = 0;
   for (std::size_t i = 0; i < buckets_.size(); ++i) {
-    seen += buckets_[i];
-    if (seen <= rank) continue;
-    const auto fine = (i & ((1u << fine_bits) - 1)) + (1u << fine_bits);
-    return static_cast<double>(fine << (i >> fine_bits)) / 1e3;
+    cumulative += buckets_[i];
+    if (cumulative <= rank) continue;
+    const auto mantissa = (i & ((1u << sub_bucket_bits) - 1)) + (1u << sub_bucket_bits);
+    return static_cast<double>(mantissa << (i >> sub_bucket_bits)) / 1e3;
   }
   return 0;
 }
 
-measurement::measurement(const plan& what)
-    : plan_(what),
-      begin_(now() + std::chrono::nanoseconds(static_cast<std::int64_t>(what.warm_up * 1e9))),
-      end_(begin_ + std::chrono::nanoseconds(static_cast<std::int64_t>(what.seconds * 1e9))),
-      idle_bytes_(memory_of(getpid()).resident + memory_of(what.server).resident +
-                  static_cast<double>(what.sent())) {}
+measurement::measurement(const client_options& options)
+    : options_(options),
+      measure_from_(now() + std::chrono::nanoseconds(static_cast<std::int64_t>(options.warm_up * 1e9))),
+      measure_until_(measure_from_ +
+                     std::chrono::nanoseconds(static_cast<std::int64_t>(options.seconds * 1e9))),
+      baseline_bytes_(process_memory(getpid()).resident + process_memory(options.server_pid).resident +
+                      static_cast<double>(options.request_bytes())) {}
 
-instant measurement::first() {
+instant measurement::start_first_call() {
   ++in_flight_;
   return now();
 }
 
-std::optional<instant> measurement::next(instant began) {
-  const auto at = now();
+std::optional<instant> measurement::complete_call(instant start_time) {
+  const auto end_time = now();
   if (phase_ == phase::measuring) {
-    latencies_.add(at - began);
-    if (at >= end_) {
-      to_ = look();
-      phase_ = phase::ended;
+    latencies_.add(end_time - start_time);
+    if (end_time >= measure_until_) {
+      end_usage_ = sample_usage();
+      phase_ = phase::finished;
     }
-  } else if (phase_ == phase::warming_up && at >= begin_) {
-    from_ = look();
+  } else if (phase_ == phase::warming_up && end_time >= measure_from_) {
+    start_usage_ = sample_usage();
     phase_ = phase::measuring;
   }
-  if (phase_ != phase::ended) return at;
+  if (phase_ != phase::finished) return end_time;
   --in_flight_;
   return {};
 }
 
-void measurement::failed(const std::string& why) {
-  if (failures_++ == 0) std::fprintf(stderr, "a call failed: %s\n", why.c_str());
+void measurement::record_failure(const std::string& reason) {
+  if (failures_++ == 0) std::fprintf(stderr, "call failed: %s\n", reason.c_str());
 }
 
-measurement::usage measurement::look() const {
-  rusage own{};
-  getrusage(RUSAGE_SELF, &own);
-  return {now(), seconds(own.ru_utime) + seconds(own.ru_stime), plan_.server ? cpu_of(plan_.server) : 0};
+measurement::usage_sample measurement::sample_usage() const {
+  rusage client_usage{};
+  getrusage(RUSAGE_SELF, &client_usage);
+  return {now(), to_seconds(client_usage.ru_utime) + to_seconds(client_usage.ru_stime),
+          options_.server_pid ? process_cpu_seconds(options_.server_pid) : 0};
 }
 
 int measurement::report() const {
   const auto calls = static_cast<double>(latencies_.count());
-  const auto time = std::chrono::duration<double>(to_.when - from_.when).count();
+  const auto elapsed = std::chrono::duration<double>(end_usage_.time - start_usage_.time).count();
   std::printf(
       "{\"window\": %u, \"calls\": %.0f, \"failed\": %u, \"calls_per_s\": %.0f, \"p50_us\": %.1f, "
       "\"p99_us\": %.1f, \"p999_us\": %.1f, \"client_cpu_us_per_call\": %.3f, \"server_cpu_us_per_call\": "
       "%.3f, \"grown_mib\": %.1f}\n",
-      plan_.window, calls, failures_, calls / time, latencies_.quantile_us(.5), latencies_.quantile_us(.99),
-      latencies_.quantile_us(.999), (to_.client_cpu - from_.client_cpu) / calls * 1e6,
-      (to_.server_cpu - from_.server_cpu) / calls * 1e6,
-      (memory_of(getpid()).peak + memory_of(plan_.server).peak - idle_bytes_) / (1 << 20));
+      options_.concurrency, calls, failures_, calls / elapsed, latencies_.quantile_us(.5),
+      latencies_.quantile_us(.99), latencies_.quantile_us(.999),
+      (end_usage_.client_cpu - start_usage_.client_cpu) / calls * 1e6,
+      (end_usage_.server_cpu - start_usage_.server_cpu) / calls * 1e6,
+      (process_memory(getpid()).peak + process_memory(options_.server_pid).peak - baseline_bytes_) /
+          (1 << 20));
   return failures_ == 0 ? 0 : 1;
 }
 

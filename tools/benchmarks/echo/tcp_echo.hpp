@@ -1,4 +1,5 @@
-// What TCP alone carries: bodies without names, the same number of bytes again and again.
+// The protocol of the plain TCP client and server that the echo benchmark uses for comparison. Requests and
+// responses are fixed-size blocks of bytes without any framing.
 #pragma once
 
 #include <cstddef>
@@ -7,13 +8,13 @@
 
 namespace bench {
 
-/// First on a connection, in the machine's own order.
-struct tcp_plan {
-  std::uint64_t sent = 0;      // bytes of a request
-  std::uint64_t answered = 0;  // of its answer
+/// The sizes of all later requests and responses. The client sends this struct first, in host byte order.
+struct tcp_message_sizes {
+  std::uint64_t request_bytes = 0;
+  std::uint64_t response_bytes = 0;
 };
 
-/// What is read is of no interest: all of it goes to the same place.
-inline std::vector<char> tcp_buffer() { return std::vector<char>(256 << 10); }
+/// Returns a scratch buffer. The content of messages is ignored, so all reads and writes reuse one buffer.
+inline std::vector<char> make_tcp_buffer() { return std::vector<char>(256 << 10); }
 
 }  // namespace bench

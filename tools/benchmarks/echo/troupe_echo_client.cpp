@@ -1,5 +1,6 @@
-// Troupe's side of the echo benchmark, calling: a node that serves nothing, joins, and keeps its window full,
-// with `then` on the event loop, or with co_await in an actor there or on the pool.
+// The Troupe client of the echo benchmark. It joins the server's cluster and keeps `concurrency` calls in
+// flight. It receives the responses either in `then` callbacks on the event loop, or with `co_await` in an
+// actor that runs on the event loop or on the thread pool.
 #include <cstdio>
 #include <future>
 #include <utility>
@@ -14,143 +15,150 @@ namespace {
 
 using echo_response = troupe::response<bench::Echo::EchoResults>;
 
-/// Every call of a run: who makes one says when it began.
-struct load {
-  load(const bench::plan& how, troupe::client<bench::Echo> echoes)
-      : plan(how), measured(how), echo(std::move(echoes)), body(how.sent()) {}
+/// State shared by all calls of a run.
+struct echo_load {
+  echo_load(const bench::client_options& config, troupe::client<bench::Echo> echo_client)
+      : options(config), recorder(config), echo(std::move(echo_client)), body(config.request_bytes()) {}
 
   auto call() {
     return echo
         .echo([this](auto params) {
           params.setId(++last_id);
           params.setBody(kj::arrayPtr(body.data(), body.size()));
-          params.setWanted(plan.wanted());
+          params.setWanted(options.wanted_field());
         })
-        .timeout(patience);
+        .timeout(call_timeout);
   }
-  std::optional<bench::instant> ended(bench::instant began, const echo_response& reply) {
+  std::optional<bench::instant> complete_call(bench::instant start_time, const echo_response& reply) {
     if (!reply)
-      measured.failed(reply.error().explain());
-    else if (reply->getBody().size() != plan.answered())
-      measured.failed("an echo of another size");
-    return measured.next(began);
+      recorder.record_failure(reply.error().explain());
+    else if (reply->getBody().size() != options.response_bytes())
+      recorder.record_failure("the response has an unexpected size");
+    return recorder.complete_call(start_time);
   }
 
-  static constexpr std::chrono::seconds patience{60};  // as the others have it, who have no deadlines
-  const bench::plan plan;
-  bench::measurement measured;
+  // The timeout is long enough never to expire, because the clients of the other RPC systems have none.
+  static constexpr std::chrono::seconds call_timeout{60};
+  const bench::client_options options;
+  bench::measurement recorder;
   troupe::client<bench::Echo> echo;
   std::vector<kj::byte> body;
   std::uint64_t last_id = 0;
-  std::promise<void> over;
+  std::promise<void> finished;
 };
 
-void keep_calling(load& made, bench::instant began) {
-  made.call().then([&made, began](const echo_response& reply) {
-    if (const auto next = made.ended(began, reply))
-      keep_calling(made, *next);
-    else if (made.measured.over())
-      made.over.set_value();
+void run_call_chain(echo_load& load, bench::instant start_time) {
+  load.call().then([&load, start_time](const echo_response& reply) {
+    if (const auto next_start = load.complete_call(start_time, reply))
+      run_call_chain(load, *next_start);
+    else if (load.recorder.is_finished())
+      load.finished.set_value();
   });
 }
 
-/// One long answer after the other, beside what is measured.
-void keep_fetching(load& made) {
-  const auto wanted = static_cast<std::uint32_t>(made.plan.beside);
-  made.echo.echo([=](auto params) { params.setWanted(wanted); }).then([&made](const auto& reply) {
-    if (made.measured.over()) return;
-    if (!reply) made.measured.failed(reply.error().explain());
-    keep_fetching(made);
+/// Requests one large response after another, as unmeasured background traffic.
+void run_background_calls(echo_load& load) {
+  const auto response_bytes = static_cast<std::uint32_t>(load.options.background_bytes);
+  load.echo.echo([=](auto params) { params.setWanted(response_bytes); }).then([&load](const auto& reply) {
+    if (load.recorder.is_finished()) return;
+    if (!reply) load.recorder.record_failure(reply.error().explain());
+    run_background_calls(load);
   });
 }
 
-/// A stream at full speed, beside what is measured.
-void keep_reading(load& made) {
-  const auto bytes = static_cast<std::uint32_t>(made.plan.beside_items);
-  made.echo.flow(bytes).then([&made](auto bodies) {
-    if (!bodies) return made.measured.failed(bodies.error().explain());
-    std::move(bodies).for_each([](capnp::Data::Reader) {},
-                               [&made](const troupe::call_error* why) {
-                                 if (!made.measured.over())
-                                   made.measured.failed(why ? why->message : "it ended");
+/// Reads a server stream at full speed, as unmeasured background traffic.
+void run_background_stream(echo_load& load) {
+  const auto bytes = static_cast<std::uint32_t>(load.options.background_stream_bytes);
+  load.echo.flow(bytes).then([&load](auto stream) {
+    if (!stream) return load.recorder.record_failure(stream.error().explain());
+    std::move(stream).for_each([](capnp::Data::Reader) {},
+                               [&load](const troupe::call_error* stream_error) {
+                                 if (!load.recorder.is_finished())
+                                   load.recorder.record_failure(stream_error
+                                                                    ? stream_error->message
+                                                                    : "the background stream ended early");
                                });
   });
 }
 
+// A service that the benchmark client hosts in its own process. Its handler makes the measured calls, so that
+// they can be awaited with `co_await`.
 class driver final : public bench::DriverService {
  public:
-  explicit driver(load* made) : load_(*made) {}
+  explicit driver(echo_load* load) : load_(*load) {}
 
   troupe::task<> drive(troupe::context&, DriveParams::Reader, DriveResults::Builder) override {
-    if (load_.plan.way == "stream") co_return co_await read_stream();
-    if (load_.plan.way == "upload") co_return co_await write_stream();
-    for (std::optional began = load_.measured.first(); began;) {
+    if (load_.options.mode == "stream") co_return co_await read_stream();
+    if (load_.options.mode == "upload") co_return co_await write_stream();
+    for (std::optional start_time = load_.recorder.start_first_call(); start_time;) {
       const auto reply = co_await load_.call();
-      began = load_.ended(*began, reply);
+      start_time = load_.complete_call(*start_time, reply);
     }
-    if (load_.measured.over()) load_.over.set_value();
+    if (load_.recorder.is_finished()) load_.finished.set_value();
   }
 
  private:
   troupe::task<> write_stream() {
-    auto bodies = co_await load_.echo.drain();
-    for (std::optional began = load_.measured.first(); began;) {
-      if (!co_await bodies.send(kj::arrayPtr(load_.body.data(), load_.body.size())))
-        load_.measured.failed("nobody reads");
-      began = load_.measured.next(*began);
+    auto stream = co_await load_.echo.drain();
+    for (std::optional start_time = load_.recorder.start_first_call(); start_time;) {
+      if (!co_await stream.send(kj::arrayPtr(load_.body.data(), load_.body.size())))
+        load_.recorder.record_failure("the server stopped reading the stream");
+      start_time = load_.recorder.complete_call(*start_time);
     }
-    if (load_.measured.over()) load_.over.set_value();
+    if (load_.recorder.is_finished()) load_.finished.set_value();
   }
   troupe::task<> read_stream() {
-    auto bodies = co_await load_.echo.flow(static_cast<std::uint32_t>(load_.plan.bytes));
-    for (std::optional began = load_.measured.first(); began;) {
-      const auto body = co_await bodies.next();
-      if (!body || body->size() != load_.plan.bytes) load_.measured.failed("no item, or one of another size");
-      began = load_.measured.next(*began);
+    auto stream = co_await load_.echo.flow(static_cast<std::uint32_t>(load_.options.bytes));
+    for (std::optional start_time = load_.recorder.start_first_call(); start_time;) {
+      const auto body = co_await stream.next();
+      if (!body || body->size() != load_.options.bytes)
+        load_.recorder.record_failure("the stream ended, or an item has an unexpected size");
+      start_time = load_.recorder.complete_call(*start_time);
     }
-    if (load_.measured.over()) load_.over.set_value();
+    if (load_.recorder.is_finished()) load_.finished.set_value();
   }
 
-  load& load_;
+  echo_load& load_;
 };
 
-void run_chains(load& made, unsigned window) {
-  // The first continuation brings the rest onto the event loop, where all of them then stay.
-  made.call().then([&made, window](const echo_response&) {
-    for (unsigned i = 0; i < window; ++i) keep_calling(made, made.measured.first());
-    if (made.plan.beside > 0) keep_fetching(made);
-    if (made.plan.beside_items > 0) keep_reading(made);
+void run_chains(echo_load& load, unsigned concurrency) {
+  // Start the measured calls from the callback of an initial call, so that `load` is accessed only on the
+  // event loop thread.
+  load.call().then([&load, concurrency](const echo_response&) {
+    for (unsigned i = 0; i < concurrency; ++i) run_call_chain(load, load.recorder.start_first_call());
+    if (load.options.background_bytes > 0) run_background_calls(load);
+    if (load.options.background_stream_bytes > 0) run_background_stream(load);
   });
-  made.over.get_future().wait();
+  load.finished.get_future().wait();
 }
 
-void run_actor(load& made, unsigned window, troupe::node& node, troupe::placement where) {
-  node.host<driver>({.runs_on = where, .max_in_flight = 100'000}, &made);
+void run_actor(echo_load& load, unsigned concurrency, troupe::node& node, troupe::placement placement) {
+  node.host<driver>({.runs_on = placement, .max_in_flight = 100'000}, &load);
   const auto client = node.client<bench::Driver>();
-  for (unsigned i = 0; i < window; ++i)
-    client.drive().to_node(node.self().node).then([&made](const auto& reply) {
-      if (!reply) made.measured.failed(reply.error().explain());
+  for (unsigned i = 0; i < concurrency; ++i)
+    client.drive().to_node(node.self().node).then([&load](const auto& reply) {
+      if (!reply) load.recorder.record_failure(reply.error().explain());
     });
-  made.over.get_future().wait();
+  load.finished.get_future().wait();
 }
 
 }  // namespace
 
 int main(int argc, char** argv) {
-  const auto plan = bench::read_plan(argc, argv);
+  const auto config = bench::parse_client_options(argc, argv);
   try {
     troupe::node_options options{.log = {.level = "error"}};
-    if (!plan.certificate.empty()) options.name = "caller", options.trust.certificate = plan.certificate;
-    auto node = troupe::node::join(plan.address, options);
-    load made(plan, node.client<bench::Echo>());
-    if (plan.drive == "then" && plan.way != "stream" && plan.way != "upload")
-      run_chains(made, plan.window);
+    if (!config.certificate.empty()) options.name = "caller", options.trust.certificate = config.certificate;
+    auto node = troupe::node::join(config.address, options);
+    echo_load load(config, node.client<bench::Echo>());
+    if (config.client_mode == "then" && config.mode != "stream" && config.mode != "upload")
+      run_chains(load, config.concurrency);
     else
-      run_actor(made, plan.window, node,
-                plan.drive == "pool" ? troupe::placement::pool : troupe::placement::event_loop);
+      run_actor(load, config.concurrency, node,
+                config.client_mode == "pool" ? troupe::placement::pool : troupe::placement::event_loop);
     node.stop();
-    return made.measured.report();
-  } catch (const std::exception& problem) {
-    return std::fprintf(stderr, "troupe_echo_client: %s\n", problem.what()), 1;
+    return load.recorder.report();
+  } catch (const std::exception& exception) {
+    return std::fprintf(stderr, "troupe_echo_client: %s\n", exception.what()), 1;
   }
 }

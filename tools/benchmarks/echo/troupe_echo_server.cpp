@@ -1,4 +1,6 @@
-// Troupe's side of the echo benchmark, serving: troupe_echo_server [event_loop|pool|thread] [node options].
+// Troupe server of the echo benchmark.
+//
+//   troupe_echo_server [event_loop|pool|thread] [node options]
 #include <cstdio>
 #include <vector>
 
@@ -33,18 +35,19 @@ class echo_service final : public bench::EchoService {
   }
 };
 
-troupe::placement placement_in(const std::vector<std::string>& words) {
-  const std::string word = words.empty() ? "event_loop" : words.front();
-  for (const auto each : {troupe::placement::event_loop, troupe::placement::pool, troupe::placement::thread})
-    if (word == to_string(each)) return each;
-  throw std::invalid_argument("a service runs on event_loop, pool or thread, not on " + word);
+troupe::placement parse_placement(const std::vector<std::string>& arguments) {
+  const std::string name = arguments.empty() ? "event_loop" : arguments.front();
+  for (const auto placement :
+       {troupe::placement::event_loop, troupe::placement::pool, troupe::placement::thread})
+    if (name == to_string(placement)) return placement;
+  throw std::invalid_argument("unknown placement '" + name + "'; use event_loop, pool or thread");
 }
 
 }  // namespace
 
 int main(int argc, char** argv) {
   return troupe::run(argc, argv, {.log = {.level = "error"}}, [](troupe::node& node) {
-    node.host<echo_service>({.runs_on = placement_in(node.arguments()), .max_in_flight = 100'000});
+    node.host<echo_service>({.runs_on = parse_placement(node.arguments()), .max_in_flight = 100'000});
     std::printf("%s\n", to_string(node.address()).c_str());
     std::fflush(stdout);
   });

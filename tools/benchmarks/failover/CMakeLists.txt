@@ -1,2 +1,2 @@
-# What a caller notices when a replica dies.
+# Errors and latency when a replica is killed or frozen.
 troupe_add_hello_benchmark(bench_failover)

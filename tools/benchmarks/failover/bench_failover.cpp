@@ -1,11 +1,11 @@
-// What a caller notices when one of three replicas is killed, or frozen, under a steady load: three processes
-// of examples/hello, open loop, latency counted from when each call should have left.
+// Failover benchmark. It measures errors and latency at a caller when one of three replicas of examples/hello
+// is killed or frozen. The load is open-loop, and latency is measured from each call's scheduled send time.
 //
 //   tools/bench failover --rate 5000 --rounds 5
 #include <algorithm>
 #include <cstdio>
 #include <filesystem>
-#include <load_generator/steady_load.hpp>
+#include <load_generator/open_loop_load.hpp>
 #include <local_cluster/local_cluster.hpp>
 #include <local_cluster/readiness.hpp>
 #include <string>
@@ -25,46 +25,46 @@ using namespace troupe;
 
 struct round_result {
   load::summary before;
-  load::summary around;
+  load::summary around_fault;
   std::uint64_t failed = 0;
-  duration shunned_after{0};
+  duration time_to_exclusion{0};
 };
 
-result<round_result> run_round(double rate, int signal_number, const std::filesystem::path& folder) {
+result<round_result> run_round(double rate, int signal_number, const std::filesystem::path& directory) {
   auto file = local::read_cluster_file(TROUPE_HELLO_EXAMPLE);
   if (!file) return file.error();
   for (auto& group : file->groups) group.replicas = 3;
-  auto cluster = local::start_ready(*file, folder);
+  auto cluster = local::start_ready(*file, directory);
   if (!cluster) return cluster.error();
   auto caller = local::observe(*cluster);
   if (!caller) return caller.error();
   const auto greeter = caller->client<hello::Greeter>();
-  round_result found;
+  round_result outcome;
   {
-    load::steady_load load(rate, [&greeter](std::uint64_t, load::steady_load::done done) {
-      greeter.greet("ann").then(load::tell(std::move(done)));
+    load::steady_load load(rate, [&greeter](std::uint64_t, load::steady_load::done_callback done) {
+      greeter.greet("ann").then(load::report_outcome(std::move(done)));
     });
     std::this_thread::sleep_for(3s);
-    const auto struck = runtime::now();
-    if (const auto hit = cluster->kill("greeter-2", signal_number); !hit) return hit.error();
-    for (bool chosen = true; chosen && runtime::now() < struck + 5s;) {
-      const auto told = caller->explain("hello.Greeter");
-      if (!told) return told.error();
-      for (const auto& candidate : told->candidates)
-        if (candidate.name == "greeter-2") chosen = candidate.exclusion_reason.empty();
-      found.shunned_after = runtime::now() - struck;
+    const auto fault_time = runtime::now();
+    if (const auto signaled = cluster->kill("greeter-2", signal_number); !signaled) return signaled.error();
+    for (bool is_eligible = true; is_eligible && runtime::now() < fault_time + 5s;) {
+      const auto explanation = caller->explain("hello.Greeter");
+      if (!explanation) return explanation.error();
+      for (const auto& candidate : explanation->candidates)
+        if (candidate.name == "greeter-2") is_eligible = candidate.exclusion_reason.empty();
+      outcome.time_to_exclusion = runtime::now() - fault_time;
       std::this_thread::sleep_for(1ms);
     }
     std::this_thread::sleep_until(std::chrono::steady_clock::now() + 2s);
     load.stop_sending();
-    (void)load.drained(5s);
-    found.before = load.records().over(struck - 2s, struck);
-    found.around = load.records().over(struck - 200ms, struck + 800ms);
-    found.failed = load.records().failed() + load.sent() - load.records().ended();
+    (void)load.wait_until_drained(5s);
+    outcome.before = load.records().summarize(fault_time - 2s, fault_time);
+    outcome.around_fault = load.records().summarize(fault_time - 200ms, fault_time + 800ms);
+    outcome.failed = load.records().failed() + load.sent() - load.records().completed();
     for (const auto& failure : load.records().failures()) std::fprintf(stderr, "%s\n", failure.c_str());
   }
   (void)cluster->down();
-  return found;
+  return outcome;
 }
 
 duration median(std::vector<duration> values) {
@@ -77,33 +77,38 @@ duration median(std::vector<duration> values) {
 
 int main(int argc, char** argv) {
   CLI::App parser(
-      "Kills and freezes one of three replicas under a steady load, and shows what the caller noticed.");
+      "Kill or freeze one of three replicas under a steady load, and report the caller's errors and "
+      "latency.");
   double rate = 5000;
   int rounds = 5;
-  parser.add_option("--rate", rate, "calls a second")->check(CLI::Range(1., 100'000.));
-  parser.add_option("--rounds", rounds, "of each kind; medians are shown")->check(CLI::Range(1, 100));
+  parser.add_option("--rate", rate, "calls per second")->check(CLI::Range(1., 100'000.));
+  parser
+      .add_option("--rounds", rounds,
+                  "number of times to repeat each failure (kill or freeze); medians are reported")
+      ->check(CLI::Range(1, 100));
   CLI11_PARSE(parser, argc, argv);
   signal(SIGPIPE, SIG_IGN);
-  const auto folder =
+  const auto directory =
       std::filesystem::temp_directory_path() / ("troupe-bench-failover-" + std::to_string(::getpid()));
   std::puts("Transport: Unix sockets");
   std::printf("%g calls/s, 3 replicas, medians of %d rounds\n\n", rate, rounds);
-  std::printf("%-8s %8s %12s %16s %14s %14s\n", "", "failed", "p99 before", "p99 around it", "worst",
-              "shunned after");
-  for (const auto& [name, number] : {std::pair{"SIGKILL", SIGKILL}, std::pair{"SIGSTOP", SIGSTOP}}) {
+  std::printf("%-8s %8s %12s %16s %14s %14s\n", "signal", "failed", "p99 before", "p99 at fault",
+              "max latency", "exclusion time");
+  for (const auto& [name, signal_number] : {std::pair{"SIGKILL", SIGKILL}, std::pair{"SIGSTOP", SIGSTOP}}) {
     std::uint64_t failed = 0;
-    std::vector<duration> before, around, worst, shunned;
+    std::vector<duration> p99_before, p99_around_fault, max_latencies, exclusion_times;
     for (int round = 0; round < rounds; ++round) {
-      const auto found = run_round(rate, number, folder);
-      if (!found) return std::fprintf(stderr, "bench_failover: %s\n", found.error().message.c_str()), 1;
-      failed += found->failed;
-      before.push_back(found->before.p99);
-      around.push_back(found->around.p99);
-      worst.push_back(found->around.worst);
-      shunned.push_back(found->shunned_after);
+      const auto outcome = run_round(rate, signal_number, directory);
+      if (!outcome) return std::fprintf(stderr, "bench_failover: %s\n", outcome.error().message.c_str()), 1;
+      failed += outcome->failed;
+      p99_before.push_back(outcome->before.p99);
+      p99_around_fault.push_back(outcome->around_fault.p99);
+      max_latencies.push_back(outcome->around_fault.max_latency);
+      exclusion_times.push_back(outcome->time_to_exclusion);
     }
-    std::printf("%-8s %8llu %12s %16s %14s %14s\n", name, static_cast<unsigned long long>(failed),
-                format_duration(median(before)).c_str(), format_duration(median(around)).c_str(),
-                format_duration(median(worst)).c_str(), format_duration(median(shunned)).c_str());
+    std::printf(
+        "%-8s %8llu %12s %16s %14s %14s\n", name, static_cast<unsigned long long>(failed),
+        format_duration(median(p99_before)).c_str(), format_duration(median(p99_around_fault)).c_str(),
+        format_duration(median(max_latencies)).c_str(), format_duration(median(exclusion_times)).c_str());
   }
 }

@@ -1,2 +1,2 @@
-# What is still done in time when more is asked than can be done.
+# Goodput of an overloaded service.
 troupe_add_replica_benchmark(goodput)

@@ -1,16 +1,22 @@
-// What a service still does in time when it is asked for more than it can do: real processes, called open
-// loop with a deadline. Of each cell the load is half of the capacity, then many times as much, then half
-// again.
+// Goodput benchmark. It measures how many calls an overloaded service completes within their deadline, using
+// real processes and an open-loop load.
 //
 //   tools/bench goodput --loads 1.5,10 --service-time 10 --deadlines 2,50 --replicas 1,3 --callers 1,20
 //
-// Capacity is what the replicas could answer if each were always at work: replicas / takes. Beside it is what
-// one queue in this process gets of the same load with as many threads: the most that this machine allows.
-// Before the overload comes a burst: as many calls at once as are served in half of their deadline.
+// Capacity is `replicas / service_time`, the throughput if every replica were always busy. Each combination
+// of parameters runs four phases:
+//
+// 1. Warm-up at half the capacity.
+// 2. A burst of as many simultaneous calls as the replicas can serve in half the deadline.
+// 3. Overload at the given multiple of the capacity.
+// 4. Recovery at half the capacity.
+//
+// For comparison, the same overload is applied to an ideal in-process queue with one thread per replica. Its
+// goodput is the upper bound on this machine.
 #include <cmath>
 #include <cstdio>
 #include <filesystem>
-#include <load_generator/steady_load.hpp>
+#include <load_generator/open_loop_load.hpp>
 #include <local_cluster/local_cluster.hpp>
 #include <local_cluster/readiness.hpp>
 #include <memory>
@@ -26,199 +32,221 @@
 #include <troupe/node/node.hpp>
 
 #include "goodput.troupe.hpp"
-#include "one_queue.hpp"
+#include "ideal_queue.hpp"
 #include "runtime/clock.hpp"
 
 namespace {
 
 using namespace troupe;
 
-constexpr duration settles = 2s;     // after each change of the load
-constexpr duration afterwards = 2s;  // watched once it has settled after the overload
+constexpr duration settle_time = 2s;    // Calls are not measured for this long after the load changes.
+constexpr duration recovery_time = 2s;  // How long the recovery phase is measured.
 
-struct cell {
+struct test_case {
   std::string runs_on;
-  double takes_ms = 10;
-  double deadline = 10;  // times `takes_ms`
+  double service_time_ms = 10;
+  double deadline_factor = 10;  // The call timeout, as a multiple of the service time.
   unsigned replicas = 1;
   unsigned callers = 1;
-  double load = 1.5;  // times the capacity
+  double load = 1.5;  // The offered load, as a multiple of `capacity()`.
 
-  duration takes() const { return from_seconds(takes_ms / 1000); }
-  duration patience() const { return from_seconds(deadline * takes_ms / 1000); }
-  double capacity() const { return replicas / to_seconds(takes()); }
-  std::size_t burst() const {
-    return static_cast<std::size_t>(std::ceil(capacity() * to_seconds(patience()) / 2));
+  duration service_time() const { return from_seconds(service_time_ms / 1000); }
+  duration timeout() const { return from_seconds(deadline_factor * service_time_ms / 1000); }
+  double capacity() const { return replicas / to_seconds(service_time()); }
+  std::size_t burst_size() const {
+    return static_cast<std::size_t>(std::ceil(capacity() * to_seconds(timeout()) / 2));
   }
 };
 
-struct found {
-  double goodput = 0;         // answers in time over the capacity,
-  double at_best = 0;         // and those of one queue
-  duration p50{0}, p99{0};    // of all calls' ends, refusals included
-  double failed_at_once = 0;  // share of the burst's calls,
-  double failed_after = 0;    // and of all, `settles` after the overload's end
+struct case_result {
+  double goodput = 0;        // Successful calls per second under overload, as a fraction of the capacity.
+  double ideal_goodput = 0;  // The goodput of `ideal_queue` under the same load.
+  duration p50{0}, p99{0};   // Latency of successful calls under overload.
+  double burst_failure_ratio = 0;
+  double recovery_failure_ratio = 0;
 };
 
-/// A cluster, and callers of their own each, that share a load.
+/// A cluster of replicas, and separate caller nodes that share the load equally.
 class fixture {
  public:
-  static result<std::unique_ptr<fixture>> set(const cell& what, const std::filesystem::path& folder);
+  static result<std::unique_ptr<fixture>> create(const test_case& params,
+                                                 const std::filesystem::path& directory);
 
-  result<found> run_all(duration overload);
+  result<case_result> run_all(duration overload_time);
 
  private:
-  fixture(local::local_cluster cluster, cell what) : cluster_(std::move(cluster)), what_(std::move(what)) {}
+  fixture(local::local_cluster cluster, test_case params)
+      : cluster_(std::move(cluster)), params_(std::move(params)) {}
 
-  load::summary call(double load, duration length);
-  load::summary call_at_once(std::size_t calls);
+  load::summary apply_load(double load, duration length);
+  load::summary send_burst(std::size_t calls);
 
   local::local_cluster cluster_;
-  cell what_;
+  test_case params_;
   std::vector<node> nodes_;
   std::vector<client<bench::Busy>> clients_;
 };
 
-result<std::unique_ptr<fixture>> fixture::set(const cell& what, const std::filesystem::path& folder) {
+result<std::unique_ptr<fixture>> fixture::create(const test_case& params,
+                                                 const std::filesystem::path& directory) {
   const auto program = std::filesystem::read_symlink("/proc/self/exe").parent_path() / "bench_goodput_server";
   const local::cluster_file plan{
       "goodput",
       {{"busy",
         program,
-        what.replicas,
-        {"--service-time", std::to_string(std::llround(what.takes_ms * 1000)) + "us", "--service",
-         "bench.Busy:hosting.runs_on=" + what.runs_on}}},
+        params.replicas,
+        {"--service-time", std::to_string(std::llround(params.service_time_ms * 1000)) + "us", "--service",
+         "bench.Busy:hosting.runs_on=" + params.runs_on}}},
       {}};
-  auto cluster = local::start_ready(plan, folder);
+  auto cluster = local::start_ready(plan, directory);
   if (!cluster) return cluster.error();
-  auto made = std::unique_ptr<fixture>(new fixture(std::move(*cluster), what));
-  for (unsigned i = 0; i < what.callers; ++i) {
-    auto caller = local::observe(made->cluster_);
+  auto instance = std::unique_ptr<fixture>(new fixture(std::move(*cluster), params));
+  for (unsigned i = 0; i < params.callers; ++i) {
+    auto caller = local::observe(instance->cluster_);
     if (!caller) return caller.error();
-    made->nodes_.push_back(std::move(*caller));
-    made->clients_.push_back(made->nodes_.back().client<bench::Busy>());
+    instance->nodes_.push_back(std::move(*caller));
+    instance->clients_.push_back(instance->nodes_.back().client<bench::Busy>());
   }
-  return made;
+  return instance;
 }
 
-/// What became of the calls that were due once the load had settled.
-load::summary run_load(const cell& what, double load, duration length, load::steady_load::maker make) {
-  load::steady_load calls(load * what.capacity(), std::move(make));
-  const auto begun = runtime::now();
-  std::this_thread::sleep_for(settles + length);
-  const auto ended = runtime::now();
+/// Sends calls at `load` times the cluster's capacity for `settle_time + length`. Returns the statistics of
+/// the calls in the final `length` of that period.
+load::summary run_load(const test_case& params, double load, duration length,
+                       load::steady_load::call_starter start_call) {
+  load::steady_load calls(load * params.capacity(), std::move(start_call));
+  const auto start = runtime::now();
+  std::this_thread::sleep_for(settle_time + length);
+  const auto end = runtime::now();
   calls.stop_sending();
-  (void)calls.drained(what.patience() + 2s);
-  return calls.records().over(begun + settles, ended);
+  (void)calls.wait_until_drained(params.timeout() + 2s);
+  return calls.records().summarize(start + settle_time, end);
 }
 
-double share_of_failed(const load::summary& seen) {
-  return static_cast<double>(seen.failed) / static_cast<double>(seen.calls);
+double failure_ratio(const load::summary& totals) {
+  return static_cast<double>(totals.failed) / static_cast<double>(totals.calls);
 }
 
-double goodput_of(const load::summary& seen, const cell& what, duration length) {
-  return static_cast<double>(seen.calls - seen.failed) / (to_seconds(length) * what.capacity());
+double compute_goodput(const load::summary& totals, const test_case& params, duration length) {
+  return static_cast<double>(totals.calls - totals.failed) / (to_seconds(length) * params.capacity());
 }
 
-load::summary fixture::call(double load, duration length) {
-  return run_load(what_, load, length, [this](std::uint64_t nth, load::steady_load::done done) {
-    clients_[nth % clients_.size()].work().timeout(what_.patience()).then(load::tell(std::move(done)));
+load::summary fixture::apply_load(double load, duration length) {
+  return run_load(params_, load, length, [this](std::uint64_t number, load::steady_load::done_callback done) {
+    clients_[number % clients_.size()]
+        .work()
+        .timeout(params_.timeout())
+        .then(load::report_outcome(std::move(done)));
   });
 }
 
-load::summary fixture::call_at_once(std::size_t calls) {
-  load::recorder seen;
-  const auto begun = runtime::now();
+load::summary fixture::send_burst(std::size_t calls) {
+  load::recorder outcomes;
+  const auto start = runtime::now();
   for (std::size_t i = 0; i < calls; ++i)
-    clients_[i % clients_.size()].work().timeout(what_.patience()).then([&seen, begun](const auto& reply) {
-      seen.add({begun, runtime::now() - begun, reply ? code::ok : reply.error().code}, "");
-    });
-  while (seen.ended() < calls) std::this_thread::sleep_for(1ms);
-  return seen.over(begun, runtime::now());
+    clients_[i % clients_.size()]
+        .work()
+        .timeout(params_.timeout())
+        .then([&outcomes, start](const auto& reply) {
+          outcomes.add({start, runtime::now() - start, reply ? code::ok : reply.error().code}, "");
+        });
+  while (outcomes.completed() < calls) std::this_thread::sleep_for(1ms);
+  return outcomes.summarize(start, runtime::now());
 }
 
-load::summary call_one_queue(const cell& what, duration length) {
-  bench::one_queue queue(what.replicas, what.takes());
-  return run_load(what, what.load, length, [&](std::uint64_t, load::steady_load::done done) {
-    queue.ask(what.patience(), std::move(done));
+load::summary call_ideal_queue(const test_case& params, duration length) {
+  bench::ideal_queue queue(params.replicas, params.service_time());
+  return run_load(params, params.load, length, [&](std::uint64_t, load::steady_load::done_callback done) {
+    queue.submit(params.timeout(), std::move(done));
   });
 }
 
-result<found> fixture::run_all(duration overload) {
-  (void)call(.5, 0s);
-  const auto burst = call_at_once(what_.burst());
-  const auto during = call(what_.load, overload);
-  const auto after = call(.5, afterwards);
+result<case_result> fixture::run_all(duration overload_time) {
+  (void)apply_load(.5, 0s);
+  const auto burst = send_burst(params_.burst_size());
+  const auto during = apply_load(params_.load, overload_time);
+  const auto after = apply_load(.5, recovery_time);
   (void)cluster_.down();
-  if (during.calls == 0 || after.calls == 0) return error{code::unavailable, "no calls were made"};
-  return found{.goodput = goodput_of(during, what_, overload),
-               .at_best = goodput_of(call_one_queue(what_, overload), what_, overload),
-               .p50 = during.p50,
-               .p99 = during.p99,
-               .failed_at_once = share_of_failed(burst),
-               .failed_after = share_of_failed(after)};
+  if (during.calls == 0 || after.calls == 0)
+    return error{code::unavailable,
+                 "no calls were made during or after the overload, so there is nothing to measure"};
+  return case_result{
+      .goodput = compute_goodput(during, params_, overload_time),
+      .ideal_goodput = compute_goodput(call_ideal_queue(params_, overload_time), params_, overload_time),
+      .p50 = during.p50,
+      .p99 = during.p99,
+      .burst_failure_ratio = failure_ratio(burst),
+      .recovery_failure_ratio = failure_ratio(after)};
 }
 
 struct settings {
-  std::vector<double> loads = {1.05, 1.5, 10}, takes = {10}, deadlines = {2, 10, 50};
+  std::vector<double> loads = {1.05, 1.5, 10}, service_times = {10}, deadlines = {2, 10, 50};
   std::vector<unsigned> replicas = {1, 3}, callers = {1, 20};
   std::vector<std::string> placements = {"pool"};
   double seconds = 3;
 
-  std::vector<cell> cells() const {
-    std::vector<cell> all;
+  std::vector<test_case> test_cases() const {
+    std::vector<test_case> cases;
     for (const auto& runs_on : placements)
-      for (const auto each : takes)
+      for (const auto service_time_ms : service_times)
         for (const auto deadline : deadlines)
-          for (const auto number : replicas)
-            for (const auto caller : callers)
-              for (const auto load : loads) all.push_back({runs_on, each, deadline, number, caller, load});
-    return all;
+          for (const auto replica_count : replicas)
+            for (const auto caller_count : callers)
+              for (const auto load : loads)
+                cases.push_back({runs_on, service_time_ms, deadline, replica_count, caller_count, load});
+    return cases;
   }
 };
 
-void declare(CLI::App& parser, settings& how) {
-  parser.add_option("--loads", how.loads, "times the capacity")->delimiter(',')->check(CLI::Range(.1, 100.));
-  parser.add_option("--service-time", how.takes, "ms of work of a request")
+void declare_options(CLI::App& parser, settings& config) {
+  parser.add_option("--loads", config.loads, "offered loads, as multiples of the capacity")
+      ->delimiter(',')
+      ->check(CLI::Range(.1, 100.));
+  parser.add_option("--service-time", config.service_times, "service times per request, in ms")
       ->delimiter(',')
       ->check(CLI::Range(.1, 1e3));
-  parser.add_option("--deadlines", how.deadlines, "times as long as a request takes")
+  parser.add_option("--deadlines", config.deadlines, "deadlines, as multiples of the service time")
       ->delimiter(',')
       ->check(CLI::Range(1., 10'000.));
-  parser.add_option("--replicas", how.replicas, "how many serve")->delimiter(',')->check(CLI::Range(1, 20));
-  parser.add_option("--callers", how.callers, "nodes that share the load")
+  parser.add_option("--replicas", config.replicas, "numbers of replicas")
+      ->delimiter(',')
+      ->check(CLI::Range(1, 20));
+  parser.add_option("--callers", config.callers, "numbers of caller nodes that share the load")
       ->delimiter(',')
       ->check(CLI::Range(1, 200));
-  parser.add_option("--placements", how.placements, "where the service runs")
+  parser.add_option("--placements", config.placements, "where the service's handlers run")
       ->delimiter(',')
       ->check(CLI::IsMember({"pool", "event_loop", "thread"}));
-  parser.add_option("--seconds", how.seconds, "of overload that are measured")->check(CLI::Range(1., 600.));
+  parser.add_option("--seconds", config.seconds, "measurement time under overload")
+      ->check(CLI::Range(1., 600.));
 }
 
 }  // namespace
 
 int main(int argc, char** argv) {
-  CLI::App parser("What a service still does in time when it is asked for more than it can do.");
-  settings how;
-  declare(parser, how);
+  CLI::App parser(
+      "Measure the goodput of an overloaded service: the calls that it completes within their deadline.");
+  settings config;
+  declare_options(parser, config);
   CLI11_PARSE(parser, argc, argv);
   signal(SIGPIPE, SIG_IGN);
-  ::prctl(PR_SET_TIMERSLACK, 1);  // as the replicas do
-  const auto folder =
+  ::prctl(PR_SET_TIMERSLACK, 1);  // Reduce the timer slack to 1 ns, as the replicas do.
+  const auto directory =
       std::filesystem::temp_directory_path() / ("troupe-bench-goodput-" + std::to_string(::getpid()));
   std::puts("Transport: Unix sockets");
-  std::printf("%-10s %6s %8s %8s %7s %5s %8s %9s %8s %8s %15s %13s\n", "placement", "takes", "deadline",
-              "replicas", "callers", "load", "in time", "one queue", "p50", "p99", "failed: at once",
-              "after a while");
-  for (const auto& what : how.cells()) {
-    auto on = fixture::set(what, folder);
-    if (!on) return std::fprintf(stderr, "bench_goodput: %s\n", on.error().message.c_str()), 1;
-    const auto seen = (*on)->run_all(from_seconds(how.seconds));
-    if (!seen) return std::fprintf(stderr, "bench_goodput: %s\n", seen.error().message.c_str()), 1;
+  std::printf("%-10s %6s %8s %8s %7s %5s %8s %9s %8s %8s %15s %13s\n", "placement", "work", "deadline",
+              "replicas", "callers", "load", "goodput", "ideal", "p50", "p99", "burst errors",
+              "errors after");
+  for (const auto& params : config.test_cases()) {
+    auto testbed = fixture::create(params, directory);
+    if (!testbed) return std::fprintf(stderr, "bench_goodput: %s\n", testbed.error().message.c_str()), 1;
+    const auto outcome = (*testbed)->run_all(from_seconds(config.seconds));
+    if (!outcome) return std::fprintf(stderr, "bench_goodput: %s\n", outcome.error().message.c_str()), 1;
     std::printf("%-10s %4gms %7gx %8u %7u %5g %7.1f%% %8.1f%% %8s %8s %14.1f%% %12.1f%%\n",
-                what.runs_on.c_str(), what.takes_ms, what.deadline, what.replicas, what.callers, what.load,
-                100 * seen->goodput, 100 * seen->at_best, format_duration(seen->p50).c_str(),
-                format_duration(seen->p99).c_str(), 100 * seen->failed_at_once, 100 * seen->failed_after);
+                params.runs_on.c_str(), params.service_time_ms, params.deadline_factor, params.replicas,
+                params.callers, params.load, 100 * outcome->goodput, 100 * outcome->ideal_goodput,
+                format_duration(outcome->p50).c_str(), format_duration(outcome->p99).c_str(),
+                100 * outcome->burst_failure_ratio, 100 * outcome->recovery_failure_ratio);
     std::fflush(stdout);
   }
 }

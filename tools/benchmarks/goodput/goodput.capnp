@@ -1,5 +1,5 @@
 @0xe4a1c70d5b92f386;
-# What the benchmark of goodput calls: work that keeps its actor to itself.
+# Schema of the goodput benchmark.
 
 using Troupe = import "/troupe/annotations.capnp";
 using Cxx = import "/capnp/c++.capnp";
@@ -7,5 +7,5 @@ $Cxx.namespace("bench");
 
 interface Busy $Troupe.service("bench.Busy") $Troupe.timeout("10s") {
   work @0 () -> ();
-  # Takes as long as its server was told.
+  # Blocks the service's actor for the time given by the server's --service-time option.
 }

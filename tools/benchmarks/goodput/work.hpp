@@ -1,4 +1,4 @@
-// The work of the benchmark of goodput: a thread is kept for an exact time, and no processor.
+// Simulated work for the goodput benchmarks. It blocks a thread for a precise time while using almost no CPU.
 #pragma once
 
 #include <chrono>
@@ -8,11 +8,11 @@
 
 namespace bench {
 
-inline void work_for(troupe::duration takes) {
-  // The end of it is waited for awake: a sleep lasts a little longer than it should.
-  constexpr troupe::duration awake = std::chrono::microseconds(50);
-  const auto end = troupe::runtime::now() + takes;
-  if (takes > awake) std::this_thread::sleep_for(takes - awake);
+inline void simulate_work(troupe::duration service_time) {
+  // Sleeps overshoot slightly, so spin for the last part of the time.
+  constexpr troupe::duration spin_time = std::chrono::microseconds(50);
+  const auto end = troupe::runtime::now() + service_time;
+  if (service_time > spin_time) std::this_thread::sleep_for(service_time - spin_time);
   while (troupe::runtime::now() < end) continue;
 }
 

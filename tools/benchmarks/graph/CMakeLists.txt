@@ -1,4 +1,4 @@
-# A graph of services that is asked for more than it can do, by Troupe and by gRPC.
+# Goodput of an overloaded call graph, for Troupe and gRPC.
 add_library(graph_load STATIC graph_load.cpp)
 troupe_set_warnings(graph_load)
 target_link_libraries(graph_load PUBLIC troupe_load CLI11::CLI11)

@@ -1,5 +1,6 @@
-// What users of a graph of services get in time when they ask for more than one of these can do: real
-// processes, called open loop by several nodes. graph_load.hpp has the graph.
+// Call graph benchmark for Troupe. It measures end-to-end goodput when one service in the graph is
+// overloaded, using real processes and an open-loop load from several nodes. See graph_load.hpp for the
+// graph.
 #include <cstdio>
 #include <filesystem>
 #include <local_cluster/local_cluster.hpp>
@@ -21,60 +22,63 @@ using namespace troupe;
 
 constexpr unsigned callers = 4;
 
-local::node_group group(const bench::graph_settings& how, const std::string& name, double part,
-                        std::vector<std::string> more) {
+local::node_group make_group(const bench::graph_settings& config, const std::string& name,
+                             double work_fraction, std::vector<std::string> arguments) {
   const auto program = std::filesystem::read_symlink("/proc/self/exe").parent_path() / "bench_graph_server";
-  more.insert(more.end(), {"--service-time", std::to_string(to_micros(how.takes(part))) + "us"});
-  more.emplace_back("--connections.unix-sockets=false");  // TCP, as gRPC uses in grpc_graph.cpp
-  return {name, program, how.replicas, std::move(more)};
+  arguments.insert(arguments.end(),
+                   {"--service-time", std::to_string(to_micros(config.service_time(work_fraction))) + "us"});
+  arguments.emplace_back("--connections.unix-sockets=false");  // Use TCP, as grpc_graph.cpp does.
+  return {name, program, config.replicas, std::move(arguments)};
 }
 
-local::cluster_file plan_of(const bench::graph_settings& how) {
+local::cluster_file make_cluster_file(const bench::graph_settings& config) {
   return {
       "graph",
-      {group(how, "front", .125, {}),
-       group(how, "search", .25, {"--service-name", "bench.Search", "--downstream", "bench.Stock"}),
-       group(how, "cart", .25, {"--service-name", "bench.Cart", "--downstream", "bench.Stock bench.Stock"}),
-       group(how, "payment", .25, {"--service-name", "bench.Payment"}),
-       group(how, "stock", 1, {"--service-name", "bench.Stock"})},
+      {make_group(config, "front", .125, {}),
+       make_group(config, "search", .25, {"--service-name", "bench.Search", "--downstream", "bench.Stock"}),
+       make_group(config, "cart", .25,
+                  {"--service-name", "bench.Cart", "--downstream", "bench.Stock bench.Stock"}),
+       make_group(config, "payment", .25, {"--service-name", "bench.Payment"}),
+       make_group(config, "stock", 1, {"--service-name", "bench.Stock"})},
       {}};
 }
 
-result<void> run(const bench::graph_settings& how) {
-  const auto folder =
+result<void> run(const bench::graph_settings& config) {
+  const auto directory =
       std::filesystem::temp_directory_path() / ("troupe-bench-graph-" + std::to_string(::getpid()));
-  auto cluster = local::start_ready(plan_of(how), folder);
+  auto cluster = local::start_ready(make_cluster_file(config), directory);
   if (!cluster) return cluster.error();
   {
     std::vector<node> nodes;
     std::vector<client<bench::Front>> fronts;
     for (unsigned i = 0; i < callers; ++i) {
-      auto made = local::observe(*cluster);
-      if (!made) return made.error();
-      nodes.push_back(std::move(*made));
+      auto caller = local::observe(*cluster);
+      if (!caller) return caller.error();
+      nodes.push_back(std::move(*caller));
       fronts.push_back(nodes.back().client<bench::Front>());
     }
-    bench::measure(how, {.browse =
-                             [&](std::uint64_t nth, load::steady_load::done done) {
-                               fronts[nth % callers].browse().then(load::tell(std::move(done)));
-                             },
-                         .buy =
-                             [&](std::uint64_t nth, load::steady_load::done done) {
-                               fronts[nth % callers].buy().then(load::tell(std::move(done)));
-                             }});
+    bench::measure(config,
+                   {.browse =
+                        [&](std::uint64_t number, load::steady_load::done_callback done) {
+                          fronts[number % callers].browse().then(load::report_outcome(std::move(done)));
+                        },
+                    .buy =
+                        [&](std::uint64_t number, load::steady_load::done_callback done) {
+                          fronts[number % callers].buy().then(load::report_outcome(std::move(done)));
+                        }});
   }
-  if (const auto ended = cluster->down(); !ended) return ended.error();
+  if (const auto stopped = cluster->down(); !stopped) return stopped.error();
   return {};
 }
 
 }  // namespace
 
 int main(int argc, char** argv) {
-  bench::graph_settings how;
+  bench::graph_settings config;
   int status = 0;
-  if (!bench::read(argc, argv, how, status)) return status;
+  if (!bench::parse_arguments(argc, argv, config, status)) return status;
   signal(SIGPIPE, SIG_IGN);
-  const auto done = run(how);
-  if (!done) std::fprintf(stderr, "bench_graph: %s\n", done.error().message.c_str());
-  return done ? 0 : 1;
+  const auto outcome = run(config);
+  if (!outcome) std::fprintf(stderr, "bench_graph: %s\n", outcome.error().message.c_str());
+  return outcome ? 0 : 1;
 }

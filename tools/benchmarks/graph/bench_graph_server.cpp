@@ -1,9 +1,9 @@
-// A replica of one service of the benchmark's graph.
+// Replica of one service in the call graph benchmark.
 //
-//   bench_graph_server --service-name bench.Cart --service-time 500us --downstream "bench.Stock bench.Stock"
-//   [node options]
+//   bench_graph_server --service-name bench.Cart --service-time 500us
+//       --downstream "bench.Stock bench.Stock" [node options]
 //
-// Without --service-name it is the one that users ask.
+// Without `--service-name`, it hosts the front service, which users call.
 #include <sstream>
 #include <string>
 #include <vector>
@@ -19,66 +19,74 @@ namespace {
 
 using callee = troupe::client<bench::Part>;
 
-/// What a handler does: its work in equal parts, before, between and after what it asks for.
-troupe::task<> work(troupe::context& ctx, troupe::duration takes, const std::vector<callee>& asks) {
-  const auto turn = takes / static_cast<int>(asks.size() + 1);
-  bench::work_for(turn);
-  for (const auto& each : asks) {
-    const auto answer = co_await each.serve(ctx);
-    if (!answer) co_return ctx.fail(answer.error());
-    bench::work_for(turn);
+/// Handles one request by calling the `downstream` services in sequence. Simulates `service_time` of work,
+/// split evenly before, between and after those calls.
+troupe::task<> handle_request(troupe::context& ctx, troupe::duration service_time,
+                              const std::vector<callee>& downstream) {
+  const auto work_slice = service_time / static_cast<int>(downstream.size() + 1);
+  bench::simulate_work(work_slice);
+  for (const auto& dependency : downstream) {
+    const auto reply = co_await dependency.serve(ctx);
+    if (!reply) co_return ctx.fail(reply.error());
+    bench::simulate_work(work_slice);
   }
 }
 
 class part_service final : public bench::PartService {
  public:
-  part_service(troupe::duration takes, std::vector<callee> asks) : takes_(takes), asks_(std::move(asks)) {}
+  part_service(troupe::duration service_time, std::vector<callee> downstream)
+      : service_time_(service_time), downstream_(std::move(downstream)) {}
 
   troupe::task<> serve(troupe::context& ctx, ServeParams::Reader, ServeResults::Builder) override {
-    co_await work(ctx, takes_, asks_);
+    co_await handle_request(ctx, service_time_, downstream_);
   }
 
  private:
-  troupe::duration takes_;
-  std::vector<callee> asks_;
+  troupe::duration service_time_;
+  std::vector<callee> downstream_;
 };
 
 class front_service final : public bench::FrontService {
  public:
-  front_service(troupe::duration takes, callee search, callee cart, callee payment)
-      : takes_(takes), browse_{std::move(search)}, buy_{std::move(cart), std::move(payment)} {}
+  front_service(troupe::duration service_time, callee search, callee cart, callee payment)
+      : service_time_(service_time), browse_{std::move(search)}, buy_{std::move(cart), std::move(payment)} {}
 
   troupe::task<> browse(troupe::context& ctx, BrowseParams::Reader, BrowseResults::Builder) override {
-    co_await work(ctx, takes_, browse_);
+    co_await handle_request(ctx, service_time_, browse_);
   }
   troupe::task<> buy(troupe::context& ctx, BuyParams::Reader, BuyResults::Builder) override {
-    co_await work(ctx, takes_, buy_);
+    co_await handle_request(ctx, service_time_, buy_);
   }
 
  private:
-  troupe::duration takes_;
+  troupe::duration service_time_;
   std::vector<callee> browse_, buy_;
 };
 
 }  // namespace
 
 int main(int argc, char** argv) {
-  ::prctl(PR_SET_TIMERSLACK, 1);  // ns, of all threads: the kernel would add 50 us to each sleep
-  std::string part, asks;
-  troupe::duration takes = std::chrono::microseconds(200);
-  troupe::program_options own("A replica for the benchmark of graphs.");
-  own.add("service_name", part, "The service's name.");
-  own.add("service_time", takes, "How long it works on a request.");
-  own.add("downstream", asks, "The services that it asks, with blanks between.");
-  return troupe::run(argc, argv, own, {.log = {.level = "error"}}, [&](troupe::node& node) {
-    const auto to = [&](const std::string& name) { return node.client<bench::Part>(name); };
-    if (part.empty()) {
-      node.host<front_service>({}, takes, to("bench.Search"), to("bench.Cart"), to("bench.Payment"));
+  // Reduce the timer slack to 1 ns. By default, the kernel may extend each sleep by 50 us.
+  ::prctl(PR_SET_TIMERSLACK, 1);
+  std::string service_name, downstream_names;
+  troupe::duration service_time = std::chrono::microseconds(200);
+  troupe::program_options options("Replica for the call graph benchmark.");
+  options.add(
+      "service_name", service_name,
+      "Name of the service to host. If empty, the front service (the graph's entry point) is hosted.");
+  options.add("service_time", service_time, "Time spent on each request, excluding downstream calls.");
+  options.add("downstream", downstream_names,
+              "Space-separated names of the services to call for each request.");
+  return troupe::run(argc, argv, options, {.log = {.level = "error"}}, [&](troupe::node& node) {
+    const auto make_client = [&](const std::string& name) { return node.client<bench::Part>(name); };
+    if (service_name.empty()) {
+      node.host<front_service>({}, service_time, make_client("bench.Search"), make_client("bench.Cart"),
+                               make_client("bench.Payment"));
       return;
     }
-    std::vector<callee> all;
-    std::istringstream names(asks);
-    for (std::string name; names >> name;) all.push_back(to(name));
-    node.host<part_service>({.name = part}, takes, std::move(all));
+    std::vector<callee> downstream;
+    std::istringstream names(downstream_names);
+    for (std::string name; names >> name;) downstream.push_back(make_client(name));
+    node.host<part_service>({.name = service_name}, service_time, std::move(downstream));
   });
 }

@@ -1,23 +1,23 @@
 @0xf3b8c2d65e1a9047;
-# What the benchmark of graphs calls: services that ask each other, each with some work of its own.
+# Schema of the call graph benchmark. Each service does some work of its own and calls other services.
 
 using Troupe = import "/troupe/annotations.capnp";
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("bench");
 
 interface Part $Troupe.service("bench.Part") $Troupe.timeout("500ms") $Troupe.idempotency(readOnly) {
-  # One service of the graph, hosted under its own name.
+  # A backend service of the graph. Each one is hosted under a different service name.
 
   serve @0 () -> ();
-  # Works, and asks the services that it was told of, one after the other.
+  # Does its own work and calls the services in the server's --downstream option, in sequence.
 }
 
 interface Front $Troupe.service("bench.Front") $Troupe.timeout("500ms") $Troupe.idempotency(readOnly) {
-  # What users ask.
+  # The entry point of the graph, which users call.
 
   browse @0 () -> ();
-  # Asks for a search.
+  # Calls the search service.
 
   buy @1 () -> ();
-  # Asks for the cart, then for the payment.
+  # Calls the cart service and then the payment service.
 }

@@ -15,94 +15,103 @@ namespace {
 
 using namespace troupe;
 
-constexpr duration settles = 3s;  // after each change of the load
-constexpr double buyers = .3;     // of the users
-constexpr double calm = .8;       // of what the stock can do
+constexpr duration settle_time = 3s;  // Calls are not measured for this long after the load changes.
+constexpr double buy_fraction = .3;   // The fraction of users that buy; the others browse.
+constexpr double normal_load = .8;    // As a fraction of the capacity.
 
-/// Users a second that keep the stock always at work.
-double capacity(const graph_settings& how) { return how.replicas / to_seconds(how.takes()) / (1 + buyers); }
+/// Returns the rate of user requests per second at which the stock service, the bottleneck, is saturated.
+double capacity(const graph_settings& config) {
+  return config.replicas / to_seconds(config.service_time()) / (1 + buy_fraction);
+}
 
-/// So many a second.
+/// An offered load, in calls per second.
 struct demand {
   std::string name;
   double browse = 0, buy = 0;
 };
 
-demand usual(double load, const graph_settings& how) {
+demand make_demand(double load, const graph_settings& config) {
   char name[32];
   (void)std::snprintf(name, sizeof name, "%g", load);
-  const double users = load * capacity(how);
-  return {name, users * (1 - buyers), users * buyers};
+  const double user_rate = load * capacity(config);
+  return {name, user_rate * (1 - buy_fraction), user_rate * buy_fraction};
 }
 
-struct seen {
+struct demand_result {
   load::summary browse, buy;
 };
 
-seen come(const demand& how_many, duration measured, const graph_users& who) {
-  load::steady_load browsing(how_many.browse, who.browse);
-  load::steady_load buying(how_many.buy, who.buy);
-  const auto from = runtime::now() + settles;
-  std::this_thread::sleep_for(settles + measured);
-  const auto to = runtime::now();
+demand_result apply_demand(const demand& offered, duration length, const graph_users& users) {
+  load::steady_load browsing(offered.browse, users.browse);
+  load::steady_load buying(offered.buy, users.buy);
+  const auto start = runtime::now() + settle_time;
+  std::this_thread::sleep_for(settle_time + length);
+  const auto end = runtime::now();
   browsing.stop_sending();
   buying.stop_sending();
-  (void)browsing.drained(2s);
-  (void)buying.drained(2s);
-  return {browsing.records().over(from, to), buying.records().over(from, to)};
+  (void)browsing.wait_until_drained(2s);
+  (void)buying.wait_until_drained(2s);
+  return {browsing.records().summarize(start, end), buying.records().summarize(start, end)};
 }
 
-void show(const demand& asked, const seen& told, const graph_settings& how) {
-  const auto answered = [](const load::summary& of) { return static_cast<double>(of.calls - of.failed); };
-  const auto percent = [&](const load::summary& of) {
-    return of.calls > 0 ? 100 * answered(of) / static_cast<double>(of.calls) : 0;
+void print_row(const demand& offered, const demand_result& outcome, const graph_settings& config) {
+  const auto successes = [](const load::summary& totals) {
+    return static_cast<double>(totals.calls - totals.failed);
   };
-  // The stock has twice as much to do for one who buys.
-  const double done = (answered(told.browse) + 2 * answered(told.buy)) / (1 + buyers) / how.seconds;
-  std::printf("%-10s %8.0f %11.1f%% %8.1f%% %8.1f%% %10s %10s %10s\n", asked.name.c_str(),
-              asked.browse + asked.buy, 100 * done / capacity(how), percent(told.browse), percent(told.buy),
-              format_duration(told.browse.p50).c_str(), format_duration(told.browse.p99).c_str(),
-              format_duration(told.buy.p99).c_str());
+  const auto success_percent = [&](const load::summary& totals) {
+    return totals.calls > 0 ? 100 * successes(totals) / static_cast<double>(totals.calls) : 0;
+  };
+  // A purchase calls the stock service twice, so it counts double.
+  const double goodput =
+      (successes(outcome.browse) + 2 * successes(outcome.buy)) / (1 + buy_fraction) / config.seconds;
+  std::printf("%-10s %8.0f %11.1f%% %8.1f%% %8.1f%% %10s %10s %10s\n", offered.name.c_str(),
+              offered.browse + offered.buy, 100 * goodput / capacity(config), success_percent(outcome.browse),
+              success_percent(outcome.buy), format_duration(outcome.browse.p50).c_str(),
+              format_duration(outcome.browse.p99).c_str(), format_duration(outcome.buy.p99).c_str());
   std::fflush(stdout);
 }
 
 }  // namespace
 
-bool read(int argc, char** argv, graph_settings& into, int& status) {
-  CLI::App parser("What users of a graph of services get in time when one of these is asked for too much.");
-  parser.add_option("--loads", into.loads, "times what the stock can do")
+bool parse_arguments(int argc, char** argv, graph_settings& config, int& status) {
+  CLI::App parser("Measure the end-to-end goodput of a call graph in which one service is overloaded.");
+  parser.add_option("--loads", config.loads, "offered loads, as multiples of the stock service's capacity")
       ->delimiter(',')
       ->check(CLI::Range(.1, 20.));
   parser
-      .add_option("--surge", into.surge, "then so many times as many who buy, at a load of .8; 1: no surge")
+      .add_option(
+          "--surge", config.surge,
+          "add a final run at 80% of capacity, with the purchase rate multiplied by this factor; 1 skips it")
       ->check(CLI::Range(1., 100.));
-  parser.add_option("--service-time", into.takes_ms, "ms of work that the stock has with a request")
+  parser
+      .add_option("--service-time", config.service_time_ms,
+                  "time that the stock service spends per request, in ms")
       ->check(CLI::Range(.2, 100.));
-  parser.add_option("--replicas", into.replicas, "of each service")->check(CLI::Range(1, 10));
-  parser.add_option("--seconds", into.seconds, "of each load that are measured")->check(CLI::Range(1., 600.));
+  parser.add_option("--replicas", config.replicas, "replicas per service")->check(CLI::Range(1, 10));
+  parser.add_option("--seconds", config.seconds, "measurement time per load")->check(CLI::Range(1., 600.));
   try {
     parser.parse(argc, argv);
     return true;
-  } catch (const CLI::ParseError& problem) {
-    status = parser.exit(problem);
+  } catch (const CLI::ParseError& exception) {
+    status = parser.exit(exception);
     return false;
   }
 }
 
-void measure(const graph_settings& how, const graph_users& who) {
+void measure(const graph_settings& config, const graph_users& users) {
   std::puts("Transport: TCP over loopback");
-  std::printf("%-10s %8s %12s %9s %9s %10s %10s %10s\n", "load", "users/s", "of capacity", "browse", "buy",
-              "p50", "p99", "p99: buy");
-  std::vector<demand> all;
-  for (const auto load : how.loads) all.push_back(usual(load, how));
-  if (how.surge > 1) {
-    all.push_back(usual(calm, how));
-    all.back().buy *= how.surge;
-    all.back().name = "buy x " + std::to_string(std::lround(how.surge));
+  std::printf("%-10s %8s %12s %9s %9s %10s %10s %10s\n", "load", "users/s", "goodput", "browse ok", "buy ok",
+              "browse p50", "browse p99", "buy p99");
+  std::vector<demand> demands;
+  for (const auto load : config.loads) demands.push_back(make_demand(load, config));
+  if (config.surge > 1) {
+    demands.push_back(make_demand(normal_load, config));
+    demands.back().buy *= config.surge;
+    demands.back().name = "buy x " + std::to_string(std::lround(config.surge));
   }
-  for (const auto& each : all) {
-    (void)come(usual(calm, how), 1s, who);
-    show(each, come(each, from_seconds(how.seconds), who), how);
+  for (const auto& offered : demands) {
+    (void)apply_demand(make_demand(normal_load, config), 1s, users);
+    print_row(offered, apply_demand(offered, from_seconds(config.seconds), users), config);
   }
 }
 

@@ -1,40 +1,44 @@
-// What users of the benchmark's graph ask for, and what of it they get: the same for whoever serves it.
+// Load generator and report of the call graph benchmark, shared by the Troupe and gRPC versions.
 //
-//   front --- search ------ stock        to browse
-//         \-- cart -------- stock x 2    to buy,
-//          \- payment                    which ends with this one
+//   front --- search ------ stock        browse
+//         \-- cart -------- stock x 2    buy, step 1
+//          \- payment                    buy, step 2
 //
-// The stock is what is full first: its replicas work for `takes` on a request, one at a time, and the others'
-// have a quarter of that to do, the front's an eighth.
+// The stock service is the bottleneck. Each of its replicas serves one request at a time and spends
+// `service_time` on it. The front service spends an eighth of that time per request, and the others a
+// quarter.
 #pragma once
 
-#include <load_generator/steady_load.hpp>
+#include <load_generator/open_loop_load.hpp>
 #include <vector>
 
 #include <troupe/base/time.hpp>
 
 namespace bench {
 
-inline constexpr auto patience = std::chrono::milliseconds(500);
+inline constexpr auto call_timeout = std::chrono::milliseconds(500);
 
 struct graph_settings {
   std::vector<double> loads = {.8, 1.5, 3};
   double surge = 6;
-  double takes_ms = 2;
+  double service_time_ms = 2;
   unsigned replicas = 2;
   double seconds = 10;
 
-  troupe::duration takes(double part = 1) const { return troupe::from_seconds(part * takes_ms / 1000); }
+  troupe::duration service_time(double fraction = 1) const {
+    return troupe::from_seconds(fraction * service_time_ms / 1000);
+  }
 };
 
-/// Of a program's command line. False: it has said what is wrong, or what it can do, and ends with `status`.
-bool read(int argc, char** argv, graph_settings& into, int& status);
+/// Parses the command line into `config`. Returns false after printing an error or the help text; the program
+/// should then exit with `status`.
+bool parse_arguments(int argc, char** argv, graph_settings& config, int& status);
 
 struct graph_users {
-  troupe::load::steady_load::maker browse, buy;
+  troupe::load::steady_load::call_starter browse, buy;
 };
 
-/// Every load in turn, a line for each.
-void measure(const graph_settings& how, const graph_users& who);
+/// Runs the benchmark at each load level in `config`, and prints one table row per level.
+void measure(const graph_settings& config, const graph_users& users);
 
 }  // namespace bench

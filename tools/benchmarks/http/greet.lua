@@ -1,4 +1,4 @@
--- What wrk sends: a call of hello.Greeter.
+-- wrk script that sends a JSON request to hello.Greeter.greet.
 wrk.method = "POST"
 wrk.body = '{"name": "Ann"}'
 wrk.headers["Content-Type"] = "application/json"

@@ -1,5 +1,6 @@
-// The replica of tools/bench load. Its workers are the times at which they are free again: no thread and no
-// processor is kept, so the queue is that of the textbook on any machine.
+// Replica for `tools/bench load`. It simulates a first-come, first-served queue with eight workers. Each
+// worker is represented only by the time at which it becomes free, and handlers sleep until their simulated
+// completion time. The queue therefore needs no threads or CPU, and behaves the same on any machine.
 #include <algorithm>
 #include <array>
 #include <chrono>
@@ -15,9 +16,9 @@ class queue_service final : public bench::QueueService {
  public:
   troupe::task<> work(troupe::context& ctx, WorkParams::Reader params, WorkResults::Builder) override {
     const auto now = troupe::runtime::now();
-    auto& soonest = *std::min_element(free_at_.begin(), free_at_.end());
-    soonest = std::max(soonest, now) + std::chrono::microseconds(params.getMicros());
-    co_await ctx.sleep(soonest - now);
+    auto& worker_free_at = *std::min_element(free_at_.begin(), free_at_.end());
+    worker_free_at = std::max(worker_free_at, now) + std::chrono::microseconds(params.getMicros());
+    co_await ctx.sleep(worker_free_at - now);
   }
 
   troupe::task<> echo(troupe::context&, EchoParams::Reader params, EchoResults::Builder results) override {

@@ -1,5 +1,5 @@
 @0xdee1b90ad764af90;
-# What tools/bench load calls: a queue that the simulator has, too.
+# Schema for `tools/bench load`: a queue that the simulator can model exactly (see queue.toml).
 
 using Troupe = import "/troupe/annotations.capnp";
 using Cxx = import "/capnp/c++.capnp";
@@ -7,7 +7,7 @@ $Cxx.namespace("bench");
 
 interface Queue $Troupe.service("bench.Queue") $Troupe.timeout("5s") {
   work @0 (micros :UInt32) -> ();
-  # Waits for one of 8 workers, in turn, and keeps it for so long.
+  # Waits in FIFO order for one of 8 workers, and occupies that worker for `micros` microseconds.
 
   echo @1 (text :Text) -> (text :Text) $Troupe.idempotency(readOnly);
 }

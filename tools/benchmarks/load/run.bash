@@ -1,45 +1,48 @@
 # Sourced by tools/bench.
 #
-# Whether troupe bench tells the truth: its times beside the simulator's for one and the same queue, what it sees of a
-# replica that stands still, and how many calls it makes on one core. Three minutes, on two idle cores. It fails where
-# p99 is more than 5% off, or a core makes fewer than 200,000 calls a second.
+# Validates the load generator `troupe bench`. This script compares its latencies with the simulator's for the same
+# queue, shows how it reports a stalled replica (coordinated omission), and measures its maximum rate on one core.
+# It fails if p99 differs by more than 5%, or if one core sends fewer than 200,000 calls per second. Takes about three
+# minutes and needs two idle cores.
 
 prepare troupe_command bench_load_server
-folder=$(mktemp -d)
-cd "$folder"
-trap 'troupe down > /dev/null 2>&1; rm -rf "$folder"' EXIT
-read -r ours theirs < <(first_and_last_core)
-taskset -c "$theirs" troupe up "$troupe_root/tools/benchmarks/load" > /dev/null
-bench() { taskset -c "$ours" troupe bench "$@"; }
-in_all() { grep -E '^(REPLICA|in all)'; }
-verdict=0
+work_dir=$(mktemp -d)
+cd "$work_dir"
+trap 'troupe down > /dev/null 2>&1; rm -rf "$work_dir"' EXIT
+read -r client_core server_core < <(first_and_last_core)
+taskset -c "$server_core" troupe up "$troupe_root/tools/benchmarks/load" > /dev/null
+bench() { taskset -c "$client_core" troupe bench "$@"; }
+totals() { grep -E '^(REPLICA|total)'; }
+status=0
 
 echo "Transport: Unix sockets"
-echo "8 workers, 0 to 40 ms of work, 300 calls/s at random times"
-troupe sim balance "$troupe_root/tools/benchmarks/load/queue.toml" --policies random --seeds 3 -o json > simulated.json
-bench bench.Queue.work '{"micros": {0..40000}}' --rate 300 --poisson --warm-up 1s --duration 2m --expect errors=0 -o json > measured.json
-python3 - <<'END' || verdict=1
+echo "8 workers, service time 0 to 40 ms, Poisson arrivals at 300 calls/s"
+troupe sim balance "$troupe_root/tools/benchmarks/load/queue.toml" --policies random --seeds 3 \
+  -o json > simulated.json
+bench bench.Queue.work '{"micros": {0..40000}}' --rate 300 --poisson --warm-up 1s --duration 2m \
+  --expect errors=0 -o json > measured.json
+python3 - <<'END' || status=1
 import json
 simulated = json.load(open("simulated.json"))["cells"][0]["policies"]["random"]["median"]
 measured = json.load(open("measured.json"))["latencyMicros"]
-off = {}
+deviation = {}
 for name in "p50", "p90", "p99", "p99.9":
-    ours, truth = measured[name] / 1000, simulated[name.replace(".", "") + "_ms"]
-    off[name] = ours / truth - 1
-    print(f"{name:6} measured {ours:.2f} ms, simulated {truth:.2f} ms: {off[name]:+.1%}")
-raise SystemExit(abs(off["p99"]) > .05)
+    measured_ms, simulated_ms = measured[name] / 1000, simulated[name.replace(".", "") + "_ms"]
+    deviation[name] = measured_ms / simulated_ms - 1
+    print(f"{name:6} measured {measured_ms:.2f} ms, simulated {simulated_ms:.2f} ms: {deviation[name]:+.1%}")
+raise SystemExit(abs(deviation["p99"]) > .05)
 END
 
-for loop in "--rate 1000" "--concurrency 1"; do
-  printf '\n%s, and the replica stands still for more than 0.3 s of 5 s: p99 of its users is above 250 ms\n' "$loop"
+for load_flag in "--rate 1000" "--concurrency 1"; do
+  printf '\n%s, with the replica paused for 0.3 s out of 5 s (real users would see a p99 above 250 ms)\n' "$load_flag"
   (sleep 2 && troupe pause queue-1 && sleep 0.3 && troupe resume queue-1) > /dev/null &
-  bench bench.Queue.work $loop --duration 5s | in_all
+  bench bench.Queue.work $load_flag --duration 5s | totals
   wait
 done
 
-echoes=(bench.Queue.echo '{"text": "user{1..1000}"}' --warm-up 1s --duration 5s)
+echo_args=(bench.Queue.echo '{"text": "user{1..1000}"}' --warm-up 1s --duration 5s)
 printf '\n--concurrency 128 on one core\n'
-bench "${echoes[@]}" --concurrency 128 --expect rate=200000,errors=0 | in_all || verdict=1
+bench "${echo_args[@]}" --concurrency 128 --expect rate=200000,errors=0 | totals || status=1
 printf '\n--rate 200000 on one core\n'
-bench "${echoes[@]}" --rate 200000 --expect rate=198000 | in_all || verdict=1
-exit $verdict
+bench "${echo_args[@]}" --rate 200000 --expect rate=198000 | totals || status=1
+exit $status

@@ -1,4 +1,4 @@
-# How well each policy chooses, with real processes.
+# Comparison of load-balancing policies on real replica processes.
 add_library(load_balancing_idl STATIC)
 troupe_add_idl(load_balancing_idl load_balancing.capnp)
 target_link_libraries(load_balancing_idl PUBLIC troupe_static_troupe)
@@ -11,13 +11,13 @@ troupe_add_tool(bench_load_balancing
   LINKS load_balancing_idl local_cluster troupe_load CLI11::CLI11 nlohmann_json::nlohmann_json)
 add_dependencies(bench_load_balancing bench_load_balancing_server)
 
-# The same replicas, in every trouble at once: tools/bench chaos.
+# The chaos test (tools/bench chaos) and the stream failover benchmark use the same replica program.
 troupe_add_tool(chaos
-  SOURCES chaos.cpp caller.cpp execution_log.cpp network_namespace.cpp stream_watch.cpp upload_watch.cpp
+  SOURCES chaos.cpp caller.cpp execution_log.cpp network_namespace.cpp stream_checker.cpp upload_checker.cpp
   LINKS load_balancing_idl local_cluster troupe_load CLI11::CLI11)
 add_dependencies(chaos bench_load_balancing_server)
 troupe_add_tool(bench_stream_failover
-  SOURCES bench_stream_failover.cpp stream_watch.cpp
+  SOURCES bench_stream_failover.cpp stream_checker.cpp
   LINKS load_balancing_idl local_cluster troupe_load CLI11::CLI11)
 add_dependencies(bench_stream_failover bench_load_balancing_server)
 add_dependencies(benchmarks bench_load_balancing bench_stream_failover chaos)

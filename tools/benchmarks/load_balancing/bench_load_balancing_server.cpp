@@ -1,9 +1,10 @@
-// A replica for the benchmark of choices:
+// Replica for the load-balancing, stream failover and chaos benchmarks.
 //
 //   bench_load_balancing_server --executions DIR [--cold-factor 10 --cold-duration 3s] [node options]
 //
-// Its work is waiting, not computing: a few processors serve many replicas, and how long an answer takes is
-// the scenario's doing. Requests do not wait for one another; what makes a replica slow makes all of them so.
+// Handlers sleep instead of computing, so a few cores can run many replicas and latency depends only on the
+// scenario. Requests do not queue behind each other. Slowing a replica down slows all of its requests
+// equally.
 #include <algorithm>
 #include <chrono>
 #include <string>
@@ -17,29 +18,29 @@
 namespace {
 
 struct arguments {
-  std::string executions;
+  std::string log_directory;
   double cold_factor = 1;
-  troupe::duration cold_for{0};
+  troupe::duration cold_duration{0};
 };
 
 class work_service final : public bench::WorkService {
  public:
-  work_service(const arguments& how, const std::string& node)
-      : executed_(how.executions, node),
-        cold_factor_(how.cold_factor),
-        cold_until_(troupe::runtime::now() + how.cold_for) {}
+  work_service(const arguments& config, const std::string& node_name)
+      : log_(config.log_directory, node_name),
+        cold_factor_(config.cold_factor),
+        cold_until_(troupe::runtime::now() + config.cold_duration) {}
 
   troupe::task<> repeatable(troupe::context& ctx, RepeatableParams::Reader params,
                             RepeatableResults::Builder) override {
-    executed_.begins(params.getNumber());
+    log_.append(params.getNumber());
     if (failing_) co_return fail(ctx);
-    co_await ctx.sleep(time_for(params.getMicros()));
+    co_await ctx.sleep(service_time(params.getMicros()));
   }
 
   troupe::task<> once(troupe::context& ctx, OnceParams::Reader params, OnceResults::Builder) override {
-    executed_.begins(params.getNumber());
+    log_.append(params.getNumber());
     if (failing_) co_return fail(ctx);
-    co_await ctx.sleep(time_for(params.getMicros()));
+    co_await ctx.sleep(service_time(params.getMicros()));
   }
 
   troupe::task<> behave(troupe::context&, BehaveParams::Reader params, BehaveResults::Builder) override {
@@ -51,10 +52,11 @@ class work_service final : public bench::WorkService {
   troupe::task<> count(troupe::context& ctx, CountParams::Reader params, CountResults::Builder,
                        troupe::sink<bench::Number> numbers) override {
     constexpr auto step = std::chrono::milliseconds(10);
-    const double pace = std::max(1u, params.getPerSecond()) * troupe::to_seconds(step);
-    double due = 1;
-    for (auto last = params.getAfter();; due += pace) {
-      for (; due >= 1; --due) co_await numbers.send([&](auto number) { number.setValue(++last); });
+    const double items_per_step = std::max(1u, params.getPerSecond()) * troupe::to_seconds(step);
+    double items_due = 1;
+    for (auto last = params.getAfter();; items_due += items_per_step) {
+      for (; items_due >= 1; --items_due)
+        co_await numbers.send([&](auto number) { number.setValue(++last); });
       co_await ctx.sleep(step);
     }
   }
@@ -68,14 +70,14 @@ class work_service final : public bench::WorkService {
   }
 
  private:
-  static void fail(troupe::context& ctx) { ctx.fail(troupe::code::internal, "failing on purpose"); }
+  static void fail(troupe::context& ctx) { ctx.fail(troupe::code::internal, "injected failure"); }
 
-  troupe::duration time_for(std::uint32_t micros) const {
-    const double cold = troupe::runtime::now() < cold_until_ ? cold_factor_ : 1;
-    return troupe::from_seconds(micros * 1e-6 * slowness_ * cold);
+  troupe::duration service_time(std::uint32_t micros) const {
+    const double cold_multiplier = troupe::runtime::now() < cold_until_ ? cold_factor_ : 1;
+    return troupe::from_seconds(micros * 1e-6 * slowness_ * cold_multiplier);
   }
 
-  troupe::load_balancing::execution_log executed_;
+  troupe::load_balancing::execution_log log_;
   double cold_factor_;
   troupe::time_point cold_until_;
   double slowness_ = 1;
@@ -85,13 +87,14 @@ class work_service final : public bench::WorkService {
 }  // namespace
 
 int main(int argc, char** argv) {
-  arguments said;
-  troupe::program_options own("A replica for the benchmark of choices.");
-  own.add_required("executions", said.executions, "The folder where executions are noted.")
-      .add("cold_factor", said.cold_factor, troupe::between(1, 1000), "How many times slower it begins.")
-      .add("cold_duration", said.cold_for, "How long.");
-  return troupe::run(argc, argv, own, {.log = {.level = "error"}}, [&](troupe::node& node) {
-    node.host<work_service>({.runs_on = troupe::placement::event_loop, .max_in_flight = 1000}, said,
+  arguments config;
+  troupe::program_options options("Replica for the load-balancing benchmarks.");
+  options.add_required("executions", config.log_directory, "Directory for the execution log.")
+      .add("cold_factor", config.cold_factor, troupe::between(1, 1000),
+           "Factor by which requests are slower during the cold start.")
+      .add("cold_duration", config.cold_duration, "Duration of the cold start.");
+  return troupe::run(argc, argv, options, {.log = {.level = "error"}}, [&](troupe::node& node) {
+    node.host<work_service>({.runs_on = troupe::placement::event_loop, .max_in_flight = 1000}, config,
                             node.name());
   });
 }

@@ -12,100 +12,105 @@ namespace troupe::load_balancing {
 
 namespace {
 
-constexpr duration patience = std::chrono::seconds(3);  // three times the timeout of a call
-constexpr duration longest_work = std::chrono::seconds(1);
+constexpr duration drain_timeout = std::chrono::seconds(3);  // Three times the call timeout.
+constexpr duration max_service_time = std::chrono::seconds(1);
 
 }  // namespace
 
-std::string_view to_string(kind value) { return value == kind::idempotent ? "idempotent" : "non-idempotent"; }
+std::string_view to_string(call_kind value) {
+  return value == call_kind::idempotent ? "idempotent" : "non-idempotent";
+}
 
-result<std::unique_ptr<caller>> caller::begin(const local::local_cluster& cluster,
-                                              balancing::policy_kind policy, kind what, const load_plan& how,
-                                              slices numbers) {
+result<std::unique_ptr<caller>> caller::start(const local::local_cluster& cluster,
+                                              balancing::policy_kind policy, call_kind kind,
+                                              const load_plan& plan, caller_slices slices) {
   const auto addresses = cluster.addresses();
-  if (addresses.empty()) return error{code::unavailable, "no replica runs"};
+  if (addresses.empty()) return error{code::unavailable, "no replica is running"};
   try {
-    // A member, not an observer: only members host the admin service, which tells the router's counters.
-    auto made = node::join(addresses.front(), {.cluster = cluster.name(),
-                                               .keyring = cluster.keyring(),
-                                               .pool_threads = 1,
-                                               .log = {.level = "off"}});
-    if (const auto taken = made.set_policy(client<bench::Work>::descriptor().service, policy); !taken)
-      return taken.error();
-    return std::unique_ptr<caller>(new caller(std::move(made), what, how, numbers));
-  } catch (const start_error& problem) {
-    return error{problem.code(), problem.what()};
+    // Join as a full cluster member rather than as a client-only node. Only members host the admin service,
+    // which reports the router's counters.
+    auto joined_node = node::join(addresses.front(), {.cluster = cluster.name(),
+                                                      .keyring = cluster.keyring(),
+                                                      .pool_threads = 1,
+                                                      .log = {.level = "off"}});
+    if (const auto policy_set = joined_node.set_policy(client<bench::Work>::descriptor().service, policy);
+        !policy_set)
+      return policy_set.error();
+    return std::unique_ptr<caller>(new caller(std::move(joined_node), kind, plan, slices));
+  } catch (const start_error& exception) {
+    return error{exception.code(), exception.what()};
   }
 }
 
-caller::caller(node made, kind what, const load_plan& how, slices numbers)
-    : node_(std::move(made)),
+caller::caller(node joined_node, call_kind kind, const load_plan& plan, caller_slices slices)
+    : node_(std::move(joined_node)),
       work_(node_.client<bench::Work>()),
-      kind_(what),
-      slices_(numbers),
-      random_(how.seed),
-      seconds_(1 / to_seconds(how.work)),
+      kind_(kind),
+      slices_(slices),
+      random_(plan.seed),
+      service_seconds_(1 / to_seconds(plan.mean_service_time)),
       load_(std::make_unique<load::steady_load>(
-          how.per_second,
-          [this](std::uint64_t nth, load::steady_load::done done) { call(nth, std::move(done)); })) {}
+          plan.per_second, [this](std::uint64_t index, load::steady_load::done_callback done) {
+            call(index, std::move(done));
+          })) {}
 
 caller::~caller() {
   load_.reset();
   (void)node_.stop();
 }
 
-void caller::call(std::uint64_t nth, load::steady_load::done done) {
+void caller::call(std::uint64_t index, load::steady_load::done_callback done) {
   const auto number =
-      call_number(measuring_ ? slices_.measured : slices_.settling, static_cast<std::uint32_t>(nth));
-  const auto micros =
-      static_cast<std::uint32_t>(to_micros(std::min(from_seconds(seconds_(random_)), longest_work)));
-  if (kind_ == kind::idempotent)
-    work_.repeatable(number, micros).then(load::tell(std::move(done)));
+      call_number(measuring_ ? slices_.measured : slices_.warm_up, static_cast<std::uint32_t>(index));
+  const auto micros = static_cast<std::uint32_t>(
+      to_micros(std::min(from_seconds(service_seconds_(random_)), max_service_time)));
+  if (kind_ == call_kind::idempotent)
+    work_.repeatable(number, micros).then(load::report_outcome(std::move(done)));
   else
-    work_.once(number, micros).then(load::tell(std::move(done)));
+    work_.once(number, micros).then(load::report_outcome(std::move(done)));
 }
 
-result<caller::routed> caller::router_counters() const {
-  const auto told = node_.client<admin::Admin>().connections().to_node(node_.self().node).wait();
-  if (!told) return error{told.error().code, told.error().explain()};
-  routed found;
-  for (const auto counter : told->getCounters()) {
-    if (counter.getName() == "calls") found.calls = counter.getValue();
-    if (counter.getName() == "attempts") found.attempts = counter.getValue();
+result<caller::router_counts> caller::router_counters() const {
+  const auto reply = node_.client<admin::Admin>().connections().to_node(node_.self().node).wait();
+  if (!reply) return error{reply.error().code, reply.error().explain()};
+  router_counts counts;
+  for (const auto counter : reply->getCounters()) {
+    if (counter.getName() == "calls") counts.calls = counter.getValue();
+    if (counter.getName() == "attempts") counts.attempts = counter.getValue();
   }
-  return found;
+  return counts;
 }
 
 result<void> caller::start_measuring() {
-  const auto counted = router_counters();
-  if (!counted) return counted.error();
-  before_ = *counted;
-  from_ = runtime::now();
+  const auto counts = router_counters();
+  if (!counts) return counts.error();
+  initial_counts_ = *counts;
+  start_time_ = runtime::now();
   measuring_ = true;
   return {};
 }
 
 void caller::stop_calling() {
-  to_ = runtime::now();
+  end_time_ = runtime::now();
   load_->stop_sending();
 }
 
 result<caller::measurement> caller::finish() {
-  (void)load_->drained(patience);
-  const auto counted = router_counters();
-  if (!counted) return counted.error();
+  (void)load_->wait_until_drained(drain_timeout);
+  const auto counts = router_counters();
+  if (!counts) return counts.error();
   const auto& records = load_->records();
-  measurement found{records.over(from_, to_), 0, {}};
-  // What never came back has failed as well.
-  const auto lost = load_->sent() - records.ended();
-  found.calls.calls += lost;
-  found.calls.failed += lost;
-  if (const auto calls = counted->calls - before_.calls; calls > 0)
-    found.attempts_per_call =
-        static_cast<double>(counted->attempts - before_.attempts) / static_cast<double>(calls);
+  measurement outcome{records.summarize(start_time_, end_time_), 0, {}};
+  // Count calls that never completed as failures.
+  const auto lost = load_->sent() - records.completed();
+  outcome.calls.calls += lost;
+  outcome.calls.failed += lost;
+  if (const auto calls = counts->calls - initial_counts_.calls; calls > 0)
+    outcome.attempts_per_call =
+        static_cast<double>(counts->attempts - initial_counts_.attempts) / static_cast<double>(calls);
   if (auto failures = records.failures(); !failures.empty())
-    found.first_failure = std::move(failures.front());
-  return found;
+    outcome.first_failure = std::move(failures.front());
+  return outcome;
 }
 
 }  // namespace troupe::load_balancing

@@ -1,12 +1,13 @@
-// One caller of the replicas: a node with its own router, a policy, and a steady load of one kind of calls.
+// Load generator for the load-balancing benchmarks. A `caller` is a node that sends either idempotent or
+// non-idempotent calls at a steady rate, using its own load-balancing policy.
 //
-// Each slice has new ones, so that no policy inherits what another one's calls have taught the router,
-// ejections above all.
+// Every run creates new callers, so that no policy inherits latency statistics or outlier ejections from the
+// previous run.
 #pragma once
 
 #include <atomic>
 #include <cstdint>
-#include <load_generator/steady_load.hpp>
+#include <load_generator/open_loop_load.hpp>
 #include <local_cluster/local_cluster.hpp>
 #include <memory>
 #include <random>
@@ -23,22 +24,24 @@
 
 namespace troupe::load_balancing {
 
-/// What the router may do for a call.
-enum class kind : std::uint8_t {
-  idempotent,      // everything: retries, backups, hedges
-  non_idempotent,  // choose well
+/// Determines whether the router may send a call more than once.
+enum class call_kind : std::uint8_t {
+  idempotent,      // May be retried and hedged.
+  non_idempotent,  // Never executed twice, so a retry cannot make up for a bad choice of replica.
 };
-std::string_view to_string(kind value);
+std::string_view to_string(call_kind value);
 
 struct load_plan {
   double per_second = 1500;
-  duration work = std::chrono::milliseconds(5);  // mean of an exponential distribution
-  std::uint64_t seed = 1;                        // of the work's draws: the same for each policy
+  /// The mean of the exponentially distributed service time.
+  duration mean_service_time = std::chrono::milliseconds(5);
+  std::uint64_t seed = 1;  // The random seed for service times, so that every policy gets the same ones.
 };
 
-/// The numbers of a caller's calls: those while it settles, and those that are measured.
-struct slices {
-  slice_id settling = 0;
+/// The IDs with which a caller tags its warm-up calls and its measured calls, so that the two can be told
+/// apart in the replicas' execution logs.
+struct caller_slices {
+  slice_id warm_up = 0;
   slice_id measured = 0;
 };
 
@@ -47,40 +50,42 @@ class caller {
   struct measurement {
     load::summary calls;
     double attempts_per_call = 0;
-    std::string first_failure;  // as a caller sees it; empty without one
+    std::string first_failure;  // Empty if no call failed.
   };
 
-  /// Joins the cluster, takes the policy, and begins to call. Errors: of joining.
-  static result<std::unique_ptr<caller>> begin(const local::local_cluster& cluster,
-                                               balancing::policy_kind policy, kind what, const load_plan& how,
-                                               slices numbers);
+  /// Joins the cluster, sets the policy and starts sending calls. Returns an error if the node cannot join or
+  /// the policy cannot be set.
+  static result<std::unique_ptr<caller>> start(const local::local_cluster& cluster,
+                                               balancing::policy_kind policy, call_kind kind,
+                                               const load_plan& plan, caller_slices slices);
   ~caller();
 
-  /// What is called from now on is measured, until `stop_calling`; `finish` waits for the last answers.
+  /// Calls are measured from `start_measuring` until `stop_calling`. `finish` waits for the outstanding
+  /// responses and returns the result.
   result<void> start_measuring();
   void stop_calling();
   result<measurement> finish();
 
  private:
-  struct routed {
+  struct router_counts {
     std::uint64_t calls = 0;
     std::uint64_t attempts = 0;
   };
 
-  caller(node made, kind what, const load_plan& how, slices numbers);
-  void call(std::uint64_t nth, load::steady_load::done done);
-  result<routed> router_counters() const;
+  caller(node joined_node, call_kind kind, const load_plan& plan, caller_slices slices);
+  void call(std::uint64_t index, load::steady_load::done_callback done);
+  result<router_counts> router_counters() const;
 
   node node_;
   client<bench::Work> work_;
-  kind kind_;
-  slices slices_;
-  std::mt19937_64 random_;  // of the load's thread
-  std::exponential_distribution<double> seconds_;
+  call_kind kind_;
+  caller_slices slices_;
+  std::mt19937_64 random_;  // Used only on the load generator's thread.
+  std::exponential_distribution<double> service_seconds_;
   std::atomic<bool> measuring_{false};
-  time_point from_{};
-  time_point to_{};
-  routed before_;
+  time_point start_time_{};
+  time_point end_time_{};
+  router_counts initial_counts_;
   std::unique_ptr<load::steady_load> load_;
 };
 

@@ -1,6 +1,6 @@
 @0xb1d7e35f0c8a6294;
-# What the benchmark of choices calls: work that takes its time without the processor, at replicas that can
-# be made slow or failing.
+# Schema of the load-balancing benchmarks. Calls take time without using the CPU, and each replica can be made
+# slow or failing.
 
 using Troupe = import "/troupe/annotations.capnp";
 using Cxx = import "/capnp/c++.capnp";
@@ -9,20 +9,21 @@ $Cxx.namespace("bench");
 interface Work $Troupe.service("bench.Work") $Troupe.timeout("1s") {
   repeatable @0 (number :UInt64, micros :UInt32) -> ()
       $Troupe.idempotency(idempotent) $Troupe.hedge(true);
-  # Takes so long, times the replica's slowness. The router may do all that it can: retries, backups, hedges.
+  # Sleeps for `micros` microseconds times the replica's slowness. The router may retry and hedge this call.
 
   once @1 (number :UInt64, micros :UInt32) -> ();
-  # The same, non-idempotent: after a good or a bad choice there is nothing to be done.
+  # Like `repeatable`, but non-idempotent, so the router cannot retry it on another replica once it has started.
 
   behave @2 (slowness :Float64, failing :Bool) -> () $Troupe.idempotency(idempotent);
-  # From now on. One replica's: callers pin it. A failing replica answers INTERNAL at once.
+  # Makes the receiving replica slow or failing; select the replica with `to_node`. A failing replica responds
+  # to `repeatable` and `once` immediately with INTERNAL.
 
   count @3 (perSecond :UInt32, after :UInt64 $Troupe.resumeAfter) -> (numbers :Troupe.Stream(Number))
       $Troupe.idempotency(readOnly);
-  # The numbers behind that one, without an end.
+  # Returns an endless stream of consecutive numbers, starting at `after` + 1.
 
   total @4 (numbers :Troupe.Stream(Number)) -> (count :UInt64, sum :UInt64) $Troupe.idempotency(idempotent);
-  # Of all that were sent.
+  # Returns the count and the sum of the numbers received.
 }
 
 struct Number {

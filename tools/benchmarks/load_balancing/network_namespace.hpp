@@ -1,8 +1,8 @@
-// A loopback that belongs to this process and those that it starts, on which ports fall silent at will.
+// Network partition injection. This process and its children move into a private network namespace, where all
+// loopback traffic of a port can be dropped.
 //
-// Packets are dropped by a program of six instructions (classic BPF in tc's clsact hook): that works on
-// kernels without netem, and needs neither iptables nor nft. The kernel takes it all down with the last
-// process.
+// The packets are dropped by a six-instruction classic BPF program on tc's clsact hook, which requires
+// neither netem, iptables nor nft. The kernel removes the namespace when its last process exits.
 #pragma once
 
 #include <cstdint>
@@ -13,12 +13,14 @@ namespace troupe::load_balancing {
 
 class network_namespace {
  public:
-  /// Moves this process there. REQUIRES: it has one thread yet. Errors: failed_precondition without root,
-  /// `ip`, `tc`, or where the kernel lacks something; then everything is as it was.
+  /// Moves this process into a new network namespace. If the process is not root, or `ip`, `tc` or kernel
+  /// support is missing, returns `failed_precondition` and leaves the process in its original namespace.
+  /// REQUIRES: The process is still single-threaded.
   static result<network_namespace> enter();
 
-  /// Whatever comes from or goes to the port is lost from now on; connections stay open, and hear nothing.
-  result<void> cut(std::uint16_t port) const;
+  /// Drops all packets to or from `port` until `restore` is called. Connections stay open but receive
+  /// nothing.
+  result<void> block_port(std::uint16_t port) const;
   result<void> restore(std::uint16_t port) const;
 
  private:

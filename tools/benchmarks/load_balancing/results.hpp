@@ -1,5 +1,5 @@
-// What the benchmark found: one row a scenario, policy and kind of calls, its rounds summed up by their
-// medians.
+// Aggregates and formats the results of the load-balancing benchmark. Each row holds the medians over all
+// rounds for one combination of scenario, policy and call kind (idempotent or not).
 #pragma once
 
 #include <cstdint>
@@ -15,44 +15,44 @@
 
 namespace troupe::load_balancing {
 
-/// One slice.
+/// The measurement of one caller in one run.
 struct observation {
-  scenario what = scenario::healthy;
+  scenario scenario_id = scenario::healthy;
   std::string policy;
-  kind calls = kind::idempotent;
-  slices numbers;
+  call_kind kind = call_kind::idempotent;
+  caller_slices slices;
   caller::measurement measured;
 };
 
 struct row {
   double calls = 0;
   double failed = 0;
-  double p50_ms = 0;  // of the calls that were answered, from when they should have left
+  double p50_ms = 0;  // Latency of successful calls, from their scheduled send time.
   double p99_ms = 0;
   double p999_ms = 0;
-  std::optional<double> share;  // of all executions those by the affected replica, 0 to 1
-  double attempts = 0;          // per call, by the router's count
+  std::optional<double> affected_share;  // The fraction of calls that ran on the scenario's target replica.
+  double attempts = 0;                   // Attempts per call, as counted by the router.
   std::string first_failure;
 };
 
 struct results {
   struct key {
-    scenario what;
-    std::size_t policy;  // index into `policies`
-    kind calls;
+    scenario scenario_id;
+    std::size_t policy;  // Index into `policies`.
+    call_kind kind;
     friend auto operator<=>(const key&, const key&) = default;
   };
 
   std::vector<std::string> policies;
   std::map<key, row> rows;
-  std::uint64_t unsafe_executions = 0;  // settling ones as well
-  std::uint64_t executed_again = 0;
+  std::uint64_t non_idempotent_executions = 0;  // Includes the warm-up.
+  std::uint64_t duplicated_calls = 0;
 };
 
-results sum_up(const std::vector<std::string>& policies, const std::vector<observation>& seen,
-               const executions& executed);
+results aggregate(const std::vector<std::string>& policies, const std::vector<observation>& observations,
+                  const executions& executed);
 
-std::string as_table(const results& what);
-std::string as_json(const results& what, const load_plan& load, double seconds, unsigned rounds);
+std::string format_table(const results& report);
+std::string format_json(const results& report, const load_plan& load, double seconds, unsigned rounds);
 
 }  // namespace troupe::load_balancing

@@ -15,20 +15,21 @@ namespace {
 constexpr auto victim = "worker-1";
 constexpr auto newcomer = "newcomer-1";
 constexpr double slow_factor = 20;
-constexpr duration ready_within = std::chrono::seconds(20);
-constexpr duration ask_within = std::chrono::seconds(2);
+constexpr duration ready_timeout = std::chrono::seconds(20);
+constexpr duration control_timeout = std::chrono::seconds(2);
 
-void rest_until(time_point when) {
-  if (const auto left = when - runtime::now(); left > duration::zero()) std::this_thread::sleep_for(left);
+void sleep_until(time_point deadline) {
+  if (const auto remaining = deadline - runtime::now(); remaining > duration::zero())
+    std::this_thread::sleep_for(remaining);
 }
 
-local::cluster_file plan(const std::filesystem::path& executions) {
+local::cluster_file make_cluster_file(const std::filesystem::path& log_directory) {
   const auto program =
       std::filesystem::read_symlink("/proc/self/exe").parent_path() / "bench_load_balancing_server";
-  const std::vector<std::string> arguments = {"--executions", executions.string()};
-  auto cold = arguments;
-  cold.insert(cold.end(), {"--cold-factor", "10", "--cold-duration", "3s"});
-  return {"choice", {{"worker", program, replicas, arguments}, {"newcomer", program, 0, cold}}, {}};
+  const std::vector<std::string> arguments = {"--executions", log_directory.string()};
+  auto cold_arguments = arguments;
+  cold_arguments.insert(cold_arguments.end(), {"--cold-factor", "10", "--cold-duration", "3s"});
+  return {"choice", {{"worker", program, replicas, arguments}, {"newcomer", program, 0, cold_arguments}}, {}};
 }
 
 }  // namespace
@@ -54,22 +55,22 @@ std::string_view to_string(scenario value) {
 std::string_view description_of(scenario value) {
   switch (value) {
     case scenario::healthy:
-      return "nothing happens to the 5 replicas";
+      return "all 5 replicas are healthy";
     case scenario::slow:
       return "one of 5 replicas takes 20 times as long";
     case scenario::sinkhole:
-      return "one of 5 replicas fails at once";
+      return "one of 5 replicas fails every call immediately";
     case scenario::frozen:
-      return "one of 5 replicas is frozen (SIGSTOP) for the first half";
+      return "one of 5 replicas is frozen (SIGSTOP) for the first half of the run";
     case scenario::cold_start:
-      return "a sixth replica starts, 10 times as slow in its first 3 s";
+      return "a sixth replica joins and is 10 times as slow for its first 3 s";
     case scenario::rolling_restart:
-      return "each of the 5 replicas in turn is ended (SIGTERM) and started again";
+      return "each of the 5 replicas in turn is stopped (SIGTERM) and restarted";
   }
   return "?";
 }
 
-std::string_view affected_by(scenario value) {
+std::string_view affected_replica(scenario value) {
   switch (value) {
     case scenario::slow:
     case scenario::sinkhole:
@@ -84,75 +85,77 @@ std::string_view affected_by(scenario value) {
   return "";
 }
 
-result<fixture> fixture::set(const std::filesystem::path& folder) {
-  const auto executions = folder / "executions";
+result<fixture> fixture::create(const std::filesystem::path& directory) {
+  const auto logs = directory / "executions";
   std::error_code failure;
-  std::filesystem::create_directories(executions, failure);
-  if (failure)
-    return error{code::unavailable, "cannot make " + executions.string() + ": " + failure.message()};
-  auto cluster = local::start_ready(plan(executions), folder / "cluster");
+  std::filesystem::create_directories(logs, failure);
+  if (failure) return error{code::unavailable, "cannot create " + logs.string() + ": " + failure.message()};
+  auto cluster = local::start_ready(make_cluster_file(logs), directory / "cluster");
   if (!cluster) return cluster.error();
   auto control = local::observe(*cluster);
   if (!control) return control.error();
-  return fixture(std::move(*cluster), std::move(*control), executions);
+  return fixture(std::move(*cluster), std::move(*control), logs);
 }
 
-result<void> fixture::behave(double slowness, bool failing) {
-  const auto who = node_id_of(cluster_.name(), victim);
-  const auto done =
-      control_.client<bench::Work>().behave(slowness, failing).to_node(who).timeout(ask_within).wait();
-  if (!done) return error{done.error().code, done.error().explain()};
+result<void> fixture::configure_victim(double slowness, bool failing) {
+  const auto victim_id = node_id_of(cluster_.name(), victim);
+  const auto reply = control_.client<bench::Work>()
+                         .behave(slowness, failing)
+                         .to_node(victim_id)
+                         .timeout(control_timeout)
+                         .wait();
+  if (!reply) return error{reply.error().code, reply.error().explain()};
   return {};
 }
 
-result<void> fixture::restart_each() {
+result<void> fixture::restart_replicas() {
   for (unsigned number = 1; number <= replicas; ++number) {
     const auto name = "worker-" + std::to_string(number);
-    if (const auto done = cluster_.restart(name); !done) return done.error();
-    if (auto ready = local::wait_until_ready(cluster_, {name}, ready_within); !ready) return ready;
+    if (const auto restarted = cluster_.restart(name); !restarted) return restarted.error();
+    if (auto ready = local::wait_until_ready(cluster_, {name}, ready_timeout); !ready) return ready;
   }
   return {};
 }
 
-result<void> fixture::run_scenario(scenario what, duration length) {
-  const auto end = runtime::now() + length;
-  result<void> done;
-  switch (what) {
+result<void> fixture::run_scenario(scenario selected, duration length) {
+  const auto end_time = runtime::now() + length;
+  result<void> status;
+  switch (selected) {
     case scenario::healthy:
       break;
     case scenario::slow:
-      done = behave(slow_factor, false);
+      status = configure_victim(slow_factor, false);
       break;
     case scenario::sinkhole:
-      done = behave(1, true);
+      status = configure_victim(1, true);
       break;
     case scenario::frozen:
-      done = cluster_.pause(victim);
-      rest_until(end - length / 2);
-      if (done) done = cluster_.resume(victim);
+      status = cluster_.pause(victim);
+      sleep_until(end_time - length / 2);
+      if (status) status = cluster_.resume(victim);
       break;
     case scenario::cold_start:
-      if (const auto added = cluster_.add("newcomer"); !added) done = added.error();
+      if (const auto added = cluster_.add("newcomer"); !added) status = added.error();
       break;
     case scenario::rolling_restart:
-      done = restart_each();
+      status = restart_replicas();
       break;
   }
-  rest_until(end);
-  return done;
+  sleep_until(end_time);
+  return status;
 }
 
 result<void> fixture::restore() {
   if (cluster_.find(newcomer))
     if (const auto removed = cluster_.remove(newcomer); !removed) return removed.error();
-  if (auto ready = local::wait_until_ready(cluster_, {}, ready_within); !ready) return ready;
-  return behave(1, false);
+  if (auto ready = local::wait_until_ready(cluster_, {}, ready_timeout); !ready) return ready;
+  return configure_victim(1, false);
 }
 
-result<void> fixture::end() {
+result<void> fixture::shut_down() {
   (void)control_.stop();
-  const auto forced = cluster_.down();
-  if (!forced) return forced.error();
+  const auto stopped = cluster_.down();
+  if (!stopped) return stopped.error();
   return {};
 }
 

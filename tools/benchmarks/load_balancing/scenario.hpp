@@ -1,4 +1,4 @@
-// What happens to the replicas while a policy is measured, and how it is undone.
+// Fault scenarios of the load-balancing benchmark, and the cluster fixture that injects and reverts them.
 #pragma once
 
 #include <array>
@@ -15,53 +15,53 @@
 namespace troupe::load_balancing {
 
 enum class scenario : std::uint8_t {
-  healthy,          // nothing: what the others are compared with
-  slow,             // one replica takes 20 times as long
-  sinkhole,         // one answers INTERNAL at once
-  frozen,           // one is stopped (SIGSTOP), and goes on (SIGCONT) after half of the time
-  cold_start,       // one more comes, 10 times as slow in its first 3 s
-  rolling_restart,  // each in turn is ended (SIGTERM) and started again
+  healthy,          // No fault. This is the baseline.
+  slow,             // One replica takes 20 times as long.
+  sinkhole,         // One replica fails every call immediately with INTERNAL.
+  frozen,           // One replica is stopped (SIGSTOP) for the first half of the run.
+  cold_start,       // A new replica joins and is 10 times as slow for its first 3 s.
+  rolling_restart,  // Each replica in turn is stopped (SIGTERM) and restarted.
 };
 inline constexpr std::array all_scenarios = {scenario::healthy,    scenario::slow,
                                              scenario::sinkhole,   scenario::frozen,
                                              scenario::cold_start, scenario::rolling_restart};
 
 std::string_view to_string(scenario value);
-/// In half a line, for people.
+/// Returns a short description for the report.
 std::string_view description_of(scenario value);
-/// The replica that it happens to; empty where it is all or none.
-std::string_view affected_by(scenario value);
+/// Returns the name of the replica that the scenario targets, or an empty string if it targets none or all.
+std::string_view affected_replica(scenario value);
 
 inline constexpr unsigned replicas = 5;
 
-/// The replicas on this machine, and what is done to them.
+/// A local cluster of replicas into which scenarios inject faults.
 class fixture {
  public:
-  /// Starts them and waits until they serve; all of it is below `folder`, and ends with this object or with
-  /// the calling thread.
-  static result<fixture> set(const std::filesystem::path& folder);
+  /// Starts the replicas, with their files under `directory`, and waits until they are ready. The replicas
+  /// are stopped when the fixture is destroyed or the calling thread exits.
+  static result<fixture> create(const std::filesystem::path& directory);
 
   const local::local_cluster& cluster() const { return cluster_; }
-  /// Where the servers' execution logs are.
-  const std::filesystem::path& executions() const { return executions_; }
+  /// Returns the directory of the replicas' execution logs.
+  const std::filesystem::path& log_directory() const { return log_directory_; }
 
-  /// Lets it happen, and returns after `length`, or later if it takes longer.
-  result<void> run_scenario(scenario what, duration length);
-  /// All as it was before.
+  /// Injects the fault of the `selected` scenario and blocks for `length`. A rolling restart may take longer.
+  result<void> run_scenario(scenario selected, duration length);
+  /// Reverts the effects of the last scenario and waits until all replicas are ready.
   result<void> restore();
-  /// Ends all replicas. Nothing else may be asked afterwards but `executions`.
-  result<void> end();
+  /// Stops all replicas. Only `log_directory` may be called afterwards.
+  result<void> shut_down();
 
  private:
-  fixture(local::local_cluster cluster, node control, std::filesystem::path executions)
-      : cluster_(std::move(cluster)), control_(std::move(control)), executions_(std::move(executions)) {}
+  fixture(local::local_cluster cluster, node control, std::filesystem::path logs)
+      : cluster_(std::move(cluster)), control_(std::move(control)), log_directory_(std::move(logs)) {}
 
-  result<void> behave(double slowness, bool failing);
-  result<void> restart_each();
+  result<void> configure_victim(double slowness, bool failing);
+  result<void> restart_replicas();
 
   local::local_cluster cluster_;
   node control_;
-  std::filesystem::path executions_;
+  std::filesystem::path log_directory_;
 };
 
 }  // namespace troupe::load_balancing

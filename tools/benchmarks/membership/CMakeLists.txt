@@ -1,4 +1,4 @@
-# Who knows what how soon: 64 of our nodes beside 64 of Serf's agents.
+# Membership convergence and overhead of 64 Troupe nodes, compared with 64 Serf agents.
 troupe_add_tool(bench_membership_node SOURCES bench_membership_node.cpp LINKS troupe_static_troupe)
 troupe_add_tool(bench_membership
   SOURCES bench_membership.cpp fleet.cpp network.cpp
@@ -6,7 +6,7 @@ troupe_add_tool(bench_membership
 add_dependencies(bench_membership bench_membership_node)
 add_dependencies(benchmarks bench_membership)
 
-# Whether services keep gossip waiting.
+# Gossip ping latency of a node that is saturated with calls.
 troupe_add_tool(bench_gossip_delay
   SOURCES bench_gossip_delay.cpp
   LINKS troupe_static_troupe local_cluster CLI11::CLI11)

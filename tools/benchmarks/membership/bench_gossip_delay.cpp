@@ -1,10 +1,10 @@
-// Whether a busy service keeps gossip waiting: how long a node takes to answer a membership ping while its
-// event loop, which packets and services share, serves calls as fast as it can.
+// Gossip delay benchmark. Gossip shares the event loop with services, so a busy node could acknowledge pings
+// late. This program measures the ping round-trip time of a node, first idle and then saturated with calls.
 //
 //   tools/bench gossip_delay --seconds 20
 //
-// The ping is a packet of membership's own, from nobody of the cluster's, once every 5 ms. Calls come from
-// another process's worth of threads with a full window.
+// The pings are real membership packets, sent about every 5 ms from a node ID that is not a member. The calls
+// come from a closed-loop load in this process.
 #include <algorithm>
 #include <atomic>
 #include <chrono>
@@ -32,114 +32,116 @@ namespace {
 using namespace std::chrono_literals;
 using namespace troupe;
 
-constexpr duration between_pings = 5ms;
-constexpr int patience_millis = 1000;
+constexpr duration ping_interval = 5ms;
+constexpr int ack_timeout_ms = 1000;
 
-/// Keeps `window` calls under way until it goes away.
-class full_window {
+/// Keeps `concurrency` calls in flight until it is destroyed.
+class closed_loop_load {
  public:
-  full_window(client<hello::Greeter> greeter, int window)
+  closed_loop_load(client<hello::Greeter> greeter, int concurrency)
       : state_(std::make_shared<state>(std::move(greeter))) {
-    for (int i = 0; i < window; ++i) call(state_);
+    for (int i = 0; i < concurrency; ++i) call(state_);
   }
-  ~full_window() {
-    state_->over = true;
-    while (state_->under_way > 0) std::this_thread::sleep_for(1ms);
+  ~closed_loop_load() {
+    state_->stopping = true;
+    while (state_->in_flight > 0) std::this_thread::sleep_for(1ms);
   }
-  std::uint64_t done() const { return state_->done; }
+  std::uint64_t succeeded() const { return state_->succeeded; }
   std::uint64_t failed() const { return state_->failed; }
 
  private:
   struct state {
-    explicit state(client<hello::Greeter> of) : greeter(std::move(of)) {}
+    explicit state(client<hello::Greeter> greeter_client) : greeter(std::move(greeter_client)) {}
     client<hello::Greeter> greeter;
-    std::atomic<bool> over{false};
-    std::atomic<int> under_way{0};
-    std::atomic<std::uint64_t> done{0}, failed{0};
+    std::atomic<bool> stopping{false};
+    std::atomic<int> in_flight{0};
+    std::atomic<std::uint64_t> succeeded{0}, failed{0};
   };
-  static void call(const std::shared_ptr<state>& of) {
-    ++of->under_way;
-    of->greeter.greet("ann").then([of](auto reply) {
-      ++(reply ? of->done : of->failed);
-      if (!of->over) call(of);
-      --of->under_way;
+  static void call(const std::shared_ptr<state>& shared) {
+    ++shared->in_flight;
+    shared->greeter.greet("ann").then([shared](auto reply) {
+      ++(reply ? shared->succeeded : shared->failed);
+      if (!shared->stopping) call(shared);
+      --shared->in_flight;
     });
   }
 
   std::shared_ptr<state> state_;
 };
 
-/// Answers to pings of `whom`, each waited for before the next is sent; sorted.
-struct delays {
-  std::vector<duration> answered;
-  std::size_t unanswered = 0;
+/// The results of a series of pings. `round_trips` is sorted in ascending order.
+struct ping_results {
+  std::vector<duration> round_trips;
+  std::size_t timeouts = 0;
 
-  duration at(double share) const {
-    if (answered.empty()) return duration::zero();
-    return answered[static_cast<std::size_t>(share * static_cast<double>(answered.size() - 1))];
+  duration quantile(double fraction) const {
+    if (round_trips.empty()) return duration::zero();
+    return round_trips[static_cast<std::size_t>(fraction * static_cast<double>(round_trips.size() - 1))];
   }
 };
 
-delays ping(const membership::member& whom, const std::string& cluster, duration how_long) {
+// Pings `target` for `length`. Each ping waits for its ack or a timeout before the next one is sent.
+ping_results ping(const membership::member& target, const std::string& cluster, duration length) {
   const net::owned_fd socket(::socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0));
   const auto hash = membership::cluster_hash(cluster);
-  const auto to = net::to_kernel(whom.address);
-  membership::packet asked;
-  asked.kind = membership::packet_kind::ping;
-  asked.from = {node_id_of(cluster, "a passer-by"), epoch{1}};
-  asked.target = asked.receiver = whom.id;
-  delays found;
-  for (const auto end = runtime::now() + how_long; runtime::now() < end;) {
-    ++asked.sequence;
-    const auto bytes = membership::encode(asked, hash);
-    const auto sent = runtime::now();
-    (void)::sendto(socket.get(), bytes.data(), bytes.size(), 0, to.get(), to.size);
+  const auto address = net::to_socket_address(target.address);
+  membership::packet request;
+  request.kind = membership::packet_kind::ping;
+  request.from = {node_id_of(cluster, "a passer-by"), epoch{1}};
+  request.target = request.receiver = target.id;
+  ping_results results;
+  for (const auto end = runtime::now() + length; runtime::now() < end;) {
+    ++request.sequence;
+    const auto bytes = membership::encode(request, hash);
+    const auto send_time = runtime::now();
+    (void)::sendto(socket.get(), bytes.data(), bytes.size(), 0, address.get(), address.size);
     pollfd readable{socket.get(), POLLIN, 0};
-    bool answered = false;
-    while (!answered && ::poll(&readable, 1, patience_millis) > 0) {
+    bool acked = false;
+    while (!acked && ::poll(&readable, 1, ack_timeout_ms) > 0) {
       std::byte buffer[2048];
       const auto count = ::recv(socket.get(), buffer, sizeof buffer, 0);
       const auto now = runtime::now();
       if (count <= 0) break;
-      const auto told = membership::decode_packet({buffer, static_cast<std::size_t>(count)}, hash);
-      answered = told && told->kind == membership::packet_kind::ack && told->sequence == asked.sequence;
-      if (answered) found.answered.push_back(now - sent);
+      const auto reply = membership::decode_packet({buffer, static_cast<std::size_t>(count)}, hash);
+      acked = reply && reply->kind == membership::packet_kind::ack && reply->sequence == request.sequence;
+      if (acked) results.round_trips.push_back(now - send_time);
     }
-    found.unanswered += answered ? 0 : 1;
-    std::this_thread::sleep_for(between_pings);
+    results.timeouts += acked ? 0 : 1;
+    std::this_thread::sleep_for(ping_interval);
   }
-  std::sort(found.answered.begin(), found.answered.end());
-  return found;
+  std::sort(results.round_trips.begin(), results.round_trips.end());
+  return results;
 }
 
-void print(const char* when, const delays& of, double calls) {
-  std::printf("%-8s %10.0f %8zu %10zu %10s %10s %10s %10s\n", when, calls, of.answered.size(), of.unanswered,
-              format_duration(of.at(.5)).c_str(), format_duration(of.at(.99)).c_str(),
-              format_duration(of.at(.999)).c_str(), format_duration(of.at(1)).c_str());
+void print(const char* label, const ping_results& results, double calls_per_second) {
+  std::printf("%-8s %10.0f %8zu %10zu %10s %10s %10s %10s\n", label, calls_per_second,
+              results.round_trips.size(), results.timeouts, format_duration(results.quantile(.5)).c_str(),
+              format_duration(results.quantile(.99)).c_str(), format_duration(results.quantile(.999)).c_str(),
+              format_duration(results.quantile(1)).c_str());
 }
 
-int run(int seconds, int window) {
+int run(int seconds, int concurrency) {
   auto file = local::read_cluster_file(TROUPE_HELLO_EXAMPLE);
   if (!file) return std::fprintf(stderr, "%s\n", file.error().message.c_str()), 1;
   for (auto& group : file->groups) group.replicas = 1;
-  const auto folder =
+  const auto directory =
       std::filesystem::temp_directory_path() / ("troupe-bench-gossip-delay-" + std::to_string(::getpid()));
-  auto cluster = local::start_ready(*file, folder);
+  auto cluster = local::start_ready(*file, directory);
   if (!cluster) return std::fprintf(stderr, "%s\n", cluster.error().message.c_str()), 1;
   auto caller = local::observe(*cluster);
   if (!caller) return std::fprintf(stderr, "%s\n", caller.error().message.c_str()), 1;
   const auto members = caller->members();
-  const auto how_long = std::chrono::seconds(seconds);
+  const auto length = std::chrono::seconds(seconds);
   std::puts("Transport: Unix sockets for calls, UDP over loopback for gossip");
-  std::printf("%-8s %10s %8s %10s %10s %10s %10s %10s\n", "", "calls/s", "acks", "no ack", "p50", "p99",
-              "p99.9", "worst");
-  print("idle", ping(members.front(), cluster->name(), how_long), 0);
+  std::printf("%-8s %10s %8s %10s %10s %10s %10s %10s\n", "", "calls/s", "acks", "timeouts", "p50", "p99",
+              "p99.9", "max");
+  print("idle", ping(members.front(), cluster->name(), length), 0);
   {
-    const full_window load(caller->client<hello::Greeter>(), window);
+    const closed_loop_load load(caller->client<hello::Greeter>(), concurrency);
     std::this_thread::sleep_for(1s);
-    const auto before = load.done();
-    const auto found = ping(members.front(), cluster->name(), how_long);
-    print("busy", found, static_cast<double>(load.done() - before) / seconds);
+    const auto calls_before = load.succeeded();
+    const auto results = ping(members.front(), cluster->name(), length);
+    print("busy", results, static_cast<double>(load.succeeded() - calls_before) / seconds);
     if (load.failed() > 0) std::printf("%llu calls failed\n", static_cast<unsigned long long>(load.failed()));
   }
   (void)cluster->down();
@@ -149,13 +151,16 @@ int run(int seconds, int window) {
 }  // namespace
 
 int main(int argc, char** argv) {
-  CLI::App parser("Pings a node by membership's own packets, idle and while it serves as fast as it can.");
+  CLI::App parser(
+      "Measure a node's gossip ping latency while it is idle and while it is saturated with calls.");
   int seconds = 20;
-  int window = 256;
-  parser.add_option("--seconds", seconds, "of each kind")->check(CLI::Range(1, 600))->capture_default_str();
-  parser.add_option("--concurrency", window, "calls under way at once")
+  int concurrency = 256;
+  parser.add_option("--seconds", seconds, "duration of the idle phase and of the busy phase")
+      ->check(CLI::Range(1, 600))
+      ->capture_default_str();
+  parser.add_option("--concurrency", concurrency, "calls in flight during the busy phase")
       ->check(CLI::Range(1, 10'000))
       ->capture_default_str();
   CLI11_PARSE(parser, argc, argv);
-  return run(seconds, window);
+  return run(seconds, concurrency);
 }

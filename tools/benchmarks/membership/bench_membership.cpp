@@ -1,10 +1,11 @@
-// What membership costs and how soon everybody knows, on this machine: our nodes beside Serf's agents, each a
-// process, the same things done to both, one after the other, round after round.
+// Membership benchmark. It compares Troupe with HashiCorp Serf on CPU time, traffic, and the time until all
+// members learn of a join or a failure. Every cluster member (agent) is a local process.
 //
 //   tools/bench membership --rounds 3
 //
-// In each round each fleet starts, idles (processor time and bytes are counted), loses one agent by SIGKILL,
-// gets one more, and then shares all cores with a program that keeps them busy, while nobody dies.
+// Each round runs the same phases on a Troupe cluster and on a Serf cluster. The cluster starts, idles while
+// CPU time and traffic are measured, loses one agent to SIGKILL, and gains a new agent. Finally, busy loops
+// saturate all cores, to test whether healthy agents are wrongly declared dead.
 #include <algorithm>
 #include <csignal>
 #include <cstdio>
@@ -30,39 +31,39 @@ namespace {
 using namespace std::chrono_literals;
 using namespace troupe;
 using bench::agent_kind;
-using bench::fact;
 using bench::fleet;
+using bench::member_event;
 
-constexpr duration patience = 60s;
+constexpr duration convergence_timeout = 60s;
 
-struct plan {
+struct settings {
   std::size_t agents = 64;
   int rounds = 1;
-  int idle_seconds = 60;  // a multiple of the 30 s after which Serf's agents exchange all that they know
+  int idle_seconds = 60;  // A multiple of Serf's 30 s push-pull interval.
   int busy_seconds = 60;
   std::string profiles = "both";
 };
 
-/// Figures of one round of one fleet, by name; the names are those of `rows`.
-using figures = std::map<std::string, double>;
+/// The measurements of one Troupe or Serf cluster in one round, keyed by `row::name`.
+using metric_values = std::map<std::string, double>;
 
 struct row {
   const char* name;
-  const char* text;
+  const char* label;
   const char* unit;
 };
 constexpr row rows[] = {
-    {"boot", "all know all, after the start of all at once", "s"},
-    {"idle_cpu", "processor time of an agent, idle", "ms/s"},
-    {"idle_bytes", "bytes of an agent, idle", "B/s"},
-    {"kill_median", "half of the survivors know of a SIGKILL", "s"},
-    {"kill_all", "all survivors know of a SIGKILL", "s"},
-    {"join_median", "half of the others know of a join", "s"},
-    {"join_all", "all others know of a join", "s"},
-    {"wrong", "held for dead while all cores are busy", ""},
+    {"boot", "convergence after a simultaneous start", "s"},
+    {"idle_cpu", "idle CPU time per agent", "ms/s"},
+    {"idle_bytes", "idle traffic per agent", "B/s"},
+    {"kill_median", "SIGKILL detected by half of the survivors", "s"},
+    {"kill_all", "SIGKILL detected by all survivors", "s"},
+    {"join_median", "join seen by half of the members", "s"},
+    {"join_all", "join seen by all members", "s"},
+    {"wrong", "false failure reports while all cores are busy", ""},
 };
 
-/// Keeps every core busy, until it goes away.
+/// Runs one busy-loop process per core until it is destroyed.
 class busy_cores {
  public:
   busy_cores() {
@@ -86,83 +87,89 @@ class busy_cores {
   std::vector<pid_t> spinning_;
 };
 
-void note(const agent_kind& of, const std::string& what) {
-  std::fprintf(stderr, "%s %s: %s\n", of.name.c_str(), of.profile.c_str(), what.c_str());
+void log_progress(const agent_kind& kind, const std::string& message) {
+  std::fprintf(stderr, "%s %s: %s\n", kind.name.c_str(), kind.profile.c_str(), message.c_str());
 }
 
-/// What did not happen counts as the patience that it was given.
-double median_or_patience(const std::vector<duration>& sorted, std::size_t expected) {
-  return to_seconds(sorted.size() * 2 >= expected && !sorted.empty() ? sorted[(expected - 1) / 2] : patience);
+/// Returns the median time, in seconds, that `expected` agents took to learn of a join or failure. `sorted`
+/// holds the delays of the agents that did learn of it; the others count as `convergence_timeout`.
+double median_or_timeout(const std::vector<duration>& sorted, std::size_t expected) {
+  return to_seconds(sorted.size() * 2 >= expected && !sorted.empty() ? sorted[(expected - 1) / 2]
+                                                                     : convergence_timeout);
 }
-double last_or_patience(const std::vector<duration>& sorted, std::size_t expected) {
-  return to_seconds(sorted.size() == expected && !sorted.empty() ? sorted.back() : patience);
-}
-
-void measure_start(fleet& all, const plan& how, const std::vector<std::uint16_t>& ports, figures& found) {
-  all.start(ports[0]);
-  all.listen(runtime::now() + 1s);  // the seed has to be there before it is asked
-  const auto began = runtime::now();
-  for (std::size_t i = 1; i < how.agents; ++i) all.start(ports[i]);
-  const auto done = all.await_all_joined(began + patience);
-  found["boot"] = to_seconds(done ? runtime::now() - began : patience);
+double max_or_timeout(const std::vector<duration>& sorted, std::size_t expected) {
+  return to_seconds(sorted.size() == expected && !sorted.empty() ? sorted.back() : convergence_timeout);
 }
 
-void measure_idle(fleet& all, const plan& how, figures& found) {
-  all.listen(runtime::now() + 5s);  // what the start has left to say
-  const auto began = runtime::now();
-  const auto used = all.processor_time();
-  const auto carried = bench::loopback_bytes();
-  all.listen(began + std::chrono::seconds(how.idle_seconds));
-  const auto seconds = to_seconds(runtime::now() - began) * static_cast<double>(how.agents);
-  found["idle_cpu"] = to_seconds(all.processor_time() - used) * 1000 / seconds;
-  found["idle_bytes"] = static_cast<double>(bench::loopback_bytes() - carried) / seconds;
+void measure_start(fleet& agents, const settings& config, const std::vector<std::uint16_t>& ports,
+                   metric_values& metrics) {
+  agents.start(ports[0]);
+  agents.read_logs_until(runtime::now() + 1s);  // Let the seed node start before the others join it.
+  const auto start = runtime::now();
+  for (std::size_t i = 1; i < config.agents; ++i) agents.start(ports[i]);
+  const auto converged = agents.await_all_joined(start + convergence_timeout);
+  metrics["boot"] = to_seconds(converged ? runtime::now() - start : convergence_timeout);
 }
 
-void measure_kill(fleet& all, const plan& how, std::size_t victim, figures& found) {
-  const auto struck = runtime::now();
-  all.kill(victim);
-  const auto after = all.await(fact::dead, victim, struck, struck + patience);
-  found["kill_median"] = median_or_patience(after, how.agents - 1);
-  found["kill_all"] = last_or_patience(after, how.agents - 1);
+void measure_idle(fleet& agents, const settings& config, metric_values& metrics) {
+  agents.read_logs_until(runtime::now() + 5s);  // Let the gossip about the joins die down.
+  const auto start = runtime::now();
+  const auto cpu_before = agents.cpu_time();
+  const auto bytes_before = bench::loopback_bytes();
+  agents.read_logs_until(start + std::chrono::seconds(config.idle_seconds));
+  const auto agent_seconds = to_seconds(runtime::now() - start) * static_cast<double>(config.agents);
+  metrics["idle_cpu"] = to_seconds(agents.cpu_time() - cpu_before) * 1000 / agent_seconds;
+  metrics["idle_bytes"] = static_cast<double>(bench::loopback_bytes() - bytes_before) / agent_seconds;
 }
 
-void measure_join(fleet& all, const plan& how, std::uint16_t port, figures& found) {
-  const auto began = runtime::now();
-  all.start(port);
-  const auto after = all.await(fact::joined, how.agents, began, began + patience);
-  found["join_median"] = median_or_patience(after, how.agents - 1);
-  found["join_all"] = last_or_patience(after, how.agents - 1);
+void measure_kill(fleet& agents, const settings& config, std::size_t victim, metric_values& metrics) {
+  const auto kill_time = runtime::now();
+  agents.kill(victim);
+  const auto delays =
+      agents.await_event(member_event::dead, victim, kill_time, kill_time + convergence_timeout);
+  metrics["kill_median"] = median_or_timeout(delays, config.agents - 1);
+  metrics["kill_all"] = max_or_timeout(delays, config.agents - 1);
 }
 
-void measure_wrong(fleet& all, const plan& how, figures& found) {
-  const auto began = runtime::now();
+void measure_join(fleet& agents, const settings& config, std::uint16_t port, metric_values& metrics) {
+  const auto start = runtime::now();
+  agents.start(port);
+  const auto delays =
+      agents.await_event(member_event::joined, config.agents, start, start + convergence_timeout);
+  metrics["join_median"] = median_or_timeout(delays, config.agents - 1);
+  metrics["join_all"] = max_or_timeout(delays, config.agents - 1);
+}
+
+void measure_false_deaths(fleet& agents, const settings& config, metric_values& metrics) {
+  const auto start = runtime::now();
   {
-    const busy_cores others;
-    all.listen(began + std::chrono::seconds(how.busy_seconds));
+    const busy_cores cpu_load;
+    agents.read_logs_until(start + std::chrono::seconds(config.busy_seconds));
   }
-  all.listen(runtime::now() + 5s);  // what was suspected meanwhile
-  found["wrong"] = static_cast<double>(all.held_for_dead(began));
+  agents.read_logs_until(runtime::now() + 5s);  // Let suspected agents be cleared or declared dead.
+  metrics["wrong"] = static_cast<double>(agents.count_death_reports(start));
 }
 
-figures run_round(const agent_kind& of, const plan& how, int round) {
-  // Serf's second port is 1,000 above the first.
+metric_values run_round(const agent_kind& kind, const settings& config, int round) {
+  // Each round uses its own block of 100 gossip ports. A Serf agent also uses its gossip port plus 1,000 for
+  // RPC.
   const auto base = static_cast<std::uint16_t>(10'000 + 100 * (round % 8));
   std::vector<std::uint16_t> ports;
-  for (std::size_t i = 0; i <= how.agents; ++i) ports.push_back(static_cast<std::uint16_t>(base + i));
-  figures found;
-  fleet all(of);
-  note(of, "starts " + std::to_string(how.agents));
-  measure_start(all, how, ports, found);
-  note(of, "idles");
-  measure_idle(all, how, found);
-  note(of, "loses one, and gets one");
-  measure_kill(all, how, 1 + static_cast<std::size_t>(round * 17) % (how.agents - 1), found);
-  measure_join(all, how, ports[how.agents], found);
-  if (how.busy_seconds > 0) {
-    note(of, "shares the cores");
-    measure_wrong(all, how, found);
+  for (std::size_t i = 0; i <= config.agents; ++i) ports.push_back(static_cast<std::uint16_t>(base + i));
+  metric_values metrics;
+  fleet agents(kind);
+  log_progress(kind, "starting " + std::to_string(config.agents) + " agents");
+  measure_start(agents, config, ports, metrics);
+  log_progress(kind, "measuring idle cost");
+  measure_idle(agents, config, metrics);
+  log_progress(kind, "killing one agent and adding another");
+  measure_kill(agents, config, 1 + static_cast<std::size_t>(round * 17) % (config.agents - 1), metrics);
+  measure_join(agents, config, ports[config.agents], metrics);
+  if (config.busy_seconds > 0) {
+    log_progress(kind, "saturating all cores");
+    measure_false_deaths(agents, config, metrics);
   }
-  return found;
+  return metrics;
 }
 
 double median(std::vector<double> values) {
@@ -170,48 +177,49 @@ double median(std::vector<double> values) {
   return values[values.size() / 2];
 }
 
-void print(const std::string& profile, const std::map<std::string, std::vector<figures>>& of) {
+void print(const std::string& profile, const std::map<std::string, std::vector<metric_values>>& fleets) {
   std::printf("\nprofile %s\n%-48s %12s %12s %12s\n", profile.c_str(), "", "troupe", "serf", "troupe/serf");
   for (const auto& row : rows) {
-    std::map<std::string, double> value;
-    for (const auto& [name, rounds] : of) {
-      std::vector<double> each;
-      for (const auto& one : rounds)
-        if (one.contains(row.name)) each.push_back(one.at(row.name));
-      if (each.empty()) continue;
-      // Cries of wolf are rare: all of them count, not those of the round in the middle.
-      value[name] = std::string(row.name) == "wrong" ? [&] {
+    std::map<std::string, double> by_fleet;
+    for (const auto& [name, rounds] : fleets) {
+      std::vector<double> samples;
+      for (const auto& round_metrics : rounds)
+        if (round_metrics.contains(row.name)) samples.push_back(round_metrics.at(row.name));
+      if (samples.empty()) continue;
+      // Healthy agents are rarely declared dead, so report the total over all rounds, not the median.
+      by_fleet[name] = std::string(row.name) == "wrong" ? [&] {
         double sum = 0;
-        for (const auto one : each) sum += one;
+        for (const auto sample : samples) sum += sample;
         return sum;
-      }() : median(each);
+      }() : median(samples);
     }
-    if (value.empty()) continue;
-    const auto cell = [&](const char* name) {
-      if (!value.contains(name)) return std::string("-");
+    if (by_fleet.empty()) continue;
+    const auto format_cell = [&](const char* name) {
+      if (!by_fleet.contains(name)) return std::string("-");
       char text[32];
-      const bool in_vain = std::string(row.unit) == "s" && value[name] >= to_seconds(patience);
-      std::snprintf(text, sizeof text, "%s%.4g %s", in_vain ? ">" : "", value[name], row.unit);
+      const bool timed_out =
+          std::string(row.unit) == "s" && by_fleet[name] >= to_seconds(convergence_timeout);
+      std::snprintf(text, sizeof text, "%s%.4g %s", timed_out ? ">" : "", by_fleet[name], row.unit);
       return std::string(text);
     };
     std::string ratio = "-";
-    if (value.size() == 2 && value["serf"] > 0) {
+    if (by_fleet.size() == 2 && by_fleet["serf"] > 0) {
       char text[32];
-      std::snprintf(text, sizeof text, "%.3f", value["troupe"] / value["serf"]);
+      std::snprintf(text, sizeof text, "%.3f", by_fleet["troupe"] / by_fleet["serf"]);
       ratio = text;
     }
-    std::printf("%-48s %12s %12s %12s\n", row.text, cell("troupe").c_str(), cell("serf").c_str(),
-                ratio.c_str());
+    std::printf("%-48s %12s %12s %12s\n", row.label, format_cell("troupe").c_str(),
+                format_cell("serf").c_str(), ratio.c_str());
   }
 }
 
 bool is_installed(const std::string& program) {
   const auto* path = std::getenv("PATH");
-  std::string folders = path != nullptr ? path : "/usr/bin";
-  for (std::size_t begins = 0; begins <= folders.size();) {
-    const auto ends = std::min(folders.find(':', begins), folders.size());
-    if (::access((folders.substr(begins, ends - begins) + "/" + program).c_str(), X_OK) == 0) return true;
-    begins = ends + 1;
+  std::string directories = path != nullptr ? path : "/usr/bin";
+  for (std::size_t start = 0; start <= directories.size();) {
+    const auto end = std::min(directories.find(':', start), directories.size());
+    if (::access((directories.substr(start, end - start) + "/" + program).c_str(), X_OK) == 0) return true;
+    start = end + 1;
   }
   return false;
 }
@@ -219,44 +227,52 @@ bool is_installed(const std::string& program) {
 }  // namespace
 
 int main(int argc, char** argv) {
-  CLI::App parser("Starts, kills and adds nodes of ours and agents of Serf's, and shows how soon all know.");
-  plan how;
-  parser.add_option("--agents", how.agents, "of each kind")->check(CLI::Range(4, 90))->capture_default_str();
-  parser.add_option("--rounds", how.rounds, "medians are shown")
+  CLI::App parser(
+      "Start, kill and add Troupe nodes and Serf agents, and measure how quickly membership converges.");
+  settings config;
+  parser.add_option("--agents", config.agents, "number of members in each cluster")
+      ->check(CLI::Range(4, 90))
+      ->capture_default_str();
+  parser.add_option("--rounds", config.rounds, "number of rounds; medians are reported")
       ->check(CLI::Range(1, 100))
       ->capture_default_str();
-  parser.add_option("--idle", how.idle_seconds, "seconds of idling that are counted")
+  parser.add_option("--idle", config.idle_seconds, "duration of the idle measurement, in seconds")
       ->check(CLI::Range(1, 600))
       ->capture_default_str();
-  parser.add_option("--busy", how.busy_seconds, "seconds with all cores busy; 0 leaves it out")
+  parser
+      .add_option("--busy", config.busy_seconds,
+                  "duration of the phase with all cores busy, in seconds; 0 skips it")
       ->check(CLI::Range(0, 600))
       ->capture_default_str();
-  parser.add_option("--profile", how.profiles, "lan, local or both")
+  parser.add_option("--profile", config.profiles, "timing profile to measure")
       ->check(CLI::IsMember({"lan", "local", "both"}))
       ->capture_default_str();
   CLI11_PARSE(parser, argc, argv);
   signal(SIGPIPE, SIG_IGN);
-  if (const auto own = bench::enter_own_network(); !own)
+  if (const auto isolated = bench::enter_network_namespace(); !isolated)
     std::fprintf(stderr,
-                 "bench_membership: no network of its own (%s): bytes are everybody's on the loopback\n",
-                 own.error().message.c_str());
-  const bool serf = is_installed("serf");
-  if (!serf) std::fprintf(stderr, "bench_membership: serf is not installed, so only ours is measured\n");
+                 "bench_membership: cannot create a network namespace (%s); traffic figures include all "
+                 "other loopback traffic\n",
+                 isolated.error().message.c_str());
+  const bool has_serf = is_installed("serf");
+  if (!has_serf)
+    std::fprintf(stderr, "bench_membership: serf is not installed, so only Troupe is measured\n");
   const auto program =
       std::filesystem::read_symlink("/proc/self/exe").parent_path() / "bench_membership_node";
   try {
-    std::vector<std::string> profiles = {how.profiles};
-    if (how.profiles == "both") profiles = {"lan", "local"};
-    std::map<std::string, std::map<std::string, std::vector<figures>>> found;
-    for (int round = 0; round < how.rounds; ++round)
+    std::vector<std::string> profiles = {config.profiles};
+    if (config.profiles == "both") profiles = {"lan", "local"};
+    std::map<std::string, std::map<std::string, std::vector<metric_values>>> results;
+    for (int round = 0; round < config.rounds; ++round)
       for (const auto& profile : profiles) {
-        found[profile]["troupe"].push_back(run_round(bench::troupe_nodes(program, profile), how, round));
-        if (serf) found[profile]["serf"].push_back(run_round(bench::serf_agents(profile), how, round));
+        results[profile]["troupe"].push_back(run_round(bench::troupe_nodes(program, profile), config, round));
+        if (has_serf)
+          results[profile]["serf"].push_back(run_round(bench::serf_agents(profile), config, round));
       }
     std::puts("Transport: UDP and TCP over loopback");
-    std::printf("%zu agents of each kind, a process each; %d rounds\n", how.agents, how.rounds);
-    for (const auto& [profile, fleets] : found) print(profile, fleets);
-  } catch (const std::exception& problem) {
-    return std::fprintf(stderr, "bench_membership: %s\n", problem.what()), 1;
+    std::printf("%zu agents per cluster, one process each; %d rounds\n", config.agents, config.rounds);
+    for (const auto& [profile, fleets] : results) print(profile, fleets);
+  } catch (const std::exception& exception) {
+    return std::fprintf(stderr, "bench_membership: %s\n", exception.what()), 1;
   }
 }

@@ -1,4 +1,4 @@
-// One node that does nothing but be a member: a process of bench_membership's.
+// Agent process for `bench_membership`: a cluster member that hosts no application services.
 #include <troupe/troupe.hpp>
 
 int main(int argc, char** argv) {

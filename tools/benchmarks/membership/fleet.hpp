@@ -1,6 +1,7 @@
-// Agents of one kind, each a process, and what their logs say of each other: when who learned what of whom.
+// Runs a fleet of Troupe or Serf agents, one process each, and parses their logs to find out when each agent
+// learned that another one joined or died.
 //
-// Both kinds write a line the moment that they learn something; a line's time is when it is read here.
+// Both kinds of agent log a membership change immediately, so an event is timestamped when its line is read.
 #pragma once
 
 #include <cstdint>
@@ -16,67 +17,73 @@
 
 namespace troupe::bench {
 
-/// What an agent may come to know of another one.
-enum class fact : std::uint8_t { joined, dead };
+/// A membership change that an agent can observe.
+enum class member_event : std::uint8_t { joined, dead };
 
 struct observation {
-  bench::fact fact;
-  std::string of;
+  bench::member_event event;
+  std::string subject;
 };
 
-/// A kind of agent: how it is started, and what its lines mean.
+/// Describes how to start one kind of agent and how to parse its log.
 struct agent_kind {
-  std::string name;  // "troupe lan"
-  /// `seed`: the port of the first agent; 0 for that one itself. Program and arguments.
-  std::vector<std::string> (*command)(const agent_kind& of, const std::string& name, std::uint16_t port,
-                                      std::uint16_t seed);
-  std::optional<observation> (*read)(const std::string& line);
+  std::string name;  // "troupe" or "serf".
+  /// Returns the command line that starts an agent on `port`. `seed_port` is the port of the existing agent
+  /// to join, or 0 for the first agent.
+  std::vector<std::string> (*make_command)(const agent_kind& kind, const std::string& name,
+                                           std::uint16_t port, std::uint16_t seed_port);
+  std::optional<observation> (*parse_line)(const std::string& line);
   std::string program;
   std::string profile;
 };
 agent_kind troupe_nodes(const std::string& program, const std::string& profile);
 agent_kind serf_agents(const std::string& profile);
 
-std::string name_of(std::size_t agent);
+std::string agent_name(std::size_t index);
 
 class fleet {
  public:
-  explicit fleet(agent_kind of) : kind_(std::move(of)) {}
-  /// Kills them all.
+  explicit fleet(agent_kind kind) : kind_(std::move(kind)) {}
+  /// Kills all agents.
   ~fleet();
 
-  /// One more; the first one is the others' seed. Throws std::runtime_error.
+  /// Starts an agent on `port`. Every agent after the first joins the cluster through the first one. Throws
+  /// `std::runtime_error` on failure.
   void start(std::uint16_t port);
-  void kill(std::size_t which);
+  void kill(std::size_t index);
   std::size_t size() const { return agents_.size(); }
 
-  /// Reads logs until `limit`.
-  void listen(time_point limit);
-  /// Reads logs until every running agent but `of` itself knows the fact, which it has learned after `since`.
-  /// Gives how long after `since` each came to know it, sorted; as many as know it at `limit`.
-  std::vector<duration> await(bench::fact what, std::size_t of, time_point since, time_point limit);
-  /// The same of every agent by every other one. False when it was not so at `limit`.
-  bool await_all_joined(time_point limit);
+  /// Reads and parses the logs of all agents until `deadline`.
+  void read_logs_until(time_point deadline);
+  /// Waits until all other running agents have logged `event` about the agent with index `subject`, or until
+  /// `deadline`. Reports before `since` are ignored. Returns the time from `since` to each agent's report, in
+  /// ascending order.
+  std::vector<duration> await_event(bench::member_event event, std::size_t subject, time_point since,
+                                    time_point deadline);
+  /// Reads logs until every agent has seen every other agent join. Returns false if `deadline` passes first.
+  bool await_all_joined(time_point deadline);
 
-  /// How many times an agent was held for dead after `since`, by each that did.
-  std::size_t held_for_dead(time_point since) const;
-  /// Of all running agents, since their start.
-  duration processor_time() const;
+  /// Returns how many times an agent has logged another agent as dead since `since`, summed over all agents.
+  std::size_t count_death_reports(time_point since) const;
+  /// Returns the total CPU time of all running agents since they started.
+  duration cpu_time() const;
 
  private:
   struct agent {
-    pid_t process = 0;  // 0: killed
-    int log = -1;
-    std::string rest;                              // of a line that is not whole yet
-    std::map<std::string, time_point> learned[2];  // by fact; the last time
-    std::vector<time_point> deaths;
+    pid_t process = 0;  // 0 after the agent was killed.
+    int log_fd = -1;
+    std::string partial_line;
+    /// When this agent last logged that another agent joined or died, indexed by `member_event` and then by
+    /// the other agent's name.
+    std::map<std::string, time_point> last_reported[2];
+    std::vector<time_point> death_reports;
   };
 
-  void read(agent& from) const;
+  void read_log(agent& source) const;
 
   agent_kind kind_;
   std::vector<agent> agents_;
-  std::uint16_t seed_ = 0;
+  std::uint16_t seed_port_ = 0;
 };
 
 }  // namespace troupe::bench

@@ -1,4 +1,4 @@
-// The network that a benchmark has for itself, where it may: its loopback counts nobody else's bytes.
+// Traffic measurement in a private network namespace, whose loopback counters exclude unrelated processes.
 #pragma once
 
 #include <cstdint>
@@ -7,11 +7,12 @@
 
 namespace troupe::bench {
 
-/// Puts this process, and those that it starts from now on, into a network of their own that has only a
-/// loopback. Before the first thread. Errors: permission_denied where that takes root.
-result<void> enter_own_network();
+/// Moves this process and its future children into a new network namespace that has only a loopback
+/// interface. Returns `permission_denied` on failure, typically because the process is not root.
+/// REQUIRES: The process is still single-threaded.
+result<void> enter_network_namespace();
 
-/// All bytes that have gone over the loopback, headers included.
+/// Returns the total number of bytes sent over the loopback interface, including headers.
 std::uint64_t loopback_bytes();
 
 }  // namespace troupe::bench

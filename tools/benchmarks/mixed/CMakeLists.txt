@@ -1,2 +1,2 @@
-# What short calls notice of others: handlers that wait, replicas that are full or wrong.
+# Short calls in the presence of long polls, full replicas and failing replicas.
 troupe_add_replica_benchmark(mixed)

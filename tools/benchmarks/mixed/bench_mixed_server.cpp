@@ -1,4 +1,4 @@
-// A replica for the benchmark of mixed calls.
+// Replica for the mixed workload benchmark.
 #include <thread>
 
 #include <troupe/troupe.hpp>
@@ -11,12 +11,12 @@ namespace {
 class worker_service final : public bench::WorkerService {
  public:
   troupe::task<> work(troupe::context& ctx, WorkParams::Reader params, WorkResults::Builder) override {
-    if (declines_) co_return ctx.fail(troupe::code::failed_precondition, "declining on purpose");
-    // The end of it is waited for awake: a sleep lasts some tenths of a millisecond longer than it should.
-    constexpr troupe::duration awake = std::chrono::microseconds(300);
-    const troupe::duration takes = std::chrono::microseconds(params.getMicros());
-    const auto end = troupe::runtime::now() + takes;
-    if (takes > awake) std::this_thread::sleep_for(takes - awake);
+    if (failing_) co_return ctx.fail(troupe::code::failed_precondition, "injected failure");
+    // Sleeps overshoot by a few hundred microseconds, so spin for the last part of the time.
+    constexpr troupe::duration spin_time = std::chrono::microseconds(300);
+    const troupe::duration service_time = std::chrono::microseconds(params.getMicros());
+    const auto end = troupe::runtime::now() + service_time;
+    if (service_time > spin_time) std::this_thread::sleep_for(service_time - spin_time);
     while (troupe::runtime::now() < end) continue;
     co_return;
   }
@@ -26,19 +26,19 @@ class worker_service final : public bench::WorkerService {
   }
 
   troupe::task<> behave(troupe::context&, BehaveParams::Reader params, BehaveResults::Builder) override {
-    declines_ = params.getDeclines();
+    failing_ = params.getDeclines();
     co_return;
   }
 
  private:
-  bool declines_ = false;
+  bool failing_ = false;
 };
 
 }  // namespace
 
 int main(int argc, char** argv) {
-  troupe::program_options own("A replica for the benchmark of mixed calls.");
-  return troupe::run(argc, argv, own, {.log = {.level = "error"}}, [](troupe::node& node) {
+  troupe::program_options options("Replica for the mixed workload benchmark.");
+  return troupe::run(argc, argv, options, {.log = {.level = "error"}}, [](troupe::node& node) {
     node.host<worker_service>({.runs_on = troupe::placement::thread});
   });
 }

@@ -1,5 +1,5 @@
 @0xd3a1f6b2908c4e57;
-# What the benchmark of mixed calls calls.
+# Schema of the mixed workload benchmark.
 
 using Troupe = import "/troupe/annotations.capnp";
 using Cxx = import "/capnp/c++.capnp";
@@ -7,11 +7,12 @@ $Cxx.namespace("bench");
 
 interface Worker $Troupe.service("bench.Worker") $Troupe.timeout("1s") {
   work @0 (micros :UInt32) -> ();
-  # Keeps the service to itself for so long.
+  # Blocks the service's actor for `micros` microseconds.
 
   poll @1 (millis :UInt32) -> () $Troupe.timeout("60s");
-  # Awaits so long, and needs nobody meanwhile.
+  # Waits for `millis` milliseconds without blocking the actor.
 
   behave @2 (declines :Bool) -> () $Troupe.idempotency(idempotent);
-  # From now on; one replica's: callers pin it. One that declines answers `work` with FAILED_PRECONDITION at once.
+  # Turns failures on or off at the receiving replica; select it with `to_node`. If `declines` is true, the
+  # replica responds to `work` immediately with FAILED_PRECONDITION.
 }

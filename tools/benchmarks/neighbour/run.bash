@@ -1,30 +1,32 @@
 # Sourced by tools/bench.
 #
-# What a busy neighbour does to a node, by how their cgroups are set. A greeter shares one core with 64 processes that
-# spin; on another core three members watch it with the timing of a LAN, and wrk calls it through one. For root.
+# Noisy neighbor benchmark. It measures how CPU contention affects a node under different cgroup settings. A greeter
+# node shares one core with 64 busy-loop processes. On another core, three members probe it with the `lan` profile,
+# and wrk calls it through one of them. Requires root.
 #
-#   tools/bench neighbour        12 s a row
-#   tools/bench neighbour 60     60 s
+#   tools/bench neighbour        12 s per row
+#   tools/bench neighbour 60     60 s per row
 
 packages+=(wrk)
 prepare troupe_command hello_greeter feed_ticker
 seconds=${1:-12}
 
-# weigh CGROUP WEIGHT and limit CGROUP PERCENT are systemd's CPUWeight and CPUQuota.
+# `set_weight CGROUP WEIGHT` and `set_quota CGROUP PERCENT` correspond to systemd's CPUWeight and CPUQuota.
 if [ -e /sys/fs/cgroup/cgroup.controllers ]; then
-  top=/sys/fs/cgroup
-  weigh() { echo "$2" >"$1/cpu.weight"; }
-  limit() { echo "$(($2 * 1000))" >"$1/cpu.max"; }
+  cgroup_root=/sys/fs/cgroup
+  set_weight() { echo "$2" >"$1/cpu.weight"; }
+  set_quota() { echo "$(($2 * 1000))" >"$1/cpu.max"; }
 else
-  top=/sys/fs/cgroup/cpu
-  weigh() { echo "$(($2 * 1024 / 100))" >"$1/cpu.shares"; }
-  limit() { echo "$(($2 * 1000))" >"$1/cpu.cfs_quota_us"; }
+  cgroup_root=/sys/fs/cgroup/cpu
+  set_weight() { echo "$(($2 * 1024 / 100))" >"$1/cpu.shares"; }
+  set_quota() { echo "$(($2 * 1000))" >"$1/cpu.cfs_quota_us"; }
 fi
-own=$top/troupe-$$-node other=$top/troupe-$$-neighbour
-mkdir "$own" "$other"
-folder=$(mktemp -d)
-trap 'rmdir "$own" "$other"; rm -rf "$folder"' EXIT
-cd "$folder"
+node_cgroup=$cgroup_root/troupe-$$-node
+neighbor_cgroup=$cgroup_root/troupe-$$-neighbour
+mkdir "$node_cgroup" "$neighbor_cgroup"
+work_dir=$(mktemp -d)
+trap 'rmdir "$node_cgroup" "$neighbor_cgroup"; rm -rf "$work_dir"' EXIT
+cd "$work_dir"
 cat >cluster.toml <<END
 options.profile = "lan"
 [[node]]
@@ -37,13 +39,14 @@ replicas = 2
 END
 taskset -cp 1 $$ >/dev/null
 
-move() { taskset -acp 0 "$1" >/dev/null && echo "$1" >"$2/cgroup.procs"; }
-told() { awk "/node greeter-1 .* is $1/ { n++ } END { print n + 0 }" watched; }
+move_to_cgroup() { taskset -acp 0 "$1" >/dev/null && echo "$1" >"$2/cgroup.procs"; }
+count_events() { awk "/node greeter-1 .* is $1/ { n++ } END { print n + 0 }" watcher.log; }
 
-# A title; the node's weight and quota; the neighbour's cgroup, if there is one, and its weight.
-row() (
+# run_row TITLE NODE_WEIGHT NODE_QUOTA [NEIGHBOR_CGROUP [NEIGHBOR_WEIGHT]]: measures one setup and prints a table row.
+# Without NEIGHBOR_CGROUP, no busy loops are started.
+run_row() (
   trap 'kill $(jobs -p) 2>/dev/null || true; wait; troupe down >/dev/null' EXIT
-  weigh "$own" "$2" && limit "$own" "$3" && weigh "$other" "${5:-100}"
+  set_weight "$node_cgroup" "$2" && set_quota "$node_cgroup" "$3" && set_weight "$neighbor_cgroup" "${5:-100}"
   read -r url pid < <(troupe up . -o json 2>/dev/null | python3 -c '
 import json, sys
 up = json.load(sys.stdin)
@@ -51,19 +54,20 @@ print(up["http"], *(node["pid"] for node in up["nodes"] if node["name"] == "gree
   for _ in ${4:+$(seq 64)}; do
     taskset -c 0 sh -c 'echo $$ >"$0/cgroup.procs"; while :; do :; done' "$4" &
   done
-  move "$pid" "$own"
-  calls=$(wrk -t1 -c16 -d"$seconds" --latency -s "$troupe_root/tools/benchmarks/http/greet.lua" "$url/hello.Greeter/greet" |
-    awk '/ 99%/ { p99 = $2 } /requests in/ { all = $1 } /Non-2xx/ { failed = $NF }
-         END { printf "%.0f | %s | %d", (all - failed) / seconds, p99, failed }' seconds="$seconds")
-  troupe logs watcher-1 >watched
-  echo "| $1 | $calls | $(told suspected) | $(told dead) |"
+  move_to_cgroup "$pid" "$node_cgroup"
+  calls=$(wrk -t1 -c16 -d"$seconds" --latency \
+    -s "$troupe_root/tools/benchmarks/http/greet.lua" "$url/hello.Greeter/greet" |
+    awk '/ 99%/ { p99 = $2 } /requests in/ { total = $1 } /Non-2xx/ { failed = $NF }
+         END { printf "%.0f | %s | %d", (total - failed) / seconds, p99, failed }' seconds="$seconds")
+  troupe logs watcher-1 >watcher.log
+  echo "| $1 | $calls | $(count_events suspected) | $(count_events dead) |"
 )
 
 printf 'Transport: TCP over loopback from wrk to the gateway, Unix sockets between nodes\n\n'
-echo "| | answers/s | p99 | failed | suspected | held for dead |"
-row "alone" 100 200
-row "in the neighbour's cgroup" 100 200 "$own"
-row "weights 100 : 100" 100 200 "$other" 100
-row "weights 1000 : 100" 1000 200 "$other" 100
-row "weights 1 : 1000" 1 200 "$other" 1000
-row "alone, with a quota of 5%" 100 5
+echo "| setup | responses/s | p99 | failures | suspicions | false deaths |"
+run_row "no neighbor" 100 200
+run_row "same cgroup as the neighbor" 100 200 "$node_cgroup"
+run_row "weights 100 : 100" 100 200 "$neighbor_cgroup" 100
+run_row "weights 1000 : 100" 1000 200 "$neighbor_cgroup" 100
+run_row "weights 1 : 1000" 1 200 "$neighbor_cgroup" 1000
+run_row "no neighbor, 5% CPU quota" 100 5

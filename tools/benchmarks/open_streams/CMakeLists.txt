@@ -1,2 +1,2 @@
-# What streams cost that are open while nothing comes by them, or nobody reads them.
+# Memory and CPU cost of open streams that are idle or not being read.
 troupe_add_replica_benchmark(open_streams)

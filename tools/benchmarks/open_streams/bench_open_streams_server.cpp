@@ -1,4 +1,4 @@
-// The replica of the benchmark of open streams.
+// Replica for the open streams benchmark.
 #include <array>
 #include <coroutine>
 #include <cstddef>
@@ -11,17 +11,17 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr std::array<kj::byte, 1000> long_item{};
+constexpr std::array<kj::byte, 1000> large_item{};
 
 class source_service final : public bench::SourceService {
  public:
   troupe::task<> watch(troupe::context& ctx, WatchParams::Reader params, WatchResults::Builder,
                        troupe::sink<capnp::Data> items) override {
     const auto send = [&](std::size_t size) {
-      return items.send(capnp::Data::Reader(long_item.data(), size));
+      return items.send(capnp::Data::Reader(large_item.data(), size));
     };
     co_await send(1);
-    while (params.getFloods()) co_await send(long_item.size());
+    while (params.getFloods()) co_await send(large_item.size());
     while (params.getSleeps()) co_await ctx.sleep(1h);
     co_await std::suspend_always{};
   }
@@ -30,8 +30,8 @@ class source_service final : public bench::SourceService {
 }  // namespace
 
 int main(int argc, char** argv) {
-  troupe::program_options own("The replica of the benchmark of open streams.");
-  return troupe::run(argc, argv, own, {.log = {.level = "error"}}, [](troupe::node& node) {
+  troupe::program_options options("Replica for the open streams benchmark.");
+  return troupe::run(argc, argv, options, {.log = {.level = "error"}}, [](troupe::node& node) {
     node.host<source_service>({.runs_on = troupe::placement::event_loop});
   });
 }

@@ -1,4 +1,5 @@
-// actors: how many virtual actors of a service live where, and which are the busiest and the largest.
+// `troupe actors` shows how the virtual actors of a service are distributed over its replicas, and lists the
+// busiest and the largest actors.
 #include <algorithm>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -18,107 +19,113 @@ using json = nlohmann::ordered_json;
 
 struct actors_options {
   std::string service;
-  unsigned most = 5;
+  unsigned limit = 5;
 };
 
-json of_node(const std::string& node, capnp::DynamicStruct::Reader told) {
-  json both = json::object({{"node", node}});
-  both.update(to_json(told));
-  return both;
+json to_json_with_node(const std::string& node, capnp::DynamicStruct::Reader reader) {
+  json object = json::object({{"node", node}});
+  object.update(to_json(reader));
+  return object;
 }
 
-void keep_first(json& actors, const char* by, std::size_t most) {
-  auto& all = actors.get_ref<json::array_t&>();
-  std::stable_sort(all.begin(), all.end(),
-                   [by](const json& one, const json& other) { return one.at(by) > other.at(by); });
-  all.resize(std::min(most, all.size()));
+void keep_top(json& actors, const char* sort_field, std::size_t limit) {
+  auto& entries = actors.get_ref<json::array_t&>();
+  std::stable_sort(entries.begin(), entries.end(), [sort_field](const json& lhs, const json& rhs) {
+    return lhs.at(sort_field) > rhs.at(sort_field);
+  });
+  entries.resize(std::min(limit, entries.size()));
 }
 
-json count_actors(const connection& to, const actors_options& wanted) {
+json count_actors(const connection& cluster, const actors_options& options) {
   json nodes = json::array(), busiest = json::array(), largest = json::array();
-  std::vector<membership::member> keeping;
-  const auto replicas = to.serving(wanted.service);
-  const auto counted = fan_out(replicas, [&](const auto& one) {
-    return to.admin().services().to_node(one.id.node).timeout(ask_within);
+  std::vector<membership::member> hosts;
+  const auto replicas = cluster.members_serving(options.service);
+  const auto service_responses = fan_out(replicas, [&](const auto& replica) {
+    return cluster.admin().services().to_node(replica.id.node).timeout(admin_call_timeout);
   });
   for (std::size_t i = 0; i < replicas.size(); ++i) {
-    if (!counted[i]) {
-      say_missing(replicas[i].name, counted[i].error());
+    if (!service_responses[i]) {
+      warn_node_missing(replicas[i].name, service_responses[i].error());
       continue;
     }
-    for (const auto each : counted[i]->getServices()) {
-      if (wire::view_of(each.getName()) != wanted.service) continue;
-      if (!each.hasActors()) throw stopped(nothing_there, wanted.service + " has no virtual actors");
-      nodes.push_back(of_node(replicas[i].name, each.getActors()));
-      keeping.push_back(replicas[i]);
+    for (const auto service : service_responses[i]->getServices()) {
+      if (wire::view_of(service.getName()) != options.service) continue;
+      if (!service.hasActors())
+        throw command_error(exit_not_found, options.service + " is not a virtual actor service");
+      nodes.push_back(to_json_with_node(replicas[i].name, service.getActors()));
+      hosts.push_back(replicas[i]);
     }
   }
-  const auto ranked = fan_out(keeping, [&](const auto& one) {
-    return to.admin().actors(wanted.service, static_cast<std::uint8_t>(wanted.most)).to_node(one.id.node);
+  const auto actor_responses = fan_out(hosts, [&](const auto& replica) {
+    return cluster.admin()
+        .actors(options.service, static_cast<std::uint8_t>(options.limit))
+        .to_node(replica.id.node);
   });
-  for (std::size_t i = 0; i < keeping.size(); ++i) {
-    if (!ranked[i]) {
-      say_missing(keeping[i].name, ranked[i].error());
+  for (std::size_t i = 0; i < hosts.size(); ++i) {
+    if (!actor_responses[i]) {
+      warn_node_missing(hosts[i].name, actor_responses[i].error());
       continue;
     }
-    for (const auto each : ranked[i]->getBusiest()) busiest.push_back(of_node(keeping[i].name, each));
-    for (const auto each : ranked[i]->getLargest()) largest.push_back(of_node(keeping[i].name, each));
+    for (const auto actor : actor_responses[i]->getBusiest())
+      busiest.push_back(to_json_with_node(hosts[i].name, actor));
+    for (const auto actor : actor_responses[i]->getLargest())
+      largest.push_back(to_json_with_node(hosts[i].name, actor));
   }
-  keep_first(busiest, "calls", wanted.most);
-  keep_first(largest, "bytes", wanted.most);
+  keep_top(busiest, "calls", options.limit);
+  keep_top(largest, "bytes", options.limit);
   return json::object({{"nodes", nodes}, {"busiest", busiest}, {"largest", largest}});
 }
 
-/// `columns`: a title, and the name of its field.
+/// Prints a JSON array as a table. Each element of `columns` pairs a column title with a JSON field name.
 void print_fields(const json& rows, const std::vector<std::pair<std::string, std::string>>& columns) {
   std::vector<column> titles;
   for (const auto& [title, field] : columns)
     titles.push_back({title, field == "node" || field == "key" ? align::left : align::right});
-  table shown(std::move(titles));
-  for (const auto& each : rows) {
+  table output(std::move(titles));
+  for (const auto& entry : rows) {
     std::vector<cell> row;
     for (const auto& [title, field] : columns) {
-      const auto& value = each.at(field);
+      const auto& value = entry.at(field);
       row.emplace_back(field == "bytes"    ? format_bytes(value)
                        : value.is_string() ? value.get<std::string>()
                                            : value.dump());
     }
-    shown.add(std::move(row));
+    output.add_row(std::move(row));
   }
-  shown.print();
+  output.print();
 }
 
-void show_actors(const common_options& common, const actors_options& wanted) {
-  const auto all = count_actors(connection(common), wanted);
-  if (common.format == format::json) return print_json(all);
-  print_fields(all.at("nodes"), {{"NODE", "node"},
-                                 {"SHARDS", "shards"},
-                                 {"LIVE", "live"},
-                                 {"MEMORY", "bytes"},
-                                 {"ACTIVATIONS", "activations"},
-                                 {"HANDED OVER", "handoffs"},
-                                 {"SAVES", "saves"},
-                                 {"STALE", "saveConflicts"},
-                                 {"FAILED", "failedSaves"}});
-  for (const auto& each : all.at("nodes"))
-    if (const auto why = each.value("error", ""); !why.empty())
-      print_line(each.value("node", "") + " may not serve its keys: " + why);
-  if (all.at("busiest").empty()) return;
+void show_actors(const common_options& common, const actors_options& options) {
+  const auto report = count_actors(connection(common), options);
+  if (common.format == format::json) return print_json(report);
+  print_fields(report.at("nodes"), {{"NODE", "node"},
+                                    {"SHARDS", "shards"},
+                                    {"ACTIVE", "live"},
+                                    {"MEMORY", "bytes"},
+                                    {"ACTIVATIONS", "activations"},
+                                    {"HANDOFFS", "handoffs"},
+                                    {"SAVES", "saves"},
+                                    {"SAVE CONFLICTS", "saveConflicts"},
+                                    {"FAILED SAVES", "failedSaves"}});
+  for (const auto& node : report.at("nodes"))
+    if (const auto reason = node.value("error", ""); !reason.empty())
+      print_line(node.value("node", "") + " cannot serve its actors: " + reason);
+  if (report.at("busiest").empty()) return;
   print_line("");
-  print_fields(all.at("busiest"), {{"BUSIEST", "key"}, {"NODE", "node"}, {"CALLS", "calls"}});
+  print_fields(report.at("busiest"), {{"BUSIEST ACTOR", "key"}, {"NODE", "node"}, {"CALLS", "calls"}});
   print_line("");
-  print_fields(all.at("largest"), {{"LARGEST", "key"}, {"NODE", "node"}, {"SIZE", "bytes"}});
+  print_fields(report.at("largest"), {{"LARGEST ACTOR", "key"}, {"NODE", "node"}, {"SIZE", "bytes"}});
 }
 
 }  // namespace
 
-void add_actors_command(command_line& to) {
-  const auto wanted = std::make_shared<actors_options>();
-  auto* command = to.add_command(
-      "actors", "Shows how many virtual actors live where, the busiest, and the largest.",
-      "  troupe actors bank.Account\n", [&common = to.common, wanted] { show_actors(common, *wanted); });
-  command->add_option("SERVICE", wanted->service, "one of virtual actors")->required();
-  command->add_option("--limit", wanted->most, "of the busiest, and of the largest")
+void add_actors_command(command_line& cli) {
+  const auto options = std::make_shared<actors_options>();
+  auto* command = cli.add_command(
+      "actors", "Show virtual actor counts per node, and the busiest and largest actors",
+      "  troupe actors bank.Account\n", [&common = cli.common, options] { show_actors(common, *options); });
+  command->add_option("SERVICE", options->service, "name of a virtual actor service")->required();
+  command->add_option("--limit", options->limit, "number of busiest and largest actors to list")
       ->check(CLI::Range(1, 255))
       ->capture_default_str();
 }

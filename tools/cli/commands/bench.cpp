@@ -1,4 +1,4 @@
-// bench: a load on one method, and what became of it.
+// `troupe bench` load-tests one method and reports throughput, latency and errors per replica.
 #include <memory>
 #include <nlohmann/json.hpp>
 
@@ -15,89 +15,102 @@ namespace {
 struct bench_options {
   std::string method;
   std::string json = "{}";
-  double rate = 0;  // 0: the loop is closed
+  double rate = 0;  // Calls per second. If zero, each call is sent when an earlier one completes.
   bool poisson = false;
-  duration lasts = 10s;
-  std::uint32_t calls = 0;  // 0: as many as there is time for
+  duration run_time = 10s;
+  std::uint32_t calls = 0;  // Number of calls to send. If zero, the test runs for `run_time`.
   duration warm_up{0};
   std::uint64_t seed = 1;
   load_options load;
 };
 
-traffic::plan bench_plan(const bench_options& wanted) {
-  traffic::plan made{.warm_up = wanted.warm_up};
-  if (wanted.calls > 0)
-    made.calls = wanted.calls;
+traffic::plan make_bench_plan(const bench_options& options) {
+  traffic::plan plan{.warm_up = options.warm_up};
+  if (options.calls > 0)
+    plan.max_calls = options.calls;
   else
-    made.lasts = wanted.lasts;
-  if (wanted.poisson)
-    made.due = [gap = 1 / wanted.rate, random = random_source(~wanted.seed), at = 0.](std::uint64_t) mutable {
-      return from_seconds(at += random.exponential(gap));
+    plan.max_duration = options.run_time;
+  if (options.poisson)
+    plan.scheduled_time = [mean_interval = 1 / options.rate, random = random_source(~options.seed),
+                           offset = 0.](std::uint64_t) mutable {
+      return from_seconds(offset += random.exponential(mean_interval));
     };
-  else if (wanted.rate > 0)
-    made.due = [rate = wanted.rate](std::uint64_t number) {
+  else if (options.rate > 0)
+    plan.scheduled_time = [rate = options.rate](std::uint64_t number) {
       return from_seconds(static_cast<double>(number) / rate);
     };
-  return made;
+  return plan;
 }
 
-void bench(const common_options& common, const bench_options& wanted) {
-  if (wanted.lasts == 0ns) throw stopped(usage_error, "--duration is more than 0s");
-  const auto text = params_text(wanted.json);
-  connection to(common);
-  const auto named = to.target_of(wanted.method);
-  const auto interface = to.describe(named.service);
-  const auto& method = find_method(interface, named.method);
+void run_bench(const common_options& common, const bench_options& options) {
+  if (options.run_time == 0ns) throw command_error(exit_usage, "--duration must be greater than 0s");
+  const auto params_input = read_params_argument(options.json);
+  connection cluster(common);
+  const auto target = cluster.resolve_target(options.method);
+  const auto interface = cluster.describe(target.service);
+  const auto& method = find_method(interface, target.method);
   if (method.result_item_type || method.param_item_type)
-    throw stopped(usage_error, wanted.method + " has a stream: bench times calls that have one answer");
-  auto params = take(traffic::params_template::parse(method, text, content_of), usage_error);
+    throw command_error(exit_usage,
+                        options.method + " is a streaming method; bench supports only unary methods");
+  auto params =
+      value_or_throw(traffic::params_template::parse(method, params_input, read_file_contents), exit_usage);
 
-  random_source random(wanted.seed);
-  auto plan = bench_plan(wanted);
-  plan.make = [&, by = to.observer().dynamic_client()](std::uint64_t) -> result<traffic::any_call> {
-    const auto drawn = params.draw(random);
-    if (!drawn) return drawn.error();
-    return by.start(method, *drawn);
+  random_source random(options.seed);
+  auto plan = make_bench_plan(options);
+  plan.make_call = [&, client =
+                           cluster.observer().dynamic_client()](std::uint64_t) -> result<traffic::any_call> {
+    const auto call_params = params.draw(random);
+    if (!call_params) return call_params.error();
+    return client.start(method, *call_params);
   };
-  const load_run run(to, named.service, wanted.load, std::move(plan));
+  const load_run run(cluster, target.service, options.load, std::move(plan));
   if (common.format == format::json)
     print_json(run.as_json());
   else
     run.print();
-  run.conclude({});
+  run.finish({});
 }
 
 }  // namespace
 
-void add_bench_command(command_line& to) {
-  const auto wanted = std::make_shared<bench_options>();
-  auto* command = to.add_command(
-      "bench", "Puts a load on a method: calls a second, times and errors, by replica.",
-      "  troupe bench shop.Cart.get '{\"user\": \"user{1..1000}\"}' --rate 5000    how long calls take\n"
-      "  troupe bench shop.Cart.get '{\"user\": \"ann\"}' --concurrency 64         how many it takes\n"
-      "  troupe bench shop.Cart.add @item.json --rate 500 --duration 1m --expect p99=2ms,errors=0\n"
-      "\nWithout --rate or --concurrency one call follows the other. The calls are real, and change what "
-      "they "
-      "change.\n",
-      [&common = to.common, wanted] { bench(common, *wanted); });
-  command->add_option("SERVICE.METHOD", wanted->method, "as troupe services and troupe describe show them")
+void add_bench_command(command_line& cli) {
+  const auto options = std::make_shared<bench_options>();
+  auto* command = cli.add_command(
+      "bench", "Load-test a method and report throughput, latency and errors per replica",
+      "  # Measure latency at a fixed request rate\n"
+      "  troupe bench shop.Cart.get '{\"user\": \"user{1..1000}\"}' --rate 5000\n\n"
+      "  # Measure throughput with 64 calls in flight\n"
+      "  troupe bench shop.Cart.get '{\"user\": \"ann\"}' --concurrency 64\n\n"
+      "  # Fail if p99 latency exceeds 2 ms or any call fails\n"
+      "  troupe bench shop.Cart.add @item.json --rate 500 --duration 1m --expect p99=2ms,errors=0\n\n"
+      "Without --rate or --concurrency, calls are sent one at a time.\n"
+      "The calls are real and have their normal side effects.\n",
+      [&common = cli.common, options] { run_bench(common, *options); });
+  command
+      ->add_option("SERVICE.METHOD", options->method,
+                   "method to call (see troupe services and troupe describe)")
       ->required();
-  command->add_option("JSON", wanted->json,
-                      "the parameters, or @FILE; each call draws a number for each {LOW..HIGH}");
-  auto* const rate = command
-                         ->add_option("--rate", wanted->rate,
-                                      "an open loop: calls a second, each timed from when it was due")
-                         ->check(number_between("0.01", "1000000"));
-  command->add_flag("--poisson", wanted->poisson, "at random times, as many users call; else evenly")
-      ->needs(rate);
-  auto* const lasts =
-      add_duration(command, "--duration", wanted->lasts, "how long to go on; 10s unless said");
-  command->add_option("--calls", wanted->calls, "so many instead")
+  command->add_option("JSON", options->json,
+                      "parameters as JSON or @FILE; each call replaces {LOW..HIGH} with a random number");
+  auto* const rate_option =
+      command
+          ->add_option("--rate", options->rate,
+                       "open-loop rate in calls per second; latency is measured from the scheduled send time")
+          ->check(number_between("0.01", "1000000"));
+  command
+      ->add_flag("--poisson", options->poisson, "send calls at random (Poisson) intervals instead of evenly")
+      ->needs(rate_option);
+  auto* const duration_option =
+      add_duration_option(command, "--duration", options->run_time, "duration of the test (default: 10s)");
+  command
+      ->add_option("--calls", options->calls, "stop after this many calls instead of after a fixed duration")
       ->check(CLI::Range(1, 1'000'000'000))
-      ->excludes(lasts);
-  add_duration(command, "--warm-up", wanted->warm_up, "before that, calls that are not counted");
-  command->add_option("--seed", wanted->seed, "of what is drawn")->capture_default_str();
-  add_load_options(command, wanted->load)->excludes(rate);
+      ->excludes(duration_option);
+  add_duration_option(command, "--warm-up", options->warm_up,
+                      "duration of an initial warm-up whose calls are not measured");
+  command->add_option("--seed", options->seed, "seed for random parameters and intervals")
+      ->capture_default_str();
+  add_load_options(command, options->load)->excludes(rate_option);
 }
 
 }  // namespace troupe::command

@@ -1,4 +1,5 @@
-// call: a method by reflection, so that the command knows every service and none.
+// `troupe call` calls a method with JSON parameters and prints the response as JSON. It uses reflection, so
+// it works with any service without generated code.
 #include <cstdio>
 #include <future>
 #include <iostream>
@@ -23,183 +24,211 @@ namespace {
 struct call_options {
   std::string method;
   std::string json = "{}";
-  std::string on;
+  std::string node;
   bool all = false;
   duration timeout{0};
   router::metadata metadata;
-  std::string idl;
-  std::vector<std::string> imports;
+  std::string idl_file;
+  std::vector<std::string> import_dirs;
 };
 
-reflection::interface_view declared_in_file(const call_options& options, const std::string& service) {
-  const idl_check::schema_source source{.import_folders = {options.imports.begin(), options.imports.end()}};
-  auto read = take(idl_check::read_release({options.idl}, source), usage_error);
+reflection::interface_view load_interface_from_file(const call_options& options, const std::string& service) {
+  const idl_check::schema_source source{
+      .import_directories = {options.import_dirs.begin(), options.import_dirs.end()}};
+  auto release = value_or_throw(idl_check::read_release({options.idl_file}, source), exit_usage);
   std::vector<std::string> names;
-  for (auto& one : read.services) {
-    if (one.service() == service) return std::move(one);
-    names.push_back(one.service());
+  for (auto& interface : release.services) {
+    if (interface.service() == service) return std::move(interface);
+    names.push_back(interface.service());
   }
-  throw stopped(nothing_there,
-                options.idl + " declares no service '" + service + "'" + instead_of(service, names));
+  throw command_error(exit_not_found, options.idl_file + " does not declare the service '" + service + "'" +
+                                          format_alternatives(service, names));
 }
 
-/// Of each replica; the command fails where one of them does.
-template <class Answers, class Text>
-void print_answers(const common_options& common, const std::vector<membership::member>& asked,
-                   const Answers& told, const Text& text_of) {
-  auto all = nlohmann::ordered_json::object();
-  std::string problems;
-  for (std::size_t i = 0; i < asked.size(); ++i) {
-    const auto& node = asked[i].name;
-    if (!told[i]) {
-      problems += (problems.empty() ? "" : "\n") + node + ": " + told[i].error().explain();
+/// Prints the response of each replica. Throws `command_error` afterwards if any of the calls failed.
+template <class Responses, class Formatter>
+void print_replica_responses(const common_options& common, const std::vector<membership::member>& replicas,
+                             const Responses& responses, const Formatter& format_response) {
+  auto results = nlohmann::ordered_json::object();
+  std::string errors;
+  for (std::size_t i = 0; i < replicas.size(); ++i) {
+    const auto& node = replicas[i].name;
+    if (!responses[i]) {
+      errors += (errors.empty() ? "" : "\n") + node + ": " + responses[i].error().explain();
       continue;
     }
-    all[node] = nlohmann::ordered_json::parse(text_of(told[i]));
-    if (common.format == format::table) std::printf("%s: %s\n", node.c_str(), text_of(told[i]).c_str());
+    results[node] = nlohmann::ordered_json::parse(format_response(responses[i]));
+    if (common.format == format::table)
+      std::printf("%s: %s\n", node.c_str(), format_response(responses[i]).c_str());
   }
-  if (common.format == format::json) print_json(all);
-  if (!problems.empty()) throw stopped(failed, problems);
+  if (common.format == format::json) print_json(results);
+  if (!errors.empty()) throw command_error(exit_failed, errors);
 }
 
-/// Standard input, an item a line, until the service reads no more.
+/// Sends each non-empty line of stdin as a stream item, until stdin ends or the service stops reading.
 template <class Stream>
-void send_lines(const reflection::method_view& method, Stream& to) {
+void send_stdin_items(const reflection::method_view& method, Stream& stream) {
   std::string line;
   while (std::getline(std::cin, line)) {
     if (line.empty()) continue;
     capnp::MallocMessageBuilder message;
     const auto item = message.getRoot<capnp::AnyPointer>();
-    if (const auto filled = reflection::fill_item(line, *method.param_item_type, item, content_of); !filled)
-      throw stopped(usage_error, filled.error().message);
-    if (!to.send(item.asReader()).wait()) return;
+    if (const auto filled = reflection::fill_item(line, *method.param_item_type, item, read_file_contents);
+        !filled)
+      throw command_error(exit_usage, filled.error().message);
+    if (!stream.send(item.asReader()).wait()) return;
   }
 }
 
-/// The head, where there is more in it than the stream, and each item as it comes, a line each.
+/// Prints each item of a response stream on its own line as it arrives. If the method returns other result
+/// fields besides the stream, prints those fields first.
 template <class Stream>
 void print_stream(const reflection::method_view& method, Stream& items) {
-  if (!items) throw stopped(failed, items.error());
-  const auto print = [](capnp::AnyPointer::Reader what, capnp::Type type) {
-    std::puts(take(reflection::to_json_line(what, type)).c_str());
+  if (!items) throw command_error(exit_failed, items.error());
+  const auto print = [](capnp::AnyPointer::Reader value, capnp::Type type) {
+    std::puts(value_or_throw(reflection::to_json_line(value, type)).c_str());
     std::fflush(stdout);
   };
   if (method.results.getFields().size() > 1) print(*items, method.results);
   try {
     while (const auto item = items.next().wait()) print(*item, *method.result_item_type);
-  } catch (const call_failed& broke) {
-    throw stopped(failed, broke.error());
+  } catch (const call_failed& failure) {
+    throw command_error(exit_failed, failure.error());
   }
 }
 
-/// Of a method with streams: what is read from standard input goes there while what comes is printed.
-void call_with_streams(const reflection::dynamic_client& by, const reflection::method_view& method,
-                       capnp::DynamicStruct::Reader params, const auto& prepared) {
+/// Calls a server-streaming, client-streaming or bidirectional method. Request items are read from stdin and
+/// response items are printed to stdout, concurrently if the method has both.
+void call_streaming_method(const reflection::dynamic_client& client, const reflection::method_view& method,
+                           capnp::DynamicStruct::Reader params, const auto& configure) {
   if (!method.param_item_type) {
-    auto items = prepared(by.start_stream(method, params)).wait();
+    auto items = configure(client.start_stream(method, params)).wait();
     return print_stream(method, items);
   }
   if (!method.result_item_type) {
-    auto sending = prepared(by.start_upload(method, params)).wait();
-    if (!sending) throw stopped(failed, sending.error());
-    send_lines(method, sending);
-    const auto answer = need(sending.finish().wait());
+    auto request_stream = configure(client.start_upload(method, params)).wait();
+    if (!request_stream) throw command_error(exit_failed, request_stream.error());
+    send_stdin_items(method, request_stream);
+    const auto reply = response_or_throw(request_stream.finish().wait());
     std::puts(
-        take(reflection::to_json_text(answer->template getAs<capnp::DynamicStruct>(method.results))).c_str());
+        value_or_throw(reflection::to_json_text(reply->template getAs<capnp::DynamicStruct>(method.results)))
+            .c_str());
     return;
   }
-  auto both = prepared(by.start_bidi(method, params)).wait();
-  auto sent = std::async(std::launch::async, [&] {
-    if (!both) return;
+  auto stream = configure(client.start_bidi(method, params)).wait();
+  auto sender = std::async(std::launch::async, [&] {
+    if (!stream) return;
     try {
-      send_lines(method, both);
+      send_stdin_items(method, stream);
     } catch (...) {
-      both.close_send();  // or what comes would never end
+      stream.close_send();  // The server may keep its response stream open until the request stream ends.
       throw;
     }
-    both.close_send();
+    stream.close_send();
   });
-  print_stream(method, both);
-  sent.get();
+  print_stream(method, stream);
+  sender.get();
 }
 
-void call(const common_options& common, const call_options& options) {
+void run_call(const common_options& common, const call_options& options) {
   const auto dot = options.method.rfind('.');
   if (dot == std::string::npos || dot == 0 || dot + 1 == options.method.size())
-    throw stopped(usage_error, "'" + options.method + "' is not SERVICE.METHOD, such as shop.Cart.get");
-  const auto text = options.json == "-" ? std::string(std::istreambuf_iterator<char>(std::cin), {})
-                                        : params_text(options.json);
+    throw command_error(exit_usage,
+                        "'" + options.method +
+                            "' is not a valid method name; expected SERVICE.METHOD, such as shop.Cart.get");
+  const auto params_input = options.json == "-" ? std::string(std::istreambuf_iterator<char>(std::cin), {})
+                                                : read_params_argument(options.json);
 
-  connection to(common);
-  if (to.is_served(options.method)) (void)find_method(to.describe(options.method), "");
+  connection cluster(common);
+  // If the user named a service without a method, throw an error that lists the service's methods.
+  if (cluster.is_served(options.method)) (void)find_method(cluster.describe(options.method), "");
   const auto service = options.method.substr(0, dot);
-  const auto interface = options.idl.empty() ? to.describe(service) : declared_in_file(options, service);
+  const auto interface =
+      options.idl_file.empty() ? cluster.describe(service) : load_interface_from_file(options, service);
   const auto& method = find_method(interface, options.method.substr(dot + 1));
   if (method.param_item_type && options.json == "-")
-    throw stopped(usage_error,
-                  "stdin has the items of " + options.method + ": say its parameters as JSON, or @FILE");
+    throw command_error(exit_usage, "stdin is reserved for the request stream of " + options.method +
+                                        "; pass the parameters as JSON or @FILE");
   capnp::MallocMessageBuilder message;
   auto params = message.initRoot<capnp::DynamicStruct>(method.params);
-  if (const auto filled = fill_params(method, text, params, content_of); !filled)
-    throw stopped(usage_error, filled.error().message);
+  if (const auto filled = fill_params(method, params_input, params, read_file_contents); !filled)
+    throw command_error(exit_usage, filled.error().message);
 
-  const auto as_said = [&](auto made) {
-    for (const auto& [key, value] : options.metadata) made = std::move(made).metadata(key, value);
-    return options.timeout > duration::zero() ? std::move(made).timeout(options.timeout) : std::move(made);
+  const auto apply_options = [&](auto request) {
+    for (const auto& [key, value] : options.metadata) request = std::move(request).metadata(key, value);
+    return options.timeout > duration::zero() ? std::move(request).timeout(options.timeout)
+                                              : std::move(request);
   };
   if (method.result_item_type || method.param_item_type) {
-    if (options.all) throw stopped(usage_error, options.method + " has a stream: ask one replica, --node");
-    return call_with_streams(to.observer().dynamic_client(), method, params.asReader(), [&](auto made) {
-      return options.on.empty() ? as_said(std::move(made))
-                                : as_said(std::move(made)).to_node(to.require(options.on));
-    });
+    if (options.all)
+      throw command_error(exit_usage, options.method + " is a streaming method; use --node instead of --all");
+    return call_streaming_method(
+        cluster.observer().dynamic_client(), method, params.asReader(), [&](auto request) {
+          return options.node.empty()
+                     ? apply_options(std::move(request))
+                     : apply_options(std::move(request)).to_node(cluster.require_node(options.node));
+        });
   }
-  const auto start = [&] { return as_said(to.observer().dynamic_client().start(method, params.asReader())); };
-  const auto text_of = [&](const auto& reply) {
-    return take(reflection::to_json_text(reply->template getAs<capnp::DynamicStruct>(method.results)));
+  const auto make_call = [&] {
+    return apply_options(cluster.observer().dynamic_client().start(method, params.asReader()));
+  };
+  const auto format_response = [&](const auto& reply) {
+    return value_or_throw(
+        reflection::to_json_text(reply->template getAs<capnp::DynamicStruct>(method.results)));
   };
   if (options.all) {
-    const auto asked = to.serving(interface.service());
-    const auto told = fan_out(asked, [&](const auto& one) { return start().to_node(one.id.node); });
-    return print_answers(common, asked, told, text_of);
+    const auto replicas = cluster.members_serving(interface.service());
+    const auto responses =
+        fan_out(replicas, [&](const auto& replica) { return make_call().to_node(replica.id.node); });
+    return print_replica_responses(common, replicas, responses, format_response);
   }
-  const auto reply =
-      need(options.on.empty() ? start().wait() : start().to_node(to.require(options.on)).wait());
-  std::puts(text_of(reply).c_str());
+  const auto reply = response_or_throw(options.node.empty()
+                                           ? make_call().wait()
+                                           : make_call().to_node(cluster.require_node(options.node)).wait());
+  std::puts(format_response(reply).c_str());
 }
 
 }  // namespace
 
-void add_call_command(command_line& to) {
+void add_call_command(command_line& cli) {
   const auto options = std::make_shared<call_options>();
-  auto* command = to.add_command(
-      "call", "Calls a method: JSON in, JSON out.",
-      "  troupe call hello.Greeter.greet '{\"name\": \"Ann\"}'\n"
-      "  echo '{\"user\": \"ann\"}' | troupe call shop.Cart.get -\n"
-      "  troupe call shop.Cart.get '{\"user\": \"ann\"}' --timeout 50ms --node cart-2\n"
-      "  troupe call shop.Cart.add @item.json\n"
-      "  troupe call shop.Files.put '{\"name\": \"cat.jpg\"}' < parts.json\n"
-      "\nOf a stream each item is a line: printed as it comes, and read from stdin where the method "
-      "takes one.\n"
-      "\n64-bit integers are texts in the answer, and may be in the question. Data is "
-      "base64; in the question also a\n"
-      "list of bytes, or \"@FILE\". troupe describe SERVICE.METHOD shows JSON to begin from.\n",
-      [&common = to.common, options] { call(common, *options); });
-  command->add_option("SERVICE.METHOD", options->method, "as troupe services and troupe describe show them")
+  auto* command =
+      cli.add_command("call", "Call a method with JSON parameters and print the response as JSON",
+                      "  troupe call hello.Greeter.greet '{\"name\": \"Ann\"}'\n\n"
+                      "  # Call a specific replica, with a timeout\n"
+                      "  troupe call shop.Cart.get '{\"user\": \"ann\"}' --timeout 50ms --node cart-2\n\n"
+                      "  # Read the parameters from stdin or from a file\n"
+                      "  echo '{\"user\": \"ann\"}' | troupe call shop.Cart.get -\n"
+                      "  troupe call shop.Cart.add @item.json\n\n"
+                      "  # Send each line of a file as a stream item\n"
+                      "  troupe call shop.Files.put '{\"name\": \"cat.jpg\"}' < parts.json\n\n"
+                      "Streams use one JSON item per line. Response items are printed as they arrive.\n"
+                      "64-bit integers are strings in responses; requests accept strings or numbers.\n"
+                      "Data fields are base64; requests also accept a list of bytes or \"@FILE\".\n"
+                      "Run troupe describe SERVICE.METHOD to see an example request.\n",
+                      [&common = cli.common, options] { run_call(common, *options); });
+  command
+      ->add_option("SERVICE.METHOD", options->method,
+                   "method to call (see troupe services and troupe describe)")
       ->required();
-  command->add_option("JSON", options->json,
-                      "the parameters; @FILE reads them from a file, - from stdin; absent means {}");
-  auto* const on = command->add_option("--node", options->on, "only this node may answer")->type_name("NODE");
-  command->add_flag("--all", options->all, "every replica is asked, once each")->excludes(on);
-  auto* const by_file =
-      command->add_option("--idl", options->idl, "the schema, instead of the one that a node tells")
+  command->add_option("JSON", options->json, "parameters as JSON, @FILE, or - for stdin (default: {})");
+  auto* const node_option =
+      command->add_option("--node", options->node, "send the call to this node")->type_name("NODE");
+  command->add_flag("--all", options->all, "call every replica once")->excludes(node_option);
+  auto* const idl_option =
+      command
+          ->add_option("--idl", options->idl_file,
+                       "read the schema from this file instead of fetching it from a node")
           ->type_name("FILE");
-  command->add_option("-I,--import-path", options->imports, "where its import \"/...\" is searched")
+  command
+      ->add_option("-I,--import-path", options->import_dirs,
+                   "directory to search for absolute imports in the --idl file")
       ->type_name("DIR")
       ->allow_extra_args(false)
-      ->needs(by_file);
+      ->needs(idl_option);
   add_metadata_option(command, options->metadata);
-  add_duration(command, "--timeout", options->timeout, "for the whole call, attempts included");
+  add_duration_option(command, "--timeout", options->timeout,
+                      "timeout for the whole call, including retries");
 }
 
 }  // namespace troupe::command

@@ -1,4 +1,4 @@
-// calls: recent calls that are worth a look.
+// `troupe calls` lists the recent outgoing calls that the nodes have recorded, newest first.
 #include <algorithm>
 #include <cstdio>
 #include <memory>
@@ -20,69 +20,76 @@ using wire::text_of;
 struct calls_options {
   std::string service;
   std::string node;
-  std::uint32_t most = 20;
+  std::uint32_t limit = 20;
 };
 
-void calls(const common_options& common, const calls_options& wanted) {
-  const connection to(common);
-  struct listed {
+void list_recent_calls(const common_options& common, const calls_options& options) {
+  const connection cluster(common);
+  struct call_entry {
     std::string node;
     admin::RecentCall::Reader call;
   };
-  std::vector<response<admin::Admin::CallsResults>> answers;  // keep what the readers look at
-  std::vector<listed> all;
-  const auto asked = to.answering(wanted.node);
-  auto told = fan_out(asked, [&](const auto& one) {
-    return to.admin().calls(wanted.service, wanted.most).to_node(one.id.node).timeout(ask_within);
+  // Owns the messages that the readers in `entries` point into.
+  std::vector<response<admin::Admin::CallsResults>> retained_responses;
+  std::vector<call_entry> entries;
+  const auto nodes = cluster.live_members(options.node);
+  auto responses = fan_out(nodes, [&](const auto& member) {
+    return cluster.admin()
+        .calls(options.service, options.limit)
+        .to_node(member.id.node)
+        .timeout(admin_call_timeout);
   });
-  stop_if_all_denied(told);
-  for (std::size_t i = 0; i < asked.size(); ++i) {
-    if (!told[i]) {
-      say_missing(asked[i].name, told[i].error());
+  throw_if_all_denied(responses);
+  for (std::size_t i = 0; i < nodes.size(); ++i) {
+    if (!responses[i]) {
+      warn_node_missing(nodes[i].name, responses[i].error());
       continue;
     }
-    answers.push_back(std::move(told[i]));
-    for (const auto call : answers.back()->getCalls()) all.push_back({asked[i].name, call});
+    retained_responses.push_back(std::move(responses[i]));
+    for (const auto call : retained_responses.back()->getCalls()) entries.push_back({nodes[i].name, call});
   }
-  std::stable_sort(all.begin(), all.end(), [](const auto& a, const auto& b) {
+  std::stable_sort(entries.begin(), entries.end(), [](const auto& a, const auto& b) {
     return a.call.getAgoMicros() < b.call.getAgoMicros();
   });
-  if (all.size() > wanted.most) all.resize(wanted.most);
-  json shown = json::array();
-  table rows({{"AGO", align::right},
-              {"CALL"},
-              {"BY"},
-              {"METHOD"},
-              {"ATTEMPTS", align::right},
-              {"TOOK", align::right},
-              {"RESULT"},
-              {"KEPT AS"}});
-  for (const auto& one : all) {
-    json entry = json::object({{"from", one.node}});
-    entry.update(to_json(capnp::DynamicStruct::Reader(one.call)));
-    shown.push_back(std::move(entry));
-    rows.add({duration_text(one.call.getAgoMicros()), text_of(one.call.getName()), one.node,
-              text_of(one.call.getService()) + "." + text_of(one.call.getMethod()),
-              std::to_string(one.call.getAttempts().size()), duration_text(one.call.getElapsedMicros()),
-              text_of(one.call.getCode()), text_of(one.call.getRecordReason())});
+  if (entries.size() > options.limit) entries.resize(options.limit);
+  json calls_json = json::array();
+  table output({{"AGE", align::right},
+                {"CALL ID"},
+                {"CALLER"},
+                {"METHOD"},
+                {"ATTEMPTS", align::right},
+                {"DURATION", align::right},
+                {"RESULT"},
+                {"RECORD REASON"}});
+  for (const auto& entry : entries) {
+    json call_json = json::object({{"from", entry.node}});
+    call_json.update(to_json(capnp::DynamicStruct::Reader(entry.call)));
+    calls_json.push_back(std::move(call_json));
+    output.add_row({format_micros(entry.call.getAgoMicros()), text_of(entry.call.getName()), entry.node,
+                    text_of(entry.call.getService()) + "." + text_of(entry.call.getMethod()),
+                    std::to_string(entry.call.getAttempts().size()),
+                    format_micros(entry.call.getElapsedMicros()), text_of(entry.call.getCode()),
+                    text_of(entry.call.getRecordReason())});
   }
   if (common.format == format::json)
-    print_json(json::object({{"calls", std::move(shown)}}));
+    print_json(json::object({{"calls", std::move(calls_json)}}));
   else
-    rows.print();
+    output.print();
 }
 
 }  // namespace
 
-void add_calls_command(command_line& to) {
-  const auto listed = std::make_shared<calls_options>();
-  auto* command = to.add_command(
-      "calls", "Lists recent calls that failed, were repeated, declined or slow, and a sample of the others.",
-      "  troupe calls\n  troupe calls shop.Cart --node web-1 --limit 50\n",
-      [&common = to.common, listed] { calls(common, *listed); });
-  command->add_option("SERVICE", listed->service, "only calls to it");
-  command->add_option("--node", listed->node, "only calls that this one made")->type_name("NODE");
-  command->add_option("--limit", listed->most, "how many")->check(CLI::Range(1, 1000))->type_name("N");
+void add_calls_command(command_line& cli) {
+  const auto options = std::make_shared<calls_options>();
+  auto* command =
+      cli.add_command("calls", "List recent failed, retried and slow calls, and a sample of the others",
+                      "  troupe calls\n  troupe calls shop.Cart --node web-1 --limit 50\n",
+                      [&common = cli.common, options] { list_recent_calls(common, *options); });
+  command->add_option("SERVICE", options->service, "show only calls to this service");
+  command->add_option("--node", options->node, "show only calls made by this node")->type_name("NODE");
+  command->add_option("--limit", options->limit, "maximum number of calls to list (default: 20)")
+      ->check(CLI::Range(1, 1000))
+      ->type_name("N");
 }
 
 }  // namespace troupe::command

@@ -1,4 +1,4 @@
-// can-i: whether somebody may call a method, and by which rule, without calling it.
+// `troupe can-i` checks whether a principal is authorized to call a method, without calling it.
 #include <memory>
 #include <nlohmann/json.hpp>
 
@@ -14,72 +14,84 @@ namespace {
 
 using json = nlohmann::ordered_json;
 
-struct can_options {
-  std::string who, method;
+struct can_i_options {
+  std::string principal_name, method;
 };
 
-void can(const common_options& common, const can_options& wanted) {
-  const auto dot = wanted.method.rfind('.');
+void check_authorization(const common_options& common, const can_i_options& options) {
+  const auto dot = options.method.rfind('.');
   if (dot == std::string::npos || dot == 0)
-    throw stopped(usage_error,
-                  "'" + wanted.method + "' is no method: say SERVICE.METHOD, as in shop.Cart.get");
-  const auto service = wanted.method.substr(0, dot);
-  const auto who = wanted.who.find(':') == std::string::npos && wanted.who != principal_kind::anonymous
-                       ? "node:" + wanted.who
-                       : wanted.who;
-  if (const auto kind = who.substr(0, who.find(':'));
+    throw command_error(exit_usage,
+                        "'" + options.method +
+                            "' is not a valid method name; expected SERVICE.METHOD, such as shop.Cart.get");
+  const auto service = options.method.substr(0, dot);
+  const auto principal_name = options.principal_name.find(':') == std::string::npos &&
+                                      options.principal_name != principal_kind::anonymous
+                                  ? "node:" + options.principal_name
+                                  : options.principal_name;
+  if (const auto kind = principal_name.substr(0, principal_name.find(':'));
       kind != principal_kind::node && kind != principal_kind::client &&
-      kind != principal_kind::human_operator && who != principal_kind::anonymous)
-    throw stopped(
-        usage_error,
-        "'" + who + "' is not a principal; write node:NAME, client:NAME, operator:NAME or anonymous");
-  const connection to(common);
-  // All replicas should have the same rules; each that has not is worth a line.
+      kind != principal_kind::human_operator && principal_name != principal_kind::anonymous)
+    throw command_error(
+        exit_usage,
+        "'" + principal_name +
+            "' is not a valid principal; expected node:NAME, client:NAME, operator:NAME or anonymous");
+  const connection cluster(common);
+  // Query every replica, because their authorization rules may differ. The call counts as allowed only if
+  // every replica that responds allows it.
   bool allowed = true;
-  bool answered = false;
-  std::optional<call_error> silent;
+  bool any_responded = false;
+  std::optional<call_error> last_error;
   json nodes = json::array();
-  table shown({{"NODE"}, {"ANSWER"}, {"WHY"}});
-  for (const auto& one : to.serving(service)) {
-    const auto told = to.admin()
-                          .mayCall(who, service, wanted.method.substr(dot + 1))
-                          .to_node(one.id.node)
-                          .timeout(ask_within)
-                          .wait();
-    if (!told) {
-      silent = told.error();
-      shown.add({one.name, cell("?", colour::yellow), silent->message});
-      nodes.push_back(json::object({{"node", one.name}, {"allowed", nullptr}, {"reason", silent->message}}));
+  table output({{"NODE"}, {"ALLOWED"}, {"REASON"}});
+  for (const auto& replica : cluster.members_serving(service)) {
+    const auto reply = cluster.admin()
+                           .mayCall(principal_name, service, options.method.substr(dot + 1))
+                           .to_node(replica.id.node)
+                           .timeout(admin_call_timeout)
+                           .wait();
+    if (!reply) {
+      last_error = reply.error();
+      output.add_row({replica.name, cell("?", color::yellow), last_error->message});
+      nodes.push_back(
+          json::object({{"node", replica.name}, {"allowed", nullptr}, {"reason", last_error->message}}));
       continue;
     }
-    answered = true;
-    allowed = allowed && told->getAllowed();
-    const auto why = wire::text_of(told->getReason());
-    shown.add({one.name, told->getAllowed() ? cell("yes", colour::green) : cell("no", colour::red), why});
-    nodes.push_back(json::object({{"node", one.name}, {"allowed", told->getAllowed()}, {"reason", why}}));
+    any_responded = true;
+    allowed = allowed && reply->getAllowed();
+    const auto reason = wire::text_of(reply->getReason());
+    output.add_row(
+        {replica.name, reply->getAllowed() ? cell("yes", color::green) : cell("no", color::red), reason});
+    nodes.push_back(
+        json::object({{"node", replica.name}, {"allowed", reply->getAllowed()}, {"reason", reason}}));
   }
-  allowed = allowed && answered;
+  allowed = allowed && any_responded;
   if (common.format == format::json)
-    print_json(json::object(
-        {{"principal", who}, {"method", wanted.method}, {"allowed", allowed}, {"nodes", std::move(nodes)}}));
+    print_json(json::object({{"principal", principal_name},
+                             {"method", options.method},
+                             {"allowed", allowed},
+                             {"nodes", std::move(nodes)}}));
   else
-    shown.print();
-  if (silent && !answered) throw stopped(exit_code_of(*silent), silent->explain());
-  if (!allowed) throw stopped(failed, who + " may not call " + wanted.method);
+    output.print();
+  if (last_error && !any_responded) throw command_error(exit_code_of(*last_error), last_error->explain());
+  if (!allowed)
+    throw command_error(exit_failed, principal_name + " is not allowed to call " + options.method);
 }
 
 }  // namespace
 
-void add_can_i_command(command_line& to) {
-  const auto wanted = std::make_shared<can_options>();
-  auto* command = to.add_command(
-      "can-i", "Says whether PRINCIPAL may call a method, and by which rule, without calling it.",
-      "  troupe can-i cart-1 shop.Payment.charge\n"
-      "  troupe can-i operator:ann troupe.Admin.drain\n",
-      [&common = to.common, wanted] { can(common, *wanted); });
-  command->add_option("PRINCIPAL", wanted->who, "a node's name, KIND:NAME as in client:web, or anonymous")
+void add_can_i_command(command_line& cli) {
+  const auto options = std::make_shared<can_i_options>();
+  auto* command =
+      cli.add_command("can-i", "Check whether a principal may call a method, and show the rule that applies",
+                      "  troupe can-i cart-1 shop.Payment.charge\n"
+                      "  troupe can-i operator:ann troupe.Admin.drain\n",
+                      [&common = cli.common, options] { check_authorization(common, *options); });
+  command
+      ->add_option("PRINCIPAL", options->principal_name,
+                   "caller to check: a node name, KIND:NAME (such as client:web), or anonymous")
       ->required();
-  command->add_option("METHOD", wanted->method, "SERVICE.METHOD")->required();
+  command->add_option("METHOD", options->method, "method to check, as SERVICE.METHOD")->required();
 }
 
 }  // namespace troupe::command

@@ -1,4 +1,5 @@
-// certs: makes a cluster's certificate authority and what its nodes show, and looks at it.
+// `troupe certs` creates a certificate authority (CA) for a cluster, issues mTLS certificates, and inspects
+// them.
 #include <ctime>
 #include <filesystem>
 #include <memory>
@@ -16,162 +17,190 @@ namespace troupe::command {
 namespace {
 
 using json = nlohmann::ordered_json;
-constexpr double hours_of_day = 24;
-constexpr double days_max = 36500;
-constexpr const char* authority_file = "authority.pem";
+constexpr double hours_per_day = 24;
+constexpr double max_validity_days = 36500;
+constexpr const char* default_ca_file = "authority.pem";
 
 struct certs_options {
   std::string action;
-  std::vector<std::string> words;
-  std::string authority = authority_file, file, kind{principal_kind::node};
-  std::vector<std::string> believed;
-  double days = 0;  // 0: usual for what is made
+  std::vector<std::string> args;
+  std::string ca_file = default_ca_file, out_file, kind{principal_kind::node};
+  std::vector<std::string> trusted_ca_files;
+  double days = 0;  // Zero selects the default validity period.
 };
 
-duration lasting(const certs_options& wanted, double usual_days) {
-  const auto days = wanted.days > 0 ? wanted.days : usual_days;
-  return std::chrono::duration_cast<duration>(std::chrono::duration<double>(days * hours_of_day * 3600));
+duration validity_period(const certs_options& options, double default_days) {
+  const auto days = options.days > 0 ? options.days : default_days;
+  return std::chrono::duration_cast<duration>(std::chrono::duration<double>(days * hours_per_day * 3600));
 }
 
-const std::string& only_word(const certs_options& wanted, const char* what) {
-  if (wanted.words.size() != 1)
-    throw stopped(usage_error, "troupe certs " + wanted.action + " takes " + what);
-  return wanted.words.front();
+const std::string& single_argument(const certs_options& options, const char* description) {
+  if (options.args.size() != 1)
+    throw command_error(exit_usage,
+                        "troupe certs " + options.action + " requires exactly one argument: " + description);
+  return options.args.front();
 }
 
-void init(const common_options& common, const certs_options& wanted) {
-  const auto& cluster = only_word(wanted, "the cluster's name");
-  if (!is_name(cluster, cluster_name_bytes_max))
-    throw stopped(usage_error,
-                  "'" + cluster + "' is no name of a cluster: 1 to 64 of " + std::string(name_characters));
-  const auto file = wanted.file.empty() ? authority_file : wanted.file;
+void init_ca(const common_options& common, const certs_options& options) {
+  const auto& cluster = single_argument(options, "the cluster name");
+  if (!is_valid_name(cluster, max_cluster_name_bytes))
+    throw command_error(exit_usage, "'" + cluster +
+                                        "' is not a valid cluster name; use 1 to 64 characters from " +
+                                        std::string(name_characters));
+  const auto file = options.out_file.empty() ? default_ca_file : options.out_file;
   if (std::filesystem::exists(file))
-    throw stopped(failed,
-                  file + " is there already: it is not written over, as what it has signed would be lost");
-  constexpr double usual_days = 3650;
-  auto made = security::make_authority(cluster, lasting(wanted, usual_days), std::time(nullptr));
-  (void)take(security::write_private_file("the authority", file, made));
-  security::wipe(made);
+    throw command_error(
+        exit_failed,
+        file + " already exists; overwriting it would lose the CA that signed the existing certificates");
+  constexpr double default_days = 3650;
+  auto ca_pem = security::create_ca(cluster, validity_period(options, default_days), std::time(nullptr));
+  (void)value_or_throw(security::write_private_file("the CA file", file, ca_pem));
+  security::wipe(ca_pem);
   print_outcome(common,
-                "the authority of cluster " + cluster + " is in " + file + ": keep it away from the nodes",
+                "wrote the CA for cluster " + cluster + " to " + file +
+                    "; do not copy this file to the nodes, because it contains the CA's private key",
                 json::object({{"cluster", cluster}, {"file", file}}));
 }
 
-/// The cluster that an authority is for stands in its name.
-std::string cluster_of(const std::string& authority, const std::string& file) {
-  for (const auto& one : security::certificates_in(authority))
-    if (auto cluster = security::authority_of(*one); !cluster.empty()) return cluster;
-  throw stopped(failed, file + " is no authority of a cluster: troupe certs init makes one");
+/// Returns the cluster name that is embedded in the CA certificate. `file` is used only in the error.
+std::string cluster_name_from_ca(const std::string& ca_pem, const std::string& file) {
+  for (const auto& certificate : security::parse_certificates(ca_pem))
+    if (auto cluster = security::cluster_of_ca(*certificate); !cluster.empty()) return cluster;
+  throw command_error(exit_failed, file + " is not a cluster CA; create one with troupe certs init");
 }
 
-/// A certificate is renewed in its place, and nothing else is written over.
-void keep_others(const std::string& file, const principal& who) {
-  const auto there = security::read_credentials_file(file);
-  if (there ? there->who == who : there.error().code == code::not_found) return;
-  throw stopped(failed, file + " is not written over: " +
-                            (there ? "it is that of " + to_string(there->who) : there.error().message) +
-                            ". Say another name with --out");
+/// Throws `command_error` if `file` exists and is not a certificate for `identity`. This allows renewing a
+/// certificate in place, but protects every other file.
+void check_safe_to_overwrite(const std::string& file, const principal& identity) {
+  const auto existing = security::read_credentials_file(file);
+  if (existing ? existing->subject == identity : existing.error().code == code::not_found) return;
+  throw command_error(exit_failed, "will not overwrite " + file + ": " +
+                                       (existing ? "it is the certificate of " + to_string(existing->subject)
+                                                 : existing.error().message) +
+                                       "; choose another file with --out");
 }
 
-void issue(const common_options& common, const certs_options& wanted) {
-  const auto& name = only_word(wanted, "a name");
-  if (!is_name(name, node_name_bytes_max))
-    throw stopped(usage_error, "'" + name + "' is no name: of " + std::string(name_characters));
-  auto authority = take(security::read_private_file("the authority", wanted.authority));
-  const principal who{cluster_of(authority, wanted.authority), wanted.kind, name};
-  constexpr double usual_days = 90;
-  auto made = take(security::issue(authority, who, lasting(wanted, usual_days), std::time(nullptr)));
-  security::wipe(authority);
-  for (const auto& file : wanted.believed) {
-    auto other = take(security::read_private_file("the authority", file));
-    const auto roots = security::roots_in(other);
-    security::wipe(other);
-    if (roots.empty()) throw stopped(failed, file + " has no root to believe, in PEM");
-    made += roots;
+void issue_certificate(const common_options& common, const certs_options& options) {
+  const auto& name = single_argument(options, "the name of the node, client or operator");
+  if (!is_valid_name(name, max_node_name_bytes))
+    throw command_error(exit_usage, "'" + name + "' is not a valid name; use only characters from " +
+                                        std::string(name_characters));
+  auto ca_pem = value_or_throw(security::read_private_file("the CA file", options.ca_file));
+  const principal identity{cluster_name_from_ca(ca_pem, options.ca_file), options.kind, name};
+  constexpr double default_days = 90;
+  auto certificate_pem = value_or_throw(security::issue_certificate(
+      ca_pem, identity, validity_period(options, default_days), std::time(nullptr)));
+  security::wipe(ca_pem);
+  for (const auto& file : options.trusted_ca_files) {
+    auto trusted_pem = value_or_throw(security::read_private_file("the CA file", file));
+    const auto roots = security::extract_roots(trusted_pem);
+    security::wipe(trusted_pem);
+    if (roots.empty()) throw command_error(exit_failed, file + " contains no root certificate in PEM format");
+    certificate_pem += roots;
   }
-  const auto file = wanted.file.empty() ? name + ".pem" : wanted.file;
-  keep_others(file, who);
-  (void)take(security::write_private_file("the certificate", file, made));
-  security::wipe(made);
-  print_outcome(common, to_string(who) + " is in " + file,
-                json::object({{"id", to_string(who)}, {"file", file}}));
+  const auto file = options.out_file.empty() ? name + ".pem" : options.out_file;
+  check_safe_to_overwrite(file, identity);
+  (void)value_or_throw(security::write_private_file("the certificate", file, certificate_pem));
+  security::wipe(certificate_pem);
+  print_outcome(common, "wrote the certificate for " + to_string(identity) + " to " + file,
+                json::object({{"id", to_string(identity)}, {"file", file}}));
 }
 
-/// `check`: the same, and the exit code tells whether all of them count.
-void show_certificate(const common_options& common, const certs_options& wanted) {
-  if (wanted.words.empty()) throw stopped(usage_error, "troupe certs " + wanted.action + " takes files");
-  table shown({{"FILE"}, {"WHO"}, {"ENDS IN", align::right}, {"BELIEVES", align::right}, {"COUNTS"}});
-  json all = json::array();
-  bool sound = true;
-  for (const auto& file : wanted.words) {
-    const auto found =
+/// Prints the identity, expiry and validity of each certificate file, for `troupe certs show` and `troupe
+/// certs check`. Only `check` throws `command_error` if a certificate is invalid.
+void show_certificates(const common_options& common, const certs_options& options) {
+  if (options.args.empty())
+    throw command_error(exit_usage,
+                        "troupe certs " + options.action + " requires at least one certificate file");
+  table output(
+      {{"FILE"}, {"IDENTITY"}, {"EXPIRES IN", align::right}, {"TRUSTED ROOTS", align::right}, {"VALID"}});
+  json certificates = json::array();
+  bool all_valid = true;
+  for (const auto& file : options.args) {
+    const auto loaded =
         file == common.certificate
             ? security::read_credentials({file, common.certificate_key, common.certificate_authority})
             : security::read_credentials_file(file);
-    if (!found && found.error().code == code::failed_precondition) {
-      shown.add({file, {"an authority: it signs others", colour::faint}, "", "", ""});
+    if (!loaded && loaded.error().code == code::failed_precondition) {
+      output.add_row({file, {"certificate authority", color::dim}, "", "", ""});
       continue;
     }
-    if (!found && found.error().code != code::not_found) {
-      sound = false;
-      shown.add({file, {found.error().message, colour::red}, "", "", ""});
-      all.push_back(json::object({{"file", file}, {"error", found.error().message}}));
+    if (!loaded && loaded.error().code != code::not_found) {
+      all_valid = false;
+      output.add_row({file, {loaded.error().message, color::red}, "", "", ""});
+      certificates.push_back(json::object({{"file", file}, {"error", loaded.error().message}}));
       continue;
     }
-    const auto read = take(found);
-    const auto counts = security::check(read, std::time(nullptr));
-    sound = sound && counts;
-    const auto problem = counts ? std::string() : counts.error().message;
-    const auto days = (read.ends - std::int64_t{std::time(nullptr)}) / (24 * 3600);
-    shown.add({file, to_string(read.who), std::to_string(days) + " days",
-               std::to_string(read.roots.size()) + (read.roots.size() == 1 ? " root" : " roots"),
-               counts ? cell("yes", colour::green) : cell(problem, colour::red)});
-    all.push_back(json::object({{"file", file},
-                                {"id", to_string(read.who)},
-                                {"expiresAt", read.ends},
-                                {"roots", read.roots.size()},
-                                {"error", problem}}));
+    const auto certificate = value_or_throw(loaded);
+    const auto validity = security::verify_chain(certificate, std::time(nullptr));
+    all_valid = all_valid && validity;
+    const auto error_message = validity ? std::string() : validity.error().message;
+    const auto days = (certificate.not_after - std::int64_t{std::time(nullptr)}) / (24 * 3600);
+    output.add_row(
+        {file, to_string(certificate.subject), std::to_string(days) + " days",
+         std::to_string(certificate.roots.size()) + (certificate.roots.size() == 1 ? " root" : " roots"),
+         validity ? cell("yes", color::green) : cell(error_message, color::red)});
+    certificates.push_back(json::object({{"file", file},
+                                         {"id", to_string(certificate.subject)},
+                                         {"expiresAt", certificate.not_after},
+                                         {"roots", certificate.roots.size()},
+                                         {"error", error_message}}));
   }
   if (common.format == format::json)
-    print_json(json::object({{"certificates", std::move(all)}}));
+    print_json(json::object({{"certificates", std::move(certificates)}}));
   else
-    shown.print();
-  if (!sound && wanted.action == "check") throw stopped(failed, "one of them is taken by nobody");
+    output.print();
+  if (!all_valid && options.action == "check")
+    throw command_error(exit_failed, "at least one certificate is invalid");
 }
 
-void certs(const common_options& common, const certs_options& wanted) {
-  if (wanted.action == "init") return init(common, wanted);
-  if (wanted.action == "issue") return issue(common, wanted);
-  show_certificate(common, wanted);
+void run_certs(const common_options& common, const certs_options& options) {
+  if (options.action == "init") return init_ca(common, options);
+  if (options.action == "issue") return issue_certificate(common, options);
+  show_certificates(common, options);
 }
 
 }  // namespace
 
-void add_certs_command(command_line& to) {
-  const auto wanted = std::make_shared<certs_options>();
-  auto* command = to.add_command(
-      "certs", "Makes certificates, which say on every link who a node is, and looks at them.",
-      "  troupe certs init shop               an authority for cluster shop: authority.pem\n"
-      "  troupe certs issue cart-1            what node cart-1 shows: cart-1.pem\n"
-      "  shop_cart --certificate cart-1.pem --keyring cluster.key\n"
-      "  troupe certs issue ann --kind operator\n"
-      "  troupe certs show *.pem              who, until when, and whether they count\n"
-      "  troupe certs check *.pem             the same; exit code 1 where one does not\n"
-      "\nA node reads its file again when it changes: issue a new one into the same file, and no "
-      "link is lost.\nfuller: framework/docs/security.md\n",
-      [&common = to.common, wanted] { certs(common, *wanted); });
-  command->add_option("ACTION", wanted->action, "init, issue, show or check")
+void add_certs_command(command_line& cli) {
+  const auto options = std::make_shared<certs_options>();
+  auto* command = cli.add_command(
+      "certs", "Create a certificate authority, and issue and inspect mTLS certificates",
+      "  # Create a CA for the cluster shop in authority.pem\n"
+      "  troupe certs init shop\n\n"
+      "  # Issue cart-1.pem and start the node cart-1 with it\n"
+      "  troupe certs issue cart-1\n"
+      "  shop_cart --certificate cart-1.pem --keyring cluster.key\n\n"
+      "  # Issue a certificate for an operator\n"
+      "  troupe certs issue ann --kind operator\n\n"
+      "  # Show the identity, expiry and validity of certificates\n"
+      "  troupe certs show *.pem\n\n"
+      "  # Do the same, but exit with 1 if a certificate is invalid\n"
+      "  troupe certs check *.pem\n\n"
+      "To renew a certificate, issue a new one into the same file. The node reloads it without\n"
+      "dropping connections. See framework/docs/guides/certificate-rotation.md.\n",
+      [&common = cli.common, options] { run_certs(common, *options); });
+  command->add_option("ACTION", options->action, "one of init, issue, show or check")
       ->required()
       ->check(CLI::IsMember({"init", "issue", "show", "check"}));
-  command->add_option("ARG", wanted->words, "init: the cluster's name; issue: a NAME; show, check: FILES");
-  command->add_option("--kind", wanted->kind, "issue: whom it is for (node)")
+  command->add_option("ARG", options->args,
+                      "cluster name (init), principal name (issue), or certificate files (show, check)");
+  command
+      ->add_option("--kind", options->kind, "kind of principal to issue the certificate for (default: node)")
       ->check(CLI::IsMember({"node", "client", "operator"}));
-  command->add_option("--days", wanted->days, "how long it counts: 3650 for an authority, else 90")
-      ->check(CLI::Range(1e-6, days_max));
-  command->add_option("--ca", wanted->authority, "issue: who signs it (authority.pem)")->type_name("FILE");
-  command->add_option("--trust", wanted->believed, "issue: authorities that are believed as well")
+  command
+      ->add_option("--days", options->days, "validity period in days (default: 3650 for a CA, otherwise 90)")
+      ->check(CLI::Range(1e-6, max_validity_days));
+  command
+      ->add_option("--ca", options->ca_file, "CA that signs the issued certificate (default: authority.pem)")
       ->type_name("FILE");
-  command->add_option("--out", wanted->file, "where it is written (authority.pem, NAME.pem)")
+  command
+      ->add_option("--trust", options->trusted_ca_files,
+                   "additional CAs that the holder of the issued certificate trusts")
+      ->type_name("FILE");
+  command
+      ->add_option("--out", options->out_file,
+                   "output file (default: authority.pem for init, NAME.pem for issue)")
       ->type_name("FILE");
 }
 

@@ -1,7 +1,9 @@
-// chaos: does to a cluster what a plan says, under load, and judges by what its callers noticed.
+// `troupe chaos` runs a chaos experiment. It executes the steps of a plan while sending a steady load to the
+// cluster, then checks the errors and latency that the callers saw.
 //
-// A step is this command, run once more: what a subcommand can do, a plan can. Each step has a load of its
-// own, so a call counts for the step in which it was due, however late it ends.
+// Each step runs this executable as a subprocess, so a plan can use any `troupe` command. Each step also has
+// its own load generator, so a call counts toward the step in which it was scheduled, however late it
+// completes.
 #include <cstdio>
 #include <filesystem>
 #include <memory>
@@ -21,127 +23,137 @@ namespace {
 using json = nlohmann::ordered_json;
 
 struct chaos_run {
-  std::vector<std::unique_ptr<load::steady_load>> loads;  // of each step that was begun
-  std::vector<std::string> objections;                    // none: it has passed
+  std::vector<std::unique_ptr<load::steady_load>> loads;  // One load generator per started step.
+  std::vector<std::string> violations;                    // Why the experiment failed; empty if it passed.
 };
 
-/// On the cluster that `common` means. Errors: of run_subprocess, with the step's line.
-result<void> take_step(const common_options& common, const chaos_step& step, const until_interrupted& until) {
+/// Runs the step's `troupe` command as a subprocess, passing on the cluster and credential options in
+/// `common`. If the command fails or times out, returns an error whose message starts with the command line.
+result<void> run_step(const common_options& common, const chaos_step& step,
+                      const until_interrupted& interrupt_guard) {
   if (step.words.empty()) return {};
-  if (common.format == format::table) std::fprintf(stderr, "troupe %s\n", printable(step.line).c_str());
-  auto words = step.words;
+  if (common.format == format::table)
+    std::fprintf(stderr, "troupe %s\n", escape_control_characters(step.line).c_str());
+  auto args = step.words;
   for (const auto& [option, value] : {std::pair{"--cluster=", common.cluster},
                                       {"--address=", common.address},
                                       {"--keyring=", common.keyring},
                                       {"--certificate=", common.certificate},
                                       {"--certificate-key=", common.certificate_key},
                                       {"--certificate-authority=", common.certificate_authority}})
-    if (!value.empty()) words.insert(words.begin(), option + value);
-  const auto end = runtime::now() + step.timeout;
-  const auto ran = run_subprocess(std::filesystem::read_symlink("/proc/self/exe"), words,
-                                  [&] { return until.goes_on() && runtime::now() < end; });
-  if (ran) return {};
-  const auto why = runtime::now() < end ? ran.error().message
-                                        : "not done within its timeout of " + format_duration(step.timeout);
-  return error{ran.error().code, step.line + ": " + why};
+    if (!value.empty()) args.insert(args.begin(), option + value);
+  const auto deadline = runtime::now() + step.timeout;
+  const auto status = run_subprocess(std::filesystem::read_symlink("/proc/self/exe"), args, [&] {
+    return interrupt_guard.should_continue() && runtime::now() < deadline;
+  });
+  if (status) return {};
+  const auto reason =
+      runtime::now() < deadline ? status.error().message : "timed out after " + format_duration(step.timeout);
+  return error{status.error().code, step.line + ": " + reason};
 }
 
-chaos_run run_plan(const common_options& common, const chaos_plan& plan, canary_load& calls) {
-  chaos_run played;
+chaos_run run_plan(const common_options& common, const chaos_plan& plan, canary_load& canary) {
+  chaos_run experiment;
   outlive_terminal();
-  const until_interrupted until(duration::max());
+  const until_interrupted interrupt_guard(duration::max());
   for (const auto& step : plan.steps) {
-    played.loads.push_back(calls.start(plan.per_second));
-    if (const auto taken = take_step(common, step, until))
-      until.pause(step.lasts);
+    experiment.loads.push_back(canary.start(plan.per_second));
+    if (const auto status = run_step(common, step, interrupt_guard))
+      interrupt_guard.pause(step.wait_after);
     else
-      played.objections.push_back(taken.error().message);
-    played.loads.back()->stop_sending();
-    if (!until.goes_on()) played.objections.emplace_back("it was interrupted");
-    if (!played.objections.empty()) break;
+      experiment.violations.push_back(status.error().message);
+    experiment.loads.back()->stop_sending();
+    if (!interrupt_guard.should_continue())
+      experiment.violations.emplace_back("the experiment was interrupted");
+    if (!experiment.violations.empty()) break;
   }
-  const until_interrupted once_more(duration::max());
+  // After Ctrl-C, `interrupt_guard` would cancel every further step. Use a new guard so that the cleanup
+  // steps still run.
+  const until_interrupted cleanup_guard(duration::max());
   for (const auto& step : plan.finally)
-    if (const auto taken = take_step(common, step, once_more); !taken)
-      played.objections.push_back(taken.error().message);
-  return played;
+    if (const auto status = run_step(common, step, cleanup_guard); !status)
+      experiment.violations.push_back(status.error().message);
+  return experiment;
 }
 
-void judge_plan(const common_options& common, const chaos_plan& plan, chaos_run played) {
-  table rows({{"STEP"},
-              {"CALLS", align::right},
-              {"ERRORS", align::right},
-              {"P50", align::right},
-              {"P99", align::right}});
+void evaluate_experiment(const common_options& common, const chaos_plan& plan, chaos_run experiment) {
+  table output({{"STEP"},
+                {"CALLS", align::right},
+                {"ERRORS", align::right},
+                {"P50", align::right},
+                {"P99", align::right}});
   json steps = json::array();
   std::uint64_t calls = 0, errors = 0;
   std::string first_error;
-  auto& objections = played.objections;
-  for (std::size_t i = 0; i < played.loads.size(); ++i) {
-    const auto seen = sum_up(*played.loads[i]);
+  auto& violations = experiment.violations;
+  for (std::size_t i = 0; i < experiment.loads.size(); ++i) {
+    const auto summary = stop_and_summarize(*experiment.loads[i]);
     const auto& line = plan.steps[i].line;
-    calls += seen.calls;
-    errors += seen.failed;
-    if (const auto told = played.loads[i]->records().failures(); first_error.empty() && !told.empty())
-      first_error = "; the first:\n" + told.front();
-    if (seen.p99 > plan.p99_max)
-      objections.push_back("in step " + std::to_string(i + 1) + " p99 is " + format_duration(seen.p99) +
-                           ", and may be " + format_duration(plan.p99_max));
-    rows.add({line.empty() ? "-" : line,
-              std::to_string(seen.calls),
-              {std::to_string(seen.failed), seen.failed > 0 ? colour::red : colour::plain},
-              duration_text(to_micros(seen.p50)),
-              duration_text(to_micros(seen.p99))});
+    calls += summary.calls;
+    errors += summary.failed;
+    if (const auto failures = experiment.loads[i]->records().failures();
+        first_error.empty() && !failures.empty())
+      first_error = "; first error:\n" + failures.front();
+    if (summary.p99 > plan.max_p99)
+      violations.push_back("step " + std::to_string(i + 1) + ": p99 latency was " +
+                           format_duration(summary.p99) + ", above the limit of " +
+                           format_duration(plan.max_p99));
+    output.add_row({line.empty() ? "-" : line,
+                    std::to_string(summary.calls),
+                    {std::to_string(summary.failed), summary.failed > 0 ? color::red : color::plain},
+                    format_micros(to_micros(summary.p50)),
+                    format_micros(to_micros(summary.p99))});
     steps.push_back({{"run", line},
-                     {"calls", seen.calls},
-                     {"errors", seen.failed},
-                     {"p50Micros", to_micros(seen.p50)},
-                     {"p99Micros", to_micros(seen.p99)}});
+                     {"calls", summary.calls},
+                     {"errors", summary.failed},
+                     {"p50Micros", to_micros(summary.p50)},
+                     {"p99Micros", to_micros(summary.p99)}});
   }
   const auto failure_count = std::to_string(errors) + " of " + std::to_string(calls) + " calls failed";
-  if (errors > plan.errors_max)
-    objections.push_back(failure_count + ", and " + std::to_string(plan.errors_max) + " may" + first_error);
-  if (errors == calls) objections.emplace_back("no call was answered");
-  if (common.format == format::table) rows.print();
-  print_outcome(common, (objections.empty() ? "PASSED: " : "FAILED: ") + failure_count,
-                {{"passed", objections.empty()},
+  if (errors > plan.max_errors)
+    violations.push_back(failure_count + ", above the limit of " + std::to_string(plan.max_errors) +
+                         first_error);
+  if (errors == calls) violations.emplace_back("no call succeeded");
+  if (common.format == format::table) output.print();
+  print_outcome(common, (violations.empty() ? "PASSED: " : "FAILED: ") + failure_count,
+                {{"passed", violations.empty()},
                  {"calls", calls},
                  {"errors", errors},
                  {"steps", steps},
-                 {"violations", objections}});
-  if (!objections.empty()) throw stopped(failed, joined(objections, "\n"));
+                 {"violations", violations}});
+  if (!violations.empty()) throw command_error(exit_failed, join_strings(violations, "\n"));
 }
 
-void chaos(const common_options& common, const std::string& path) {
+void run_chaos(const common_options& common, const std::string& path) {
   const auto plan = read_chaos_plan(path);
-  connection to(common);
-  canary_load calls(to);
-  for (const auto& [method, params] : plan.calls) calls.add(method, params);
-  judge_plan(common, plan, run_plan(common, plan, calls));
+  connection cluster(common);
+  canary_load canary(cluster);
+  for (const auto& [method, params] : plan.calls) canary.add_method(method, params);
+  evaluate_experiment(common, plan, run_plan(common, plan, canary));
 }
 
 }  // namespace
 
-void add_chaos_command(command_line& to) {
+void add_chaos_command(command_line& cli) {
   const auto path = std::make_shared<std::string>();
-  to.add_command("chaos", "Harms a cluster as a plan says, under load, and judges by what callers noticed.",
-                 R"(  troupe chaos plan.toml
+  cli.add_command("chaos", "Run a fault injection plan under load and check errors and latency",
+                  R"(  troupe chaos plan.toml
 
-A plan:
-  rate = 100                       # calls a second
-  finally = ["resume cart-2"]      # at the end, whatever happened
+Example plan:
+  rate = 100                       # calls per second
+  finally = ["resume cart-2"]      # cleanup commands, run even if a step fails
   [[call]]
   method = "shop.Cart.get"
   params = '{"user": "user{1..100}"}'
   [[step]]
-  run = "pause cart-2"             # a troupe command
-  wait_after = "5s"                # until the next step
+  run = "pause cart-2"             # any troupe command
+  wait_after = "5s"                # delay before the next step
   [expect]
-  errors = 0                       # in all
-  p99 = "250ms"                    # in each step
+  errors = 0                       # maximum number of failed calls in the whole run
+  p99 = "250ms"                    # maximum p99 latency in each step
 )",
-                 [&common = to.common, path] { chaos(common, *path); })
-      ->add_option("PLAN", *path, "a file in TOML")
+                  [&common = cli.common, path] { run_chaos(common, *path); })
+      ->add_option("PLAN", *path, "path to the plan, in TOML")
       ->required();
 }
 

@@ -1,11 +1,12 @@
-// completion: what the tab key offers. A shell's script knows nothing: it hands the line to this subcommand,
-// and offers files where nothing comes back.
+// `troupe completion` implements shell tab completion. The shell scripts pass the partially typed command
+// line to `troupe completion --line`, which prints the candidates. If there are none, the shell completes
+// file names.
 #include <cstdio>
 #include <map>
 #include <memory>
 
 #include "../command_tree.hpp"
-#include "../processes.hpp"
+#include "../local_clusters.hpp"
 
 namespace troupe::command {
 
@@ -17,107 +18,111 @@ const std::map<std::string, const char*> completion_scripts = {{"bash", R"sh(_tr
 complete -o default -F _troupe troupe
 )sh"},
                                                                {"zsh", R"sh(#compdef troupe
-local -a offers=(${(f)"$(troupe completion --line "${words[1,CURRENT]}" 2>/dev/null | tr '\t' :)"})
-_describe troupe offers || _files
+local -a candidates=(${(f)"$(troupe completion --line "${words[1,CURRENT]}" 2>/dev/null | tr '\t' :)"})
+_describe troupe candidates || _files
 )sh"},
-                                                               {"fish", R"sh(function __troupe_offers
+                                                               {"fish", R"sh(function __troupe_complete
   troupe completion --line (commandline -cp | string join ' ') 2>/dev/null | grep .
 end
-complete -c troupe -n '__troupe_offers >/dev/null' -f -a '(__troupe_offers)'
+complete -c troupe -n '__troupe_complete >/dev/null' -f -a '(__troupe_complete)'
 )sh"}};
 
-/// Words, and what each means.
+/// Maps each completion candidate to its description.
 using completions = std::map<std::string, std::string>;
 
-/// Where some words have led in the grammar.
-class typed_line {
+/// Parses a partially typed command line word by word, tracking the current subcommand and the argument that
+/// it expects next.
+class partial_command_line {
  public:
-  explicit typed_line(const CLI::App& command) : command_(&command) {}
+  explicit partial_command_line(const CLI::App& command) : command_(&command) {}
 
-  void take(const std::string& word) {
-    if (std::exchange(open_, nullptr) != nullptr) return;
+  void consume_word(const std::string& word) {
+    if (std::exchange(pending_option_, nullptr) != nullptr) return;
     if (word.starts_with("-")) {
       for (const auto* const option : named_options())
-        if (option->check_name(word) && takes_value(*option)) open_ = option;
+        if (option->check_name(word) && takes_value(*option)) pending_option_ = option;
       return;
     }
-    ++placed_;
-    for (const auto* const below : shown_commands(*command_))
-      if (below->check_name(word)) *this = typed_line(*below);
+    ++positional_count_;
+    for (const auto* const subcommand : visible_commands(*command_))
+      if (subcommand->check_name(word)) *this = partial_command_line(*subcommand);
   }
 
-  /// What may stand where the next word has been `begun`.
-  completions next(const std::string& begun) const {
-    if (open_ != nullptr) return values_of(*open_);
-    completions all;
-    if (begun.starts_with("-")) {
+  /// Returns the completion candidates for the word being typed. `prefix`, the part typed so far, only
+  /// selects between option names and other words; the caller must drop candidates that do not start with it.
+  completions next_candidates(const std::string& prefix) const {
+    if (pending_option_ != nullptr) return option_values(*pending_option_);
+    completions candidates;
+    if (prefix.starts_with("-")) {
       for (const auto* const option : named_options())
-        all.emplace(option->get_name(), option->get_description());
-      return all;
+        candidates.emplace(option->get_name(), option->get_description());
+      return candidates;
     }
-    int place = placed_;
-    for (const auto* const option : shown_options(*command_)) {
-      if (option->get_positional()) place -= option->get_items_expected_max();
-      if (place < 0) return values_of(*option);
+    int position = positional_count_;
+    for (const auto* const option : visible_options(*command_)) {
+      if (option->get_positional()) position -= option->get_items_expected_max();
+      if (position < 0) return option_values(*option);
     }
-    for (const auto* const below : shown_commands(*command_))
-      all.emplace(below->get_name(), below->get_description());
-    return all;
+    for (const auto* const subcommand : visible_commands(*command_))
+      candidates.emplace(subcommand->get_name(), subcommand->get_description());
+    return candidates;
   }
 
  private:
   std::vector<const CLI::Option*> named_options() const {
-    std::vector<const CLI::Option*> all;
-    for (const auto* of = command_; of != nullptr; of = of->get_fallthrough() ? of->get_parent() : nullptr)
-      for (const auto* const option : shown_options(*of))
-        if (option->nonpositional()) all.push_back(option);
-    return all;
+    std::vector<const CLI::Option*> options;
+    for (const auto* app = command_; app != nullptr;
+         app = app->get_fallthrough() ? app->get_parent() : nullptr)
+      for (const auto* const option : visible_options(*app))
+        if (option->nonpositional()) options.push_back(option);
+    return options;
   }
 
-  /// Asks no node: a key that is pressed does not wait for a network.
-  static completions values_of(const CLI::Option& option) {
-    completions all;
-    const auto type = option.get_type_name();  // "TEXT:{new,install}" of a choice
+  /// Returns the values to suggest for `option`: its enumerated choices, or the local cluster's node names if
+  /// it takes a node. Never contacts a node, because completion must not block on the network.
+  static completions option_values(const CLI::Option& option) {
+    completions candidates;
+    const auto type = option.get_type_name();  // For an enumerated option, this is like "TEXT:{new,install}".
     if (const auto brace = type.find('{'); brace != std::string::npos)
-      for (const auto& one : CLI::detail::split(type.substr(brace + 1, type.find('}') - brace - 1), ','))
-        all.emplace(one, "");
+      for (const auto& choice : CLI::detail::split(type.substr(brace + 1, type.find('}') - brace - 1), ','))
+        candidates.emplace(choice, "");
     else if (type.starts_with("NODE") || option.get_name(true).starts_with("NODE"))
-      for (const auto& one : local_cluster_of({}).nodes()) all.emplace(one.name, "");
-    return all;
+      for (const auto& node : open_local_cluster({}).nodes()) candidates.emplace(node.name, "");
+    return candidates;
   }
 
   const CLI::App* command_;
-  const CLI::Option* open_ = nullptr;  // waits for its value
-  int placed_ = 0;                     // words behind the subcommand that are no options
+  const CLI::Option* pending_option_ = nullptr;  // The option that expects a value next, if any.
+  int positional_count_ = 0;                     // Positional arguments seen after the command name.
 };
 
 void print_completions(const CLI::App& command, const std::string& line) {
-  const auto last = line.rfind(' ') + 1;
-  const auto words = CLI::detail::split_up(line.substr(0, last));
-  const auto begun = line.substr(last);
-  typed_line typed(command);
-  for (std::size_t i = 1; i < words.size(); ++i) typed.take(words[i]);
-  for (const auto& [word, meaning] : typed.next(begun))
-    if (word.starts_with(begun))
-      std::printf("%s\t%s\n", word.c_str(), meaning.substr(0, meaning.find('\n')).c_str());
+  const auto last_word_start = line.rfind(' ') + 1;
+  const auto words = CLI::detail::split_up(line.substr(0, last_word_start));
+  const auto prefix = line.substr(last_word_start);
+  partial_command_line parser(command);
+  for (std::size_t i = 1; i < words.size(); ++i) parser.consume_word(words[i]);
+  for (const auto& [word, description] : parser.next_candidates(prefix))
+    if (word.starts_with(prefix))
+      std::printf("%s\t%s\n", word.c_str(), description.substr(0, description.find('\n')).c_str());
 }
 
 }  // namespace
 
-void add_completion_command(command_line& to) {
+void add_completion_command(command_line& cli) {
   const auto shell = std::make_shared<std::string>("bash");
   const auto line = std::make_shared<std::string>();
-  auto* command = to.add_command(
-      "completion", "Prints what makes a shell complete commands, options and the names of nodes.",
-      "  source <(troupe completion bash)\n"
-      "  troupe completion zsh >$fpath[1]/_troupe\n"
-      "  troupe completion fish | source\n",
-      [&app = to.app, shell, line] {
-        if (!line->empty()) return print_completions(app, *line);
-        std::fputs(completion_scripts.at(*shell), stdout);
-      });
-  command->add_option("SHELL", *shell, "bash unless said")->check(CLI::IsMember(completion_scripts));
-  command->add_option("--line", *line, "print how this line may go on: what the scripts ask");
+  auto* command = cli.add_command("completion", "Print a shell completion script for bash, zsh or fish",
+                                  "  source <(troupe completion bash)\n"
+                                  "  troupe completion zsh >$fpath[1]/_troupe\n"
+                                  "  troupe completion fish | source\n",
+                                  [&app = cli.app, shell, line] {
+                                    if (!line->empty()) return print_completions(app, *line);
+                                    std::fputs(completion_scripts.at(*shell), stdout);
+                                  });
+  command->add_option("SHELL", *shell, "shell to print the script for (default: bash)")
+      ->check(CLI::IsMember(completion_scripts));
+  command->add_option("--line", *line, "print the completions for this command line (used by the scripts)");
 }
 
 }  // namespace troupe::command

@@ -1,4 +1,4 @@
-// describe: the methods of a service, as their authors declared them.
+// `troupe describe` prints the schema of a running service: its methods, their annotations, and their types.
 #include <algorithm>
 #include <cctype>
 #include <chrono>
@@ -18,16 +18,16 @@ namespace {
 
 using json = nlohmann::ordered_json;
 
-std::string upper(std::string_view text) {
-  std::string raised(text);
-  std::transform(raised.begin(), raised.end(), raised.begin(),
-                 [](unsigned char one) { return static_cast<char>(std::toupper(one)); });
-  return raised;
+std::string to_upper_case(std::string_view text) {
+  std::string upper_case(text);
+  std::transform(upper_case.begin(), upper_case.end(), upper_case.begin(),
+                 [](unsigned char c) { return static_cast<char>(std::toupper(c)); });
+  return upper_case;
 }
 
-json params_json(const reflection::method_view& of) {
+json params_json(const reflection::method_view& method) {
   json params = json::array();
-  for (const auto field : of.params.getFields()) {
+  for (const auto field : method.params.getFields()) {
     const auto proto = field.getProto();
     params.push_back(
         json::object({{"name", proto.getName().cStr()},
@@ -36,89 +36,91 @@ json params_json(const reflection::method_view& of) {
   return params;
 }
 
-json method_json(const reflection::method_view& of) {
-  const auto& traits = of.info.traits;
-  json shown =
-      json::object({{"name", of.info.name}, {"params", params_json(of)}, {"signature", of.signature()}});
-  for (const auto& trait : rpc::declared_traits()) shown[std::string(trait.name)] = trait.text(traits);
-  shown["timeoutMicros"] = to_micros(traits.timeout);
-  shown["affinityKey"] = affinity_name(of);
-  return shown;
+json method_json(const reflection::method_view& method) {
+  const auto& traits = method.info.traits;
+  json object = json::object(
+      {{"name", method.info.name}, {"params", params_json(method)}, {"signature", method.signature()}});
+  for (const auto& trait : rpc::declared_traits()) object[std::string(trait.name)] = trait.format(traits);
+  object["timeoutMicros"] = to_micros(traits.timeout);
+  object["affinityKey"] = affinity_name(method);
+  return object;
 }
 
-void print_methods(const reflection::interface_view& of) {
+void print_methods(const reflection::interface_view& interface) {
   std::vector<column> columns{{"METHOD"}};
-  for (const auto& trait : rpc::declared_traits()) columns.push_back({upper(trait.member)});
+  for (const auto& trait : rpc::declared_traits()) columns.push_back({to_upper_case(trait.member)});
   columns.insert(columns.end(), {{"AFFINITY"}, {"PARAMETERS -> RESULTS"}});
-  table shown(std::move(columns));
-  for (const auto& one : of.methods()) {
-    std::vector<cell> row{one.info.name};
-    for (const auto& trait : rpc::declared_traits()) row.emplace_back(trait.text(one.info.traits));
-    row.emplace_back(one.affinity.empty() ? "-" : affinity_name(one));
-    row.emplace_back(reflection::fields_text(one.params) + " -> " + reflection::fields_text(one.results));
-    shown.add(std::move(row));
+  table output(std::move(columns));
+  for (const auto& method : interface.methods()) {
+    std::vector<cell> row{method.info.name};
+    for (const auto& trait : rpc::declared_traits()) row.emplace_back(trait.format(method.info.traits));
+    row.emplace_back(method.affinity.empty() ? "-" : affinity_name(method));
+    row.emplace_back(reflection::fields_text(method.params) + " -> " +
+                     reflection::fields_text(method.results));
+    output.add_row(std::move(row));
   }
-  shown.print();
+  output.print();
 }
 
-void print_types(const std::vector<capnp::StructSchema>& named_by) {
-  const auto types = reflection::types_text(named_by);
+void print_types(const std::vector<capnp::StructSchema>& root_types) {
+  const auto types = reflection::types_text(root_types);
   if (!types.empty()) std::puts("");
-  for (const auto& one : types) std::puts(one.c_str());
+  for (const auto& definition : types) std::puts(definition.c_str());
 }
 
-/// One method: its signature, the types in it, and a call to begin from.
-void describe_method(const common_options& common, const reflection::interface_view& in,
+/// Prints the signature and annotations of one method, the types that it uses, and an example call.
+void describe_method(const common_options& common, const reflection::interface_view& interface,
                      const std::string& name) {
-  const auto& method = find_method(in, name);
+  const auto& method = find_method(interface, name);
   const auto example = reflection::example_json(method.params);
   if (common.format == format::json) {
-    auto shown = method_json(method);
-    shown["example"] = json::parse(example);
-    return print_json(shown);
+    auto object = method_json(method);
+    object["example"] = json::parse(example);
+    return print_json(object);
   }
   std::puts(method.signature().c_str());
-  std::vector<std::string> declared;
+  std::vector<std::string> annotations;
   for (const auto& trait : rpc::declared_traits())
-    declared.push_back(std::string(trait.name) + " " + trait.text(method.info.traits));
-  if (!method.affinity.empty()) declared.push_back("affinity " + affinity_name(method));
-  print_line("  " + joined(declared));
+    annotations.push_back(std::string(trait.name) + " " + trait.format(method.info.traits));
+  if (!method.affinity.empty()) annotations.push_back("affinity " + affinity_name(method));
+  print_line("  " + join_strings(annotations));
   print_types({method.params, method.results});
-  std::printf("\ntroupe call %s.%s '%s'\n", in.service().c_str(), name.c_str(), example.c_str());
+  std::printf("\ntroupe call %s.%s '%s'\n", interface.service().c_str(), name.c_str(), example.c_str());
 }
 
-void describe(const common_options& common, const std::string& what) {
-  connection to(common);
-  const auto dot = what.rfind('.');
-  const bool is_method = !to.is_served(what) && dot != std::string::npos && to.is_served(what.substr(0, dot));
-  if (is_method) return describe_method(common, to.describe(what.substr(0, dot)), what.substr(dot + 1));
-  const auto& service = what;
-  const auto interface = to.describe(service);
+void run_describe(const common_options& common, const std::string& name) {
+  connection cluster(common);
+  const auto dot = name.rfind('.');
+  const bool is_method =
+      !cluster.is_served(name) && dot != std::string::npos && cluster.is_served(name.substr(0, dot));
+  if (is_method) return describe_method(common, cluster.describe(name.substr(0, dot)), name.substr(dot + 1));
+  const auto& service = name;
+  const auto interface = cluster.describe(service);
   if (common.format == format::json) {
     json methods = json::array();
-    for (const auto& one : interface.methods()) methods.push_back(method_json(one));
+    for (const auto& method : interface.methods()) methods.push_back(method_json(method));
     return print_json(json::object(
         {{"service", service}, {"policy", interface.policy()}, {"methods", std::move(methods)}}));
   }
   if (!interface.policy().empty())
     std::printf("%s, policy %s\n", service.c_str(), interface.policy().c_str());
   print_methods(interface);
-  std::vector<capnp::StructSchema> named_by;
-  for (const auto& one : interface.methods())
-    for (const auto type : {one.params, one.results}) named_by.push_back(type);
-  print_types(named_by);
+  std::vector<capnp::StructSchema> root_types;
+  for (const auto& method : interface.methods())
+    for (const auto type : {method.params, method.results}) root_types.push_back(type);
+  print_types(root_types);
 }
 
 }  // namespace
 
-void add_describe_command(command_line& to) {
+void add_describe_command(command_line& cli) {
   const auto service = std::make_shared<std::string>();
-  to.add_command(
-        "describe", "Shows the methods of a service, with parameters and what their author declared.",
-        "  troupe describe shop.Cart\n  troupe describe shop.Cart.add     one method, and a call to begin "
-        "from\n",
-        [&common = to.common, service] { describe(common, *service); })
-      ->add_option("SERVICE", *service, "as troupe services shows it, or SERVICE.METHOD")
+  cli.add_command("describe", "Show the methods of a service with their types and annotations",
+                  "  troupe describe shop.Cart\n\n"
+                  "  # Show one method and an example call\n"
+                  "  troupe describe shop.Cart.add\n",
+                  [&common = cli.common, service] { run_describe(common, *service); })
+      ->add_option("SERVICE", *service, "service name (see troupe services), or SERVICE.METHOD")
       ->required();
 }
 

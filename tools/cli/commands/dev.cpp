@@ -1,7 +1,9 @@
-// dev: keeps a cluster on this machine as its sources say.
+// `troupe dev` watches a project's sources, rebuilds them on change, and does a rolling restart of the
+// affected nodes of a local cluster.
 //
-// What has to be compiled is the build's to know, and what has to be restarted the programs tell: a node is
-// stale when its program is younger than its process. So a round that fails leaves nothing to remember.
+// The build system decides what to recompile. A node is restarted if it is stale, meaning that its executable
+// or configuration file was modified after the node started. Because this depends only on timestamps, the
+// next successful build also picks up any nodes that a failed build or restart left stale.
 #include <algorithm>
 #include <csignal>
 #include <cstdio>
@@ -12,8 +14,8 @@
 #include <set>
 
 #include "../canary_load.hpp"
+#include "../local_clusters.hpp"
 #include "../output.hpp"
-#include "../processes.hpp"
 #include "../subprocess.hpp"
 #include "runtime/clock.hpp"
 #include "until_interrupted.hpp"
@@ -25,12 +27,13 @@ namespace {
 namespace fs = std::filesystem;
 using json = nlohmann::ordered_json;
 
-constexpr duration sources_every = 200ms;
-constexpr double canary_per_second = 100;
+constexpr duration source_poll_interval = 200ms;
+constexpr double canary_calls_per_second = 100;
 
-/// $0 is this command. The project is built with the Troupe that it is of: installed around it, or, where it
-/// still lies in its own build, installed for this project alone.
-constexpr const char* build_by_cmake = R"sh(set -e
+/// The shell script that builds the project unless --build is given. It runs CMake against the Troupe
+/// installation that contains the `troupe` executable, whose path is in `$0`. If `troupe` runs from Troupe's
+/// own build tree instead, the script first installs that build into the project's build/troupe.
+constexpr const char* default_build_script = R"sh(set -e
 if [ ! -e build/cmake_install.cmake ]; then
   troupe=${0%/*/*}
   if [ -e "$troupe/cmake_install.cmake" ]; then
@@ -45,195 +48,215 @@ fi
 cmake --build build --parallel "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}")sh";
 
 struct dev_options {
-  std::string folder = ".";
-  std::string build = build_by_cmake;
-  std::vector<std::pair<std::string, std::string>> calls;  // method, parameters
+  std::string directory = ".";
+  std::string build_script = default_build_script;
+  std::vector<std::pair<std::string, std::string>> calls;  // Pairs of method name and JSON parameters.
   start_options start;
 };
 
 using source_times = std::map<fs::path, fs::file_time_type>;
 
-/// By their endings, as what running nodes write must not cause builds. Files come and go meanwhile.
-source_times sources_here() {
-  static const std::set<fs::path> endings{".c", ".c++", ".capnp", ".cc",  ".cmake", ".cpp", ".cxx", ".def",
-                                          ".h", ".hh",  ".hpp",   ".hxx", ".in",    ".inl", ".ipp", ".toml"};
-  source_times found;
+/// Returns the modification time of each source file under the current directory. Files are selected by
+/// extension, so that files written by running nodes do not trigger builds. Errors are ignored because files
+/// can disappear during the scan.
+source_times scan_sources() {
+  static const std::set<fs::path> extensions{".c",   ".c++", ".capnp", ".cc",  ".cmake", ".cpp",
+                                             ".cxx", ".def", ".h",     ".hh",  ".hpp",   ".hxx",
+                                             ".in",  ".inl", ".ipp",   ".toml"};
+  source_times times;
   std::error_code ignored;
-  for (fs::recursive_directory_iterator each(".", fs::directory_options::skip_permission_denied, ignored),
+  for (fs::recursive_directory_iterator entry(".", fs::directory_options::skip_permission_denied, ignored),
        end;
-       each != end; each.increment(ignored)) {
-    const auto& path = each->path();
+       entry != end; entry.increment(ignored)) {
+    const auto& path = entry->path();
     const auto name = path.filename().string();
     if (name.starts_with('.') || name == "build" || fs::exists(path / "CMakeCache.txt", ignored))
-      each.disable_recursion_pending();
-    else if (endings.contains(path.extension()) || name == "CMakeLists.txt" || name == "Makefile")
-      found[path] = each->last_write_time(ignored);
+      entry.disable_recursion_pending();
+    else if (extensions.contains(path.extension()) || name == "CMakeLists.txt" || name == "Makefile")
+      times[path] = entry->last_write_time(ignored);
   }
-  return found;
+  return times;
 }
 
-/// Whether its program, or its file of options, was written after it had started.
-bool is_stale(const local::node_status& node, const local::node_group& of) {
-  const auto is_younger = [&](const fs::path& file) {
-    std::error_code missing;
-    const auto written = fs::last_write_time(file, missing);
-    return !missing && std::chrono::file_clock::to_sys(written).time_since_epoch() >
-                           std::chrono::microseconds(node.started_micros);
+/// Returns true if the node's executable or `--config` file was modified after the node started.
+bool is_stale(const local::node_status& node, const local::node_group& group) {
+  const auto is_modified_after_start = [&](const fs::path& file) {
+    std::error_code stat_error;
+    const auto modified = fs::last_write_time(file, stat_error);
+    return !stat_error && std::chrono::file_clock::to_sys(modified).time_since_epoch() >
+                              std::chrono::microseconds(node.started_micros);
   };
-  for (std::size_t i = 1; i < of.arguments.size(); ++i)
-    if (of.arguments[i - 1] == "--config" && is_younger(of.arguments[i])) return true;
-  return is_younger(of.program);
+  for (std::size_t i = 1; i < group.arguments.size(); ++i)
+    if (group.arguments[i - 1] == "--config" && is_modified_after_start(group.arguments[i])) return true;
+  return is_modified_after_start(group.program);
 }
 
-/// Those that have ended come first: a program that cannot start costs one replica, however often it is
-/// tried.
-std::vector<std::string> nodes_to_restart(const local::local_cluster& here) {
-  std::vector<std::string> ended, stale;
-  const auto groups = here.groups();
-  for (const auto& node : here.nodes()) {
-    const auto is_outdated_in = [&](const auto& group) {
+/// Returns the names of the nodes to restart: first those that have exited, then those running an outdated
+/// executable or configuration. If the new executable crashes at startup, the next attempt thus retries the
+/// node that is already down instead of stopping another healthy one.
+std::vector<std::string> nodes_to_restart(const local::local_cluster& cluster) {
+  std::vector<std::string> names, stale;
+  const auto groups = cluster.groups();
+  for (const auto& node : cluster.nodes()) {
+    const auto is_stale_in = [&](const auto& group) {
       return group.name == node.group && is_stale(node, group);
     };
     if (node.state == local::process_state::exited)
-      ended.push_back(node.name);
-    else if (std::any_of(groups.begin(), groups.end(), is_outdated_in))
+      names.push_back(node.name);
+    else if (std::any_of(groups.begin(), groups.end(), is_stale_in))
       stale.push_back(node.name);
   }
-  ended.insert(ended.end(), stale.begin(), stale.end());
-  return ended;
+  names.insert(names.end(), stale.begin(), stale.end());
+  return names;
 }
 
 class dev_loop {
  public:
   dev_loop(const common_options& common, const dev_options& options) : common_(common), options_(options) {}
-  ~dev_loop() { end_cluster(); }
+  ~dev_loop() { stop_cluster(); }
 
   void run() {
-    for (source_times built, before; until_.goes_on(); until_.pause(sources_every)) {
-      auto now = sources_here();
-      // Twice the same: an editor, or git, has written all that it had to.
-      if (now != built && now == before) {
-        built = now;
-        catch_up();
+    for (source_times last_built, previous; interrupt_guard_.should_continue();
+         interrupt_guard_.pause(source_poll_interval)) {
+      auto current = scan_sources();
+      // Debounce: build only once two consecutive scans agree, which indicates that the editor or git has
+      // finished writing files.
+      if (current != last_built && current == previous) {
+        last_built = current;
+        build_and_deploy();
       }
-      before = std::move(now);
-      if (here_ && here_->nodes().empty()) return;  // troupe down
-      tell_endings();
+      previous = std::move(current);
+      if (cluster_ && cluster_->nodes().empty()) return;  // The user ran `troupe down`.
+      report_exited_nodes();
     }
   }
 
  private:
-  void catch_up() {
+  void build_and_deploy() {
     try {
-      tell("building", "building");
-      const auto begun = runtime::now();
-      take(run_subprocess("/bin/sh", {"-c", options_.build, command_}, [this] { return until_.goes_on(); }));
-      const auto built = "built in " + fixed(to_seconds(runtime::now() - begun), 1) + " s, ";
-      const auto file = take(local::read_cluster_file("."));
-      if (here_ && file == file_)
-        restart_stale("re" + built);
+      report_event("building", "building");
+      const auto start_time = runtime::now();
+      value_or_throw(run_subprocess("/bin/sh", {"-c", options_.build_script, self_path_},
+                                    [this] { return interrupt_guard_.should_continue(); }));
+      const auto build_summary =
+          "built in " + format_fixed(to_seconds(runtime::now() - start_time), 1) + " s, ";
+      const auto file = value_or_throw(local::read_cluster_file("."));
+      if (cluster_ && file == cluster_file_)
+        restart_stale("re" + build_summary);
       else
-        start_anew(built, file);
-    } catch (const stopped& problem) {
-      if (until_.goes_on()) tell("failed", std::string(problem.what()) + "\nwaiting for a change");
+        recreate_cluster(build_summary, file);
+    } catch (const command_error& failure) {
+      if (interrupt_guard_.should_continue())
+        report_event("failed", std::string(failure.what()) + "\nwaiting for a change");
     }
   }
 
-  void start_anew(const std::string& built, const local::cluster_file& file) {
-    end_cluster();
-    here_.emplace(start_cluster(common_, file, options_.start));
-    file_ = file;
-    if (common_.format == format::table) print_nodes(common_, *here_);
-    tell("started", built + here_->name() + " is up; watching the sources until Ctrl-C");
+  void recreate_cluster(const std::string& build_summary, const local::cluster_file& file) {
+    stop_cluster();
+    cluster_.emplace(start_cluster(common_, file, options_.start));
+    cluster_file_ = file;
+    if (common_.format == format::table) print_nodes(common_, *cluster_);
+    report_event("started", build_summary + cluster_->name() +
+                                " is up; watching for source changes (press Ctrl-C to stop)");
   }
 
-  void restart_stale(const std::string& built) {
-    const auto names = nodes_to_restart(*here_);
-    if (names.empty()) return tell("unchanged", built + "no program has changed");
-    std::optional<connection> to;
-    std::optional<canary_load> calls;
+  void restart_stale(const std::string& build_summary) {
+    const auto names = nodes_to_restart(*cluster_);
+    if (names.empty()) return report_event("unchanged", build_summary + "no node needs a restart");
+    std::optional<connection> client;
+    std::optional<canary_load> canary;
     try {
-      calls.emplace(to.emplace(common_options{.cluster = here_->name()}));
-      for (const auto& [method, params] : options_.calls) calls->add(method, params);
-      if (options_.calls.empty()) calls->add_harmless();
-    } catch (const stopped& problem) {
-      // The new programs may be what mends it.
-      tell("warning", std::string("not all calls can be made: ") + problem.what());
+      canary.emplace(client.emplace(common_options{.cluster = cluster_->name()}));
+      for (const auto& [method, params] : options_.calls) canary->add_method(method, params);
+      if (options_.calls.empty()) canary->add_read_only_methods();
+    } catch (const command_error& failure) {
+      // Restart the nodes even without canary calls, because the new executables may fix this error.
+      report_event("warning", std::string("cannot prepare some of the canary calls that test the restart: ") +
+                                  failure.what());
     }
-    const auto under_way = calls ? calls->start(canary_per_second) : nullptr;
+    const auto running_load = canary ? canary->start(canary_calls_per_second) : nullptr;
     for (const auto& name : names) {
-      if (!until_.goes_on()) return;
-      (void)take(here_->restart(name));
-      await_ready(*here_, {name});
+      if (!interrupt_guard_.should_continue()) return;
+      (void)value_or_throw(cluster_->restart(name));
+      await_ready(*cluster_, {name});
     }
-    const auto seen = under_way ? sum_up(*under_way) : load::summary{};
-    auto line = built + joined(names) + " restarted, ";
-    line += under_way ? std::to_string(seen.failed) + " of " + std::to_string(seen.calls) + " calls failed"
-                      : "no calls were made (--call says which to make)";
-    if (under_way && under_way->records().failed() > 0)
-      line += "\n" + under_way->records().failures().front();
-    tell("restarted", line, {{"nodes", names}, {"calls", seen.calls}, {"errors", seen.failed}});
+    const auto summary = running_load ? stop_and_summarize(*running_load) : load::summary{};
+    auto line = build_summary + join_strings(names) + " restarted, ";
+    line += running_load
+                ? std::to_string(summary.failed) + " of " + std::to_string(summary.calls) + " calls failed"
+                : "no canary calls were sent to test the restart (specify some with --call)";
+    if (running_load && running_load->records().failed() > 0)
+      line += "\n" + running_load->records().failures().front();
+    report_event("restarted", line, {{"nodes", names}, {"calls", summary.calls}, {"errors", summary.failed}});
   }
 
-  void tell_endings() {
-    if (!here_) return;
-    for (const auto& node : here_->nodes())
-      if (node.state == local::process_state::exited && told_ended_.insert(node.started_micros).second)
-        tell("exited",
-             node.name + " " + (node.ending.empty() ? "has ended" : node.ending) + ": see troupe logs " +
-                 node.name,
-             {{"node", node.name}});
+  void report_exited_nodes() {
+    if (!cluster_) return;
+    for (const auto& node : cluster_->nodes())
+      if (node.state == local::process_state::exited && reported_exits_.insert(node.started_micros).second)
+        report_event("exited",
+                     node.name + " " + (node.exit_reason.empty() ? "exited" : node.exit_reason) +
+                         "; see troupe logs " + node.name,
+                     {{"node", node.name}});
   }
 
-  void end_cluster() {
-    if (here_) (void)here_->down();
-    here_.reset();
+  void stop_cluster() {
+    if (cluster_) (void)cluster_->down();
+    cluster_.reset();
   }
 
-  void tell(const char* event, const std::string& line, const json& more = json::object()) const {
-    json all = {{"event", event}, {"message", line}};
-    all.update(more);
-    // Not print_line: a compiler's colours are welcome.
-    std::puts((common_.format == format::json ? json_text(all, layout::one_line) : line).c_str());
+  void report_event(const char* event, const std::string& line,
+                    const json& extra_fields = json::object()) const {
+    json object = {{"event", event}, {"message", line}};
+    object.update(extra_fields);
+    // Avoid `print_line`, which would escape the compiler's color codes.
+    std::puts((common_.format == format::json ? format_json(object, layout::one_line) : line).c_str());
     std::fflush(stdout);
   }
 
   const common_options& common_;
   const dev_options& options_;
-  const std::string command_ = fs::read_symlink("/proc/self/exe");
-  const until_interrupted until_{duration::max()};
-  std::optional<local::local_cluster> here_;
-  local::cluster_file file_;           // that it was started from
-  std::set<std::int64_t> told_ended_;  // processes, by when they started
+  const std::string self_path_ = fs::read_symlink("/proc/self/exe");
+  const until_interrupted interrupt_guard_{duration::max()};
+  std::optional<local::local_cluster> cluster_;
+  local::cluster_file cluster_file_;       // The cluster file that `cluster_` was started from.
+  std::set<std::int64_t> reported_exits_;  // Start times of the processes whose exit has been reported.
 };
 
-void develop(const common_options& common, const dev_options& options) {
+void run_dev(const common_options& common, const dev_options& options) {
   if (!common.address.empty())
-    throw stopped(usage_error, "dev starts processes on this machine: leave --address out");
-  if (!fs::exists(fs::path(options.folder) / "cluster.toml"))
-    throw stopped(not_started, "there is no cluster.toml in '" + options.folder +
-                                   "': name a project's folder, or make one with troupe new NAME");
-  fs::current_path(options.folder);
+    throw command_error(exit_usage, "--address cannot be used with troupe dev, which starts a local cluster");
+  if (!fs::exists(fs::path(options.directory) / "cluster.toml"))
+    throw command_error(exit_not_started,
+                        "no cluster.toml found in '" + options.directory +
+                            "'; specify a project directory, or create one with troupe new NAME");
+  fs::current_path(options.directory);
   outlive_terminal();
   dev_loop(common, options).run();
 }
 
 }  // namespace
 
-void add_dev_command(command_line& to) {
+void add_dev_command(command_line& cli) {
   const auto options = std::make_shared<dev_options>();
   auto* command =
-      to.add_command("dev", "Builds and starts a project; restarts what changes, one by one, under calls.",
-                     "  troupe dev\n"
-                     "  troupe dev --build 'cmake --build build --target cart'\n"
-                     "  troupe dev --call shop.Cart.get '{\"user\": \"ann\"}'\n",
-                     [&common = to.common, options] { develop(common, *options); });
-  command->add_option("DIR", options->folder, "with a cluster.toml and the sources; without, this one");
-  command->add_option("--build", options->build, "what builds it; without, CMake, into build")
+      cli.add_command("dev", "Build and run a project locally, with a rolling restart on every change",
+                      "  troupe dev\n\n"
+                      "  # Use a custom build command\n"
+                      "  troupe dev --build 'cmake --build build --target cart'\n\n"
+                      "  # Send this call during restarts and report how often it fails\n"
+                      "  troupe dev --call shop.Cart.get '{\"user\": \"ann\"}'\n",
+                      [&common = cli.common, options] { run_dev(common, *options); });
+  command->add_option("DIR", options->directory,
+                      "project directory, containing cluster.toml (default: the current directory)");
+  command
+      ->add_option("--build", options->build_script,
+                   "shell command that builds the project (default: CMake, into ./build)")
       ->type_name("COMMAND");
   command
       ->add_option("--call", options->calls,
-                   "made during restarts; without, readOnly methods without parameters")
+                   "call to send repeatedly during restarts, to detect failures (default: readOnly methods, "
+                   "with no parameters)")
       ->type_name("SERVICE.METHOD JSON")
       ->allow_extra_args(false);
   add_start_options(command, options->start);

@@ -1,5 +1,4 @@
-// docs: the pages of framework/docs, which are installed with the command: lists them, prints one, or
-// searches them.
+// `troupe docs` lists, prints and searches the documentation that is installed with the executable.
 #include <algorithm>
 #include <cstdio>
 #include <filesystem>
@@ -15,124 +14,144 @@ namespace troupe::command {
 
 namespace {
 
-/// From one heading to the next.
+/// The part of a page from one heading to the next.
 struct docs_section {
-  std::string name;  // "security#changing-keys"; the first of a page has the page's
+  std::string name;  // "PAGE#HEADING", or just "PAGE" for the first section.
   std::string title;
   std::string text;
 };
 
-/// In lower case, with one '-' for whatever stands between words: so `drain_timeout` is found by "Drain
-/// timeout".
+/// Lower-cases `text` and joins its words with '-', so that a search for "Drain timeout" finds
+/// `drain_timeout`.
 std::string docs_slug(const std::string& text) {
   std::string slug;
-  for (const char each : CLI::detail::to_lower(text))
-    if (std::isalnum(static_cast<unsigned char>(each)) != 0)
-      slug += each;
+  for (const char c : CLI::detail::to_lower(text))
+    if (std::isalnum(static_cast<unsigned char>(c)) != 0)
+      slug += c;
     else if (!slug.empty() && !slug.ends_with('-'))
       slug += '-';
   if (slug.ends_with('-')) slug.pop_back();
   return slug;
 }
 
-void read_docs_page(const std::string& page, std::istream&& lines, std::vector<docs_section>& into) {
+void read_docs_page(const std::string& page, std::istream&& lines, std::vector<docs_section>& sections) {
   bool is_first = true;
-  bool in_code = false;
+  bool in_code_block = false;
   for (std::string line; std::getline(lines, line); is_first = false) {
-    if (line.starts_with("```")) in_code = !in_code;
-    if (is_first || (!in_code && line.starts_with("##"))) {
+    if (line.starts_with("```")) in_code_block = !in_code_block;
+    if (is_first || (!in_code_block && line.starts_with("##"))) {
       const auto title = line.substr(line.find(' ') + 1);
-      into.push_back({is_first ? page : page + "#" + docs_slug(title), title, ""});
+      sections.push_back({is_first ? page : page + "#" + docs_slug(title), title, ""});
     }
-    into.back().text += line + "\n";
+    sections.back().text += line + "\n";
   }
 }
 
 std::vector<docs_section> read_docs() {
   namespace fs = std::filesystem;
-  const auto folder = fs::read_symlink("/proc/self/exe").parent_path().parent_path() / "share/troupe/docs";
-  if (!fs::is_directory(folder))
-    throw stopped(nothing_there,
-                  "there is no " + folder.string() + ": install Troupe, instead of copying the command");
+  const auto directory = fs::read_symlink("/proc/self/exe").parent_path().parent_path() / "share/troupe/docs";
+  if (!fs::is_directory(directory))
+    throw command_error(exit_not_found,
+                        "the documentation directory " + directory.string() +
+                            " does not exist; install Troupe instead of copying only the executable");
   std::map<std::string, fs::path> pages;
-  for (const fs::path& file : fs::recursive_directory_iterator(folder))
-    if (file.extension() == ".md") pages.emplace(file.lexically_relative(folder).replace_extension(), file);
-  std::vector<docs_section> all;
-  for (const auto& [page, file] : pages) read_docs_page(page, std::ifstream(file), all);
-  return all;
+  for (const fs::path& file : fs::recursive_directory_iterator(directory))
+    if (file.extension() == ".md")
+      pages.emplace(file.lexically_relative(directory).replace_extension(), file);
+  std::vector<docs_section> sections;
+  for (const auto& [page, file] : pages) read_docs_page(page, std::ifstream(file), sections);
+  return sections;
 }
 
-/// 0 unless it has all the words; else the more, the more of the section is about them.
+/// Returns "retries#hedging" for "guides/retries#hedging".
+std::string_view without_directory(std::string_view name) { return name.substr(name.rfind('/') + 1); }
+
+/// Returns true if `name` is the name of `section` or of the page that contains it. `name` may omit the
+/// page's directory, as in "retries" for "guides/retries".
+bool is_selected_by(const docs_section& section, const std::string& name) {
+  const auto matches = [&](std::string_view candidate) {
+    return candidate == name || candidate.starts_with(name + "#");
+  };
+  return matches(section.name) || matches(without_directory(section.name));
+}
+
+/// Scores a section by how often `words` occur relative to its length, giving extra weight to matches in the
+/// heading. Returns 0 unless the section contains every word.
 double docs_relevance(const docs_section& section, const std::vector<std::string>& words) {
-  constexpr double in_heading = 10;
-  constexpr double usual_length = 2000;
+  constexpr double heading_weight = 10;
+  constexpr double typical_length = 2000;
   const auto heading = "-" + docs_slug(section.name + " " + section.title);
   const auto text = heading + "-" + docs_slug(section.text);
-  double sum = 0;
+  double score = 0;
   for (const auto& word : words) {
-    const auto sought = "-" + docs_slug(word);  // the beginning of a word
-    if (sought == "-" || text.find(sought) == std::string::npos) return 0;
-    for (auto at = text.find(sought); at != std::string::npos; at = text.find(sought, at + 1))
-      sum += at < heading.size() ? in_heading : 1;
+    const auto needle = "-" + docs_slug(word);  // The leading '-' anchors the match at the start of a word.
+    if (needle == "-" || text.find(needle) == std::string::npos) return 0;
+    for (auto position = text.find(needle); position != std::string::npos;
+         position = text.find(needle, position + 1))
+      score += position < heading.size() ? heading_weight : 1;
   }
-  return sum / (usual_length + static_cast<double>(text.size()));
+  return score / (typical_length + static_cast<double>(text.size()));
 }
 
-/// The best ten.
-std::vector<docs_section> search_docs(const std::vector<docs_section>& all,
+/// Returns up to ten matching sections, best first. Throws `command_error` if no section matches.
+std::vector<docs_section> search_docs(const std::vector<docs_section>& sections,
                                       const std::vector<std::string>& words) {
   std::multimap<double, const docs_section*, std::greater<>> ranked;
-  for (const auto& each : all) ranked.emplace(docs_relevance(each, words), &each);
+  for (const auto& section : sections) ranked.emplace(docs_relevance(section, words), &section);
   std::vector<docs_section> best;
   for (const auto& [relevance, section] : ranked)
     if (relevance > 0 && best.size() < 10) best.push_back(*section);
   if (!best.empty()) return best;
   std::vector<std::string_view> names;
-  for (const auto& each : all) names.push_back(each.name);
-  const auto asked = joined(words, " ");
-  throw stopped(nothing_there,
-                "no page speaks of '" + asked + "' (troupe docs lists them)" + did_you_mean(asked, names));
+  for (const auto& section : sections) names.push_back(without_directory(section.name));
+  const auto query = join_strings(words, " ");
+  throw command_error(exit_not_found, "no documentation matches '" + query +
+                                          "' (run 'troupe docs' to list the pages)" +
+                                          did_you_mean(query, names));
 }
 
 void list_docs(const common_options& common, const std::vector<docs_section>& sections) {
   auto list = nlohmann::ordered_json::array();
-  table shown({{"PAGE"}, {"ABOUT"}});
-  for (const auto& each : sections) {
-    list.push_back({{"page", each.name}, {"title", each.title}});
-    shown.add({each.name, each.title});
+  table output({{"PAGE"}, {"TITLE"}});
+  for (const auto& section : sections) {
+    list.push_back({{"page", section.name}, {"title", section.title}});
+    output.add_row({section.name, section.title});
   }
   if (common.format == format::json) return print_json(list);
-  shown.print();
-  print_line("troupe docs PAGE prints one.");
+  output.print();
+  print_line("Run 'troupe docs PAGE' to print a page.");
 }
 
 void show_docs(const common_options& common, const std::vector<std::string>& words) {
-  auto all = read_docs();
+  auto sections = read_docs();
   if (words.empty()) {
-    std::erase_if(all, [](const auto& each) { return each.name.find('#') != std::string::npos; });
-    return list_docs(common, all);
+    std::erase_if(sections, [](const auto& section) { return section.name.find('#') != std::string::npos; });
+    return list_docs(common, sections);
   }
-  const auto name = joined(words, "-");
+  const auto name = join_strings(words, "-");
   std::string text;
-  for (const auto& each : all)
-    if (each.name == name || each.name.starts_with(name + "#")) text += each.text;
-  if (text.empty()) return list_docs(common, search_docs(all, words));
+  for (const auto& section : sections)
+    if (is_selected_by(section, name)) text += section.text;
+  if (text.empty()) return list_docs(common, search_docs(sections, words));
   if (common.format == format::json) return print_json({{"page", name}, {"text", text}});
   std::fputs(text.c_str(), stdout);
 }
 
 }  // namespace
 
-void add_docs_command(command_line& to) {
+void add_docs_command(command_line& cli) {
   const auto words = std::make_shared<std::vector<std::string>>();
-  auto* command = to.add_command(
-      "docs", "Finds and prints pages of the documentation, without a network.",
-      "  troupe docs                             the pages\n"
-      "  troupe docs tutorial | less             one of them\n"
-      "  troupe docs stolen key                  the sections that have these words, the best first\n"
-      "  troupe docs 'security#changing-keys'    one of these\n",
-      [&common = to.common, words] { show_docs(common, *words); });
-  command->add_option("WORD", *words, "a page, a section, or what to look for");
+  auto* command =
+      cli.add_command("docs", "Search and read the documentation offline",
+                      "  # List all pages\n"
+                      "  troupe docs\n\n"
+                      "  # Read a page\n"
+                      "  troupe docs retries | less\n\n"
+                      "  # List the sections that contain all of these words, best match first\n"
+                      "  troupe docs stolen key\n\n"
+                      "To print one section, pass its name as shown in the search results: 'PAGE#HEADING'.\n",
+                      [&common = cli.common, words] { show_docs(common, *words); });
+  command->add_option("WORD", *words, "page name, section name, or search terms");
 }
 
 }  // namespace troupe::command

@@ -1,4 +1,5 @@
-// fault: makes a service of a node slow or failing, or the ways to that node bad.
+// `troupe fault` injects latency or errors into a service, or latency and packet loss into a node's inbound
+// traffic.
 #include <memory>
 #include <nlohmann/json.hpp>
 
@@ -16,93 +17,116 @@ struct fault_options {
   std::string service;
   duration delay{0};
   int fail_percent = 0;
-  int refuse_percent = 0;
+  int reject_percent = 0;
   std::string from = "*";
   int drop_percent = 0;
 };
 
-/// The others may hold it for dead, by the very fault that is to end.
-common_options straight_to(const std::string& node, common_options common) {
-  for (const auto& each : connection(common).members())
-    if (each.name == node) common.address = to_string(each.address);
+/// Returns a copy of `common` whose address is that of `node`, so that the CLI connects to the node directly.
+/// Clearing a network fault requires this, because the fault may have caused the other members to declare the
+/// node dead.
+common_options with_direct_address(const std::string& node, common_options common) {
+  for (const auto& member : connection(common).members())
+    if (member.name == node) common.address = to_string(member.address);
   return common;
 }
 
-void fault_links(const common_options& common, const fault_options& wanted) {
-  connection to(straight_to(wanted.node, common));
-  const auto told = need(
-      to.admin()
-          .networkFault(wanted.from, to_micros(wanted.delay), static_cast<std::uint8_t>(wanted.drop_percent))
-          .to_node(to.require(wanted.node))
-          .wait());
-  std::vector<std::string> from, what;
-  for (const auto each : told->getMembers()) from.emplace_back(each.cStr());
-  if (wanted.delay > 0s) what.push_back(format_duration(wanted.delay) + " slower");
-  if (wanted.drop_percent > 0) what.push_back(std::to_string(wanted.drop_percent) + " % are lost");
+void inject_network_fault(const common_options& common, const fault_options& options) {
+  connection cluster(with_direct_address(options.node, common));
+  const auto reply = response_or_throw(cluster.admin()
+                                           .networkFault(options.from, to_micros(options.delay),
+                                                         static_cast<std::uint8_t>(options.drop_percent))
+                                           .to_node(cluster.require_node(options.node))
+                                           .wait());
+  std::vector<std::string> sources, effects;
+  for (const auto name : reply->getMembers()) sources.emplace_back(name.cStr());
+  if (options.delay > 0s) effects.push_back(format_duration(options.delay) + " delay");
+  if (options.drop_percent > 0) effects.push_back(std::to_string(options.drop_percent) + " % packet loss");
   print_outcome(common,
-                "to " + wanted.node + " from " +
-                    (from.empty() ? wanted.from + ": no fault" : joined(from) + ": " + joined(what)),
-                json::object({{"node", wanted.node},
-                              {"from", from},
-                              {"delayMicros", to_micros(wanted.delay)},
-                              {"dropPercent", wanted.drop_percent}}));
+                "traffic to " + options.node + " from " +
+                    (sources.empty() ? options.from + ": no fault active"
+                                     : join_strings(sources) + ": " + join_strings(effects)),
+                json::object({{"node", options.node},
+                              {"from", sources},
+                              {"delayMicros", to_micros(options.delay)},
+                              {"dropPercent", options.drop_percent}}));
 }
 
-void fault(const common_options& common, const fault_options& wanted) {
-  if (wanted.delay > std::chrono::minutes(1)) throw stopped(usage_error, "--delay is at most 1m");
-  if (wanted.service.empty()) return fault_links(common, wanted);
-  connection to(common);
-  (void)to.serving(wanted.service);  // else the end, with what there is
-  const auto micros = std::chrono::duration_cast<std::chrono::microseconds>(wanted.delay).count();
-  (void)need(to.admin()
-                 .fault(wanted.service, static_cast<std::uint64_t>(micros),
-                        static_cast<std::uint8_t>(wanted.fail_percent),
-                        static_cast<std::uint8_t>(wanted.refuse_percent))
-                 .to_node(to.require(wanted.node))
-                 .wait());
-  std::vector<std::string> what;
-  if (micros > 0) what.push_back(format_duration(wanted.delay) + " slower");
-  if (wanted.fail_percent > 0) what.push_back(std::to_string(wanted.fail_percent) + " % fail");
-  if (wanted.refuse_percent > 0) what.push_back(std::to_string(wanted.refuse_percent) + " % are refused");
+void inject_fault(const common_options& common, const fault_options& options) {
+  if (options.delay > std::chrono::minutes(1)) throw command_error(exit_usage, "--delay must not exceed 1m");
+  if (options.service.empty()) return inject_network_fault(common, options);
+  connection cluster(common);
+  // Validate the service name: this throws an error that lists the available services if it is unknown.
+  (void)cluster.members_serving(options.service);
+  const auto micros = std::chrono::duration_cast<std::chrono::microseconds>(options.delay).count();
+  (void)response_or_throw(cluster.admin()
+                              .fault(options.service, static_cast<std::uint64_t>(micros),
+                                     static_cast<std::uint8_t>(options.fail_percent),
+                                     static_cast<std::uint8_t>(options.reject_percent))
+                              .to_node(cluster.require_node(options.node))
+                              .wait());
+  std::vector<std::string> effects;
+  if (micros > 0) effects.push_back(format_duration(options.delay) + " delay");
+  if (options.fail_percent > 0)
+    effects.push_back(std::to_string(options.fail_percent) + " % of requests fail");
+  if (options.reject_percent > 0)
+    effects.push_back(std::to_string(options.reject_percent) + " % of requests are rejected");
   print_outcome(common,
-                wanted.service + " on " + wanted.node + ": " + (what.empty() ? "no fault" : joined(what)),
-                json::object({{"node", wanted.node},
-                              {"service", wanted.service},
+                options.service + " on " + options.node + ": " +
+                    (effects.empty() ? "no fault active" : join_strings(effects)),
+                json::object({{"node", options.node},
+                              {"service", options.service},
                               {"delayMicros", micros},
-                              {"failPercent", wanted.fail_percent},
-                              {"rejectPercent", wanted.refuse_percent}}));
+                              {"failPercent", options.fail_percent},
+                              {"rejectPercent", options.reject_percent}}));
 }
 
 }  // namespace
 
-void add_fault_command(command_line& to) {
-  const auto faulty = std::make_shared<fault_options>();
-  auto* command = to.add_command(
-      "fault", "Makes a service, or the ways to a node, slow or failing; without options it ends that.",
-      "  troupe fault cart-2 shop.Cart --delay 50ms\n"
-      "  troupe fault cart-2 shop.Cart --reject 20    unexecuted: callers go elsewhere\n"
-      "  troupe fault cart-2 shop.Cart --fail 20      executed, with an error\n"
-      "  troupe fault cart-2 shop.Cart               well again\n"
-      "  troupe fault cart-2 --drop 20 --delay 50ms --from web-1\n"
-      "  troupe fault cart-2 --drop 100               it hears no member any more\n",
-      [&common = to.common, faulty] { fault(common, *faulty); });
-  command->add_option("NODE,--node", faulty->node, "as troupe members shows it")->required();
-  auto* const service = command->add_option("SERVICE", faulty->service,
-                                            "as troupe services shows it; none: the ways to the node");
-  add_duration(command, "--delay", faulty->delay, "added to every answer, or all that comes, at most 1m");
-  command->add_option("--reject", faulty->refuse_percent, "how many of 100 requests are sent away unexecuted")
+void add_fault_command(command_line& cli) {
+  const auto options = std::make_shared<fault_options>();
+  auto* command =
+      cli.add_command("fault", "Inject or clear latency, errors or packet loss on a node",
+                      "  # Delay every response of a service\n"
+                      "  troupe fault cart-2 shop.Cart --delay 50ms\n\n"
+                      "  # Reject 20% of requests without executing them, so that callers retry elsewhere\n"
+                      "  troupe fault cart-2 shop.Cart --reject 20\n\n"
+                      "  # Fail 20% of requests with an error, as if they had been executed\n"
+                      "  troupe fault cart-2 shop.Cart --fail 20\n\n"
+                      "  # Clear the fault of the service\n"
+                      "  troupe fault cart-2 shop.Cart\n\n"
+                      "  # Degrade the network from web-1 to cart-2\n"
+                      "  troupe fault cart-2 --drop 20 --delay 50ms --from web-1\n\n"
+                      "  # Drop all traffic from other members to cart-2\n"
+                      "  troupe fault cart-2 --drop 100\n",
+                      [&common = cli.common, options] { inject_fault(common, *options); });
+  command->add_option("NODE,--node", options->node, "node to inject the fault into (see troupe members)")
+      ->required();
+  auto* const service = command->add_option(
+      "SERVICE", options->service,
+      "service to inject the fault into; if omitted, the fault affects the node's network");
+  add_duration_option(
+      command, "--delay", options->delay,
+      "delay for each response of SERVICE or, without SERVICE, for the node's inbound traffic (at most 1m)");
+  command
+      ->add_option("--reject", options->reject_percent,
+                   "percentage of requests to reject without executing them")
       ->check(CLI::Range(0, 100))
       ->type_name("PERCENT")
       ->needs(service);
-  command->add_option("--fail", faulty->fail_percent, "how many of 100 requests are answered with an error")
+  command->add_option("--fail", options->fail_percent, "percentage of requests to fail with an error")
       ->check(CLI::Range(0, 100))
       ->type_name("PERCENT")
       ->needs(service);
-  command->add_option("--drop", faulty->drop_percent, "how many of 100 packets are lost; 100 cuts the way")
+  command
+      ->add_option("--drop", options->drop_percent,
+                   "percentage of inbound packets to drop; 100 drops them all")
       ->check(CLI::Range(0, 100))
       ->type_name("PERCENT")
       ->excludes(service);
-  command->add_option("--from", faulty->from, "the members whose way it is: web-1, 'web-*'; all unless said")
+  command
+      ->add_option("--from", options->from,
+                   "affect only traffic from these members, such as web-1 or 'web-*' (default: all)")
       ->type_name("NODE")
       ->excludes(service);
 }

@@ -1,4 +1,5 @@
-// idl check: what a change of an interface breaks, and for whom.
+// `troupe idl check` detects breaking schema changes. It compares schema files with older files, with a git
+// revision, or with the schemas of a running cluster.
 #include <algorithm>
 #include <array>
 #include <cstdio>
@@ -24,23 +25,23 @@ struct idl_options {
   std::vector<std::string> files;
   std::vector<std::string> against;
   bool running = false;
-  std::vector<std::string> import_folders;
+  std::vector<std::string> import_dirs;
   std::vector<std::string> allowed;
 };
 
-struct found_change : idl_check::change {
-  std::vector<std::string> nodes;  // that run the old release; none where that is a file's
+struct detected_change : idl_check::change {
+  std::vector<std::string> nodes;  // The nodes that run the old schema. Empty when comparing files.
 
   std::string kind() const {
     return std::array{"wire", "behaviour", "source", "nothing"}[static_cast<std::size_t>(breaks)];
   }
-  std::vector<std::string> parties() const {
-    std::vector<std::string> all;
-    if (whom & idl_check::old_callers) all.emplace_back("old callers");
-    if (whom & idl_check::new_callers) all.emplace_back("new callers");
-    if (whom & idl_check::stored_data) all.emplace_back("stored data");
-    if (breaks == idl_check::breaks::source) all.emplace_back("code");
-    return all;
+  std::vector<std::string> affected_parties() const {
+    std::vector<std::string> names;
+    if (affects & idl_check::old_callers) names.emplace_back("old callers");
+    if (affects & idl_check::new_callers) names.emplace_back("new callers");
+    if (affects & idl_check::stored_data) names.emplace_back("stored data");
+    if (breaks == idl_check::breaks::source) names.emplace_back("code");
+    return names;
   }
 };
 
@@ -48,163 +49,179 @@ std::vector<std::filesystem::path> schema_paths(const std::vector<std::string>& 
   return {names.begin(), names.end()};
 }
 
-std::vector<found_change> against_files(const idl_options& wanted, const idl_check::release& after) {
-  constexpr std::string_view git = "git:";
-  const idl_check::schema_source source{schema_paths(wanted.import_folders)};
-  const auto before = take(wanted.against.size() == 1 && wanted.against[0].starts_with(git)
-                               ? idl_check::read_release_at(wanted.against[0].substr(git.size()),
-                                                            schema_paths(wanted.files), source)
-                               : idl_check::read_release(schema_paths(wanted.against), source),
-                           usage_error);
-  std::vector<found_change> all;
-  for (auto& each : take(changes_between(before, after))) all.push_back({std::move(each)});
-  return all;
+std::vector<detected_change> compare_with_files(const idl_options& options, const idl_check::release& after) {
+  constexpr std::string_view git_prefix = "git:";
+  const idl_check::schema_source source{schema_paths(options.import_dirs)};
+  const auto before =
+      value_or_throw(options.against.size() == 1 && options.against[0].starts_with(git_prefix)
+                         ? idl_check::read_release_at(options.against[0].substr(git_prefix.size()),
+                                                      schema_paths(options.files), source)
+                         : idl_check::read_release(schema_paths(options.against), source),
+                     exit_usage);
+  std::vector<detected_change> changes;
+  for (auto& change : value_or_throw(changes_between(before, after))) changes.push_back({std::move(change)});
+  return changes;
 }
 
-/// Under the name in its schema, which is what a file has: it may be hosted under another one.
-reflection::interface_view as_declared(const std::string& hosted_as,
-                                       admin::Admin::DescribeResults::Reader told) {
-  const auto view = take(reflection::interface_view::load(hosted_as, told.getInterfaceId(), told.getNodes()));
+/// Loads the schema that a replica returned, and names it after the service name declared in that schema. The
+/// replica may host the service under an alias (`hosted_name`), which would not match the name in the schema
+/// files that it is compared with.
+reflection::interface_view load_under_declared_name(const std::string& hosted_name,
+                                                    admin::Admin::DescribeResults::Reader description) {
+  const auto view = value_or_throw(
+      reflection::interface_view::load(hosted_name, description.getInterfaceId(), description.getNodes()));
   const auto name =
       wire::text_annotation(view.schema().getProto().getAnnotations(), wire::service_annotation.id);
-  return take(reflection::interface_view::load(std::string(name.value_or(hosted_as)), view.schema()));
+  return value_or_throw(
+      reflection::interface_view::load(std::string(name.value_or(hosted_name)), view.schema()));
 }
 
-/// Against every replica, as they may be of several releases. False where there is none.
-bool against_replicas(const connection& to, const idl_check::release& one_service,
-                      std::vector<found_change>& all) {
-  const auto& after = one_service.services.front();
-  const auto name_at = [&](const membership::member& one) {
+/// Compares the new schema in `release`, which must hold exactly one service, with the schema that each
+/// replica of that service runs. Replicas may run different versions, so `changes` receives each difference
+/// once, with the nodes that it applies to. Returns false if the service has no replica.
+bool compare_with_replicas(const connection& cluster, const idl_check::release& release,
+                           std::vector<detected_change>& changes) {
+  const auto& after = release.services.front();
+  const auto hosted_name_on = [&](const membership::member& member) {
     std::string name;
-    for (const auto& offered : one.registration.services) {
+    for (const auto& offered : member.registration.services) {
       if (offered.name == after.service()) return offered.name;
       if (offered.interface_id == after.schema().getProto().getId()) name = offered.name;
     }
     return name;
   };
-  auto asked = to.answering();
-  std::erase_if(asked, [&](const auto& one) { return name_at(one).empty(); });
-  const auto told =
-      fan_out(asked, [&](const auto& one) { return to.admin().describe(name_at(one)).to_node(one.id.node); });
-  for (std::size_t i = 0; i < asked.size(); ++i) {
-    if (!told[i])
-      throw stopped(failed, asked[i].name + " does not tell what it runs: " + told[i].error().message);
+  auto replicas = cluster.live_members();
+  std::erase_if(replicas, [&](const auto& member) { return hosted_name_on(member).empty(); });
+  const auto responses = fan_out(replicas, [&](const auto& member) {
+    return cluster.admin().describe(hosted_name_on(member)).to_node(member.id.node);
+  });
+  for (std::size_t i = 0; i < replicas.size(); ++i) {
+    if (!responses[i])
+      throw command_error(exit_failed,
+                          replicas[i].name + " did not return its schema: " + responses[i].error().message);
     idl_check::release before;
-    before.services.push_back(as_declared(name_at(asked[i]), *told[i]));
-    for (const auto& one : take(changes_between(before, one_service))) {
-      auto same = std::find(all.begin(), all.end(), one);
-      if (same == all.end()) same = all.insert(same, {one});
-      if (std::count(same->nodes.begin(), same->nodes.end(), asked[i].name) == 0)
-        same->nodes.push_back(asked[i].name);
+    before.services.push_back(load_under_declared_name(hosted_name_on(replicas[i]), *responses[i]));
+    for (const auto& change : value_or_throw(changes_between(before, release))) {
+      auto existing = std::find(changes.begin(), changes.end(), change);
+      if (existing == changes.end()) existing = changes.insert(existing, {change});
+      if (std::count(existing->nodes.begin(), existing->nodes.end(), replicas[i].name) == 0)
+        existing->nodes.push_back(replicas[i].name);
     }
   }
-  return !asked.empty();
+  return !replicas.empty();
 }
 
-/// What a verdict says nothing of.
-void say_unchecked(const connection& to, const idl_check::release& after) {
+/// Warns about what the check does not cover: running services that are not in the files, and dead nodes.
+void warn_about_unchecked(const connection& cluster, const idl_check::release& after) {
   std::set<std::string> services, dead;
-  for (const auto& one : to.members()) {
-    if (one.state == membership::state::dead) dead.insert(one.name);
-    if (one.state != membership::state::alive) continue;
-    for (const auto& offered : one.registration.services)
-      if (offered.name != admin_name &&
-          std::none_of(after.services.begin(), after.services.end(), [&](const auto& each) {
-            return each.service() == offered.name || each.schema().getProto().getId() == offered.interface_id;
+  for (const auto& member : cluster.members()) {
+    if (member.state == membership::state::dead) dead.insert(member.name);
+    if (member.state != membership::state::alive) continue;
+    for (const auto& offered : member.registration.services)
+      if (offered.name != admin_service_name &&
+          std::none_of(after.services.begin(), after.services.end(), [&](const auto& service) {
+            return service.service() == offered.name ||
+                   service.schema().getProto().getId() == offered.interface_id;
           }))
         services.insert(offered.name);
   }
-  for (const auto& [why, names] :
-       {std::pair{"running, and in none of these files", services}, {"held for dead", dead}})
+  for (const auto& [reason, names] :
+       {std::pair{"running services that are not in these files", services}, {"dead nodes", dead}})
     if (!names.empty())
-      std::fprintf(stderr, "troupe: not compared, as %s: %s\n", why,
-                   joined({names.begin(), names.end()}).c_str());
+      std::fprintf(stderr, "troupe: skipped %s: %s\n", reason,
+                   join_strings({names.begin(), names.end()}).c_str());
 }
 
-std::vector<found_change> against_cluster(const common_options& common, idl_check::release after) {
-  const connection to(common);
-  say_unchecked(to, after);
-  std::vector<found_change> all;
-  bool any_runs = false;
-  for (auto& each : after.services) {
-    idl_check::release one;
-    const auto& service = one.services.emplace_back(std::move(each));
-    if (against_replicas(to, one, all))
-      any_runs = true;
+std::vector<detected_change> compare_with_cluster(const common_options& common, idl_check::release after) {
+  const connection cluster(common);
+  warn_about_unchecked(cluster, after);
+  std::vector<detected_change> changes;
+  bool any_running = false;
+  for (auto& interface : after.services) {
+    idl_check::release release;
+    const auto& service = release.services.emplace_back(std::move(interface));
+    if (compare_with_replicas(cluster, release, changes))
+      any_running = true;
     else
-      all.push_back({{.where = service.service(), .what = "runs nowhere"}});
+      changes.push_back({{.location = service.service(), .description = "is not running on any node"}});
   }
-  if (!any_runs)
-    throw stopped(nothing_there,
-                  "cluster " + to.cluster() + " runs no service of these files: see troupe services");
-  std::stable_sort(all.begin(), all.end(), [](const auto& a, const auto& b) { return a.breaks < b.breaks; });
-  return all;
+  if (!any_running)
+    throw command_error(exit_not_found, "cluster " + cluster.cluster_name() +
+                                            " runs none of the services in these files; see troupe services");
+  std::stable_sort(changes.begin(), changes.end(),
+                   [](const auto& a, const auto& b) { return a.breaks < b.breaks; });
+  return changes;
 }
 
-void check_idl(const common_options& common, idl_options wanted) {
-  if (std::erase(wanted.against, "--running") > 0) wanted.running = true;  // --against --running
-  if (wanted.running != wanted.against.empty())
-    throw stopped(usage_error, "idl check wants one of --against FILE, --against git:REV and --running");
-  auto after =
-      take(idl_check::read_release(schema_paths(wanted.files), {schema_paths(wanted.import_folders)}),
-           usage_error);
-  const auto found =
-      wanted.running ? against_cluster(common, std::move(after)) : against_files(wanted, after);
-  json all = json::array();
-  table shown({{"BREAKS"}, {"FOR"}, {"LOCATION"}, {"WHAT"}});
-  std::size_t breaking = 0;
-  for (const auto& one : found) {
-    const bool passes = one.breaks == idl_check::breaks::nothing ||
-                        std::any_of(wanted.allowed.begin(), wanted.allowed.end(), [&](const auto& each) {
-                          return each == one.kind() || each == one.where;
-                        });
-    breaking += passes ? 0 : 1;
-    all.push_back(json::object({{"breaks", one.kind()},
-                                {"affects", one.parties()},
-                                {"location", one.where},
-                                {"description", one.what},
-                                {"nodes", one.nodes},
-                                {"passed", passes}}));
-    shown.add({{one.kind(), passes ? colour::faint : colour::red},
-               one.parties().empty() ? "-" : joined(one.parties()),
-               one.where,
-               one.what + (one.nodes.empty() ? "" : " (against " + joined(one.nodes) + ")")});
+void check_idl(const common_options& common, idl_options options) {
+  if (std::erase(options.against, "--running") > 0) options.running = true;  // Accept "--against --running".
+  if (options.running != options.against.empty())
+    throw command_error(exit_usage,
+                        "idl check requires exactly one of --against FILE, --against git:REV or --running");
+  auto after = value_or_throw(
+      idl_check::read_release(schema_paths(options.files), {schema_paths(options.import_dirs)}), exit_usage);
+  const auto changes =
+      options.running ? compare_with_cluster(common, std::move(after)) : compare_with_files(options, after);
+  json changes_json = json::array();
+  table output({{"BREAKAGE"}, {"AFFECTED"}, {"LOCATION"}, {"DESCRIPTION"}});
+  std::size_t breaking_count = 0;
+  for (const auto& change : changes) {
+    const bool is_allowed =
+        change.breaks == idl_check::breaks::nothing ||
+        std::any_of(options.allowed.begin(), options.allowed.end(), [&](const auto& exemption) {
+          return exemption == change.kind() || exemption == change.location;
+        });
+    breaking_count += is_allowed ? 0 : 1;
+    changes_json.push_back(json::object({{"breaks", change.kind()},
+                                         {"affects", change.affected_parties()},
+                                         {"location", change.location},
+                                         {"description", change.description},
+                                         {"nodes", change.nodes},
+                                         {"passed", is_allowed}}));
+    output.add_row({{change.kind(), is_allowed ? color::dim : color::red},
+                    change.affected_parties().empty() ? "-" : join_strings(change.affected_parties()),
+                    change.location,
+                    change.description +
+                        (change.nodes.empty() ? "" : " (compared with " + join_strings(change.nodes) + ")")});
   }
   if (common.format == format::json)
-    print_json(json::object({{"changes", std::move(all)}, {"breaking", breaking}}));
+    print_json(json::object({{"changes", std::move(changes_json)}, {"breaking", breaking_count}}));
   else
-    found.empty() ? print_line("nothing has changed") : shown.print();
+    changes.empty() ? print_line("no changes found") : output.print();
   std::fflush(stdout);
-  if (breaking > 0)
-    throw stopped(failed, "changes that break something: " + std::to_string(breaking) +
-                              "; what is meant passes by --allow LOCATION");
+  if (breaking_count > 0)
+    throw command_error(exit_failed, "breaking changes found: " + std::to_string(breaking_count) +
+                                         "; accept an intended change with --allow LOCATION");
 }
 
 }  // namespace
 
-void add_idl_command(command_line& to) {
-  const auto wanted = std::make_shared<idl_options>();
+void add_idl_command(command_line& cli) {
+  const auto options = std::make_shared<idl_options>();
   const std::string examples =
       "  troupe idl check cart.capnp --against old/cart.capnp\n"
       "  troupe idl check *.capnp --against git:origin/main --allow source\n"
       "  troupe idl check cart.capnp --running\n";
-  auto* idl = to.app.add_subcommand("idl", "Tells what a change of an interface breaks, and for whom.");
+  auto* idl = cli.app.add_subcommand("idl", "Check schema changes for compatibility");
   idl->require_subcommand(1);
   idl->footer("Examples:\n" + examples);
-  command_line within{*idl, to.common, to.chosen};
-  auto* command = within.add_command(
-      "check", "Compares schemas with an earlier release. Exits with 1 where something breaks.", examples,
-      [&common = to.common, wanted] { check_idl(common, *wanted); });
-  command->add_option("FILE", wanted->files, "the new schemas")->required();
-  command->add_option("--against", wanted->against, "the old schemas, or the same files in a commit")
+  command_line idl_cli{*idl, cli.common, cli.action};
+  auto* command = idl_cli.add_command(
+      "check", "Compare schemas with an earlier version and exit with 1 on breaking changes", examples,
+      [&common = cli.common, options] { check_idl(common, *options); });
+  command->add_option("FILE", options->files, "new schema files")->required();
+  command
+      ->add_option("--against", options->against,
+                   "old schema files, or a git revision that contains the same files")
       ->type_name("FILE|git:REV");
-  command->add_flag("--running", wanted->running, "against what every replica in the cluster runs");
-  command->add_option("-I,--import-path", wanted->import_folders, "where import \"/...\" looks")
+  command->add_flag("--running", options->running,
+                    "compare with the schema of every replica in the running cluster");
+  command->add_option("-I,--import-path", options->import_dirs, "directory to search for absolute imports")
       ->type_name("DIR")
       ->allow_extra_args(false);
   command
-      ->add_option("--allow", wanted->allowed,
-                   "what may break: source, behaviour, wire, or a place as it is shown")
+      ->add_option("--allow", options->allowed,
+                   "breaking changes to accept: 'source', 'behaviour', 'wire', or a LOCATION from the output")
       ->type_name("KIND|LOCATION")
       ->delimiter(',')
       ->allow_extra_args(false);

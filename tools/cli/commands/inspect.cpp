@@ -1,4 +1,4 @@
-// inspect: the state of a virtual actor.
+// `troupe inspect` prints the last saved state of a virtual actor.
 #include <cstdio>
 
 #include "../actor_args.hpp"
@@ -10,18 +10,19 @@ namespace troupe::command {
 
 namespace {
 
-void show_state(const common_options& common, const actor_args& wanted) {
-  const connection to(common);
-  const auto any = to.serving(wanted.service).front().id.node;  // each reads it from the store
-  const auto told = need(to.admin().inspect(wanted.service, wanted.key).to_node(any).wait());
-  std::puts(printable_json(wire::view_of(told->getJson())).c_str());
+void show_actor_state(const common_options& common, const actor_args& args) {
+  const connection cluster(common);
+  // Any replica can read the state from the store.
+  const auto replica = cluster.members_serving(args.service).front().id.node;
+  const auto reply =
+      response_or_throw(cluster.admin().inspect(args.service, args.key).to_node(replica).wait());
+  std::puts(escape_json_control_characters(wire::view_of(reply->getJson())).c_str());
 }
 
 }  // namespace
 
-void add_inspect_command(command_line& to) {
-  add_actor_command(to, "inspect", "Shows the saved state of a virtual actor as JSON, to operators.",
-                    show_state);
+void add_inspect_command(command_line& cli) {
+  add_actor_command(cli, "inspect", "Print the saved state of a virtual actor as JSON", show_actor_state);
 }
 
 }  // namespace troupe::command

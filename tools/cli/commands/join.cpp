@@ -1,4 +1,5 @@
-// join: makes two clusters one.
+// `troupe join` tells a running node to join the node at a given address. If the two nodes belong to separate
+// clusters with the same name, those clusters merge.
 #include <algorithm>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -16,61 +17,74 @@ namespace {
 using json = nlohmann::ordered_json;
 using wire::text_of;
 
-std::size_t count_alive(admin::Admin::MembersResults::Reader told) {
-  const auto all = told.getMembers();
-  return static_cast<std::size_t>(
-      std::count_if(all.begin(), all.end(), [](const auto one) { return one.getState() == "alive"; }));
+std::size_t count_alive(admin::Admin::MembersResults::Reader reply) {
+  const auto members = reply.getMembers();
+  return static_cast<std::size_t>(std::count_if(
+      members.begin(), members.end(), [](const auto member) { return member.getState() == "alive"; }));
 }
 
-void join(const common_options& common, const std::string& address, const std::string& from, duration limit) {
-  if (const auto parts = split_host_port(address); !parts) throw stopped(usage_error, parts.error().message);
-  const auto wanted = take(net::resolve(address), failed);
-  connection to(common);
-  const auto who = to.asked(from);
-  (void)need(to.admin()
-                 .join([&](auto params) { params.initSeeds(1).set(0, address.c_str()); })
-                 .to_node(who.id.node)
-                 .wait());
-  const auto is_wanted = [&](capnp::Text::Reader one) {
-    return std::any_of(wanted.begin(), wanted.end(),
-                       [&](const auto& where) { return text_of(one) == to_string(where); });
+void run_join(const common_options& common, const std::string& address, const std::string& node_name,
+              duration timeout) {
+  if (const auto parts = split_host_port(address); !parts)
+    throw command_error(exit_usage, parts.error().message);
+  const auto seed_addresses = value_or_throw(net::resolve(address), exit_failed);
+  connection cluster(common);
+  const auto joining_node = cluster.select_member(node_name);
+  (void)response_or_throw(cluster.admin()
+                              .join([&](auto params) { params.initSeeds(1).set(0, address.c_str()); })
+                              .to_node(joining_node.id.node)
+                              .wait());
+  const auto is_seed_address = [&](capnp::Text::Reader candidate) {
+    return std::any_of(seed_addresses.begin(), seed_addresses.end(), [&](const auto& seed_address) {
+      return text_of(candidate) == to_string(seed_address);
+    });
   };
   std::size_t alive = 0;
-  const auto listed = [&] {
-    const auto told = to.admin().members().to_node(who.id.node).timeout(ask_within).wait();
-    if (!told) return false;
-    alive = count_alive(*told);
-    for (const auto one : told->getMembers())
-      if (one.getState() == "alive" && is_wanted(one.getAddress())) return true;
-    for (const auto one : told->getSeeds())
-      if (is_wanted(one.getAddress()))
-        throw stopped(failed, who.name + " has not joined: " + text_of(one.getError()));
+  const auto has_joined = [&] {
+    const auto reply =
+        cluster.admin().members().to_node(joining_node.id.node).timeout(admin_call_timeout).wait();
+    if (!reply) return false;
+    alive = count_alive(*reply);
+    for (const auto member : reply->getMembers())
+      if (member.getState() == "alive" && is_seed_address(member.getAddress())) return true;
+    for (const auto seed : reply->getSeeds())
+      if (is_seed_address(seed.getAddress()))
+        throw command_error(exit_failed, joining_node.name + " failed to join: " + text_of(seed.getError()));
     return false;
   };
-  if (!eventually(limit, listed))
-    throw stopped(failed, who.name + " has not met anybody at " + address + " within " +
-                              format_duration(limit) + "; it goes on trying. Is it a node of cluster '" +
-                              to.cluster() + "', and reachable from there? " + who.name + "'s log says more");
-  print_outcome(common, who.name + " has joined " + address + ": " + std::to_string(alive) + " are alive",
-                json::object({{"node", who.name}, {"joined", address}, {"alive", alive}}));
+  if (!eventually(timeout, has_joined))
+    throw command_error(exit_failed, joining_node.name + " did not reach a node at " + address + " within " +
+                                         format_duration(timeout) +
+                                         " and keeps trying in the background; check that the address is "
+                                         "reachable and belongs to cluster '" +
+                                         cluster.cluster_name() + "', and see the log of " +
+                                         joining_node.name);
+  print_outcome(
+      common,
+      joining_node.name + " has joined " + address + "; " + std::to_string(alive) + " members are alive",
+      json::object({{"node", joining_node.name}, {"joined", address}, {"alive", alive}}));
 }
 
 }  // namespace
 
-void add_join_command(command_line& to) {
+void add_join_command(command_line& cli) {
   struct join_options {
-    std::string address, from;
-    duration limit = std::chrono::seconds(10);
+    std::string address, node_name;
+    duration timeout = std::chrono::seconds(10);
   };
-  const auto meeting = std::make_shared<join_options>();
-  auto* command = to.add_command(
-      "join", "Makes a node join the node at ADDRESS, and both become one cluster.",
-      "  troupe join 10.0.0.7:7000\n  troupe join db.example:7000 --node cart-2\n",
-      [&common = to.common, meeting] { join(common, meeting->address, meeting->from, meeting->limit); });
-  command->add_option("ADDRESS", meeting->address, "HOST:PORT of any node of a cluster of the same name")
+  const auto options = std::make_shared<join_options>();
+  auto* command =
+      cli.add_command("join", "Join a node to the node at ADDRESS, merging their clusters",
+                      "  troupe join 10.0.0.7:7000\n  troupe join db.example:7000 --node cart-2\n",
+                      [&common = cli.common, options] {
+                        run_join(common, options->address, options->node_name, options->timeout);
+                      });
+  command->add_option("ADDRESS", options->address, "HOST:PORT of any node in a cluster with the same name")
       ->required();
-  command->add_option("--node", meeting->from, "the node that joins")->type_name("NODE");
-  add_duration(command, "--timeout", meeting->limit, "how long it may take (10s)");
+  command->add_option("--node", options->node_name, "node that performs the join (default: any node)")
+      ->type_name("NODE");
+  add_duration_option(command, "--timeout", options->timeout,
+                      "time to wait for the join to complete (default: 10s)");
 }
 
 }  // namespace troupe::command

@@ -1,4 +1,5 @@
-// keyring: what gossip is sealed with, on which node, and how it is changed while everything runs.
+// `troupe keyring` shows the cluster keys that each node uses to encrypt gossip, and rotates them without
+// downtime.
 #include <cstdio>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -15,103 +16,109 @@ namespace {
 
 using json = nlohmann::ordered_json;
 
-void show_keys(const common_options& common) {
-  const connection to(common);
-  const auto all = keys_of_everybody(to);
+void show_keyrings(const common_options& common) {
+  const connection cluster(common);
+  const auto keyrings = fetch_node_keys(cluster);
   json nodes = json::array();
-  table shown({{"NODE"}, {"SEALS WITH"}, {"ALSO OPENS"}, {"RETIRED"}, {"KEPT IN"}});
-  for (const auto& one : all) {
-    std::vector<std::string> held, retired;
+  table output({{"NODE"}, {"PRIMARY KEY"}, {"SECONDARY KEYS"}, {"RETIRED KEYS"}, {"FILE"}});
+  for (const auto& node_state : keyrings) {
+    std::vector<std::string> secondary, retired;
     std::string primary;
     json keys = json::array();
-    for (const auto& key : one.keys) {
-      keys.push_back(json::object({{"id", key.id}, {"state", key.standing}, {"primary", key.primary}}));
+    for (const auto& key : node_state.keys) {
+      keys.push_back(json::object({{"id", key.id}, {"state", key.state}, {"primary", key.primary}}));
       if (key.primary)
         primary = key.id;
-      else if (key.standing == "held")
-        held.push_back(key.id);
-      else if (key.standing == "retired")
+      else if (key.state == "held")
+        secondary.push_back(key.id);
+      else if (key.state == "retired")
         retired.push_back(key.id);
     }
-    nodes.push_back(json::object({{"node", one.node},
-                                  {"reachable", one.answers},
-                                  {"encrypted", one.sealed},
+    nodes.push_back(json::object({{"node", node_state.node},
+                                  {"reachable", node_state.reachable},
+                                  {"encrypted", node_state.encrypted},
                                   {"keys", std::move(keys)},
-                                  {"file", one.kept},
-                                  {"error", one.problem}}));
+                                  {"file", node_state.file},
+                                  {"error", node_state.file_error}}));
     const auto or_dash = [](const std::string& text) { return text.empty() ? "-" : text; };
-    if (!one.answers)
-      shown.add({one.node, {"does not answer", colour::yellow}, "", "", ""});
-    else if (!one.sealed)
-      shown.add({one.node, {"nothing: gossip is open", colour::red}, "-", "-", "-"});
+    if (!node_state.reachable)
+      output.add_row({node_state.node, {"no response", color::yellow}, "", "", ""});
+    else if (!node_state.encrypted)
+      output.add_row({node_state.node, {"none (gossip is not encrypted)", color::red}, "-", "-", "-"});
     else
-      shown.add({one.node,
-                 {primary, colour::green},
-                 or_dash(joined(held)),
-                 or_dash(joined(retired)),
-                 one.problem.empty() ? cell(one.kept.empty() ? "memory only" : one.kept)
-                                     : cell(one.problem, colour::red)});
+      output.add_row({node_state.node,
+                      {primary, color::green},
+                      or_dash(join_strings(secondary)),
+                      or_dash(join_strings(retired)),
+                      node_state.file_error.empty()
+                          ? cell(node_state.file.empty() ? "memory only" : node_state.file)
+                          : cell(node_state.file_error, color::red)});
   }
   if (common.format == format::json)
-    print_json(json::object({{"cluster", to.cluster()}, {"nodes", std::move(nodes)}}));
+    print_json(json::object({{"cluster", cluster.cluster_name()}, {"nodes", std::move(nodes)}}));
   else
-    shown.print();
+    output.print();
 }
 
-void make(const common_options& common, const std::string& file) {
-  const auto fresh = security::key::generate();
+void generate_cluster_key(const common_options& common, const std::string& file) {
+  const auto new_key = security::key::generate();
   if (file.empty()) {
     if (common.format == format::json)
-      return print_json(json::object({{"id", to_string(fresh.id())}, {"key", fresh.to_text()}}));
-    return void(std::puts(fresh.to_text().c_str()));
+      return print_json(json::object({{"id", to_string(new_key.id())}, {"key", new_key.to_text()}}));
+    return void(std::puts(new_key.to_text().c_str()));
   }
-  if (const auto there = security::read_ring_file(file); there || there.error().code != code::not_found)
-    throw stopped(failed, file + " is there already: it is not written over");
+  if (const auto existing = security::read_keyring_file(file);
+      existing || existing.error().code != code::not_found)
+    throw command_error(exit_failed, file + " already exists; choose another file name");
   security::keyring keys;
-  (void)take(keys.install(fresh));
-  (void)take(security::write_ring_file(file, keys));
-  print_outcome(common, "key " + to_string(fresh.id()) + " is in " + file,
-                json::object({{"id", to_string(fresh.id())}, {"file", file}}));
+  (void)value_or_throw(keys.install(new_key));
+  (void)value_or_throw(security::write_keyring_file(file, keys));
+  print_outcome(common, "wrote key " + to_string(new_key.id()) + " to " + file,
+                json::object({{"id", to_string(new_key.id())}, {"file", file}}));
 }
 
-void keys(const common_options& common, const key_options& wanted) {
-  if (wanted.compromised && wanted.action != "retire")
-    throw stopped(usage_error, "--compromised belongs to keyring retire ID");
-  if (wanted.action.empty()) return show_keys(common);
-  if (wanted.action == "new") return make(common, wanted.what);
-  run_keyring_command(common, wanted);
+void run_keyring(const common_options& common, const keyring_options& options) {
+  if (options.compromised && options.action != "retire")
+    throw command_error(exit_usage, "--compromised can only be used with troupe keyring retire ID");
+  if (options.action.empty()) return show_keyrings(common);
+  if (options.action == "new") return generate_cluster_key(common, options.argument);
+  run_keyring_command(common, options);
 }
 
 }  // namespace
 
-void add_keyring_command(command_line& to) {
-  const auto wanted = std::make_shared<key_options>();
-  auto* command = to.add_command(
-      "keyring", "Shows what gossip is sealed with, and changes it while everything runs.",
-      "  troupe keyring                          which node has which keys\n"
-      "  troupe keyring new FILE                 a keyring to start with; a copy for every node: --keyring "
-      "FILE\n"
-      "  troupe keyring install                  1. a new key, which every node learns\n"
-      "  troupe keyring use 3f9a01bc             2. seal with it, once every node has it\n"
-      "  troupe keyring retire 51c2e07d          3. take the old one out\n"
-      "\nA node that was away meanwhile comes back by itself, for three days after the old key was retired.\n"
-      "A key that was stolen is retired with --compromised: it lets nobody come back. As a new key travels\n"
-      "under the old one, whoever has both the old key and the traffic of the change has the new one, too:\n"
-      "after a theft, stop the nodes, give them a new keyring by hand, and start them.\n",
-      [&common = to.common, wanted] { keys(common, *wanted); });
+void add_keyring_command(command_line& cli) {
+  const auto options = std::make_shared<keyring_options>();
+  auto* command = cli.add_command(
+      "keyring", "List, create and rotate the cluster's encryption keys",
+      "  # List the keys of every node\n"
+      "  troupe keyring\n\n"
+      "  # Create a keyring file; give each node a copy and start it with --keyring FILE\n"
+      "  troupe keyring new FILE\n\n"
+      "  # Rotate keys: distribute a new key, make it the primary key, and retire the old one\n"
+      "  troupe keyring install\n"
+      "  troupe keyring use 3f9a01bc\n"
+      "  troupe keyring retire 51c2e07d\n\n"
+      "A node that missed a rotation can rejoin for three days after the old key is retired.\n"
+      "Retire a stolen key with --compromised, which disables this grace period.\n\n"
+      "A new key is distributed encrypted with the old one, so an attacker who has the old key\n"
+      "and captures that traffic also learns the new key. After a theft, stop all nodes, replace\n"
+      "their keyring files manually, and restart them.\n",
+      [&common = cli.common, options] { run_keyring(common, *options); });
   command
-      ->add_option("ACTION", wanted->action,
-                   "new, install, use or retire; shows the keys where there is none")
+      ->add_option("ACTION", options->action,
+                   "'new', 'install', 'use' or 'retire'; if omitted, the keys are listed")
       ->check(CLI::IsMember({"new", "install", "use", "retire"}));
-  command->add_option(
-      "ARG", wanted->what,
-      "new: a FILE, else the key is printed; install: the key, a FILE with it, or - for stdin, "
-      "else a new one; use, "
-      "retire: its ID");
-  command->add_option("--node", wanted->from, "the node that is told first")->type_name("NODE");
-  command->add_flag("--compromised", wanted->compromised, "retire: forget it everywhere, at once");
-  command->add_flag("--force", wanted->anyway,
-                    "use, retire: also where a node does not answer, or is not so far");
+  command->add_option("ARG", options->argument,
+                      "for 'new', the output file (default: print the key); for 'install', a key, a keyring "
+                      "file, or - for stdin (default: generate a key); for 'use' and 'retire', the key id");
+  command->add_option("--node", options->node, "node that receives the change first and spreads it by gossip")
+      ->type_name("NODE");
+  command->add_flag("--compromised", options->compromised,
+                    "with 'retire', delete the key on all nodes without a grace period");
+  command->add_flag(
+      "--force", options->force,
+      "with 'use' or 'retire', proceed even if a node is unreachable or not ready for the change");
 }
 
 }  // namespace troupe::command

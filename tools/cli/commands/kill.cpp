@@ -1,12 +1,12 @@
-// kill: kills nodes at once (SIGKILL), as a crash would.
+// `troupe kill` sends SIGKILL to nodes of a local cluster to simulate a crash.
 #include <csignal>
 
-#include "../processes.hpp"
+#include "../local_clusters.hpp"
 
 namespace troupe::command {
 
-void add_kill_command(command_line& to) {
-  add_signal_command(to, "kill", "Kills nodes at once (SIGKILL), as a crash would.", SIGKILL, "killed");
+void add_kill_command(command_line& cli) {
+  add_signal_command(cli, "kill", "Kill local nodes with SIGKILL to simulate a crash", SIGKILL, "killed");
 }
 
 }  // namespace troupe::command

@@ -1,4 +1,4 @@
-// leave: lets a node go, and waits until the others know.
+// `troupe leave` drains a node and waits until the other members have seen it leave.
 #include <chrono>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -14,55 +14,57 @@ namespace {
 using json = nlohmann::ordered_json;
 using clock = std::chrono::steady_clock;
 
-void leave(const common_options& common, const std::string& node, duration limit) {
-  connection to(common);
-  const auto id = to.require(node);
-  auto others = to.answering();
-  std::erase_if(others,
-                [&](const auto& one) { return one.id.node == id || one.state != membership::state::alive; });
-  const auto began = clock::now();
-  (void)need(to.admin().drain("troupe leave").to_node(id).wait());
-  // Everybody else is asked: the last one to hear of it counts.
-  const auto acknowledged = [&] {
-    std::erase_if(others, [&](const auto& one) {
-      const auto told = to.admin().members().to_node(one.id.node).timeout(ask_within).wait();
-      if (!told) return false;
-      for (const auto peer : told->getMembers())
+void run_leave(const common_options& common, const std::string& node, duration timeout) {
+  connection cluster(common);
+  const auto id = cluster.require_node(node);
+  auto pending = cluster.live_members();
+  std::erase_if(pending, [&](const auto& member) {
+    return member.id.node == id || member.state != membership::state::alive;
+  });
+  const auto start_time = clock::now();
+  (void)response_or_throw(cluster.admin().drain("troupe leave").to_node(id).wait());
+  // Poll the other members, and drop each from `pending` once it has seen the node leave.
+  const auto all_acknowledged = [&] {
+    std::erase_if(pending, [&](const auto& member) {
+      const auto reply = cluster.admin().members().to_node(member.id.node).timeout(admin_call_timeout).wait();
+      if (!reply) return false;
+      for (const auto peer : reply->getMembers())
         if (peer.getId() == id.value) return peer.getState() == "left";
-      return true;  // forgotten already
+      return true;  // This member has already removed the node from its table.
     });
-    return others.empty();
+    return pending.empty();
   };
-  const auto witnesses = others.size();
-  if (!eventually(limit, acknowledged))
-    throw stopped(failed, node + " drains, but after " + format_duration(limit) + " " +
-                              std::to_string(others.size()) + " of " + std::to_string(witnesses) +
-                              " others have not heard that it left: first " + others.front().name);
-  const auto took = clock::now() - began;
-  print_outcome(
-      common,
-      node + " has left: " + std::to_string(witnesses) + (witnesses == 1 ? " other knows" : " others know") +
-          " after " + format_duration(took),
-      json::object({{"node", node},
-                    {"left", true},
-                    {"acknowledgements", witnesses},
-                    {"elapsedMicros", std::chrono::duration_cast<std::chrono::microseconds>(took).count()}}));
+  const auto peer_count = pending.size();
+  if (!eventually(timeout, all_acknowledged))
+    throw command_error(exit_failed, node + " is draining, but " + std::to_string(pending.size()) + " of " +
+                                         std::to_string(peer_count) + " members, including " +
+                                         pending.front().name + ", did not see it leave within " +
+                                         format_duration(timeout));
+  const auto elapsed = clock::now() - start_time;
+  print_outcome(common,
+                node + " has left; confirmed by " + std::to_string(peer_count) +
+                    (peer_count == 1 ? " member" : " members") + " after " + format_duration(elapsed),
+                json::object({{"node", node},
+                              {"left", true},
+                              {"acknowledgements", peer_count},
+                              {"elapsedMicros",
+                               std::chrono::duration_cast<std::chrono::microseconds>(elapsed).count()}}));
 }
 
 }  // namespace
 
-void add_leave_command(command_line& to) {
+void add_leave_command(command_line& cli) {
   struct leave_options {
     std::string node;
-    duration limit = std::chrono::seconds(15);
+    duration timeout = std::chrono::seconds(15);
   };
-  const auto leaving = std::make_shared<leave_options>();
-  auto* command =
-      to.add_command("leave", "Lets a node finish what it has and leave, and waits until the others know.",
-                     "  troupe leave cart-2\n",
-                     [&common = to.common, leaving] { leave(common, leaving->node, leaving->limit); });
-  command->add_option("NODE,--node", leaving->node, "as troupe members shows it")->required();
-  add_duration(command, "--timeout", leaving->limit, "how long it may take (15s)");
+  const auto options = std::make_shared<leave_options>();
+  auto* command = cli.add_command(
+      "leave", "Drain a node and wait until all members have seen it leave", "  troupe leave cart-2\n",
+      [&common = cli.common, options] { run_leave(common, options->node, options->timeout); });
+  command->add_option("NODE,--node", options->node, "node to remove (see troupe members)")->required();
+  add_duration_option(command, "--timeout", options->timeout,
+                      "time to wait for all members to confirm (default: 15s)");
 }
 
 }  // namespace troupe::command

@@ -1,4 +1,4 @@
-// locate: which node owns a virtual actor, and what the store has of it.
+// `troupe locate` shows which node owns a virtual actor, and a summary of the actor's saved state.
 #include <nlohmann/json.hpp>
 
 #include "../actor_args.hpp"
@@ -13,39 +13,51 @@ namespace troupe::command {
 
 namespace {
 
-void find_owner(const common_options& common, const actor_args& wanted) {
-  const connection to(common);
-  const auto replicas = to.serving(wanted.service);
-  const auto ask = [&](const membership::member& one) {
-    return to.admin().locate(wanted.service, wanted.key).to_node(one.id.node);
+void locate_actor(const common_options& common, const actor_args& args) {
+  const connection cluster(common);
+  const auto replicas = cluster.members_serving(args.service);
+  const auto query = [&](const membership::member& replica) {
+    return cluster.admin().locate(args.service, args.key).to_node(replica.id.node);
   };
-  auto told = need(first_success(replicas, ask));
-  bool is_owners_word = false;  // no other node knows whether it is live
-  for (const auto& one : replicas)
-    if (one.name == wire::view_of(told->getActor().getOwner()))
-      if (auto own = ask(one).timeout(ask_within).wait()) told = std::move(own), is_owners_word = true;
-  const auto it = told->getActor();
-  if (common.format == format::json) return print_json(to_json(it));
-  const auto or_none = [](capnp::Text::Reader name) { return name.size() > 0 ? wire::text_of(name) : "-"; };
-  table shown({{"OWNER"}, {"SINCE"}, {"FROM"}, {"LIVE"}, {"VERSION"}, {"SIZE"}, {"SAVED"}, {"REMINDERS"}});
-  shown.add({or_none(it.getOwner()), duration_text(it.getSinceMicros()), or_none(it.getPreviousOwner()),
-             is_owners_word ? cell(it.getLive() ? "yes" : "no") : cell("no answer", colour::yellow),
-             std::to_string(it.getVersion()), format_bytes(it.getBytes()),
-             it.getVersion() > 0 ? duration_text(it.getSavedAgoMicros()) + " ago" : "never",
-             std::to_string(it.getReminders())});
-  shown.print();
-  if (is_owners_word && it.getError().size() > 0)
-    print_line("its owner may not serve it: " + wire::text_of(it.getError()));
-  if (it.getBusyMicros() > 0)
-    print_line("its turn began " + duration_text(it.getBusyMicros()) +
-               " ago; waiting: " + std::to_string(it.getQueuedCalls()));
+  auto reply = response_or_throw(first_success(replicas, query));
+  // Any replica knows which node owns the actor, but only that owner knows whether the actor is active (in
+  // memory), so repeat the query there.
+  bool is_from_owner = false;
+  for (const auto& replica : replicas)
+    if (replica.name == wire::view_of(reply->getActor().getOwner()))
+      if (auto owner_reply = query(replica).timeout(admin_call_timeout).wait())
+        reply = std::move(owner_reply), is_from_owner = true;
+  const auto location = reply->getActor();
+  if (common.format == format::json) return print_json(to_json(location));
+  const auto or_dash = [](capnp::Text::Reader name) { return name.size() > 0 ? wire::text_of(name) : "-"; };
+  table output({{"OWNER"},
+                {"SINCE"},
+                {"PREVIOUS OWNER"},
+                {"ACTIVE"},
+                {"VERSION"},
+                {"SIZE"},
+                {"LAST SAVE"},
+                {"REMINDERS"}});
+  output.add_row(
+      {or_dash(location.getOwner()), format_micros(location.getSinceMicros()),
+       or_dash(location.getPreviousOwner()),
+       is_from_owner ? cell(location.getLive() ? "yes" : "no") : cell("no response", color::yellow),
+       std::to_string(location.getVersion()), format_bytes(location.getBytes()),
+       location.getVersion() > 0 ? format_micros(location.getSavedAgoMicros()) + " ago" : "never",
+       std::to_string(location.getReminders())});
+  output.print();
+  if (is_from_owner && location.getError().size() > 0)
+    print_line("the owner cannot serve this actor: " + wire::text_of(location.getError()));
+  if (location.getBusyMicros() > 0)
+    print_line("the actor's current handler or hook started " + format_micros(location.getBusyMicros()) +
+               " ago; queued calls: " + std::to_string(location.getQueuedCalls()));
 }
 
 }  // namespace
 
-void add_locate_command(command_line& to) {
-  add_actor_command(to, "locate", "Says which node owns a virtual actor, since when, and what it has saved.",
-                    find_owner);
+void add_locate_command(command_line& cli) {
+  add_actor_command(cli, "locate", "Show which node owns a virtual actor and when it was last saved",
+                    locate_actor);
 }
 
 }  // namespace troupe::command

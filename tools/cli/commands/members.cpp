@@ -1,4 +1,4 @@
-// members: who is in the cluster, and what happens to them.
+// `troupe members` lists the members of a cluster as one node sees them, and can stream membership events.
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
@@ -18,150 +18,161 @@ namespace {
 using json = nlohmann::ordered_json;
 using wire::text_of;
 
-constexpr auto look_again_after = std::chrono::milliseconds(100);
+constexpr auto event_poll_interval = std::chrono::milliseconds(100);
 
-/// What is wrong with somebody who is there: "degraded (say a, b, c)", "workers lag 2 of 3".
-std::string condition(admin::Member::Reader of) {
-  std::vector<std::string> all;
-  std::vector<std::string> observers;
-  for (const auto observer : of.getLossReporters()) observers.push_back(text_of(observer));
-  for (const auto service : of.getStuckServices()) all.push_back(text_of(service) + " is stuck");
-  if (of.getDegraded()) all.push_back("degraded (say " + joined(observers) + ")");
-  if (of.getWorkerLag() > 0) all.push_back("workers lag " + std::to_string(of.getWorkerLag()) + " of 3");
-  return all.empty() ? "well" : joined(all);
+/// Summarizes a member's health problems, such as "shop.Cart is stuck", or returns "healthy".
+std::string health_summary(admin::Member::Reader member) {
+  std::vector<std::string> conditions;
+  std::vector<std::string> reporters;
+  for (const auto reporter : member.getLossReporters()) reporters.push_back(text_of(reporter));
+  for (const auto service : member.getStuckServices()) conditions.push_back(text_of(service) + " is stuck");
+  if (member.getDegraded())
+    conditions.push_back("degraded (packet loss reported by " + join_strings(reporters) + ")");
+  if (member.getWorkerLag() > 0)
+    conditions.push_back("worker lag level " + std::to_string(member.getWorkerLag()) + " of 3");
+  return conditions.empty() ? "healthy" : join_strings(conditions);
 }
 
-void print_members(admin::Admin::MembersResults::Reader told) {
-  table shown({{"NODE"},
-               {"STATE"},
-               {"FOR", align::right},
-               {"MODE"},
-               {"CONDITION"},
-               {"ADDRESS"},
-               {"RTT", align::right},
-               {"ZONE"},
-               {"SERVICES"}});
+void print_members(admin::Admin::MembersResults::Reader reply) {
+  table output({{"NODE"},
+                {"STATE"},
+                {"SINCE", align::right},
+                {"MODE"},
+                {"CONDITION"},
+                {"ADDRESS"},
+                {"RTT", align::right},
+                {"ZONE"},
+                {"SERVICES"}});
   std::vector<admin::Member::Reader> sorted;
-  for (const auto one : told.getMembers()) sorted.push_back(one);
+  for (const auto member : reply.getMembers()) sorted.push_back(member);
   std::sort(sorted.begin(), sorted.end(),
             [](const auto& a, const auto& b) { return text_of(a.getName()) < text_of(b.getName()); });
-  for (const auto one : sorted) {
+  for (const auto member : sorted) {
     std::vector<std::string> services;
-    for (const auto service : one.getServices())
-      if (text_of(service) != admin_name) services.push_back(text_of(service));
-    const auto state = text_of(one.getState());
-    shown.add({text_of(one.getName()),
-               {one.getReporter().size() > 0 ? state + " (says " + text_of(one.getReporter()) + ")" : state,
-                colour_of_state(state)},
-               duration_text(one.getSinceMicros()),
-               {text_of(one.getMode()), colour_of_state(text_of(one.getMode()))},
-               {condition(one), condition(one) == "well" ? colour::plain : colour::yellow},
-               text_of(one.getAddress()),
-               duration_text(one.getRoundTripMicros()),
-               one.getZone().size() > 0 ? text_of(one.getZone()) : "-",
-               joined(services)});
+    for (const auto service : member.getServices())
+      if (text_of(service) != admin_service_name) services.push_back(text_of(service));
+    const auto state = text_of(member.getState());
+    output.add_row(
+        {text_of(member.getName()),
+         {member.getReporter().size() > 0 ? state + " (reported by " + text_of(member.getReporter()) + ")"
+                                          : state,
+          state_color(state)},
+         format_micros(member.getSinceMicros()),
+         {text_of(member.getMode()), state_color(text_of(member.getMode()))},
+         {health_summary(member), health_summary(member) == "healthy" ? color::plain : color::yellow},
+         text_of(member.getAddress()),
+         format_micros(member.getRoundTripMicros()),
+         member.getZone().size() > 0 ? text_of(member.getZone()) : "-",
+         join_strings(services)});
   }
-  shown.print();
+  output.print();
 }
 
-void members(const common_options& common, const std::string& from) {
-  connection to(common);
-  const auto who = to.asked(from);
-  const auto told = need(to.admin().members().to_node(who.id.node).wait());
-  to.warn_if_insecure();
-  if (common.format == format::table) return print_members(*told);
-  print_json(json::object({{"cluster", to.cluster()},
-                           {"insecure", to.is_insecure()},
-                           {"seenBy", who.name},
-                           {"members", to_json(capnp::DynamicStruct::Reader(*told)).at("members")}}));
+void list_members(const common_options& common, const std::string& node_name) {
+  connection cluster(common);
+  const auto source = cluster.select_member(node_name);
+  const auto reply = response_or_throw(cluster.admin().members().to_node(source.id.node).wait());
+  cluster.warn_if_insecure();
+  if (common.format == format::table) return print_members(*reply);
+  print_json(json::object({{"cluster", cluster.cluster_name()},
+                           {"insecure", cluster.is_insecure()},
+                           {"seenBy", source.name},
+                           {"members", to_json(capnp::DynamicStruct::Reader(*reply)).at("members")}}));
 }
 
-// --- members --watch -----------------------------------------------------------------------------------
-
-colour colour_of_event(const std::string& kind) {
-  if (kind == "joined" || kind == "refuted") return colour::green;
-  if (kind == "died") return colour::red;
-  if (kind == "suspected") return colour::yellow;
-  return kind == "forgotten" ? colour::faint : colour::plain;
+color event_color(const std::string& kind) {
+  if (kind == "joined" || kind == "refuted") return color::green;
+  if (kind == "died") return color::red;
+  if (kind == "suspected") return color::yellow;
+  return kind == "forgotten" ? color::dim : color::plain;
 }
 
-/// `seen_by`: the node that tells it.
-void print_event(const common_options& common, const std::string& seen_by, admin::MemberEvent::Reader one) {
+/// Prints one membership event. `seen_by` is the node that observed it.
+void print_event(const common_options& common, const std::string& seen_by, admin::MemberEvent::Reader event) {
   if (common.format == format::json) {
-    auto value = to_json(capnp::DynamicStruct::Reader(one));
+    auto value = to_json(capnp::DynamicStruct::Reader(event));
     value["seenBy"] = seen_by;
-    std::puts(json_text(value, layout::one_line).c_str());
+    std::puts(format_json(value, layout::one_line).c_str());
     return;
   }
-  const auto kind = text_of(one.getKind());
-  std::string more = text_of(one.getAddress());
+  const auto kind = text_of(event.getKind());
+  std::string details = text_of(event.getAddress());
   if (kind == "changed")
-    more += "  " + text_of(one.getMode()) + ", " + std::to_string(one.getServices()) +
-            (one.getServices() == 1 ? " service" : " services");
-  if (one.getWorkerLag() > 0) more += "  workers lag " + std::to_string(one.getWorkerLag()) + " of 3";
-  if (one.getDegraded()) more += "  degraded";
-  if (one.getReporter().size() > 0) more += "  says " + text_of(one.getReporter());
-  std::printf("%s  %s  %-12s  %s\n", clock_text(one.getAgoMicros()).c_str(),
-              padded({kind, colour_of_event(kind)}, 9).c_str(), text_of(one.getName()).c_str(), more.c_str());
+    details += "  " + text_of(event.getMode()) + ", " + std::to_string(event.getServices()) +
+               (event.getServices() == 1 ? " service" : " services");
+  if (event.getWorkerLag() > 0)
+    details += "  worker lag level " + std::to_string(event.getWorkerLag()) + " of 3";
+  if (event.getDegraded()) details += "  degraded";
+  if (event.getReporter().size() > 0) details += "  reported by " + text_of(event.getReporter());
+  std::printf("%s  %s  %-12s  %s\n", format_clock_time(event.getAgoMicros()).c_str(),
+              pad_cell({kind, event_color(kind)}, 9).c_str(), text_of(event.getName()).c_str(),
+              details.c_str());
 }
 
-/// Prints what one node sees, until it is interrupted, or for `how_long`. Where that node does not answer any
-/// more, another one is asked, from its present on: nodes number their events each for itself.
-void watch(const common_options& common, const std::string& from, duration how_long) {
-  connection to(common);
-  auto who = to.asked(from);
+/// Prints the membership events that one node observes, until interrupted or `watch_time` has elapsed. If
+/// that node stops responding and `node_name` is empty, switches to another node. Each node numbers its
+/// events independently, so after a switch only the new node's future events are printed.
+void watch_members(const common_options& common, const std::string& node_name, duration watch_time) {
+  connection cluster(common);
+  auto source = cluster.select_member(node_name);
   if (common.format == format::table) {
-    const auto told = need(to.admin().members().to_node(who.id.node).wait());
-    print_members(*told);
+    const auto reply = response_or_throw(cluster.admin().members().to_node(source.id.node).wait());
+    print_members(*reply);
     std::puts("");
   }
-  const until_interrupted watching(how_long);
-  std::uint64_t last = 0;
+  const until_interrupted interrupt_guard(watch_time);
+  std::uint64_t last_event = 0;
   for (;;) {
-    const auto told = to.admin().events(last).to_node(who.id.node).timeout(ask_within).wait();
-    if (told) {
-      for (const auto one : told->getEvents()) print_event(common, who.name, one);
+    const auto reply =
+        cluster.admin().events(last_event).to_node(source.id.node).timeout(admin_call_timeout).wait();
+    if (reply) {
+      for (const auto event : reply->getEvents()) print_event(common, source.name, event);
       std::fflush(stdout);
-      last = told->getLast();
-    } else if (!from.empty()) {
-      throw stopped(failed, told.error().explain());
+      last_event = reply->getLast();
+    } else if (!node_name.empty()) {
+      throw command_error(exit_failed, reply.error().explain());
     } else {
-      const auto all = to.answering();
-      const auto other =
-          std::find_if(all.begin(), all.end(), [&](const auto& one) { return one.id.node != who.id.node; });
-      if (other == all.end()) throw stopped(failed, told.error().explain());
-      std::fprintf(stderr, "troupe: %s does not answer; %s is asked from now on\n", who.name.c_str(),
-                   other->name.c_str());
-      who = *other;
-      const auto present = to.admin().events(UINT64_MAX).to_node(who.id.node).timeout(ask_within).wait();
-      last = present ? present->getLast() : 0;
+      const auto nodes = cluster.live_members();
+      const auto fallback = std::find_if(
+          nodes.begin(), nodes.end(), [&](const auto& member) { return member.id.node != source.id.node; });
+      if (fallback == nodes.end()) throw command_error(exit_failed, reply.error().explain());
+      std::fprintf(stderr, "troupe: %s is not responding; switching to %s\n", source.name.c_str(),
+                   fallback->name.c_str());
+      source = *fallback;
+      const auto latest =
+          cluster.admin().events(UINT64_MAX).to_node(source.id.node).timeout(admin_call_timeout).wait();
+      last_event = latest ? latest->getLast() : 0;
     }
-    if (!watching.goes_on()) return;
-    watching.pause(look_again_after);
+    if (!interrupt_guard.should_continue()) return;
+    interrupt_guard.pause(event_poll_interval);
   }
 }
 
 }  // namespace
 
-void add_members_command(command_line& to) {
+void add_members_command(command_line& cli) {
   struct members_options {
-    std::string from;
+    std::string node_name;
     bool watch = false;
-    duration how_long = duration::max();
+    duration watch_time = duration::max();
   };
-  const auto wanted = std::make_shared<members_options>();
-  auto* command = to.add_command(
-      "members", "Shows who is in the cluster, as one of its nodes sees it.",
-      "  troupe members\n  troupe members --node cart-2\n"
-      "  troupe members --watch                 and what happens, from its last 256 events on\n"
-      "  troupe members --watch --duration 1m -o json | jq .name\n",
-      [&common = to.common, wanted] {
-        if (wanted->watch) return watch(common, wanted->from, wanted->how_long);
-        members(common, wanted->from);
-      });
-  command->add_option("--node", wanted->from, "the node that is asked")->type_name("NODE");
-  auto* watching = command->add_flag("--watch", wanted->watch, "go on printing events, until interrupted");
-  add_duration(command, "--duration", wanted->how_long, "how long to watch")->needs(watching);
+  const auto options = std::make_shared<members_options>();
+  auto* command = cli.add_command("members", "List the members of the cluster, as seen by one node",
+                                  "  troupe members\n"
+                                  "  troupe members --node cart-2\n\n"
+                                  "  # Also print the last 256 membership events, then stream new ones\n"
+                                  "  troupe members --watch\n"
+                                  "  troupe members --watch --duration 1m -o json | jq .name\n",
+                                  [&common = cli.common, options] {
+                                    if (options->watch)
+                                      return watch_members(common, options->node_name, options->watch_time);
+                                    list_members(common, options->node_name);
+                                  });
+  command->add_option("--node", options->node_name, "node to query (default: any node)")->type_name("NODE");
+  auto* watch_flag =
+      command->add_flag("--watch", options->watch, "stream membership events until interrupted");
+  add_duration_option(command, "--duration", options->watch_time, "stop watching after this time")
+      ->needs(watch_flag);
 }
 
 }  // namespace troupe::command

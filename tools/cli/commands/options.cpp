@@ -1,4 +1,5 @@
-// options: what can be tuned in a node, as the page framework/docs/options.md.
+// `troupe options` prints the reference of all node options. Its output is checked in as
+// framework/docs/reference/options.md.
 #include <cstdio>
 
 #include "../command.hpp"
@@ -6,11 +7,12 @@
 
 namespace troupe::command {
 
-void add_options_command(command_line& to) {
-  to.add_command("options", "Lists every option of a node, section by section, in Markdown.",
-                 "  troupe options | less\n"
-                 "  troupe options >framework/docs/options.md     after a list of options has changed\n",
-                 [] { std::fputs(options_page().c_str(), stdout); });
+void add_options_command(command_line& cli) {
+  cli.add_command("options", "Print the reference of all node options in Markdown",
+                  "  troupe options | less\n\n"
+                  "  # Regenerate the reference page after changing an option\n"
+                  "  troupe options >framework/docs/reference/options.md\n",
+                  [] { std::fputs(options_page().c_str(), stdout); });
 }
 
 }  // namespace troupe::command

@@ -1,12 +1,12 @@
-// pause: freezes nodes (SIGSTOP), as an overloaded machine would.
+// `troupe pause` sends SIGSTOP to nodes of a local cluster to simulate a stalled machine.
 #include <csignal>
 
-#include "../processes.hpp"
+#include "../local_clusters.hpp"
 
 namespace troupe::command {
 
-void add_pause_command(command_line& to) {
-  add_signal_command(to, "pause", "Freezes nodes (SIGSTOP), as an overloaded machine would.", SIGSTOP,
+void add_pause_command(command_line& cli) {
+  add_signal_command(cli, "pause", "Pause local nodes with SIGSTOP to simulate a stalled machine", SIGSTOP,
                      "paused");
 }
 

@@ -1,4 +1,4 @@
-// policy: how running nodes choose among the replicas of a service.
+// `troupe policy` shows or overrides the load-balancing policy that running nodes use for a service.
 #include <algorithm>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -15,140 +15,155 @@ namespace {
 
 using json = nlohmann::ordered_json;
 
-constexpr duration order_within = std::chrono::milliseconds(1000);
+constexpr duration policy_update_timeout = std::chrono::milliseconds(1000);
 
 struct policy_options {
   std::string node;
   std::string service;
   std::string name;
-  std::vector<std::string> weights;  // "load=.8"
+  std::vector<std::string> weights;  // Each is TERM=WEIGHT, such as "load=.8".
   bool reset = false;
 };
 
-/// Checked here too, so that a slip is a misuse that says what there is, whoever is asked.
-router::service_options options_of(const policy_options& wanted) {
-  auto text = wanted.service + ":policy=" + wanted.name;
-  for (const auto& one : wanted.weights) text += ",weights." + one;
-  auto read = take(router::parse_service_options(text), usage_error).options;
-  (void)take(router::with_weights({}, read.weights), usage_error);
-  return read;
+/// Parses the policy name and weights. The nodes validate them too, but checking locally turns a typo into a
+/// usage error that lists the valid values.
+router::service_options parse_policy_overrides(const policy_options& options) {
+  auto text = options.service + ":policy=" + options.name;
+  for (const auto& weight : options.weights) text += ",weights." + weight;
+  auto parsed = value_or_throw(router::parse_service_options(text), exit_usage).options;
+  (void)value_or_throw(router::with_weights({}, parsed.weights), exit_usage);
+  return parsed;
 }
 
-void write_policy(admin::Admin::PolicyParams::Builder to, const policy_options& wanted,
-                  const router::service_options& how) {
-  to.setService(wanted.service);
-  to.setName(wanted.name);
-  auto weights = to.initWeights(static_cast<capnp::uint>(how.weights.size()));
+void fill_policy_params(admin::Admin::PolicyParams::Builder params, const policy_options& options,
+                        const router::service_options& overrides) {
+  params.setService(options.service);
+  params.setName(options.name);
+  auto weights = params.initWeights(static_cast<capnp::uint>(overrides.weights.size()));
   for (capnp::uint i = 0; i < weights.size(); ++i) {
-    weights[i].setTerm(how.weights[i].term);
-    weights[i].setWeight(how.weights[i].weight);
+    weights[i].setTerm(overrides.weights[i].term);
+    weights[i].setWeight(overrides.weights[i].weight);
   }
 }
 
-/// "load=0.8", of each term whose weight is not the default.
-std::vector<std::string> unusual_weights(admin::Explanation::Reader seen) {
-  std::vector<std::string> found;
-  if (seen.getCandidates().size() == 0) return found;
-  for (const auto term : seen.getCandidates()[0].getTerms())
+/// Returns "TERM=WEIGHT" for each term of the load-balancing score whose weight differs from the default.
+std::vector<std::string> non_default_weights(admin::Explanation::Reader explanation) {
+  std::vector<std::string> weights;
+  if (explanation.getCandidates().size() == 0) return weights;
+  for (const auto term : explanation.getCandidates()[0].getTerms())
     for (std::size_t i = 0; i < balancing::score_term_count; ++i)
-      if (const auto known = static_cast<balancing::score_term>(i);
-          to_string(known) == term.getName().cStr() && balancing::weight_of({}, known) != term.getWeight())
-        found.push_back(std::string(to_string(known)) + "=" + json(term.getWeight()).dump());
-  return found;
+      if (const auto term_id = static_cast<balancing::score_term>(i);
+          to_string(term_id) == term.getName().cStr() &&
+          balancing::weight_of({}, term_id) != term.getWeight())
+        weights.push_back(std::string(to_string(term_id)) + "=" + json(term.getWeight()).dump());
+  return weights;
 }
 
-void show_policies(const common_options& common, const connection& to, const policy_options& wanted) {
-  const auto asked = to.answering(wanted.node);
-  const auto told = fan_out(asked, [&](const auto& one) {
-    return to.admin()
-        .explain(wanted.service, admin::ANY_METHOD, false, 0)
-        .to_node(one.id.node)
-        .timeout(ask_within);
+void show_policies(const common_options& common, const connection& cluster, const policy_options& options) {
+  const auto nodes = cluster.live_members(options.node);
+  const auto responses = fan_out(nodes, [&](const auto& member) {
+    return cluster.admin()
+        .explain(options.service, admin::ANY_METHOD, false, 0)
+        .to_node(member.id.node)
+        .timeout(admin_call_timeout);
   });
-  const auto declared = to.describe(wanted.service).policy();
-  json shown = {{"service", wanted.service}};
-  table rows({{"NODE"}, {"CHOOSES BY"}, {"SET BY"}, {"OWN WEIGHTS"}});
-  for (std::size_t i = 0; i < asked.size(); ++i) {
-    const auto& node = asked[i].name;
-    const auto seen = told[i] ? told[i]->getExplanation() : admin::Explanation::Reader();
-    const bool is_declared = seen.getIsDefault() && !declared.empty();
-    const std::string name = is_declared ? declared : seen.getPolicy().cStr();
-    const std::string set_by = is_declared ? "interface" : seen.getSetBy().cStr();
-    const auto weights = unusual_weights(seen);
-    shown["policies"][node] = name;
-    shown["setBy"][node] = set_by;
-    shown["weights"][node] = weights;
-    rows.add({node, name.empty() ? "-" : name, set_by, weights.empty() ? "-" : joined(weights)});
+  const auto declared_policy = cluster.describe(options.service).policy();
+  json report = {{"service", options.service}};
+  table output({{"NODE"}, {"POLICY"}, {"SOURCE"}, {"CUSTOM WEIGHTS"}});
+  for (std::size_t i = 0; i < nodes.size(); ++i) {
+    const auto& node = nodes[i].name;
+    const auto explanation = responses[i] ? responses[i]->getExplanation() : admin::Explanation::Reader();
+    const bool is_declared = explanation.getIsDefault() && !declared_policy.empty();
+    const std::string name = is_declared ? declared_policy : explanation.getPolicy().cStr();
+    const std::string set_by = is_declared ? "interface" : explanation.getSetBy().cStr();
+    const auto weights = non_default_weights(explanation);
+    report["policies"][node] = name;
+    report["setBy"][node] = set_by;
+    report["weights"][node] = weights;
+    output.add_row({node, name.empty() ? "-" : name, set_by, weights.empty() ? "-" : join_strings(weights)});
   }
   if (common.format == format::json)
-    print_json(shown);
+    print_json(report);
   else
-    rows.print();
+    output.print();
 }
 
-void policy(const common_options& common, const policy_options& wanted) {
-  if (wanted.reset && !(wanted.name.empty() && wanted.weights.empty()))
-    throw stopped(usage_error, "--reset takes back what was set: leave the name and the weights out");
-  connection to(common);
-  (void)to.serving(wanted.service);
-  const bool orders = wanted.reset || !wanted.name.empty();
-  if (!orders && !wanted.weights.empty())
-    throw stopped(usage_error, "--weight wants the name of a policy, too");
-  if (!orders) return show_policies(common, to, wanted);
-  if (to.describe(wanted.service).policy() == rpc::owner_policy)
-    throw stopped(failed,
-                  wanted.service + " has virtual actors: calls go to their keys' owners, by no policy");
-  const auto how = wanted.reset ? router::service_options{} : options_of(wanted);
-  const auto asked = to.answering(wanted.node);
-  const auto done = fan_out(asked, [&](const auto& one) {
-    return to.admin()
-        .policy([&](auto params) { write_policy(params, wanted, how); })
-        .to_node(one.id.node)
-        .timeout(order_within);
+void run_policy(const common_options& common, const policy_options& options) {
+  if (options.reset && !(options.name.empty() && options.weights.empty()))
+    throw command_error(exit_usage, "--reset cannot be combined with a policy name or --weight");
+  connection cluster(common);
+  (void)cluster.members_serving(options.service);
+  const bool is_update = options.reset || !options.name.empty();
+  if (!is_update && !options.weights.empty())
+    throw command_error(exit_usage, "--weight requires a policy name");
+  if (!is_update) return show_policies(common, cluster, options);
+  if (cluster.describe(options.service).policy() == rpc::owner_policy)
+    throw command_error(
+        exit_failed,
+        options.service +
+            " is a virtual actor service; its calls always go to the actor's owner, so no policy applies");
+  const auto overrides = options.reset ? router::service_options{} : parse_policy_overrides(options);
+  const auto nodes = cluster.live_members(options.node);
+  const auto responses = fan_out(nodes, [&](const auto& member) {
+    return cluster.admin()
+        .policy([&](auto params) { fill_policy_params(params, options, overrides); })
+        .to_node(member.id.node)
+        .timeout(policy_update_timeout);
   });
-  std::vector<std::string> obeyed;
-  std::vector<std::string> problems;
-  for (std::size_t i = 0; i < asked.size(); ++i)
-    if (done[i])
-      obeyed.push_back(asked[i].name);
+  std::vector<std::string> updated;
+  std::vector<std::string> errors;
+  for (std::size_t i = 0; i < nodes.size(); ++i)
+    if (responses[i])
+      updated.push_back(nodes[i].name);
     else
-      problems.push_back(asked[i].name + ": " + done[i].error().explain());
-  const auto by = wanted.reset ? "what its options and the interface say" : wanted.name;
-  std::sort(obeyed.begin(), obeyed.end());
-  if (!problems.empty())
-    throw stopped(failed, (obeyed.empty() ? "no node" : "only " + joined(obeyed)) + " chooses replicas of " +
-                              wanted.service + " by " + by + " now\n" + joined(problems, "\n"));
-  print_outcome(common,
-                joined(obeyed) + (obeyed.size() == 1 ? " chooses" : " choose") + " replicas of " +
-                    wanted.service + " by " + by,
-                json::object({{"nodes", obeyed}, {"service", wanted.service}, {"policy", wanted.name}}));
+      errors.push_back(nodes[i].name + ": " + responses[i].error().explain());
+  const auto policy_description = options.reset ? "the configured default" : options.name;
+  std::sort(updated.begin(), updated.end());
+  if (!errors.empty())
+    throw command_error(exit_failed,
+                        "cannot set the policy for " + options.service + " to " + policy_description +
+                            " on some nodes (updated: " + (updated.empty() ? "none" : join_strings(updated)) +
+                            ")\n" + join_strings(errors, "\n"));
+  print_outcome(
+      common,
+      "set the policy for " + options.service + " to " + policy_description + " on " + join_strings(updated),
+      json::object({{"nodes", updated}, {"service", options.service}, {"policy", options.name}}));
 }
 
-/// Every policy, in one line.
+/// Returns the names of the built-in policies, separated by commas.
 std::string policy_names() {
   std::vector<std::string> names;
   for (const auto kind : balancing::policy_kinds()) names.emplace_back(to_string(kind));
-  return joined(names);
+  return join_strings(names);
 }
 
 }  // namespace
 
-void add_policy_command(command_line& to) {
-  const auto wanted = std::make_shared<policy_options>();
-  auto* command = to.add_command(
-      "policy", "Shows or sets how nodes choose among the replicas of a service, until they end.",
-      "  troupe policy shop.Cart                                      what is set where\n"
-      "  troupe policy shop.Cart round_robin                          every node that is there now\n"
-      "  troupe policy shop.Cart dynamic_score --weight load=.8\n"
-      "  troupe policy shop.Cart dynamic_score --node web-1\n"
-      "  troupe policy shop.Cart --reset\n"
-      "\nWhat lasts is the cluster file: [service.\"shop.Cart\"] with policy and weights.\n",
-      [&common = to.common, wanted] { policy(common, *wanted); });
-  command->add_option("SERVICE", wanted->service, "as troupe services shows it")->required();
-  command->add_option("NAME", wanted->name, policy_names());
-  command->add_flag("--reset", wanted->reset, "as the options and the interface say it again");
-  command->add_option("--node", wanted->node, "only this one")->type_name("NODE");
-  command->add_option("--weight", wanted->weights, "of a term of the score, as troupe explain shows them")
+void add_policy_command(command_line& cli) {
+  const auto options = std::make_shared<policy_options>();
+  auto* command =
+      cli.add_command("policy", "Show or override the load-balancing policy for a service",
+                      "  # Show the policy that each node uses\n"
+                      "  troupe policy shop.Cart\n\n"
+                      "  # Override the policy on all running nodes, or on one\n"
+                      "  troupe policy shop.Cart round_robin\n"
+                      "  troupe policy shop.Cart dynamic_score --weight load=.8\n"
+                      "  troupe policy shop.Cart dynamic_score --node web-1\n\n"
+                      "  # Remove the override\n"
+                      "  troupe policy shop.Cart --reset\n\n"
+                      "An override lasts until the node exits. To make it permanent, set policy and weights\n"
+                      "under [service.\"shop.Cart\"] in the cluster file.\n",
+                      [&common = cli.common, options] { run_policy(common, *options); });
+  command->add_option("SERVICE", options->service, "service name (see troupe services)")->required();
+  command->add_option("NAME", options->name, "policy to set: " + policy_names());
+  command->add_flag(
+      "--reset", options->reset,
+      "remove the override, restoring the policy set by the node's options or the service's interface");
+  command->add_option("--node", options->node, "show or change only this node")->type_name("NODE");
+  command
+      ->add_option("--weight", options->weights,
+                   "weight of one term in the score that ranks replicas, such as load=.8 (see troupe "
+                   "explain); can be repeated")
       ->type_name("TERM=WEIGHT")
       ->allow_extra_args(false);
 }

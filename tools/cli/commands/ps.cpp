@@ -1,12 +1,12 @@
-// ps: the processes of a cluster on this machine.
-#include "../processes.hpp"
+// `troupe ps` lists the processes of a local cluster.
+#include "../local_clusters.hpp"
 
 namespace troupe::command {
 
-void add_ps_command(command_line& to) {
-  to.add_command("ps", "Shows the processes of the cluster.",
-                 "  troupe ps\n  troupe ps -o json | jq .nodes[].pid\n",
-                 [&common = to.common] { print_nodes(common, local_cluster_of(common)); });
+void add_ps_command(command_line& cli) {
+  cli.add_command("ps", "List the processes of the local cluster",
+                  "  troupe ps\n  troupe ps -o json | jq .nodes[].pid\n",
+                  [&common = cli.common] { print_nodes(common, open_local_cluster(common)); });
 }
 
 }  // namespace troupe::command

@@ -1,4 +1,5 @@
-// replay: recorded calls once more, and whether they are answered as they were.
+// `troupe replay` sends the calls of a recording to a cluster, and optionally compares the responses with the
+// recorded ones.
 #include <algorithm>
 #include <cstdio>
 #include <map>
@@ -24,229 +25,264 @@ using traffic::recorded_call;
 
 struct replay_options {
   std::string file;
-  double pace = 1;
-  std::vector<std::string> only;
-  std::vector<std::string> ignored;
-  bool unsafe = false;
+  double speed = 1;
+  std::vector<std::string> methods;
+  std::vector<std::string> ignored_fields;
+  bool allow_non_idempotent = false;
   bool compare = false;
   bool list = false;
   load_options load;
 };
 
-nlohmann::ordered_json recorded_json(capnp::DynamicStruct::Reader part) {
-  const auto text = take(reflection::to_json_text(part));
+nlohmann::ordered_json recorded_json(capnp::DynamicStruct::Reader message) {
+  const auto text = value_or_throw(reflection::to_json_text(message));
   auto value = nlohmann::ordered_json::parse(text, nullptr, false);
-  if (value.is_discarded()) value = text;  // it has a Text that is not UTF-8
+  if (value.is_discarded()) value = text;  // Parsing fails if a `Text` field contains invalid UTF-8.
   return value;
 }
 
-void list_recorded(const traffic::recording& all) {
-  for (const auto& each : all.calls) {
-    const auto how = code_from_wire(each.facts().getCode());
-    auto line = nlohmann::ordered_json::object({{"offsetMicros", to_micros(each.arrived)},
-                                                {"node", all.replicas[each.facts().getReplica()]},
-                                                {"method", each.method->info.name},
-                                                {"params", recorded_json(each.params())},
-                                                {"code", to_string(how)}});
-    if (how == code::ok) line["results"] = recorded_json(each.results());
-    std::puts(json_text(line, layout::one_line).c_str());
+void list_recorded(const traffic::recording& recording) {
+  for (const auto& recorded : recording.calls) {
+    const auto status = code_from_wire(recorded.metadata().getCode());
+    auto line =
+        nlohmann::ordered_json::object({{"offsetMicros", to_micros(recorded.arrived)},
+                                        {"node", recording.replicas[recorded.metadata().getReplica()]},
+                                        {"method", recorded.method->info.name},
+                                        {"params", recorded_json(recorded.params())},
+                                        {"code", to_string(status)}});
+    if (status == code::ok) line["results"] = recorded_json(recorded.results());
+    std::puts(format_json(line, layout::one_line).c_str());
   }
 }
 
-/// The answers that differ, by method and field.
-class changed_answers {
+/// Collects the differences between recorded and replayed responses, grouped by method and field.
+class response_differences {
  public:
-  void compare(const recorded_call& was, const traffic::any_response& is,
-               const std::vector<std::string>& ignored) {
-    const auto before = code_from_wire(was.facts().getCode());
-    const auto now = is ? code::ok : is.error().code;
-    std::vector<traffic::response_diff> found;
-    const auto read = wire::catching_kj("unreadable", [&] {
-      if (before != now)
-        found.push_back({"", to_string(before), to_string(now)});
-      else if (is)
-        found = traffic::diff_responses(was.results(), is->getAs<capnp::DynamicStruct>(was.method->results),
-                                        ignored);
+  void compare(const recorded_call& recorded, const traffic::any_response& replayed,
+               const std::vector<std::string>& ignored_fields) {
+    const auto recorded_code = code_from_wire(recorded.metadata().getCode());
+    const auto replayed_code = replayed ? code::ok : replayed.error().code;
+    std::vector<traffic::response_diff> diffs;
+    const auto decoded = wire::catch_kj_errors("cannot decode the response", [&] {
+      if (recorded_code != replayed_code)
+        diffs.push_back({"", to_string(recorded_code), to_string(replayed_code)});
+      else if (replayed)
+        diffs = traffic::diff_responses(recorded.results(),
+                                        replayed->getAs<capnp::DynamicStruct>(recorded.method->results),
+                                        ignored_fields);
     });
-    if (!read) found.push_back({"", to_string(before), read.error().message});
-    count_ += found.empty() ? 0 : 1;
-    for (const auto& each : found)
-      ++kinds_.try_emplace({was.method->info.name, each.path}, kind{&was, each}).first->second.calls;
+    if (!decoded) diffs.push_back({"", to_string(recorded_code), decoded.error().message});
+    count_ += diffs.empty() ? 0 : 1;
+    for (const auto& diff : diffs)
+      ++groups_.try_emplace({recorded.method->info.name, diff.path}, diff_group{&recorded, diff})
+            .first->second.calls;
   }
 
   std::uint64_t count() const { return count_; }
 
   void print() const {
-    if (count_ == 0) return print_line("\nall answers are as recorded");
-    const auto cut = [](const std::string& text) {
+    if (count_ == 0) return print_line("\nall responses match the recording");
+    const auto truncate = [](const std::string& text) {
       return text.size() > 60 ? text.substr(0, 57) + "..." : text;
     };
-    table shown({{"METHOD"}, {"DIFFERS IN"}, {"CALLS", align::right}, {"THE FIRST"}, {"WAS"}, {"IS"}});
-    for (const auto& [where, each] : kinds_)
-      shown.add({where.first, where.second.empty() ? "(the answer)" : where.second,
-                 std::to_string(each.calls),
-                 cut(json_text(recorded_json(each.first->params()), layout::one_line)), cut(each.how.was),
-                 cut(each.how.is)});
+    table output(
+        {{"METHOD"}, {"FIELD"}, {"CALLS", align::right}, {"FIRST REQUEST"}, {"RECORDED"}, {"REPLAYED"}});
+    for (const auto& [key, group] : groups_)
+      output.add_row({key.first, key.second.empty() ? "(whole response)" : key.second,
+                      std::to_string(group.calls),
+                      truncate(format_json(recorded_json(group.first_call->params()), layout::one_line)),
+                      truncate(group.first_diff.recorded), truncate(group.first_diff.replayed)});
     print_line("");
-    shown.print();
+    output.print();
   }
 
   void add_to(nlohmann::ordered_json& report) const {
     report["differing"] = count_;
-    auto& all = report["differences"] = nlohmann::ordered_json::array();
-    for (const auto& [where, each] : kinds_)
-      all.push_back({{"method", where.first},
-                     {"field", where.second},
-                     {"calls", each.calls},
-                     {"params", recorded_json(each.first->params())},
-                     {"recorded", each.how.was},
-                     {"replayed", each.how.is}});
+    auto& differences = report["differences"] = nlohmann::ordered_json::array();
+    for (const auto& [key, group] : groups_)
+      differences.push_back({{"method", key.first},
+                             {"field", key.second},
+                             {"calls", group.calls},
+                             {"params", recorded_json(group.first_call->params())},
+                             {"recorded", group.first_diff.recorded},
+                             {"replayed", group.first_diff.replayed}});
   }
 
  private:
-  struct kind {
-    const recorded_call* first = nullptr;
-    traffic::response_diff how;
+  struct diff_group {
+    const recorded_call* first_call = nullptr;
+    traffic::response_diff first_diff;
     std::uint64_t calls = 0;
   };
 
-  std::map<std::pair<std::string, std::string>, kind> kinds_;
+  std::map<std::pair<std::string, std::string>, diff_group> groups_;
   std::uint64_t count_ = 0;
 };
 
-/// As the wire knows a method: it may have been renamed. Null: it is gone.
-const reflection::method_view* counterpart(const recorded_call& of, const reflection::interface_view& in) {
-  const auto* const found = in.find(of.method->info.interface_id, of.method->info.ordinal);
+/// Finds the method of `target` that a recorded call refers to. It matches by interface id and ordinal,
+/// because the method may have been renamed. Returns null if the method was removed or has become a streaming
+/// method.
+const reflection::method_view* find_target_method(const recorded_call& recorded,
+                                                  const reflection::interface_view& target) {
+  const auto* const found = target.find(recorded.method->info.interface_id, recorded.method->info.ordinal);
   return found != nullptr && !found->result_item_type && !found->param_item_type ? found : nullptr;
 }
 
-bool has_blanks(capnp::Type type, std::vector<capnp::Type>& seen) {
+bool has_redacted_fields(capnp::Type type, std::vector<capnp::Type>& visited) {
   while (type.isList()) type = type.asList().getElementType();
-  if (!type.isStruct() || std::find(seen.begin(), seen.end(), type) != seen.end()) return false;
-  seen.push_back(type);
-  for (const auto each : type.asStruct().getFields())
-    if (!reflection::may_be_shown(each) || has_blanks(each.getType(), seen)) return true;
+  if (!type.isStruct() || std::find(visited.begin(), visited.end(), type) != visited.end()) return false;
+  visited.push_back(type);
+  for (const auto field : type.asStruct().getFields())
+    if (!reflection::may_be_shown(field) || has_redacted_fields(field.getType(), visited)) return true;
   return false;
 }
 
-/// Without its secrets an idempotent call is another one: it would set a password to nothing.
-bool may_be_replayed(const reflection::method_view& method) {
-  std::vector<capnp::Type> seen;
+/// Returns true if `method` is read-only, or is idempotent and has no secret parameters. Recordings omit
+/// secret parameters, so replaying such a call would have a different effect, such as setting a password to
+/// the empty string.
+bool is_safe_to_replay(const reflection::method_view& method) {
+  std::vector<capnp::Type> visited;
   const auto idempotency = method.info.traits.idempotency;
   return idempotency != rpc::idempotency::none &&
-         (idempotency != rpc::idempotency::idempotent || !has_blanks(method.params, seen));
+         (idempotency != rpc::idempotency::idempotent || !has_redacted_fields(method.params, visited));
 }
 
-/// Before any call is made: a part of a recording is another load, so none is left out unasked.
-void check_replay(const traffic::recording& all, const reflection::interface_view& target,
-                  const replay_options& wanted) {
-  std::set<std::string> gone, unsafe, others;
-  for (const auto& each : all.calls) {
-    const auto& was = each.method->info;
-    const auto* const is = counterpart(each, target);
-    if (is == nullptr)
-      gone.insert(was.name);
-    else if (!wanted.unsafe && !(may_be_replayed(*each.method) && may_be_replayed(*is)))
-      unsafe.insert(was.name);
+/// Throws `command_error` if `recording` calls a method that `target` lacks or that is unsafe to replay, or
+/// if the replay would take over a year. Such calls are not skipped automatically, because that would change
+/// the workload; the user can exclude them with --only.
+void check_replayable(const traffic::recording& recording, const reflection::interface_view& target,
+                      const replay_options& options) {
+  std::set<std::string> missing, non_idempotent, replayable;
+  for (const auto& recorded : recording.calls) {
+    const auto& recorded_method = recorded.method->info;
+    const auto* const target_method = find_target_method(recorded, target);
+    if (target_method == nullptr)
+      missing.insert(recorded_method.name);
+    else if (!options.allow_non_idempotent &&
+             !(is_safe_to_replay(*recorded.method) && is_safe_to_replay(*target_method)))
+      non_idempotent.insert(recorded_method.name);
     else
-      others.insert(was.name);
+      replayable.insert(recorded_method.name);
   }
-  const auto names = [](const std::set<std::string>& of) { return joined({of.begin(), of.end()}, ","); };
-  const auto instead = others.empty() ? "" : "; --only " + names(others) + " replays the rest";
-  if (!gone.empty())
-    throw stopped(nothing_there, target.service() + " has no " + names(gone) + " here" + instead);
-  if (!unsafe.empty())
-    throw stopped(usage_error, wanted.file + " has calls that are not safe to repeat, of " + names(unsafe) +
-                                   ": --non-idempotent executes them once more" + instead);
-  if (to_seconds(all.calls.back().arrived) / wanted.pace > to_seconds(365 * 24h))
-    throw stopped(usage_error, "that would take more than a year: say a higher --speed");
+  const auto join_names = [](const std::set<std::string>& methods) {
+    return join_strings({methods.begin(), methods.end()}, ",");
+  };
+  const auto hint =
+      replayable.empty() ? "" : "; use --only " + join_names(replayable) + " to replay the other methods";
+  if (!missing.empty())
+    throw command_error(exit_not_found, target.service() + " has no unary method " + join_names(missing) +
+                                            " in this cluster" + hint);
+  if (!non_idempotent.empty())
+    throw command_error(exit_usage, options.file + " contains calls that are not safe to replay (" +
+                                        join_names(non_idempotent) +
+                                        "); pass --non-idempotent to execute them again" + hint);
+  if (to_seconds(recording.calls.back().arrived) / options.speed > to_seconds(365 * 24h))
+    throw command_error(exit_usage, "the replay would take more than a year; increase --speed");
 }
 
-traffic::recording calls_to_replay(const replay_options& wanted) {
-  auto all = open_recording(wanted.file);
-  if (wanted.only.empty()) return all;
-  std::set<const reflection::method_view*> kept;
-  for (const auto& name : wanted.only) kept.insert(&find_method(all.interface, name));
-  std::erase_if(all.calls, [&](const recorded_call& each) { return !kept.contains(each.method); });
-  if (all.calls.empty()) throw stopped(nothing_there, wanted.file + " has no call of " + joined(wanted.only));
-  return all;
+traffic::recording calls_to_replay(const replay_options& options) {
+  auto recording = open_recording(options.file);
+  if (options.methods.empty()) return recording;
+  std::set<const reflection::method_view*> selected;
+  for (const auto& name : options.methods) selected.insert(&find_method(recording.interface, name));
+  std::erase_if(recording.calls,
+                [&](const recorded_call& recorded) { return !selected.contains(recorded.method); });
+  if (recording.calls.empty())
+    throw command_error(exit_not_found,
+                        options.file + " contains no calls to " + join_strings(options.methods));
+  return recording;
 }
 
-void replay(const common_options& common, const replay_options& wanted) {
-  const auto all = calls_to_replay(wanted);
-  if (wanted.list) return list_recorded(all);
-  connection to(common);
-  const auto target = to.describe(all.interface.service());
-  check_replay(all, target, wanted);
+void run_replay(const common_options& common, const replay_options& options) {
+  const auto recording = calls_to_replay(options);
+  if (options.list) return list_recorded(recording);
+  connection cluster(common);
+  const auto target = cluster.describe(recording.interface.service());
+  check_replayable(recording, target, options);
 
-  changed_answers changed;
-  traffic::plan plan{.calls = all.calls.size()};
-  plan.make = [&, by = to.observer().dynamic_client()](std::uint64_t number) -> result<traffic::any_call> {
-    const auto& was = all.calls[number];
-    const auto& method = *counterpart(was, target);
+  response_differences differences;
+  traffic::plan plan{.max_calls = recording.calls.size()};
+  plan.make_call =
+      [&, client = cluster.observer().dynamic_client()](std::uint64_t number) -> result<traffic::any_call> {
+    const auto& recorded = recording.calls[number];
+    const auto& method = *find_target_method(recorded, target);
     try {
-      return by.start(method, was.facts().getParams().getAs<capnp::DynamicStruct>(method.params));
-    } catch (const kj::Exception& problem) {
-      return error{code::data_loss,
-                   "what was recorded does not fit " + method.signature() + ": " + wire::reason_of(problem)};
+      return client.start(method, recorded.metadata().getParams().getAs<capnp::DynamicStruct>(method.params));
+    } catch (const kj::Exception& exception) {
+      return error{code::data_loss, "the recorded parameters do not match " + method.signature() + ": " +
+                                        wire::describe_exception(exception)};
     }
   };
-  if (wanted.load.in_flight == 0)
-    plan.due = [&](std::uint64_t number) {
-      return from_seconds(to_seconds(all.calls[number].arrived - all.calls.front().arrived) / wanted.pace);
+  if (options.load.concurrency == 0)
+    plan.scheduled_time = [&](std::uint64_t number) {
+      return from_seconds(to_seconds(recording.calls[number].arrived - recording.calls.front().arrived) /
+                          options.speed);
     };
-  if (wanted.compare)
-    plan.ended = [&](std::uint64_t number, const traffic::any_response& is) {
-      changed.compare(all.calls[number], is, wanted.ignored);
+  if (options.compare)
+    plan.on_complete = [&](std::uint64_t number, const traffic::any_response& replayed) {
+      differences.compare(recording.calls[number], replayed, options.ignored_fields);
     };
-  const load_run run(to, target.service(), wanted.load, std::move(plan));
+  const load_run run(cluster, target.service(), options.load, std::move(plan));
 
   if (common.format == format::json) {
     auto report = run.as_json();
-    if (wanted.compare) changed.add_to(report);
+    if (options.compare) differences.add_to(report);
     print_json(report);
   } else {
     run.print();
-    if (wanted.compare) changed.print();
+    if (options.compare) differences.print();
   }
-  const auto made = std::to_string(run.all().calls);
-  std::vector<std::string> complaints;
-  if (run.all().calls < all.calls.size()) complaints.push_back("interrupted after " + made + " calls");
-  if (changed.count() > 0)
-    complaints.push_back(std::to_string(changed.count()) + " of " + made + " answers differ");
-  run.conclude(std::move(complaints));
+  const auto calls_sent = std::to_string(run.total().calls);
+  std::vector<std::string> failures;
+  if (run.total().calls < recording.calls.size())
+    failures.push_back("interrupted after " + calls_sent + " calls");
+  if (differences.count() > 0)
+    failures.push_back(std::to_string(differences.count()) + " of " + calls_sent +
+                       " responses differ from the recording");
+  run.finish(std::move(failures));
 }
 
 }  // namespace
 
-void add_replay_command(command_line& to) {
-  const auto wanted = std::make_shared<replay_options>();
-  auto* command = to.add_command(
-      "replay", "Makes recorded calls again, in any cluster, and shows which answers differ.",
-      "  troupe replay cart.calls --speed 10 --expect p99=5ms\n"
-      "  troupe replay cart.calls --concurrency 1 --compare --ignore servedBy  in their order\n"
-      "  troupe replay cart.calls --only get --address 10.0.0.7:7000\n"
-      "\nThe calls are real: an idempotent one puts back what it wrote when it was recorded.\n",
-      [&common = to.common, wanted] { replay(common, *wanted); });
-  command->add_option("FILE", wanted->file, "of troupe record")->required();
-  auto* const pace = command->add_option("--speed", wanted->pace, "so many times as fast as they came")
-                         ->check(number_between("0.001", "1000000"));
-  command->add_option("--only", wanted->only, "calls of these methods: get,add")
+void add_replay_command(command_line& cli) {
+  const auto options = std::make_shared<replay_options>();
+  auto* command =
+      cli.add_command("replay", "Replay recorded calls against a cluster and compare the responses",
+                      "  # Replay at ten times the recorded rate and check the latency\n"
+                      "  troupe replay cart.calls --speed 10 --expect p99=5ms\n\n"
+                      "  # Replay one call at a time, in order, and compare the responses\n"
+                      "  troupe replay cart.calls --concurrency 1 --compare --ignore servedBy\n\n"
+                      "  # Replay one method against another cluster\n"
+                      "  troupe replay cart.calls --only get --address 10.0.0.7:7000\n\n"
+                      "The calls are real: replaying an idempotent write overwrites the current data with\n"
+                      "the recorded values.\n",
+                      [&common = cli.common, options] { run_replay(common, *options); });
+  command->add_option("FILE", options->file, "recording created by 'troupe record'")->required();
+  auto* const speed_option = command
+                                 ->add_option("--speed", options->speed,
+                                              "replay speed as a multiple of the recorded rate (default: 1)")
+                                 ->check(number_between("0.001", "1000000"));
+  command->add_option("--only", options->methods, "replay only these methods, such as get,add")
       ->delimiter(',')
       ->allow_extra_args(false)
       ->type_name("METHOD");
-  command->add_flag("--non-idempotent", wanted->unsafe,
-                    "also those that are neither readOnly nor idempotent");
-  auto* const compare =
-      command->add_flag("--compare", wanted->compare, "the exit code is 1 where an answer differs");
-  command->add_option("--ignore", wanted->ignored, "fields of answers that may differ: servedBy,items.count")
+  command->add_flag(
+      "--non-idempotent", options->allow_non_idempotent,
+      "also replay non-idempotent calls, and writes whose parameters were redacted in the recording");
+  auto* const compare_flag = command->add_flag(
+      "--compare", options->compare, "compare responses with the recording and exit with 1 if any differ");
+  command
+      ->add_option("--ignore", options->ignored_fields,
+                   "response fields to exclude from the comparison, such as servedBy,items.count")
       ->delimiter(',')
       ->allow_extra_args(false)
       ->type_name("FIELD")
-      ->needs(compare);
-  command->add_flag("--list", wanted->list, "makes no call: prints each as a line of JSON")
-      ->excludes(compare);
-  add_load_options(command, wanted->load)->excludes(pace);
+      ->needs(compare_flag);
+  command
+      ->add_flag("--list", options->list,
+                 "print each recorded call as a line of JSON instead of replaying it")
+      ->excludes(compare_flag);
+  add_load_options(command, options->load)->excludes(speed_option);
 }
 
 }  // namespace troupe::command

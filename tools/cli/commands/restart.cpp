@@ -1,11 +1,11 @@
-// restart: ends nodes and starts them again.
+// `troupe restart` restarts nodes of a local cluster one at a time.
 #include <algorithm>
 #include <cstdio>
 #include <memory>
 #include <nlohmann/json.hpp>
 
+#include "../local_clusters.hpp"
 #include "../output.hpp"
-#include "../processes.hpp"
 
 namespace troupe::command {
 
@@ -13,45 +13,46 @@ namespace {
 
 using json = nlohmann::ordered_json;
 
-void restart(const common_options& common, std::vector<std::string> names, const std::string& group) {
-  auto here = local_cluster_of(common);
+void run_restart(const common_options& common, std::vector<std::string> names, const std::string& group) {
+  auto cluster = open_local_cluster(common);
   if (!group.empty()) {
     std::vector<std::string> groups;
-    for (const auto& one : here.groups()) groups.push_back(one.name);
-    for (const auto& node : here.nodes())
+    for (const auto& node_group : cluster.groups()) groups.push_back(node_group.name);
+    for (const auto& node : cluster.nodes())
       if (node.group == group) names.push_back(node.name);
     if (std::find(groups.begin(), groups.end(), group) == groups.end())
-      throw stopped(nothing_there,
-                    "cluster " + here.name() + " has no group '" + group + "'" + instead_of(group, groups));
+      throw command_error(exit_not_found, "cluster " + cluster.name() + " has no group '" + group + "'" +
+                                              format_alternatives(group, groups));
   }
-  if (names.empty()) throw stopped(usage_error, "restart wants a NODE, or --rolling GROUP");
-  for (const auto& name : names) (void)take(here.find(name));
-  json all = json::array();
+  if (names.empty()) throw command_error(exit_usage, "no nodes to restart; specify NODE or --rolling GROUP");
+  for (const auto& name : names) (void)value_or_throw(cluster.find(name));
+  json restarted = json::array();
   for (const auto& name : names) {
-    const auto how = take(here.restart(name));
-    // One after the other: the next one ends only when this one serves again.
-    await_ready(here, {name});
-    all.push_back(name);
-    if (how == local::local_cluster::ending::forced)
-      std::fprintf(stderr, "troupe: %s was killed, as it had not ended after %s\n", name.c_str(),
-                   format_duration(local::stop_limit).c_str());
+    const auto exit_kind = value_or_throw(cluster.restart(name));
+    // Wait until this node is serving again before stopping the next one.
+    await_ready(cluster, {name});
+    restarted.push_back(name);
+    if (exit_kind == local::local_cluster::stop_result::forced)
+      std::fprintf(stderr, "troupe: killed %s because it did not exit within %s\n", name.c_str(),
+                   format_duration(local::stop_timeout).c_str());
     if (common.format == format::table) std::printf("%s restarted\n", name.c_str());
   }
-  if (common.format == format::json) print_json(json::object({{"restarted", std::move(all)}}));
+  if (common.format == format::json) print_json(json::object({{"restarted", std::move(restarted)}}));
 }
 
 }  // namespace
 
-void add_restart_command(command_line& to) {
+void add_restart_command(command_line& cli) {
   const auto nodes = std::make_shared<std::vector<std::string>>();
   const auto group = std::make_shared<std::string>();
-  auto* command = to.add_command(
-      "restart", "Ends nodes and starts them again, one after the other; ended ones are started.",
-      "  troupe restart cart-2\n"
-      "  troupe restart --rolling cart       every replica, the next when one is ready\n",
-      [&common = to.common, nodes, group] { restart(common, *nodes, *group); });
-  command->add_option("NODE,--node", *nodes, "names, as troupe ps shows them");
-  command->add_option("--rolling", *group, "all replicas of this group")->type_name("GROUP");
+  auto* command =
+      cli.add_command("restart", "Restart local nodes one at a time, or start nodes that have exited",
+                      "  troupe restart cart-2\n\n"
+                      "  # Restart every replica of a group, waiting for each to become ready\n"
+                      "  troupe restart --rolling cart\n",
+                      [&common = cli.common, nodes, group] { run_restart(common, *nodes, *group); });
+  command->add_option("NODE,--node", *nodes, "nodes to restart (see troupe ps)");
+  command->add_option("--rolling", *group, "restart all replicas of this group")->type_name("GROUP");
 }
 
 }  // namespace troupe::command

@@ -1,12 +1,12 @@
-// resume: lets frozen nodes go on (SIGCONT).
+// `troupe resume` sends SIGCONT to paused nodes of a local cluster.
 #include <csignal>
 
-#include "../processes.hpp"
+#include "../local_clusters.hpp"
 
 namespace troupe::command {
 
-void add_resume_command(command_line& to) {
-  add_signal_command(to, "resume", "Lets frozen nodes go on (SIGCONT).", SIGCONT, "resumed");
+void add_resume_command(command_line& cli) {
+  add_signal_command(cli, "resume", "Resume paused local nodes with SIGCONT", SIGCONT, "resumed");
 }
 
 }  // namespace troupe::command

@@ -1,4 +1,4 @@
-// services: what the nodes of a cluster serve.
+// `troupe services` lists the services of a cluster and the nodes that host them.
 #include <algorithm>
 #include <map>
 #include <memory>
@@ -13,35 +13,38 @@ namespace {
 
 using json = nlohmann::ordered_json;
 
-enum class own_services : bool { hidden, shown };
+enum class builtin_services : bool { hidden, shown };
 
-void services(const common_options& common, own_services own) {
-  connection to(common);
-  std::map<std::string, std::vector<std::string>> nodes;
-  for (const auto& one : to.answering())
-    for (const auto& service : one.registration.services)
-      if (own == own_services::shown || service.name != admin_name) nodes[service.name].push_back(one.name);
-  json all = json::array();
-  table shown({{"SERVICE"}, {"REPLICAS", align::right}, {"NODES"}});
-  for (auto& [name, replicas] : nodes) {
+void list_services(const common_options& common, builtin_services builtins) {
+  connection cluster(common);
+  std::map<std::string, std::vector<std::string>> nodes_by_service;
+  for (const auto& member : cluster.live_members())
+    for (const auto& service : member.registration.services)
+      if (builtins == builtin_services::shown || service.name != admin_service_name)
+        nodes_by_service[service.name].push_back(member.name);
+  json services_json = json::array();
+  table output({{"SERVICE"}, {"REPLICAS", align::right}, {"NODES"}});
+  for (auto& [name, replicas] : nodes_by_service) {
     std::sort(replicas.begin(), replicas.end());
-    all.push_back(json::object({{"name", name}, {"nodes", replicas}}));
-    shown.add({name, std::to_string(replicas.size()), joined(replicas)});
+    services_json.push_back(json::object({{"name", name}, {"nodes", replicas}}));
+    output.add_row({name, std::to_string(replicas.size()), join_strings(replicas)});
   }
   if (common.format == format::json)
-    print_json(json::object({{"cluster", to.cluster()}, {"services", std::move(all)}}));
+    print_json(json::object({{"cluster", cluster.cluster_name()}, {"services", std::move(services_json)}}));
   else
-    shown.print();
+    output.print();
 }
 
 }  // namespace
 
-void add_services_command(command_line& to) {
-  const auto own = std::make_shared<bool>(false);
-  to.add_command(
-        "services", "Shows the services and who has them.", "  troupe services\n  troupe services --all\n",
-        [&common = to.common, own] { services(common, *own ? own_services::shown : own_services::hidden); })
-      ->add_flag("--all", *own, "with those that every node has: troupe.Admin");
+void add_services_command(command_line& cli) {
+  const auto show_all = std::make_shared<bool>(false);
+  cli.add_command("services", "List services and the nodes that host them",
+                  "  troupe services\n  troupe services --all\n",
+                  [&common = cli.common, show_all] {
+                    list_services(common, *show_all ? builtin_services::shown : builtin_services::hidden);
+                  })
+      ->add_flag("--all", *show_all, "include the built-in service troupe.Admin");
 }
 
 }  // namespace troupe::command

@@ -1,10 +1,10 @@
-// sim: virtual clusters.
+// `troupe sim` runs simulated clusters. The simulator library defines its subcommands.
 #include "../command.hpp"
 #include "../recorded_traffic.hpp"
 #include "simulator/command.hpp"
 
 namespace troupe::command {
 
-void add_sim_command(command_line& to) { simulator::add_sim_command(to.app, to.chosen, read_traffic); }
+void add_sim_command(command_line& cli) { simulator::add_sim_command(cli.app, cli.action, read_traffic); }
 
 }  // namespace troupe::command

@@ -1,4 +1,5 @@
-// store: what a store of virtual actors holds, read without any cluster.
+// `troupe store` checks or dumps a virtual actor store. It reads the database directly and does not need a
+// running cluster.
 #include <algorithm>
 #include <map>
 #include <memory>
@@ -20,103 +21,115 @@ namespace {
 using json = nlohmann::ordered_json;
 using virtual_actors::actor_record;
 
-void for_each_row(const std::string& place, const std::function<void(const storage::row&)>& visit) {
-  const auto store = take(storage::open(place, storage::if_missing::fail));
+void for_each_row(const std::string& location, const std::function<void(const storage::row&)>& visit) {
+  const auto store = value_or_throw(storage::open(location, storage::if_missing::fail));
   for (storage::scan_range next;;) {
-    const auto page =
-        take(ask_actor<result<std::vector<storage::row>>>([&](auto told) { store->scan(next, told); }));
+    const auto page = value_or_throw(
+        ask_actor<result<std::vector<storage::row>>>([&](auto callback) { store->scan(next, callback); }));
     if (page.empty()) return;
-    for (const auto& each : page) visit(each);
+    for (const auto& row : page) visit(row);
     next.after = page.back();
   }
 }
 
-bool is_directory(const storage::row& it) { return it.service.ends_with(virtual_actors::directory_suffix); }
-
-result<void> check_row(const storage::row& it) {
-  if (is_directory(it)) {
-    const auto read = virtual_actors::read_directory(it.bytes);
-    return read ? result<void>() : read.error();
-  }
-  const auto read = actor_record::read(it.bytes);
-  if (!read) return read.error();
-  if (virtual_actors::first_due(read->get()) == it.due && it.shard < sharding::shard_count) return {};
-  return error{code::data_loss, "its columns `shard` and `due` do not lead to its reminders"};
+bool is_shard_directory(const storage::row& row) {
+  return row.service.ends_with(virtual_actors::directory_suffix);
 }
 
-void check_store(const common_options& common, const std::string& place) {
-  struct sums {
-    std::uint64_t actors = 0, bytes = 0, reminded = 0;
+result<void> check_row(const storage::row& row) {
+  if (is_shard_directory(row)) {
+    const auto decoded = virtual_actors::parse_directory(row.bytes);
+    return decoded ? result<void>() : decoded.error();
+  }
+  const auto decoded = actor_record::parse(row.bytes);
+  if (!decoded) return decoded.error();
+  if (virtual_actors::earliest_reminder(decoded->get()) == row.due && row.shard < sharding::shard_count)
+    return {};
+  return error{
+      code::data_loss,
+      "the 'due' column does not match the actor's earliest reminder, or the 'shard' column is out of range"};
+}
+
+void check_store(const common_options& common, const std::string& location) {
+  struct service_totals {
+    std::uint64_t actors = 0, bytes = 0, with_reminders = 0;
   };
-  std::map<std::string, sums> services;
-  std::uint64_t damaged = 0;
-  for_each_row(place, [&](const storage::row& each) {
-    if (const auto sound = check_row(each); !sound) {
-      ++damaged;
-      std::fprintf(stderr, "troupe: %s\n",
-                   printable(each.service + " '" + each.key + "': " + sound.error().message).c_str());
+  std::map<std::string, service_totals> services;
+  std::uint64_t damaged_rows = 0;
+  for_each_row(location, [&](const storage::row& row) {
+    if (const auto status = check_row(row); !status) {
+      ++damaged_rows;
+      std::fprintf(
+          stderr, "troupe: %s\n",
+          escape_control_characters(row.service + " '" + row.key + "': " + status.error().message).c_str());
     }
-    if (is_directory(each)) return;
-    auto& sum = services[each.service];
-    ++sum.actors;
-    sum.bytes += each.bytes.size();
-    sum.reminded += each.due != 0;
+    if (is_shard_directory(row)) return;
+    auto& totals = services[row.service];
+    ++totals.actors;
+    totals.bytes += row.bytes.size();
+    totals.with_reminders += row.due != 0;
   });
-  json all = json::array();
-  table shown(
+  json services_json = json::array();
+  table output(
       {{"SERVICE"}, {"ACTORS", align::right}, {"SIZE", align::right}, {"WITH REMINDERS", align::right}});
-  for (const auto& [name, sum] : services) {
-    shown.add({name, std::to_string(sum.actors), format_bytes(sum.bytes), std::to_string(sum.reminded)});
-    all.push_back(json::object(
-        {{"service", name}, {"actors", sum.actors}, {"bytes", sum.bytes}, {"withReminders", sum.reminded}}));
+  for (const auto& [name, totals] : services) {
+    output.add_row({name, std::to_string(totals.actors), format_bytes(totals.bytes),
+                    std::to_string(totals.with_reminders)});
+    services_json.push_back(json::object({{"service", name},
+                                          {"actors", totals.actors},
+                                          {"bytes", totals.bytes},
+                                          {"withReminders", totals.with_reminders}}));
   }
-  common.format == format::json ? print_json(json::object({{"services", all}, {"damaged", damaged}}))
-                                : shown.print();
-  if (damaged > 0)
-    throw stopped(failed, "damaged rows: " + std::to_string(damaged) + "; restore them from a backup");
+  common.format == format::json
+      ? print_json(json::object({{"services", services_json}, {"damaged", damaged_rows}}))
+      : output.print();
+  if (damaged_rows > 0)
+    throw command_error(
+        exit_failed, "damaged rows found: " + std::to_string(damaged_rows) + "; restore them from a backup");
 }
 
-std::string state_in_base64(stored::Actor::Reader of) {
-  const auto words = of.getState().getAs<capnp::AnyStruct>().canonicalize();
+std::string encode_state(stored::Actor::Reader actor) {
+  const auto words = actor.getState().getAs<capnp::AnyStruct>().canonicalize();
   return kj::encodeBase64(words.asBytes()).cStr();
 }
 
-void dump_row(const storage::row& it) {
-  if (is_directory(it)) return;
-  json line = json::object({{"service", it.service}, {"key", it.key}, {"version", it.version}});
-  if (std::any_of(it.key.begin(), it.key.end(),
-                  [](unsigned char each) { return each >= 0x80; }))  // perhaps no UTF-8
-    line["keyBase64"] = kj::encodeBase64(kj::arrayPtr(it.key.data(), it.key.size()).asBytes()).cStr();
-  if (const auto read = actor_record::read(it.bytes)) {
-    line["savedAt"] = read->get().getSavedAt();
-    for (const auto& [name, when] : read->reminders().by_name)
-      line["reminders"][name] = json::object({{"due", when.due}, {"period", when.every}});
-    if (read->get().hasState()) line["state"] = state_in_base64(read->get());
+void dump_row(const storage::row& row) {
+  if (is_shard_directory(row)) return;
+  json line = json::object({{"service", row.service}, {"key", row.key}, {"version", row.version}});
+  if (std::any_of(row.key.begin(), row.key.end(),
+                  [](unsigned char byte) { return byte >= 0x80; }))  // The key may not be valid UTF-8.
+    line["keyBase64"] = kj::encodeBase64(kj::arrayPtr(row.key.data(), row.key.size()).asBytes()).cStr();
+  if (const auto decoded = actor_record::parse(row.bytes)) {
+    line["savedAt"] = decoded->get().getSavedAt();
+    for (const auto& [name, reminder] : decoded->reminders().by_name)
+      line["reminders"][name] = json::object({{"due", reminder.due}, {"period", reminder.period}});
+    if (decoded->get().hasState()) line["state"] = encode_state(decoded->get());
   } else {
-    line["error"] = read.error().message;
+    line["error"] = decoded.error().message;
   }
-  std::puts(json_text(line, layout::one_line).c_str());
+  std::puts(format_json(line, layout::one_line).c_str());
 }
 
 }  // namespace
 
-void add_store_command(command_line& to) {
-  const auto place = std::make_shared<std::string>();
-  auto* both =
-      to.app.add_subcommand("store", "Reads a store of virtual actors, whether or not a cluster uses it.");
-  both->require_subcommand(1);
-  both->footer("Examples:\n  troupe store check bank.db\n  troupe store dump postgresql://db/bank\n");
-  command_line within{*both, to.common, to.chosen};
+void add_store_command(command_line& cli) {
+  const auto location = std::make_shared<std::string>();
+  auto* store = cli.app.add_subcommand(
+      "store", "Check or dump a virtual actor store, with or without a running cluster");
+  store->require_subcommand(1);
+  store->footer("Examples:\n  troupe store check bank.db\n  troupe store dump postgresql://db/bank\n");
+  command_line store_cli{*store, cli.common, cli.action};
   for (auto* command :
-       {within.add_command(
-            "check", "Reads every row, counts them by service, and names those that are damaged.",
-            "  troupe store check bank.db\n", [&common = to.common, place] { check_store(common, *place); }),
-        within.add_command(
-            "dump", "Prints a line of JSON for each actor. Times are microseconds, since 1970.",
+       {store_cli.add_command("check", "Verify every row, count actors per service, and report damaged rows",
+                              "  troupe store check bank.db\n",
+                              [&common = cli.common, location] { check_store(common, *location); }),
+        store_cli.add_command(
+            "dump", "Print each actor as a line of JSON, with times in Unix microseconds",
             "  troupe store dump bank.db | jq -r 'select(.key == \"ann\").state' | base64 -d |\n"
             "    capnp convert flat:json bank.capnp AccountState\n",
-            [place] { for_each_row(*place, dump_row); })})
-    command->add_option("STORE", *place, "a file of SQLite's, or postgresql://HOST/DATABASE")->required();
+            [location] { for_each_row(*location, dump_row); })})
+    command->add_option("STORE", *location, "path to an SQLite database, or postgresql://HOST/DATABASE")
+        ->required();
 }
 
 }  // namespace troupe::command

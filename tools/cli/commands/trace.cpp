@@ -1,4 +1,4 @@
-// trace: one call with all that was called for it, over all nodes.
+// `troupe trace` collects the calls of one distributed trace from all nodes and prints them as a tree.
 #include <cstdio>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -19,41 +19,44 @@ namespace {
 using json = nlohmann::ordered_json;
 using wire::text_of;
 
-std::string trace_of(const connection& to, const std::string& call) {
-  const auto found = find_call(to, call);
-  return text_of(found.told->getCall().getTrace());
+std::string find_trace_id(const connection& cluster, const std::string& call) {
+  const auto found = find_call(cluster, call);
+  return text_of(found.reply->getCall().getTrace());
 }
 
-void trace(const common_options& common, const std::string& what) {
-  const connection to(common);
-  const auto id = parse_call_name(what) ? trace_of(to, what) : what;
-  if (!rpc::trace_context::parse_id(id))
-    throw stopped(
-        usage_error,
-        "'" + what + "' is neither a call, as errors and troupe calls name it, nor a trace's 32 hex digits");
-  const call_tree found(to, id);
-  if (found.empty()) throw stopped(nothing_there, "no node remembers a call of trace " + id);
+void show_trace(const common_options& common, const std::string& call_or_trace_id) {
+  const connection cluster(common);
+  const auto trace_id =
+      parse_call_name(call_or_trace_id) ? find_trace_id(cluster, call_or_trace_id) : call_or_trace_id;
+  if (!rpc::trace_context::parse_id(trace_id))
+    throw command_error(
+        exit_usage,
+        "'" + call_or_trace_id + "' is not a call id (see troupe calls) or a trace id (32 hex digits)");
+  const call_tree tree(cluster, trace_id);
+  if (tree.empty()) throw command_error(exit_not_found, "no node has recorded a call for trace " + trace_id);
   if (common.format == format::json)
-    return print_json(
-        json::object({{"trace", id}, {"calls", found.as_json()}, {"logLines", found.lines_as_json()}}));
-  found.print();
+    return print_json(json::object(
+        {{"trace", trace_id}, {"calls", tree.as_json()}, {"logLines", tree.log_lines_as_json()}}));
+  tree.print();
   std::printf(
-      "\ntrace %s; calls that went well at once are remembered of one trace in 64, and of those with the "
-      "sampled flag\n",
-      id.c_str());
+      "\ntrace %s; fast calls that succeed on the first attempt are recorded only for sampled traces (one in "
+      "64, "
+      "or those with the sampled flag)\n",
+      trace_id.c_str());
 }
 
 }  // namespace
 
-void add_trace_command(command_line& to) {
-  const auto what = std::make_shared<std::string>();
-  auto* command = to.add_command(
-      "trace",
-      "Shows a call with all that was called for it, over all nodes: attempts, and what handlers logged.",
-      "  troupe trace 0f3c91d2a7b4e865-1000001          a call, as its error or troupe calls names it\n"
-      "  troupe trace 4bf92f3577b34da6a3ce929d0e0e4736  a trace, as its traceparent names it\n",
-      [&common = to.common, what] { trace(common, *what); });
-  command->add_option("CALL_ID|TRACE_ID", *what, "which")->required();
+void add_trace_command(command_line& cli) {
+  const auto call_or_trace_id = std::make_shared<std::string>();
+  auto* command =
+      cli.add_command("trace", "Show the call tree of a request across all nodes, with attempts and logs",
+                      "  # Look up a call id from an error or from troupe calls\n"
+                      "  troupe trace 0f3c91d2a7b4e865-1000001\n\n"
+                      "  # Look up the trace id from a traceparent header\n"
+                      "  troupe trace 4bf92f3577b34da6a3ce929d0e0e4736\n",
+                      [&common = cli.common, call_or_trace_id] { show_trace(common, *call_or_trace_id); });
+  command->add_option("CALL_ID|TRACE_ID", *call_or_trace_id, "call or trace to show")->required();
 }
 
 }  // namespace troupe::command

@@ -1,4 +1,4 @@
-// wait: until a service has its replicas, for scripts that go on when it does.
+// `troupe wait` blocks until a service has a given number of replicas. It is intended for scripts.
 #include <algorithm>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -13,50 +13,52 @@ namespace {
 
 using json = nlohmann::ordered_json;
 
-struct wanted {
+struct wait_options {
   std::string service;
   std::size_t replicas = 1;
-  duration within = std::chrono::seconds(30);
+  duration timeout = std::chrono::seconds(30);
 };
 
-/// The nodes that are alive and serve it, by name.
-std::vector<std::string> replicas_of(const connection& to, const std::string& service) {
+/// Returns the names of the alive members that host `service`.
+std::vector<std::string> alive_replica_names(const connection& cluster, const std::string& service) {
   std::vector<std::string> names;
-  for (const auto& one : to.members()) {
-    const auto& offered = one.registration.services;
-    if (one.state == membership::state::alive &&
-        std::any_of(offered.begin(), offered.end(), [&](const auto& each) { return each.name == service; }))
-      names.push_back(one.name);
+  for (const auto& member : cluster.members()) {
+    const auto& offered = member.registration.services;
+    if (member.state == membership::state::alive &&
+        std::any_of(offered.begin(), offered.end(), [&](const auto& entry) { return entry.name == service; }))
+      names.push_back(member.name);
   }
   return names;
 }
 
-void wait(const common_options& common, const wanted& what) {
-  const connection to(common);
-  std::vector<std::string> there;
-  const bool enough = eventually(what.within, [&] {
-    there = replicas_of(to, what.service);
-    return there.size() >= what.replicas;
+void wait_for_replicas(const common_options& common, const wait_options& options) {
+  const connection cluster(common);
+  std::vector<std::string> replicas;
+  const bool has_enough = eventually(options.timeout, [&] {
+    replicas = alive_replica_names(cluster, options.service);
+    return replicas.size() >= options.replicas;
   });
-  if (!enough)
-    throw stopped(failed, "after " + format_duration(what.within) + " " + what.service + " has " +
-                              std::to_string(there.size()) + " of " + std::to_string(what.replicas) +
-                              " replicas" + (there.empty() ? "" : ": " + joined(there)));
-  print_outcome(common, what.service + " is served by " + joined(there),
-                json::object({{"service", what.service}, {"nodes", there}}));
+  if (!has_enough)
+    throw command_error(exit_failed, "timed out after " + format_duration(options.timeout) + ": " +
+                                         options.service + " has " + std::to_string(replicas.size()) +
+                                         " of " + std::to_string(options.replicas) + " replicas" +
+                                         (replicas.empty() ? "" : " (" + join_strings(replicas) + ")"));
+  print_outcome(common, options.service + " is served by " + join_strings(replicas),
+                json::object({{"service", options.service}, {"nodes", replicas}}));
 }
 
 }  // namespace
 
-void add_wait_command(command_line& to) {
-  const auto what = std::make_shared<wanted>();
+void add_wait_command(command_line& cli) {
+  const auto options = std::make_shared<wait_options>();
   auto* command =
-      to.add_command("wait", "Waits until a service has its replicas; for scripts.",
-                     "  troupe wait shop.Cart\n  troupe wait shop.Cart --replicas 3 --timeout 1m\n",
-                     [&common = to.common, what] { wait(common, *what); });
-  command->add_option("SERVICE", what->service, "as troupe services shows it")->required();
-  command->add_option("--replicas", what->replicas, "so many at least: 1")->type_name("NUMBER");
-  add_duration(command, "--timeout", what->within, "or it fails; 30 s unless said");
+      cli.add_command("wait", "Wait until a service has enough replicas",
+                      "  troupe wait shop.Cart\n  troupe wait shop.Cart --replicas 3 --timeout 1m\n",
+                      [&common = cli.common, options] { wait_for_replicas(common, *options); });
+  command->add_option("SERVICE", options->service, "service to wait for")->required();
+  command->add_option("--replicas", options->replicas, "minimum number of replicas (default: 1)")
+      ->type_name("NUMBER");
+  add_duration_option(command, "--timeout", options->timeout, "time to wait before failing (default: 30s)");
 }
 
 }  // namespace troupe::command

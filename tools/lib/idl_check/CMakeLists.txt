@@ -1,4 +1,4 @@
-# What a change of an interface breaks: for the command and its tests. Not installed.
+# Detects breaking schema changes. Used by `troupe idl check` and its tests. Not installed.
 add_library(idl_check STATIC
   changes.cpp
   git_revision.cpp
@@ -6,14 +6,14 @@ add_library(idl_check STATIC
   type_changes.cpp)
 # Included as "idl_check/changes.hpp".
 target_include_directories(idl_check PUBLIC "${PROJECT_SOURCE_DIR}/tools/lib" PRIVATE "${CMAKE_CURRENT_BINARY_DIR}")
-# The schema compiler as a library, for which Debian's configuration of Cap'n Proto has no target.
+# Debian's Cap'n Proto package has no CMake target for the schema compiler library.
 find_library(TROUPE_CAPNPC_LIBRARY capnpc REQUIRED)
 target_link_libraries(idl_check PUBLIC troupe_static_troupe "${TROUPE_CAPNPC_LIBRARY}")
 target_compile_definitions(idl_check PRIVATE CAPNP_SCHEMAS="${CAPNP_INCLUDE_DIRECTORY}")
 troupe_set_warnings(idl_check)
 troupe_optimize_lightly(idl_check)
 
-# The annotations are in the program, wherever it is run from.
+# Embed the annotations, so that the command does not depend on an installed copy.
 set(annotations_file "${PROJECT_SOURCE_DIR}/idl/troupe/annotations.capnp")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${annotations_file}")
 file(READ "${annotations_file}" annotations)

@@ -1,4 +1,5 @@
-// One difference between two releases of an interface: what it breaks, and for whom.
+// A schema change between two releases, classified by the kind of compatibility that it breaks and by the
+// callers that it affects.
 #pragma once
 
 #include <cstdint>
@@ -6,38 +7,39 @@
 
 namespace troupe::idl_check {
 
-/// The worst first.
+/// The kind of compatibility that a change breaks, from most to least severe.
 enum class breaks : std::uint8_t {
-  wire,       // calls fail, or what they carry is misread
-  behaviour,  // they arrive, but are repeated, timed or routed otherwise than their replica expects
-  source,     // programs that are built go on; code and JSON that name it have to change
+  wire,       // Calls fail, or their data is misread.
+  behaviour,  // Calls work, but old and new programs disagree on retries, timeouts or routing.
+  source,     // Existing binaries keep working, but source code and JSON must be updated.
   nothing,
 };
 
-/// Who meets a change while both releases run, as bits.
+/// A bitmask of the parties that a change affects during a rolling upgrade, when both releases are running.
 enum party : std::uint8_t {
-  nobody = 0,
-  old_callers = 1,  // of new replicas
-  new_callers = 2,  // of old replicas
+  no_party = 0,
+  old_callers = 1,  // Old callers that call new replicas.
+  new_callers = 2,  // New callers that call old replicas.
   all_callers = old_callers | new_callers,
-  stored_data = 4,  // of a struct that no method names, as the state of a virtual actor
+  stored_data = 4,  // Persisted data, such as virtual actor state or recordings.
 };
 
 struct change {
   idl_check::breaks breaks = idl_check::breaks::nothing;
-  party whom = nobody;
-  std::string where;  // "shop.Cart.add(user)", "Item.count"
-  std::string what;   // "was UInt32, is Text; add a field instead"
+  party affects = no_party;
+  std::string location;     // For example "shop.Cart.add(user)" or "Item.count".
+  std::string description;  // For example "changed from UInt32 to Text; add a new field instead".
 
   friend bool operator==(const change&, const change&) = default;
 };
 
-inline std::string was_and_is(const std::string& before, const std::string& after) {
-  return "was " + (before.empty() ? "none" : before) + ", is " + (after.empty() ? "none" : after);
+inline std::string describe_change(const std::string& before, const std::string& after) {
+  return "changed from " + (before.empty() ? "none" : before) + " to " + (after.empty() ? "none" : after);
 }
 
-inline std::string renumbered(unsigned before, unsigned after) {
-  return was_and_is("@" + std::to_string(before), "@" + std::to_string(after)) + "; keep its number";
+inline std::string describe_renumbering(unsigned before, unsigned after) {
+  return describe_change("@" + std::to_string(before), "@" + std::to_string(after)) +
+         "; keep the original ordinal";
 }
 
 }  // namespace troupe::idl_check

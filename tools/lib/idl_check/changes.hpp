@@ -1,6 +1,8 @@
-// What differs between two releases: services and methods here, what they carry in type_changes.hpp.
-// framework/docs/upgrading.md has the rules for people, tests/end_to_end/cluster/interface_changes.txt as
-// examples.
+// Detects breaking changes between two releases of a schema, for `troupe idl check`.
+//
+// This file compares services and methods; type_changes.hpp compares their parameter and result types. The
+// rules are explained in framework/docs/guides/schema-evolution.md, and
+// tests/end_to_end/cluster/interface_changes.txt has examples.
 #pragma once
 
 #include <vector>
@@ -12,7 +14,8 @@
 
 namespace troupe::idl_check {
 
-/// Each once, the worst first. Errors: invalid_argument, for a schema that makes no sense.
+/// Compares two releases of a schema and returns each change once, most severe first. Fails with
+/// `invalid_argument` if a schema is malformed.
 result<std::vector<change>> changes_between(const release& before, const release& after);
 
 }  // namespace troupe::idl_check

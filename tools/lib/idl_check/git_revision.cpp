@@ -12,31 +12,33 @@ namespace {
 
 namespace fs = std::filesystem;
 
-std::string shell_word(const std::string& text) {
-  std::string word = "'";
-  for (const char each : text) word += each == '\'' ? "'\\''" : std::string(1, each);
-  return word + "'";
+std::string shell_quote(const std::string& text) {
+  std::string quoted = "'";
+  for (const char character : text) quoted += character == '\'' ? "'\\''" : std::string(1, character);
+  return quoted + "'";
 }
 
-/// What it prints; nothing where it fails.
-std::optional<std::string> ask_git(const fs::path& in, const std::string& subcommand,
+/// Runs git in `directory` and returns its stdout, or nullopt if git fails.
+std::optional<std::string> run_git(const fs::path& directory, const std::string& subcommand,
                                    const std::string& object) {
-  const auto line = "git -C " + shell_word(in) + " " + subcommand + " " + shell_word(object) + " 2>/dev/null";
-  std::FILE* const output = ::popen(line.c_str(), "r");
+  const auto command =
+      "git -C " + shell_quote(directory) + " " + subcommand + " " + shell_quote(object) + " 2>/dev/null";
+  std::FILE* const output = ::popen(command.c_str(), "r");
   if (output == nullptr) return std::nullopt;
   std::string text;
   for (int next = 0; (next = std::fgetc(output)) != EOF;) text += static_cast<char>(next);
   return ::pclose(output) == 0 ? std::optional(std::move(text)) : std::nullopt;
 }
 
-/// The schemas that the commit has in their folders, and that are not there any more.
-std::set<fs::path> deleted_beside(const std::vector<fs::path>& files, const std::string& commit) {
+/// Returns the schema files that exist in `commit`, in the same directories as `files`, but no longer exist
+/// on disk.
+std::set<fs::path> find_deleted_schemas(const std::vector<fs::path>& files, const std::string& commit) {
   std::set<fs::path> deleted;
-  for (const auto& each : files) {
+  for (const auto& sibling : files) {
     std::istringstream names(
-        ask_git(fs::absolute(each).parent_path(), "ls-tree -z --name-only", commit).value_or(""));
+        run_git(fs::absolute(sibling).parent_path(), "ls-tree -z --name-only", commit).value_or(""));
     for (std::string name; std::getline(names, name, '\0');)
-      if (const auto file = each.parent_path() / name; name.ends_with(".capnp") && !fs::exists(file))
+      if (const auto file = sibling.parent_path() / name; name.ends_with(".capnp") && !fs::exists(file))
         deleted.insert(file);
   }
   return deleted;
@@ -45,31 +47,31 @@ std::set<fs::path> deleted_beside(const std::vector<fs::path>& files, const std:
 }  // namespace
 
 result<release> read_release_at(const std::string& revision, std::vector<fs::path> files,
-                                schema_source from) {
-  const auto first = files.front();
-  const auto folder = fs::absolute(first).parent_path();
-  auto commit = ask_git(folder, "rev-parse --verify --end-of-options", revision + "^{commit}");
+                                schema_source source) {
+  const auto first_file = files.front();
+  const auto directory = fs::absolute(first_file).parent_path();
+  auto commit = run_git(directory, "rev-parse --verify --end-of-options", revision + "^{commit}");
   if (!commit || !commit->ends_with('\n'))
-    return error{code::not_found, "git knows no commit '" + revision + "' in " + folder.string() +
-                                      ": check that git is installed, and that the commit is fetched"};
+    return error{code::not_found, "cannot find commit '" + revision + "' in " + directory.string() +
+                                      "; check that git is installed and that the commit has been fetched"};
   commit->pop_back();
-  const auto committed = [folder, commit = *commit](const fs::path& file) {
+  const auto read_committed = [directory, commit = *commit](const fs::path& file) {
     std::error_code ignored;
-    return ask_git(folder, "cat-file blob",
-                   commit + ":./" + fs::relative(fs::absolute(file), folder, ignored).string());
+    return run_git(directory, "cat-file blob",
+                   commit + ":./" + fs::relative(fs::absolute(file), directory, ignored).string());
   };
-  for (const auto& each : deleted_beside(files, *commit)) files.push_back(each);
-  std::erase_if(files, [&](const auto& each) { return !committed(each); });
+  for (const auto& file : find_deleted_schemas(files, *commit)) files.push_back(file);
+  std::erase_if(files, [&](const auto& file) { return !read_committed(file); });
   if (files.empty())
-    return error{code::not_found, revision + " has no " + first.string() +
-                                      ": if it was moved since, name a copy of the old file by --against"};
-  from.text_of = [committed](const fs::path& file) {
-    const auto text = committed(file);
-    return text ? text : text_on_disk(file);
+    return error{code::not_found, revision + " does not contain " + first_file.string() +
+                                      "; if the file has moved, pass a copy of the old file to --against"};
+  source.read_file = [read_committed](const fs::path& file) {
+    const auto text = read_committed(file);
+    return text ? text : read_from_disk(file);
   };
-  auto read = read_release(files, std::move(from));
-  if (!read) return error{read.error().code, revision + ":" + read.error().message};
-  return read;
+  auto parsed = read_release(files, std::move(source));
+  if (!parsed) return error{parsed.error().code, revision + ":" + parsed.error().message};
+  return parsed;
 }
 
 }  // namespace troupe::idl_check

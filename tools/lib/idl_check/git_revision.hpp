@@ -1,4 +1,4 @@
-// A release as a commit has it, read by the program git. Nothing is checked out.
+// Reads schema files from a git commit by running `git`, without touching the working tree.
 #pragma once
 
 #include <filesystem>
@@ -9,11 +9,17 @@
 
 namespace troupe::idl_check {
 
-/// In the repository of the first file. Of `files`, those that the commit lacks are left out, and schemas
-/// that were deleted beside them are added; an import that it lacks, as one from outside the repository, is
-/// read from disk. Errors: not_found, where there is no such commit or it has none of them; those of
-/// read_release. REQUIRES: a file.
+/// Parses the schema `files` as they were at the git commit `revision`, in the repository that contains the
+/// first file.
+///
+/// Files that the commit does not contain are skipped. Schemas that the commit has in the same directories,
+/// but that have since been deleted, are parsed too. Imports that the commit does not contain, such as those
+/// outside the repository, are read from disk.
+///
+/// Fails with `not_found` if the commit does not exist or contains none of the files, or with an error of
+/// `read_release`.
+/// REQUIRES: `files` is not empty.
 result<release> read_release_at(const std::string& revision, std::vector<std::filesystem::path> files,
-                                schema_source from);
+                                schema_source source);
 
 }  // namespace troupe::idl_check

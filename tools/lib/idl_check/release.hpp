@@ -1,4 +1,5 @@
-// The interfaces of one release of a program, read from its schema files by Cap'n Proto's own parser.
+// The services and structs of one release of a program, parsed from its schema files with Cap'n Proto's
+// schema parser.
 #pragma once
 
 #include <filesystem>
@@ -17,21 +18,25 @@ namespace troupe::idl_check {
 
 struct release {
   std::vector<reflection::interface_view> services;
-  /// All that its files declare, whether or not a method names them. None of a release that a node describes.
+  /// All structs that the schema files declare, including those that no method uses. Empty if the schemas
+  /// were fetched from a running node instead of being parsed from files.
   std::vector<capnp::StructSchema> structs;
-  std::shared_ptr<const void> parser;  // owns these
+  std::shared_ptr<const void> parser;  // Owns the memory that `services` and `structs` point into.
 };
 
-/// Nothing where there is no such file, or it cannot be read.
-std::optional<std::string> text_on_disk(const std::filesystem::path& file);
+/// Returns the file's contents, or nullopt if it is not a readable regular file.
+std::optional<std::string> read_from_disk(const std::filesystem::path& file);
 
+/// Specifies where `read_release` finds schema files.
 struct schema_source {
-  /// Searched for `import "/..."`, before Troupe's annotations and Cap'n Proto's own schemas.
-  std::vector<std::filesystem::path> import_folders;
-  std::function<std::optional<std::string>(const std::filesystem::path&)> text_of = text_on_disk;
+  /// Directories to search for absolute imports (`import "/..."`). They are searched before the built-in copy
+  /// of troupe/annotations.capnp and Cap'n Proto's standard schemas.
+  std::vector<std::filesystem::path> import_directories;
+  std::function<std::optional<std::string>(const std::filesystem::path&)> read_file = read_from_disk;
 };
 
-/// Errors: invalid_argument, with file, line and column of the first mistake, or the file that is not there.
-result<release> read_release(const std::vector<std::filesystem::path>& files, schema_source from = {});
+/// Parses `files`. Fails with `invalid_argument` if a file is unreadable or invalid. The message gives the
+/// file, line and column of the first parse error.
+result<release> read_release(const std::vector<std::filesystem::path>& files, schema_source source = {});
 
 }  // namespace troupe::idl_check

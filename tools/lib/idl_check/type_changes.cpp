@@ -18,35 +18,39 @@ namespace troupe::idl_check {
 
 namespace {
 
-/// A generic that nests itself in new arguments has no end of them.
-constexpr std::size_t uses_max = 1000;
-/// Of a schema from a node, a group may claim to be in itself.
-constexpr std::size_t group_depth_max = 64;
+/// The maximum number of instantiations of one generic struct to compare. A recursive generic can have
+/// infinitely many.
+constexpr std::size_t max_instantiations = 1000;
+/// The maximum nesting depth of Cap'n Proto groups. A malformed schema from a remote node could nest a group
+/// inside itself.
+constexpr std::size_t max_group_depth = 64;
 
-/// Within its file: "Cart.Item".
+/// Returns the type's name within its file, such as "Cart.Item".
 std::string path_of(capnp::Schema type) {
-  const std::string whole = type.getProto().getDisplayName().cStr();
-  return whole.substr(whole.rfind(':') + 1);
+  const std::string display_name = type.getProto().getDisplayName().cStr();
+  return display_name.substr(display_name.rfind(':') + 1);
 }
 
-/// What stands in a method's brackets.
-bool is_bracketed(capnp::StructSchema type) { return type.getProto().getScopeId() == 0; }
+/// Returns true for the unnamed struct that Cap'n Proto generates for a parameter or result list.
+bool is_implicit_struct(capnp::StructSchema type) { return type.getProto().getScopeId() == 0; }
 
 bool is_composite(capnp::Type type) { return type.isList() || type.isStruct() || type.isAnyPointer(); }
 
-/// 0 for what is no unsigned integer.
+/// Returns the width of an unsigned integer type, or 0 for any other type.
 unsigned unsigned_bits(capnp::Type type) {
   return type.isUInt8() ? 8 : type.isUInt16() ? 16 : type.isUInt32() ? 32 : type.isUInt64() ? 64 : 0;
 }
 
-/// Two kinds of types with the same bytes. Text is not Data: it ends in a zero.
-bool is_spelled_as(capnp::Type one, capnp::Type other) {
-  return (one.isEnum() && other.isUInt16()) ||
-         (one.isData() && other.isList() && other.asList().getElementType().isUInt8());
+/// Returns true if `type` is encoded exactly like the different type `other`: an enum like UInt16, or Data
+/// like List(UInt8). Text does not match Data, because Text has a NUL terminator.
+bool has_same_encoding(capnp::Type type, capnp::Type other) {
+  return (type.isEnum() && other.isUInt16()) ||
+         (type.isData() && other.isList() && other.asList().getElementType().isUInt8());
 }
 
-/// The type as which a list of these structs is read as a list of values.
-std::optional<capnp::Type> first_value_of(capnp::StructSchema element) {
+/// Returns the type T for which a List(T) can be compatibly changed into a list of the struct `element`, or
+/// nullopt if there is none. Cap'n Proto allows this change if the struct's first field has type T.
+std::optional<capnp::Type> upgradable_value_type(capnp::StructSchema element) {
   if (element.getFields().size() == 0) return std::nullopt;
   const auto first = element.getFields()[0];
   const auto proto = first.getProto();
@@ -55,286 +59,322 @@ std::optional<capnp::Type> first_value_of(capnp::StructSchema element) {
   return first.getType();
 }
 
-/// A pointer that is null reads as one to something empty.
+/// Returns true if two fields have the same default value. A null pointer counts as equal to an empty value.
 bool has_same_default(capnp::schema::Field::Slot::Reader before, capnp::schema::Field::Slot::Reader after) {
   if (!before.getHadExplicitDefault() && !after.getHadExplicitDefault()) return true;
-  const auto was = before.getDefaultValue(), is = after.getDefaultValue();
-  if (was.which() != is.which()) return false;
-  if (was.isText()) return was.getText() == is.getText();
-  if (was.isData()) return was.getData() == is.getData();
-  const auto equal = [](capnp::AnyStruct::Reader one, capnp::AnyStruct::Reader other) {
-    return one.equals(other) == capnp::Equality::EQUAL;
+  const auto old_default = before.getDefaultValue(), new_default = after.getDefaultValue();
+  if (old_default.which() != new_default.which()) return false;
+  if (old_default.isText()) return old_default.getText() == new_default.getText();
+  if (old_default.isData()) return old_default.getData() == new_default.getData();
+  const auto equal = [](capnp::AnyStruct::Reader left, capnp::AnyStruct::Reader right) {
+    return left.equals(right) == capnp::Equality::EQUAL;
   };
-  if (was.isStruct())
-    return equal(was.getStruct().getAs<capnp::AnyStruct>(), is.getStruct().getAs<capnp::AnyStruct>());
+  if (old_default.isStruct())
+    return equal(old_default.getStruct().getAs<capnp::AnyStruct>(),
+                 new_default.getStruct().getAs<capnp::AnyStruct>());
   const auto is_empty = [](capnp::AnyPointer::Reader list) {
     return list.getAs<capnp::AnyList>().size() == 0;
   };
-  return (was.isList() && is_empty(was.getList()) && is_empty(is.getList())) || equal(was, is);
+  return (old_default.isList() && is_empty(old_default.getList()) && is_empty(new_default.getList())) ||
+         equal(old_default, new_default);
 }
 
-/// A loader that is given two nodes of one id checks that either can stand for the other.
+/// Runs Cap'n Proto's own compatibility check on two versions of a type. `SchemaLoader` performs that check
+/// when it loads two schemas with the same id.
 result<void> check_by_capnp(capnp::Schema before, capnp::Schema after) {
-  return wire::catching_kj("Cap'n Proto holds the two incompatible", [&] {
+  return wire::catch_kj_errors("Cap'n Proto's compatibility check failed", [&] {
     capnp::SchemaLoader loader;
     loader.load(before.getProto());
     loader.load(after.getProto());
   });
 }
 
-/// The plain arguments of a stub, as capnpc-troupe makes them: those that it can take, and how many it needs.
-struct stub_form {
-  explicit stub_form(capnp::StructSchema params) {
+/// The signature of a generated client method that takes the RPC's parameters as positional C++ arguments.
+/// `accepted` holds their names in order, and `required_count` is how many a caller must pass.
+struct stub_signature {
+  explicit stub_signature(capnp::StructSchema params) {
     std::size_t count = 0;
     for (const auto field : params.getFields()) {
       if (field.getType().isVoid() || wire::item_type(field)) continue;
-      if (taken.size() == count++ && !is_composite(field.getType()))
-        taken.emplace_back(field.getProto().getName().cStr());
-      if (!field.getProto().getSlot().getHadExplicitDefault()) needed = count;
+      if (accepted.size() == count++ && !is_composite(field.getType()))
+        accepted.emplace_back(field.getProto().getName().cStr());
+      if (!field.getProto().getSlot().getHadExplicitDefault()) required_count = count;
     }
   }
-  std::vector<std::string> taken;
-  std::size_t needed = 0;
+  std::vector<std::string> accepted;
+  std::size_t required_count = 0;
 };
 
 }  // namespace
 
-/// A field with a value, in whatever groups.
+/// A field that holds a value (a "slot" in Cap'n Proto), as opposed to a group of fields. Fields inside
+/// groups are treated as fields of the enclosing struct.
 struct type_changes::slot {
-  std::string name;  // "address.street"
+  std::string name;  // Includes the enclosing groups, as in "address.street".
   capnp::StructSchema::Field field;
   bool in_union = false;
-  /// What the tags of unions say where it is set, by their offsets. Without zeros: no union reads as those.
+  /// The discriminant values that the enclosing unions must have for this field to be set, keyed by the
+  /// discriminant's offset. Zeros are omitted, because a union's first member is encoded like a field outside
+  /// a union.
   std::map<std::uint32_t, std::uint16_t> tags;
 
   std::uint16_t ordinal() const { return field.getProto().getOrdinal().getExplicit(); }
 
-  static void collect(capnp::StructSchema in, const slot& outer, std::size_t depth, std::vector<slot>& into) {
-    KJ_REQUIRE(depth < group_depth_max, "groups are nested too deeply");
-    for (const auto each : in.getFields()) {
-      const auto proto = each.getProto();
-      slot one = outer;
-      one.name.append(depth > 0 ? "." : "").append(proto.getName().cStr());
-      one.field = each;
+  static void collect(capnp::StructSchema schema, const slot& outer, std::size_t depth,
+                      std::vector<slot>& slots) {
+    KJ_REQUIRE(depth < max_group_depth, "groups are nested too deeply");
+    for (const auto member : schema.getFields()) {
+      const auto proto = member.getProto();
+      slot inner = outer;
+      inner.name.append(depth > 0 ? "." : "").append(proto.getName().cStr());
+      inner.field = member;
       if (const auto tag = proto.getDiscriminantValue(); tag != capnp::schema::Field::NO_DISCRIMINANT) {
-        one.in_union = true;
-        if (tag != 0) one.tags.emplace(in.getProto().getStruct().getDiscriminantOffset(), tag);
+        inner.in_union = true;
+        if (tag != 0) inner.tags.emplace(schema.getProto().getStruct().getDiscriminantOffset(), tag);
       }
       if (proto.isGroup())
-        collect(each.getType().asStruct(), one, depth + 1, into);
+        collect(member.getType().asStruct(), inner, depth + 1, slots);
       else
-        into.push_back(std::move(one));
+        slots.push_back(std::move(inner));
     }
   }
 
-  /// By its name; else by its number, under a name that `own` does not have.
-  const slot* counterpart(const std::vector<slot>& own, const std::vector<slot>& other) const {
-    for (const auto& each : other)
-      if (each.name == name) return &each;
-    for (const auto& each : other)
-      if (each.ordinal() == ordinal() &&
-          std::none_of(own.begin(), own.end(), [&](const slot& mine) { return mine.name == each.name; }))
-        return &each;
+  /// Returns this field's counterpart in the other version of the struct, or null. `own` lists the fields of
+  /// this version, and `other` those of the other version. Fields are matched by name. Failing that, a field
+  /// in `other` with the same ordinal counts as a rename, unless its name also occurs in `own`.
+  const slot* find_counterpart(const std::vector<slot>& own, const std::vector<slot>& other) const {
+    for (const auto& candidate : other)
+      if (candidate.name == name) return &candidate;
+    for (const auto& candidate : other)
+      if (candidate.ordinal() == ordinal() && std::none_of(own.begin(), own.end(), [&](const slot& sibling) {
+            return sibling.name == candidate.name;
+          }))
+        return &candidate;
     return nullptr;
   }
 };
 
-std::string type_changes::struct_pair::place_of(const std::string& field) const {
-  return is_bracketed(before) ? list + "(" + field + ")"
-                              : path_of(before) + (field.empty() ? "" : ".") + field;
+std::string type_changes::struct_pair::location_of(const std::string& field) const {
+  return is_implicit_struct(before) ? list_prefix + "(" + field + ")"
+                                    : path_of(before) + (field.empty() ? "" : ".") + field;
 }
 
-// --- Where to look ------------------------------------------------------------------------------------
+// --- Traversal ----------------------------------------------------------------------------------------
 
 void type_changes::compare_method(const std::string& name, const reflection::method_view& before,
                                   const reflection::method_view& after) {
-  for (const auto& both :
+  for (const auto& structs :
        {struct_pair{before.params, after.params, {old_callers, new_callers}, name},
         struct_pair{before.results, after.results, {new_callers, old_callers}, name + " -> "}}) {
-    if (!is_bracketed(both.before) || !is_bracketed(both.after)) compare_names(name, both.before, both.after);
-    enqueue(both);
+    if (!is_implicit_struct(structs.before) || !is_implicit_struct(structs.after))
+      compare_names(name, structs.before, structs.after);
+    enqueue(structs);
   }
-  if (is_bracketed(before.params) && is_bracketed(after.params))
+  if (is_implicit_struct(before.params) && is_implicit_struct(after.params))
     compare_stubs(name, before.params, after.params);
-  compare_waiting();
+  compare_pending();
 }
 
-void type_changes::compare_others(const std::vector<capnp::StructSchema>& before,
-                                  const std::vector<capnp::StructSchema>& after) {
-  for (const auto was : before) {
-    const auto id = was.getProto().getId();
+void type_changes::compare_unused_structs(const std::vector<capnp::StructSchema>& before,
+                                          const std::vector<capnp::StructSchema>& after) {
+  for (const auto old_struct : before) {
+    const auto id = old_struct.getProto().getId();
     if (seen_.contains(id)) continue;
-    auto is =
-        std::find_if(after.begin(), after.end(), [&](auto each) { return each.getProto().getId() == id; });
-    if (is == after.end())
-      is = std::find_if(after.begin(), after.end(), [&](auto each) { return path_of(each) == path_of(was); });
-    if (is == after.end()) {
-      found_.push_back({breaks::source, nobody, path_of(was), "is removed, or renamed"});
+    auto new_struct = std::find_if(after.begin(), after.end(),
+                                   [&](auto candidate) { return candidate.getProto().getId() == id; });
+    if (new_struct == after.end())
+      new_struct = std::find_if(after.begin(), after.end(),
+                                [&](auto candidate) { return path_of(candidate) == path_of(old_struct); });
+    if (new_struct == after.end()) {
+      changes_.push_back({breaks::source, no_party, path_of(old_struct), "removed or renamed"});
     } else {
-      compare_names(path_of(was), was, *is);
-      enqueue({was, *is, {stored_data, stored_data}});
+      compare_names(path_of(old_struct), old_struct, *new_struct);
+      enqueue({old_struct, *new_struct, {stored_data, stored_data}});
     }
   }
-  compare_waiting();
+  compare_pending();
 }
 
-void type_changes::enqueue(struct_pair next) {
-  auto& uses = seen_[next.before.getProto().getId()];
-  if (uses.size() < uses_max &&
-      uses.emplace(next.before.hashCode(), next.after.hashCode(), next.way.old_writes).second)
-    waiting_.push_back(std::move(next));
+void type_changes::enqueue(struct_pair structs) {
+  auto& uses = seen_[structs.before.getProto().getId()];
+  if (uses.size() < max_instantiations &&
+      uses.emplace(structs.before.hashCode(), structs.after.hashCode(), structs.direction.old_writes).second)
+    pending_.push_back(std::move(structs));
 }
 
-void type_changes::compare_waiting() {
-  for (; !waiting_.empty(); waiting_.pop_front()) {
-    const auto& both = waiting_.front();
-    const auto known = found_.size();
-    compare_structs(both);
-    if (found_.size() > known) continue;
-    if (const auto sound = check_by_capnp(both.before, both.after); !sound)
-      found_.push_back({breaks::wire, both.way.either(), both.place_of(""), sound.error().message});
+void type_changes::compare_pending() {
+  for (; !pending_.empty(); pending_.pop_front()) {
+    const auto& structs = pending_.front();
+    const auto previous_count = changes_.size();
+    compare_structs(structs);
+    if (changes_.size() > previous_count) continue;
+    if (const auto compatible = check_by_capnp(structs.before, structs.after); !compatible)
+      changes_.push_back(
+          {breaks::wire, structs.direction.either(), structs.location_of(""), compatible.error().message});
   }
 }
 
-// --- The rules ----------------------------------------------------------------------------------------
+// --- Compatibility rules ------------------------------------------------------------------------------
 
-void type_changes::compare_names(const std::string& where, capnp::Schema before, capnp::Schema after) {
+void type_changes::compare_names(const std::string& location, capnp::Schema before, capnp::Schema after) {
   if (path_of(before) != path_of(after))
-    found_.push_back(
-        {breaks::source, nobody, where, "its type " + was_and_is(path_of(before), path_of(after))});
+    changes_.push_back(
+        {breaks::source, no_party, location, "type " + describe_change(path_of(before), path_of(after))});
   else if (before.getProto().getId() != after.getProto().getId() && !before.getProto().isInterface())
-    found_.push_back({breaks::nothing, nobody, path_of(before), "has another id"});
+    changes_.push_back({breaks::nothing, no_party, path_of(before), "type id changed"});
 }
 
-void type_changes::compare_structs(const struct_pair& both) {
+void type_changes::compare_structs(const struct_pair& structs) {
   std::vector<slot> before, after;
-  slot::collect(both.before, {}, 0, before);
-  slot::collect(both.after, {}, 0, after);
-  for (const auto& was : before) {
-    const auto where = both.place_of(was.name);
-    if (const auto* is = was.counterpart(before, after))
-      compare_slots(where, was, *is, both.way);
-    else if (wire::item_type(was.field))
-      found_.push_back({breaks::wire, all_callers, where, "the stream is removed; add a method instead"});
-    else if (was.in_union)
-      found_.push_back(
-          {breaks::wire, both.way.old_writes, where, "is removed, and old programs set it; keep it"});
+  slot::collect(structs.before, {}, 0, before);
+  slot::collect(structs.after, {}, 0, after);
+  for (const auto& old_slot : before) {
+    const auto location = structs.location_of(old_slot.name);
+    if (const auto* new_slot = old_slot.find_counterpart(before, after))
+      compare_slots(location, old_slot, *new_slot, structs.direction);
+    else if (wire::item_type(old_slot.field))
+      changes_.push_back(
+          {breaks::wire, all_callers, location,
+           "stream removed, which changes how the method is called; add a new method instead"});
+    else if (old_slot.in_union)
+      changes_.push_back({breaks::wire, structs.direction.old_writes, location,
+                          "removed, but old programs still set it; keep the field"});
     else
-      found_.push_back(
-          {breaks::wire, both.way.new_writes, where, "is removed, and old programs read it; keep it"});
+      changes_.push_back({breaks::wire, structs.direction.new_writes, location,
+                          "removed, but old programs still read it; keep the field"});
   }
-  for (const auto& is : after) {
-    if (is.counterpart(after, before) != nullptr) continue;
-    const auto where = both.place_of(is.name);
-    if (wire::item_type(is.field))
-      found_.push_back({breaks::wire, all_callers, where, "is a new stream; add a method instead"});
+  for (const auto& new_slot : after) {
+    if (new_slot.find_counterpart(after, before) != nullptr) continue;
+    const auto location = structs.location_of(new_slot.name);
+    if (wire::item_type(new_slot.field))
+      changes_.push_back({breaks::wire, all_callers, location,
+                          "stream added, which changes how the method is called; add a new method instead"});
     else
-      found_.push_back({breaks::nothing, nobody, where,
-                        is.in_union ? "is new in a union: set it once all readers know it"
-                                    : "is new: from old programs it has its default"});
+      changes_.push_back({breaks::nothing, no_party, location,
+                          new_slot.in_union
+                              ? "added to a union; set it only after all readers are upgraded"
+                              : "added; it has its default value in messages from old programs"});
   }
 }
 
-void type_changes::compare_slots(const std::string& where, const slot& before, const slot& after, flow way) {
-  const auto misread = [&](party whom, const std::string& what) {
-    found_.push_back({breaks::wire, whom, where, what});
+void type_changes::compare_slots(const std::string& location, const slot& before, const slot& after,
+                                 data_flow direction) {
+  const auto add_wire_break = [&](party affects, const std::string& description) {
+    changes_.push_back({breaks::wire, affects, location, description});
   };
-  const auto was = before.field.getProto().getSlot(), is = after.field.getProto().getSlot();
+  const auto old_slot = before.field.getProto().getSlot(), new_slot = after.field.getProto().getSlot();
   const auto old_type = before.field.getType(), new_type = after.field.getType();
   if (before.name != after.name)
-    found_.push_back({breaks::source, nobody, where, "is called " + after.name + " now"});
+    changes_.push_back({breaks::source, no_party, location, "renamed to " + after.name});
   if (old_type.which() == new_type.which() && !reflection::may_be_shown(before.field) &&
       reflection::may_be_shown(after.field))
-    found_.push_back(
-        {breaks::behaviour, stored_data, where, "is no secret any more: recordings will have it"});
+    changes_.push_back({breaks::behaviour, stored_data, location,
+                        "no longer marked as secret: recordings will contain its value"});
   if (before.tags != after.tags)
-    return misread(way.either(), "is another case of a union, or has entered or left one");
-  if (!compare_types(where, old_type, new_type, way)) {
-    const auto types = was_and_is(reflection::type_name(old_type), reflection::type_name(new_type));
+    return add_wire_break(direction.either(), "moved into, out of, or within a union");
+  if (!compare_types(location, old_type, new_type, direction)) {
+    const auto type_change =
+        describe_change(reflection::type_name(old_type), reflection::type_name(new_type));
     const auto old_bits = unsigned_bits(old_type), new_bits = unsigned_bits(new_type);
-    if (old_bits > 0 && new_bits > 0 && was.getOffset() * old_bits == is.getOffset() * new_bits &&
-        has_same_default(was, is))
-      return misread(new_bits > old_bits ? way.new_writes : way.old_writes, types + ": large values are cut");
-    return misread(way.either(), types + "; add a field instead");
+    if (old_bits > 0 && new_bits > 0 && old_slot.getOffset() * old_bits == new_slot.getOffset() * new_bits &&
+        has_same_default(old_slot, new_slot))
+      return add_wire_break(new_bits > old_bits ? direction.new_writes : direction.old_writes,
+                            type_change + ": large values are truncated");
+    return add_wire_break(direction.either(), type_change + "; add a new field instead");
   }
-  if (was.getOffset() != is.getOffset())
-    return misread(way.either(), before.ordinal() != after.ordinal()
-                                     ? renumbered(before.ordinal(), after.ordinal())
-                                     : "is moved by the change of a field before it");
+  if (old_slot.getOffset() != new_slot.getOffset())
+    return add_wire_break(direction.either(),
+                          before.ordinal() != after.ordinal()
+                              ? describe_renumbering(before.ordinal(), after.ordinal())
+                              : "offset in the encoded struct changed, because an earlier field changed");
   if (before.ordinal() != after.ordinal())
-    found_.push_back({breaks::nothing, nobody, where, "has another number, and happens to lie where it did"});
-  if (!has_same_default(was, is))
-    misread(way.either(), "has another default, and only what differs from that travels");
+    changes_.push_back({breaks::nothing, no_party, location, "ordinal changed, but the offset is the same"});
+  if (!has_same_default(old_slot, new_slot))
+    add_wire_break(
+        direction.either(),
+        "default value changed: values are encoded relative to the default, so they will be misread");
 }
 
-bool type_changes::compare_types(const std::string& where, capnp::Type before, capnp::Type after, flow way) {
-  const auto respelled = [&] {
-    found_.push_back({breaks::source, nobody, where,
-                      was_and_is(reflection::type_name(before), reflection::type_name(after))});
+bool type_changes::compare_types(const std::string& location, capnp::Type before, capnp::Type after,
+                                 data_flow direction) {
+  const auto add_source_break = [&] {
+    changes_.push_back({breaks::source, no_party, location,
+                        describe_change(reflection::type_name(before), reflection::type_name(after))});
     return true;
   };
   if (before.which() != after.which())
-    return (is_spelled_as(before, after) || is_spelled_as(after, before)) && respelled();
+    return (has_same_encoding(before, after) || has_same_encoding(after, before)) && add_source_break();
   if (before.isStruct()) {
-    compare_names(where, before.asStruct(), after.asStruct());
-    enqueue({before.asStruct(), after.asStruct(), way});
+    compare_names(location, before.asStruct(), after.asStruct());
+    enqueue({before.asStruct(), after.asStruct(), direction});
   } else if (before.isEnum()) {
-    compare_names(where, before.asEnum(), after.asEnum());
-    compare_enums(before.asEnum(), after.asEnum(), way);
+    compare_names(location, before.asEnum(), after.asEnum());
+    compare_enums(before.asEnum(), after.asEnum(), direction);
   } else if (before.isList()) {
-    const auto was = before.asList().getElementType(), is = after.asList().getElementType();
-    if (was.isStruct() || !is.isStruct()) return compare_types(where, was, is, way);
-    const auto first = first_value_of(is.asStruct());
-    return first && compare_types(where, was, *first, way) && respelled();
+    const auto old_element = before.asList().getElementType(), new_element = after.asList().getElementType();
+    if (old_element.isStruct() || !new_element.isStruct())
+      return compare_types(location, old_element, new_element, direction);
+    const auto value_type = upgradable_value_type(new_element.asStruct());
+    return value_type && compare_types(location, old_element, *value_type, direction) && add_source_break();
   } else if (before.isInterface()) {
-    const auto was = before.asInterface(), is = after.asInterface();
-    if (was.getProto().getId() != is.getProto().getId()) return false;
-    return was.getProto().getId() != wire::stream_id ||
-           compare_types(where, was.getBrandArgumentsAtScope(wire::stream_id)[0],
-                         is.getBrandArgumentsAtScope(wire::stream_id)[0], way);
+    const auto old_interface = before.asInterface(), new_interface = after.asInterface();
+    if (old_interface.getProto().getId() != new_interface.getProto().getId()) return false;
+    return old_interface.getProto().getId() != wire::stream_id ||
+           compare_types(location, old_interface.getBrandArgumentsAtScope(wire::stream_id)[0],
+                         new_interface.getBrandArgumentsAtScope(wire::stream_id)[0], direction);
   }
   return true;
 }
 
-void type_changes::compare_enums(capnp::EnumSchema before, capnp::EnumSchema after, flow way) {
-  const auto names_of = [](capnp::EnumSchema type) {
+void type_changes::compare_enums(capnp::EnumSchema before, capnp::EnumSchema after, data_flow direction) {
+  const auto names_of = [](capnp::EnumSchema schema) {
     std::vector<std::string> names;
-    for (const auto each : type.getEnumerants()) names.emplace_back(each.getProto().getName().cStr());
+    for (const auto enumerant : schema.getEnumerants())
+      names.emplace_back(enumerant.getProto().getName().cStr());
     return names;
   };
-  const auto number_in = [](const std::vector<std::string>& names, const std::string& name) {
+  const auto ordinal_in = [](const std::vector<std::string>& names, const std::string& name) {
     return static_cast<unsigned>(std::find(names.begin(), names.end(), name) - names.begin());
   };
-  const auto was = names_of(before), is = names_of(after);
-  const auto is_new = [&](std::size_t i) { return i < is.size() && number_in(was, is[i]) == was.size(); };
-  const auto type = path_of(before) + ".";
-  for (unsigned i = 0; i < was.size(); ++i) {
-    if (const auto now = number_in(is, was[i]); now < is.size()) {
-      if (now != i) found_.push_back({breaks::wire, way.either(), type + was[i], renumbered(i, now)});
+  const auto old_names = names_of(before), new_names = names_of(after);
+  const auto is_new = [&](std::size_t i) {
+    return i < new_names.size() && ordinal_in(old_names, new_names[i]) == old_names.size();
+  };
+  const auto prefix = path_of(before) + ".";
+  for (unsigned i = 0; i < old_names.size(); ++i) {
+    if (const auto new_ordinal = ordinal_in(new_names, old_names[i]); new_ordinal < new_names.size()) {
+      if (new_ordinal != i)
+        changes_.push_back(
+            {breaks::wire, direction.either(), prefix + old_names[i], describe_renumbering(i, new_ordinal)});
     } else if (is_new(i)) {
-      found_.push_back({breaks::source, nobody, type + was[i], "is called " + is[i] + " now"});
+      changes_.push_back({breaks::source, no_party, prefix + old_names[i], "renamed to " + new_names[i]});
     } else {
-      found_.push_back(
-          {breaks::wire, way.old_writes, type + was[i], "is removed, and old programs set it; keep it"});
+      changes_.push_back({breaks::wire, direction.old_writes, prefix + old_names[i],
+                          "removed, but old programs still set it; keep the enumerant"});
     }
   }
-  for (auto i = was.size(); i < is.size(); ++i)
+  for (auto i = old_names.size(); i < new_names.size(); ++i)
     if (is_new(i))
-      found_.push_back({breaks::nothing, nobody, type + is[i], "is new: set it once all readers know it"});
+      changes_.push_back({breaks::nothing, no_party, prefix + new_names[i],
+                          "added; set it only after all readers are upgraded"});
 }
 
 void type_changes::compare_stubs(const std::string& method, capnp::StructSchema before,
                                  capnp::StructSchema after) {
-  const stub_form was(before), is(after);
-  if (was.needed > was.taken.size()) return;  // it had only the form with a builder
-  if (is.needed > was.needed)
-    return found_.push_back({breaks::source, nobody, method,
-                             "its stub needs more arguments; put new parameters last, with a default"});
-  for (std::size_t i = 0; i < was.taken.size(); ++i) {
-    const bool is_kept = after.findFieldByName(was.taken[i]) != nullptr;
-    if (is_kept && (i >= is.taken.size() || is.taken[i] != was.taken[i]))
-      return found_.push_back(
-          {breaks::source, nobody, method, "its stub does not take " + was.taken[i] + " where it did"});
+  const stub_signature old_stub(before), new_stub(after);
+  // If the old stub method could not be called with positional arguments, a change to those arguments cannot
+  // break existing code.
+  if (old_stub.required_count > old_stub.accepted.size()) return;
+  if (new_stub.required_count > old_stub.required_count)
+    return changes_.push_back(
+        {breaks::source, no_party, method,
+         "the stub requires more arguments; put new parameters last and give them a default"});
+  for (std::size_t i = 0; i < old_stub.accepted.size(); ++i) {
+    const bool is_kept = after.findFieldByName(old_stub.accepted[i]) != nullptr;
+    if (is_kept && (i >= new_stub.accepted.size() || new_stub.accepted[i] != old_stub.accepted[i]))
+      return changes_.push_back(
+          {breaks::source, no_party, method,
+           "the stub no longer takes the parameter '" + old_stub.accepted[i] + "' at the same position"});
   }
 }
 

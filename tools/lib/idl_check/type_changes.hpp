@@ -1,9 +1,11 @@
-// Whether what one release writes is what the other one reads.
+// Checks that the types of two schema releases are wire compatible, so that each release can read the values
+// that the other one writes.
 //
-// Types are compared by their layout, as a message has neither ids nor names. Members are paired by name
-// first, and only then by number: two that have changed places fit each other, and mean something else. Cap'n
-// Proto's own check, which goes by ids and numbers alone, has the last word on structs in which nothing is
-// found here (decision 22).
+// Types are compared by layout, because a message contains neither type ids nor field names. Old and new
+// fields are paired by name first and by ordinal second. Pairing by name detects two fields of the same type
+// that swapped ordinals, which keeps the layout but changes the meaning. If these rules find no change in a
+// struct, Cap'n Proto's own compatibility check runs as a fallback (see
+// framework/docs/internals/decisions/0022-schema-evolution.md).
 #pragma once
 
 #include <cstdint>
@@ -22,47 +24,56 @@
 
 namespace troupe::idl_check {
 
-/// Throws kj::Exception for a schema that makes no sense.
+/// Collects the type changes between two releases. Methods throw `kj::Exception` if a schema is malformed.
 class type_changes {
  public:
-  /// Adds to `found`, which must outlive it.
-  explicit type_changes(std::vector<change>& found) : found_(found) {}
+  /// The comparison methods append their findings to `changes`, which must outlive this object.
+  explicit type_changes(std::vector<change>& changes) : changes_(changes) {}
 
-  /// Parameters and results, and all that they name. `name`: "shop.Cart.add".
+  /// Compares a method's parameters and results, and all types reachable from them. `name` is the qualified
+  /// method name, such as "shop.Cart.add".
   void compare_method(const std::string& name, const reflection::method_view& before,
                       const reflection::method_view& after);
-  /// After all methods: the structs that none of them has led to.
-  void compare_others(const std::vector<capnp::StructSchema>& before,
-                      const std::vector<capnp::StructSchema>& after);
-  /// Of two types that stand in the same place.
-  void compare_names(const std::string& where, capnp::Schema before, capnp::Schema after);
+  /// Compares the structs that no method uses, which may describe stored data. Call this after all calls to
+  /// `compare_method`.
+  void compare_unused_structs(const std::vector<capnp::StructSchema>& before,
+                              const std::vector<capnp::StructSchema>& after);
+  /// Reports a change if the type used at `location` has a different name or id.
+  void compare_names(const std::string& location, capnp::Schema before, capnp::Schema after);
 
  private:
-  /// Who suffers where a value is misread, by the release that wrote it.
-  struct flow {
+  /// Who is affected by an incompatible type change. `old_writes` is the party affected when the old release
+  /// writes a value that the new release reads, and `new_writes` the party affected in the opposite
+  /// direction.
+  struct data_flow {
     party old_writes, new_writes;
     party either() const { return static_cast<party>(old_writes | new_writes); }
   };
   struct struct_pair {
     capnp::StructSchema before, after;
-    flow way;
-    std::string list;  // "shop.Cart.add", "shop.Cart.add -> ", where `before` has no name of its own
-    std::string place_of(const std::string& field) const;
+    data_flow direction;
+    // For a method's parameters or results, the text that precedes a field name in reports: "shop.Cart.add"
+    // or "shop.Cart.add -> ".
+    std::string list_prefix;
+    std::string location_of(const std::string& field) const;
   };
   struct slot;
 
-  void enqueue(struct_pair next);
-  void compare_waiting();
-  void compare_structs(const struct_pair& both);
-  void compare_slots(const std::string& where, const slot& before, const slot& after, flow way);
-  /// False where values of the one cannot be read as the other.
-  bool compare_types(const std::string& where, capnp::Type before, capnp::Type after, flow way);
-  void compare_enums(capnp::EnumSchema before, capnp::EnumSchema after, flow way);
+  void enqueue(struct_pair structs);
+  void compare_pending();
+  void compare_structs(const struct_pair& structs);
+  void compare_slots(const std::string& location, const slot& before, const slot& after, data_flow direction);
+  /// Compares the old and new type of a field and records any compatible changes. Returns false if values of
+  /// one type cannot be read as the other.
+  bool compare_types(const std::string& location, capnp::Type before, capnp::Type after, data_flow direction);
+  void compare_enums(capnp::EnumSchema before, capnp::EnumSchema after, data_flow direction);
   void compare_stubs(const std::string& method, capnp::StructSchema before, capnp::StructSchema after);
 
-  std::vector<change>& found_;
-  std::deque<struct_pair> waiting_;
-  /// By the old struct's id: the uses of it that were compared, as a generic one has many.
+  std::vector<change>& changes_;
+  std::deque<struct_pair> pending_;
+  /// The struct pairs already queued for comparison, keyed by the old struct's id. Each entry holds the old
+  /// and new schema's hash and the data direction, so each instantiation of a generic struct is compared
+  /// separately.
   std::map<std::uint64_t, std::set<std::tuple<unsigned, unsigned, party>>> seen_;
 };
 

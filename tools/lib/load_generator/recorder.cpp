@@ -6,7 +6,7 @@ namespace troupe::load {
 
 namespace {
 
-constexpr std::size_t failures_kept = 5;
+constexpr std::size_t max_failure_messages = 5;
 
 duration quantile(std::vector<duration>& sorted, double q) {
   if (sorted.empty()) return {};
@@ -16,40 +16,41 @@ duration quantile(std::vector<duration>& sorted, double q) {
 
 }  // namespace
 
-void recorder::add(const outcome& what, const std::string& failure_text) {
+void recorder::add(const outcome& call_outcome, const std::string& error_message) {
   const std::lock_guard lock(mutex_);
-  outcomes_.push_back(what);
-  if (what.code == code::ok) return;
+  outcomes_.push_back(call_outcome);
+  if (call_outcome.code == code::ok) return;
   ++failed_;
-  if (failures_.size() < failures_kept) failures_.push_back(failure_text);
+  if (failures_.size() < max_failure_messages) failures_.push_back(error_message);
 }
 
-summary recorder::over(time_point from, time_point to) const {
+summary recorder::summarize(time_point from, time_point to) const {
   summary result;
-  std::vector<duration> times;
+  std::vector<duration> latencies;
   {
     const std::lock_guard lock(mutex_);
-    // Outcomes come in nearly in the order of their due times: those of a recent window are at the end.
-    for (auto each = outcomes_.rbegin(); each != outcomes_.rend(); ++each) {
-      if (each->due < from - std::chrono::seconds(5)) break;
-      if (each->due < from || each->due >= to) continue;
+    // Outcomes are stored roughly in the order of their scheduled times, so scan from the newest and stop at
+    // the first one that was scheduled more than 5 s before `from`.
+    for (auto entry = outcomes_.rbegin(); entry != outcomes_.rend(); ++entry) {
+      if (entry->due < from - std::chrono::seconds(5)) break;
+      if (entry->due < from || entry->due >= to) continue;
       ++result.calls;
-      if (each->code == code::ok)
-        times.push_back(each->took);
+      if (entry->code == code::ok)
+        latencies.push_back(entry->latency);
       else
         ++result.failed;
     }
   }
-  std::sort(times.begin(), times.end());
-  result.p50 = quantile(times, .5);
-  result.p99 = quantile(times, .99);
-  result.p999 = quantile(times, .999);
-  result.worst = times.empty() ? duration{} : times.back();
+  std::sort(latencies.begin(), latencies.end());
+  result.p50 = quantile(latencies, .5);
+  result.p99 = quantile(latencies, .99);
+  result.p999 = quantile(latencies, .999);
+  result.max_latency = latencies.empty() ? duration{} : latencies.back();
   if (to > from) result.per_second = static_cast<double>(result.calls) / to_seconds(to - from);
   return result;
 }
 
-std::uint64_t recorder::ended() const {
+std::uint64_t recorder::completed() const {
   const std::lock_guard lock(mutex_);
   return outcomes_.size();
 }

@@ -1,4 +1,4 @@
-// What became of the calls of a load: one line a call, kept whole, so that any window can be looked at later.
+// Records the outcome of every call of a load test, so that any time window can be summarized afterwards.
 #pragma once
 
 #include <cstdint>
@@ -12,32 +12,32 @@
 namespace troupe::load {
 
 struct outcome {
-  time_point due{};  // when it should have been sent: latency counts from here, or a stall would hide itself
-  duration took{0};
+  time_point due{};  // The scheduled send time. Latency is measured from here, to avoid coordinated omission.
+  duration latency{0};
   troupe::code code = code::ok;
 };
 
-/// A window of a load, summed up. Times are zero where there were no calls.
+/// Statistics of one time window. Latencies cover successful calls only, and are zero if there were none.
 struct summary {
   std::uint64_t calls = 0;
   std::uint64_t failed = 0;
   duration p50{0};
   duration p99{0};
   duration p999{0};
-  duration worst{0};
+  duration max_latency{0};
   double per_second = 0;
 };
 
-/// Takes outcomes from any thread. Memory: 24 bytes a call.
+/// Stores the outcome of every call, using 24 bytes of memory per call. Thread-safe.
 class recorder {
  public:
-  void add(const outcome& what, const std::string& failure_text);
+  void add(const outcome& call_outcome, const std::string& error_message);
 
-  /// The calls that were due in [from, to).
-  summary over(time_point from, time_point to) const;
-  std::uint64_t ended() const;
+  /// Summarizes the calls that were scheduled in [`from`, `to`).
+  summary summarize(time_point from, time_point to) const;
+  std::uint64_t completed() const;
   std::uint64_t failed() const;
-  /// The first few failures, as their callers saw them.
+  /// Returns the error messages of the first few failed calls.
   std::vector<std::string> failures() const;
 
  private:

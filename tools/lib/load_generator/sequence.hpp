@@ -1,4 +1,4 @@
-// What a reader of a stream of numbers must never see: one that is missing, or comes twice.
+// Checks a stream of consecutive numbers for lost or duplicated items, and measures the longest pause.
 #pragma once
 
 #include <algorithm>
@@ -10,19 +10,19 @@
 namespace troupe::load {
 
 struct sequence {
-  /// Each number is one more than the one before it.
-  void came(std::uint64_t number, time_point now) {
+  /// Records a received item. `number` is expected to be one more than the previous number.
+  void record(std::uint64_t number, time_point now) {
     ++items;
-    misplaced += last && number != *last + 1 ? 1 : 0;
+    out_of_sequence += last && number != *last + 1 ? 1 : 0;
     last = number;
-    longest_gap = std::max(longest_gap, now - at);
-    at = now;
+    longest_gap = std::max(longest_gap, now - last_received);
+    last_received = now;
   }
 
-  std::optional<std::uint64_t> last;  // none: it may begin anywhere
-  time_point at{};                    // when that came, or reading began
+  std::optional<std::uint64_t> last;  // The previous item's number. If empty, any number may come next.
+  time_point last_received{};         // When the last item arrived, or when reading started.
   std::uint64_t items = 0;
-  std::uint64_t misplaced = 0;  // that did not follow the one before
+  std::uint64_t out_of_sequence = 0;  // Items whose number was not the previous number plus one.
   duration longest_gap{0};
 };
 

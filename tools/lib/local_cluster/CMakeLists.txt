@@ -1,5 +1,4 @@
-# Runs the processes of a cluster on this machine: for the command, the demo and the cluster tests. Not
-# installed.
+# Manages the processes of a local cluster. Used by the troupe command, the demo and the cluster tests. Not installed.
 add_library(local_cluster STATIC
   cluster_file.cpp
   cluster_state.cpp

@@ -21,10 +21,10 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::int64_t replicas_max = 1000;
+constexpr std::int64_t max_replicas = 1000;
 
-/// The tables of options that it may have. Those that files of options have in [node] are in [options]: here
-/// [node] is the list of its nodes.
+/// Returns the names of the TOML tables that hold node options in a cluster file. They are the same as in a
+/// node's options file, except that [node] is called [options], because [[node]] lists the programs to run.
 const std::vector<std::string>& option_tables() {
   static const auto tables = [] {
     auto names = option_table_names();
@@ -34,8 +34,8 @@ const std::vector<std::string>& option_tables() {
   return tables;
 }
 
-/// Whether `troupe up` gives each node another value of it.
-bool is_of_one_node(std::string_view option) {
+/// Returns true if `troupe up` sets this option itself for each node.
+bool is_per_node_option(std::string_view option) {
   return option == "name" || option == "cluster" || option == "listen" || option == "join";
 }
 
@@ -45,12 +45,14 @@ std::vector<std::string_view> top_level_keys() {
   return keys;
 }
 
-std::string said_by_up(std::string_view option) {
-  return "troupe up says " + std::string(option) +
-         " itself: a node's name is its group's, with a number, and where it listens follows from port";
+std::string reserved_option_message(std::string_view option) {
+  return "the option '" + std::string(option) +
+         "' is set by 'troupe up' and cannot be overridden; use the keys 'name' and 'port' to control node "
+         "names "
+         "and addresses";
 }
 
-/// Reads one file; every error names it.
+/// Parses one cluster file. Every error message starts with the file's path.
 class reader {
  public:
   explicit reader(fs::path file) : file_(std::move(file)) {}
@@ -59,240 +61,261 @@ class reader {
     toml::table root;
     try {
       root = toml::parse_file(file_.string());
-    } catch (const toml::parse_error& problem) {
-      return wrong(problem.source(), describe_syntax_error(problem));
+    } catch (const toml::parse_error& parse_error) {
+      return make_error(parse_error.source(), describe_syntax_error(parse_error));
     }
-    if (const auto known = only(root, top_level_keys()); !known) return known.error();
-    cluster_file read;
-    if (const auto done = read_cluster(root, read); !done) return done.error();
+    if (const auto checked = check_keys(root, top_level_keys()); !checked) return checked.error();
+    cluster_file cluster;
+    if (const auto status = read_cluster(root, cluster); !status) return status.error();
     node_options options;
-    if (const auto done = read_rules(root, read, read.options); !done) return done.error();
-    if (const auto done = read_options(root, options, read.options); !done) return done.error();
-    if (const auto done = read_services(root, options, read); !done) return done.error();
-    if (const auto sound = options.validate(); !sound) return wrong({}, sound.error().message);
+    if (const auto status = read_rules(root, cluster, cluster.options); !status) return status.error();
+    if (const auto status = read_options(root, options, cluster.options); !status) return status.error();
+    if (const auto status = read_services(root, options, cluster); !status) return status.error();
+    if (const auto valid = options.validate(); !valid) return make_error({}, valid.error().message);
     const auto* nodes = root["node"].as_array();
     if (nodes == nullptr || nodes->empty())
-      return wrong(root["node"].node() != nullptr ? root["node"].node()->source() : toml::source_region{},
-                   "there is no [[node]]: write one for each program, with name and run");
+      return make_error(
+          root["node"].node() != nullptr ? root["node"].node()->source() : toml::source_region{},
+          "no [[node]] table; add one for each program, with the keys 'name' and 'run'");
     for (const auto& entry : *nodes) {
       const auto* table = entry.as_table();
-      if (table == nullptr) return wrong(entry.source(), "node is a list of tables: write [[node]]");
+      if (table == nullptr)
+        return make_error(entry.source(), "'node' must be an array of tables; write [[node]]");
       auto group = read_group(*table);
       if (!group) return group.error();
-      group->arguments.insert(group->arguments.begin(), read.options.begin(), read.options.end());
-      for (const auto& other : read.groups)
+      group->arguments.insert(group->arguments.begin(), cluster.options.begin(), cluster.options.end());
+      for (const auto& other : cluster.groups)
         if (other.name == group->name)
-          return wrong(table->source(),
-                       "there are two nodes '" + group->name + "': give each a name of its own");
-      read.groups.push_back(*group);
+          return make_error(table->source(),
+                            "duplicate node name '" + group->name + "'; give each [[node]] a unique name");
+      cluster.groups.push_back(*group);
     }
-    return read;
+    return cluster;
   }
 
  private:
-  error wrong(const toml::source_region& where, const std::string& what) const {
+  error make_error(const toml::source_region& location, const std::string& message) const {
     std::ostringstream text;
     text << file_.string();
-    if (where.begin.line > 0) text << ", line " << where.begin.line << ", column " << where.begin.column;
-    text << ": " << what;
+    if (location.begin.line > 0)
+      text << ", line " << location.begin.line << ", column " << location.begin.column;
+    text << ": " << message;
     return {code::invalid_argument, text.str()};
   }
 
-  result<void> only(const toml::table& table, const std::vector<std::string_view>& keys) const {
+  result<void> check_keys(const toml::table& table, const std::vector<std::string_view>& keys) const {
     for (const auto& [key, value] : table) {
       if (std::find(keys.begin(), keys.end(), key.str()) != keys.end()) continue;
       std::string names;
-      for (const auto one : keys) names.append(names.empty() ? "" : ", ").append(one);
-      return wrong(key.source(), "'" + std::string(key.str()) + "' means nothing here; there are " + names +
-                                     did_you_mean(key.str(), keys));
+      for (const auto valid_key : keys) names.append(names.empty() ? "" : ", ").append(valid_key);
+      return make_error(key.source(), "unknown key '" + std::string(key.str()) + "'; valid keys are " +
+                                          names + did_you_mean(key.str(), keys));
     }
     return {};
   }
 
-  result<void> read_cluster(const toml::table& root, cluster_file& into) const {
-    into.name = fs::absolute(file_).lexically_normal().parent_path().filename().string();
+  result<void> read_cluster(const toml::table& root, cluster_file& cluster) const {
+    cluster.name = fs::absolute(file_).lexically_normal().parent_path().filename().string();
     if (const auto* node = root.get("cluster")) {
       const auto* table = node->as_table();
-      if (table == nullptr) return wrong(node->source(), "cluster is a table: write [cluster]");
-      if (auto known = only(
+      if (table == nullptr) return make_error(node->source(), "'cluster' must be a table; write [cluster]");
+      if (auto checked = check_keys(
               *table, {"name", "insecure", "certificates", "allow", "roles", "impersonate", "served_by"});
-          !known)
-        return known;
+          !checked)
+        return checked;
       if (const auto* name = table->get("name")) {
-        if (!name->is_string() || !is_name(name->as_string()->get(), name_bytes_max))
-          return wrong(name->source(),
-                       "a cluster's name is 1 to 56 characters of " + std::string(name_characters));
-        into.name = name->as_string()->get();
+        if (!name->is_string() || !is_valid_name(name->as_string()->get(), max_name_bytes))
+          return make_error(name->source(), "the cluster name must be 1 to 56 characters from " +
+                                                std::string(name_characters));
+        cluster.name = name->as_string()->get();
       }
       for (const auto& [key, flag] :
-           {std::pair("insecure", &into.insecure), std::pair("certificates", &into.certificates)})
-        if (const auto* said = table->get(key)) {
-          if (!said->is_boolean()) return wrong(said->source(), std::string(key) + " is true or false");
-          *flag = said->as_boolean()->get();
+           {std::pair("insecure", &cluster.insecure), std::pair("certificates", &cluster.certificates)})
+        if (const auto* value = table->get(key)) {
+          if (!value->is_boolean())
+            return make_error(value->source(), std::string(key) + " must be true or false");
+          *flag = value->as_boolean()->get();
         }
-      if (into.insecure && into.certificates)
-        return wrong(table->get("certificates")->source(),
-                     "an insecure cluster has no certificates: write one of both");
+      if (cluster.insecure && cluster.certificates)
+        return make_error(table->get("certificates")->source(),
+                          "'insecure' and 'certificates' cannot both be true; remove one of them");
     }
-    if (!is_name(into.name, name_bytes_max))
-      return wrong({}, "the folder's name '" + into.name +
-                           "' cannot name the cluster: write [cluster] with name = \"...\"");
+    if (!is_valid_name(cluster.name, max_name_bytes))
+      return make_error({}, "the directory name '" + cluster.name +
+                                "' is not a valid cluster name; add a [cluster] table with name = \"...\"");
     return {};
   }
 
-  /// Who may call what, as arguments of every node.
-  result<void> read_rules(const toml::table& root, const cluster_file& read,
-                          std::vector<std::string>& into) const {
+  /// Validates the authorization rules in the [cluster] table, and appends them to `arguments` as
+  /// command-line flags for every node.
+  result<void> read_rules(const toml::table& root, const cluster_file& cluster,
+                          std::vector<std::string>& arguments) const {
     security::authorization_rules rules;
-    toml::source_region where;
-    for (const auto& [key, texts] :
+    toml::source_region location;
+    for (const auto& [key, rule_list] :
          {std::pair("roles", &rules.roles), std::pair("allow", &rules.allow),
           std::pair("impersonate", &rules.impersonate), std::pair("served_by", &rules.served_by)}) {
-      const auto* said = root["cluster"][key].node();
-      if (said == nullptr) continue;
-      where = said->source();
-      if (auto done = read_texts(*said, key, "\"shop.Payment.*: node:cart-*\"", *texts); !done) return done;
-      for (const auto& one : *said->as_array())
-        into.push_back("--" + std::string(key) + "=" +
-                       (texts == &rules.allow ? with_place(*one.as_string()) : one.as_string()->get()));
+      const auto* value = root["cluster"][key].node();
+      if (value == nullptr) continue;
+      location = value->source();
+      if (auto status = read_strings(*value, key, "\"shop.Payment.*: node:cart-*\"", *rule_list); !status)
+        return status;
+      for (const auto& rule : *value->as_array())
+        arguments.push_back("--" + std::string(key) + "=" +
+                            (rule_list == &rules.allow ? annotate_with_location(*rule.as_string())
+                                                       : rule.as_string()->get()));
     }
-    if (!into.empty() && !read.certificates)
-      return wrong(where,
-                   "rules need to know who calls: write certificates = true, too. To restrict only the "
-                   "gateway's callers, put allow and roles in [options]");
-    if (const auto sound = security::authorization_policy::parse(rules); !sound)
-      return wrong(where, sound.error().message);
+    if (!arguments.empty() && !cluster.certificates)
+      return make_error(location,
+                        "authorization rules require authenticated callers; set certificates = true. To "
+                        "restrict only the gateway's callers, move 'allow' and 'roles' to [options]");
+    if (const auto valid = security::authorization_policy::parse(rules); !valid)
+      return make_error(location, valid.error().message);
     return {};
   }
 
-  result<void> read_arguments(const toml::node& node, std::vector<std::string>& into) const {
-    if (auto done = read_texts(node, "arguments", "\"--zone\", \"a\"", into); !done) return done;
-    for (const auto& one : into)
-      for (const std::string_view own : {"--name", "--cluster", "--listen"})
-        if (one.substr(0, one.find('=')) == own) return wrong(node.source(), said_by_up(own));
+  result<void> read_arguments(const toml::node& node, std::vector<std::string>& arguments) const {
+    if (auto status = read_strings(node, "arguments", "\"--zone\", \"a\"", arguments); !status) return status;
+    for (const auto& argument : arguments)
+      for (const std::string_view reserved : {"--name", "--cluster", "--listen"})
+        if (argument.substr(0, argument.find('=')) == reserved)
+          return make_error(node.source(), reserved_option_message(reserved));
     return {};
   }
 
-  result<void> read_texts(const toml::node& node, const std::string& key, const char* such_as,
-                          std::vector<std::string>& into) const {
+  result<void> read_strings(const toml::node& node, const std::string& key, const char* example,
+                            std::vector<std::string>& strings) const {
     const auto* list = node.as_array();
     if (list == nullptr || !(list->empty() || list->is_homogeneous<std::string>()))
-      return wrong(node.source(), key + " is a list of texts: " + key + " = [" + such_as + "]");
-    for (const auto& one : *list) into.push_back(one.as_string()->get());
+      return make_error(node.source(),
+                        key + " must be a list of strings, for example " + key + " = [" + example + "]");
+    for (const auto& element : *list) strings.push_back(element.as_string()->get());
     return {};
   }
 
-  /// What the tables of options say, checked in `options`, as arguments of every node.
+  /// Validates the node options in the file by applying them to `options`, and appends them to `arguments` as
+  /// command-line flags for every node.
   result<void> read_options(const toml::table& root, node_options& options,
-                            std::vector<std::string>& into) const {
-    std::vector<toml_setting> said;
-    if (const auto problem = read_option_tables(root, option_tables(), said))
-      return wrong(problem->where, problem->what);
-    for (const auto& one : said) {
-      if (is_of_one_node(one.name)) return wrong(one.where, said_by_up(one.name));
-      if (const auto done = apply({{one.name, one.value, "", one.name, ""}}, options); !done)
-        return wrong(one.where, done.error().message);
-      into.push_back("--" + one.name + "=" + one.value);
+                            std::vector<std::string>& arguments) const {
+    std::vector<toml_setting> settings;
+    if (const auto problem = read_option_tables(root, option_tables(), settings))
+      return make_error(problem->location, problem->message);
+    for (const auto& setting : settings) {
+      if (is_per_node_option(setting.name))
+        return make_error(setting.location, reserved_option_message(setting.name));
+      if (const auto status =
+              apply_assignments({{setting.name, setting.value, "", setting.name, ""}}, options);
+          !status)
+        return make_error(setting.location, status.error().message);
+      arguments.push_back("--" + setting.name + "=" + setting.value);
     }
     return {};
   }
 
-  result<void> read_services(const toml::table& root, node_options& options, cluster_file& into) const {
-    std::vector<toml_setting> said;
+  result<void> read_services(const toml::table& root, node_options& options, cluster_file& cluster) const {
+    std::vector<toml_setting> settings;
     const auto* tables = root.get("service");
     if (tables == nullptr) return {};
-    if (const auto problem = read_service_tables(*tables, said)) return wrong(problem->where, problem->what);
+    if (const auto problem = read_service_tables(*tables, settings))
+      return make_error(problem->location, problem->message);
     std::string service;
-    for (const auto& one : said) {
-      if (const auto done = set_for_service(options, one.service, one.name, one.value); !done)
-        return wrong(one.where, done.error().message);
-      if (const auto sound = options.routing.validate(); !sound)
-        return wrong(one.where, sound.error().message);
-      if (service != one.service)
-        into.services.push_back(one.service + ":");
+    for (const auto& setting : settings) {
+      if (const auto status = set_service_option(options, setting.service, setting.name, setting.value);
+          !status)
+        return make_error(setting.location, status.error().message);
+      if (const auto valid = options.routing.validate(); !valid)
+        return make_error(setting.location, valid.error().message);
+      if (service != setting.service)
+        cluster.services.push_back(setting.service + ":");
       else
-        into.services.back() += ",";
-      service = one.service;
-      constexpr std::string_view in_weights = "weights.";
-      const auto name = std::string_view(one.name);
-      into.services.back()
-          .append(name.substr(name.starts_with(in_weights) ? in_weights.size() : 0))
+        cluster.services.back() += ",";
+      service = setting.service;
+      constexpr std::string_view weights_prefix = "weights.";
+      const auto name = std::string_view(setting.name);
+      cluster.services.back()
+          .append(name.substr(name.starts_with(weights_prefix) ? weights_prefix.size() : 0))
           .append("=")
-          .append(one.value);
+          .append(setting.value);
     }
     return {};
   }
 
   result<node_group> read_group(const toml::table& table) const {
-    if (const auto known = only(table, {"name", "run", "replicas", "arguments", "zone", "port", "config",
-                                        "working_directory", "env"});
-        !known)
-      return known.error();
+    if (const auto checked = check_keys(table, {"name", "run", "replicas", "arguments", "zone", "port",
+                                                "config", "working_directory", "env"});
+        !checked)
+      return checked.error();
     node_group group;
     const auto* name = table.get("name");
-    if (name == nullptr) return wrong(table.source(), "this [[node]] has no name: write name = \"cart\"");
-    if (!name->is_string() || !is_name(name->as_string()->get(), name_bytes_max))
-      return wrong(name->source(), "a node's name is 1 to 56 characters of " + std::string(name_characters));
+    if (name == nullptr)
+      return make_error(table.source(), "this [[node]] has no name; add one, for example name = \"cart\"");
+    if (!name->is_string() || !is_valid_name(name->as_string()->get(), max_name_bytes))
+      return make_error(name->source(),
+                        "the node name must be 1 to 56 characters from " + std::string(name_characters));
     group.name = name->as_string()->get();
 
     if (const auto* replicas = table.get("replicas")) {
       const auto count = replicas->value_exact<std::int64_t>();
-      if (!count || *count < 1 || *count > replicas_max)
-        return wrong(replicas->source(), "replicas is a whole number from 1 to 1000");
+      if (!count || *count < 1 || *count > max_replicas)
+        return make_error(replicas->source(), "'replicas' must be an integer from 1 to 1000");
       group.replicas = static_cast<unsigned>(*count);
     }
-    if (const auto* said = table.get("arguments"))
-      if (const auto done = read_arguments(*said, group.arguments); !done) return done.error();
+    if (const auto* arguments = table.get("arguments"))
+      if (const auto status = read_arguments(*arguments, group.arguments); !status) return status.error();
 
-    if (const auto done = read_surroundings(table, group); !done) return done.error();
+    if (const auto status = read_process_settings(table, group); !status) return status.error();
 
     const auto* run = table.get("run");
     if (run == nullptr)
-      return wrong(table.source(), "node '" + group.name + "' has no program: write run = \"PROGRAM\"");
+      return make_error(table.source(), "node '" + group.name + "' has no program; add run = \"PROGRAM\"");
     if (!run->is_string() || run->as_string()->get().empty())
-      return wrong(run->source(), "run is a text, the program of node '" + group.name + "'");
+      return make_error(run->source(), "'run' must be a non-empty string that names the program of node '" +
+                                           group.name + "'");
     auto program = find_program(run->as_string()->get());
     if (!program) {
-      auto problem = wrong(run->source(), program.error().message);
-      problem.code = code::not_found;
-      return problem;
+      auto failure = make_error(run->source(), program.error().message);
+      failure.code = code::not_found;
+      return failure;
     }
     group.program = std::move(*program);
     return group;
   }
 
-  /// A text, or nothing where the key is not there.
-  result<std::string> read_text(const toml::table& table, const char* key, const char* such_as) const {
+  /// Returns the non-empty string at `key`, or an empty string if the key is absent.
+  result<std::string> read_string(const toml::table& table, const char* key, const char* example) const {
     const auto* node = table.get(key);
     if (node == nullptr) return std::string();
     if (!node->is_string() || node->as_string()->get().empty())
-      return wrong(node->source(), std::string(key) + " is a text, such as " + such_as);
+      return make_error(node->source(),
+                        std::string(key) + " must be a non-empty string, for example " + example);
     return node->as_string()->get();
   }
 
-  fs::path beside_file(const std::string& path) const {
+  fs::path resolve_path(const std::string& path) const {
     return (fs::absolute(file_).parent_path() / path).lexically_normal();
   }
 
-  result<void> read_surroundings(const toml::table& table, node_group& group) const {
-    const auto zone = read_text(table, "zone", "\"eu/a\"");
-    const auto config = read_text(table, "config", "\"cart.toml\"");
-    const auto folder = read_text(table, "working_directory", "\"data/{name}\"");
-    for (const auto* each : {&zone, &config, &folder})
-      if (!*each) return each->error();
+  result<void> read_process_settings(const toml::table& table, node_group& group) const {
+    const auto zone = read_string(table, "zone", "\"eu/a\"");
+    const auto config = read_string(table, "config", "\"cart.toml\"");
+    const auto directory = read_string(table, "working_directory", "\"data/{name}\"");
+    for (const auto* setting : {&zone, &config, &directory})
+      if (!*setting) return setting->error();
     if (!zone->empty()) group.arguments.insert(group.arguments.end(), {"--zone", *zone});
     if (!config->empty()) {
-      if (!fs::exists(beside_file(*config)))
-        return wrong(table.get("config")->source(),
-                     "there is no options file " + beside_file(*config).string());
-      group.arguments.insert(group.arguments.end(), {"--config", beside_file(*config).string()});
+      if (!fs::exists(resolve_path(*config)))
+        return make_error(table.get("config")->source(),
+                          "cannot find the options file " + resolve_path(*config).string());
+      group.arguments.insert(group.arguments.end(), {"--config", resolve_path(*config).string()});
     }
-    if (!folder->empty()) group.working_directory = beside_file(*folder);
+    if (!directory->empty()) group.working_directory = resolve_path(*directory);
     if (const auto* port = table.get("port")) {
-      const auto first = port->value_exact<std::int64_t>();
-      if (!first || *first < 1 || *first + group.replicas - 1 > 65535)
-        return wrong(port->source(), "port is a number from 1, and that of the last replica at most 65535");
-      group.first_port = static_cast<std::uint16_t>(*first);
+      const auto first_port = port->value_exact<std::int64_t>();
+      if (!first_port || *first_port < 1 || *first_port + group.replicas - 1 > 65535)
+        return make_error(
+            port->source(),
+            "'port' must be an integer of at least 1, and the last replica's port must not exceed 65535");
+      group.first_port = static_cast<std::uint16_t>(*first_port);
     }
     return read_environment(table, group);
   }
@@ -300,11 +323,13 @@ class reader {
   result<void> read_environment(const toml::table& table, node_group& group) const {
     const auto* node = table.get("env");
     if (node == nullptr) return {};
-    const auto* all = node->as_table();
-    if (all == nullptr) return wrong(node->source(), "env is a table: env = { DATABASE = \"cart\" }");
-    for (const auto& [name, value] : *all) {
+    const auto* variables = node->as_table();
+    if (variables == nullptr)
+      return make_error(node->source(), "'env' must be a table, for example env = { DATABASE = \"cart\" }");
+    for (const auto& [name, value] : *variables) {
       if (!value.is_string())
-        return wrong(value.source(), std::string(name.str()) + " is a text: write it in quotes");
+        return make_error(value.source(),
+                          std::string(name.str()) + " must be a string; put its value in quotes");
       group.environment.push_back(std::string(name.str()) + "=" + value.as_string()->get());
     }
     return {};
@@ -312,30 +337,30 @@ class reader {
 
   result<fs::path> find_program(const std::string& name) const {
     std::vector<fs::path> candidates;
-    const fs::path wanted(name);
-    if (wanted.is_absolute()) {
-      candidates = {wanted};
+    const fs::path program(name);
+    if (program.is_absolute()) {
+      candidates = {program};
     } else {
-      candidates.push_back(fs::absolute(file_).parent_path() / wanted);
+      candidates.push_back(fs::absolute(file_).parent_path() / program);
       std::error_code ignored;
       const auto self = fs::read_symlink("/proc/self/exe", ignored);
-      if (!ignored) candidates.push_back(self.parent_path() / wanted);
+      if (!ignored) candidates.push_back(self.parent_path() / program);
       const char* path = std::getenv("PATH");
-      std::istringstream folders(path != nullptr ? path : "");
-      for (std::string folder; std::getline(folders, folder, ':');)
-        if (!folder.empty()) candidates.push_back(fs::path(folder) / wanted);
+      std::istringstream directories(path != nullptr ? path : "");
+      for (std::string directory; std::getline(directories, directory, ':');)
+        if (!directory.empty()) candidates.push_back(fs::path(directory) / program);
     }
-    for (const auto& one : candidates) {
+    for (const auto& candidate : candidates) {
       std::error_code ignored;
-      if (fs::is_regular_file(one, ignored) && ::access(one.c_str(), X_OK) == 0)
-        return fs::absolute(one).lexically_normal();
+      if (fs::is_regular_file(candidate, ignored) && ::access(candidate.c_str(), X_OK) == 0)
+        return fs::absolute(candidate).lexically_normal();
     }
-    if (wanted.is_absolute())
-      return error{code::not_found, "there is no program " + name + ": build it, or correct the path"};
-    return error{code::not_found, "there is no program '" + name + "' in " +
+    if (program.is_absolute())
+      return error{code::not_found, "cannot find the program " + name + "; build it, or correct the path"};
+    return error{code::not_found, "cannot find the program '" + name + "' in " +
                                       candidates[0].lexically_normal().parent_path().string() + ", in " +
                                       (candidates.size() > 1 ? candidates[1].parent_path().string() : "") +
-                                      " or on the PATH: build it, or write its absolute path"};
+                                      " or on the PATH; build it, or specify its absolute path"};
   }
 
   fs::path file_;
@@ -347,8 +372,8 @@ result<cluster_file> read_cluster_file(const fs::path& path) {
   std::error_code ignored;
   const auto file = fs::is_directory(path, ignored) ? path / "cluster.toml" : path;
   if (!fs::is_regular_file(file, ignored))
-    return error{code::not_found, "there is no cluster file " + file.string() +
-                                      ": name a cluster.toml, or a folder that has one"};
+    return error{code::not_found, "cannot find the cluster file " + file.string() +
+                                      "; specify a cluster.toml, or a directory that contains one"};
   return reader(file).read();
 }
 

@@ -1,34 +1,34 @@
-// What a cluster file says: which programs, how many of each.
+// Parser for cluster.toml, which lists the programs of a local cluster and the number of replicas of each.
 //
 //   [cluster]
-//   name = "shop"                    # default: the folder's name
-//   insecure = true                  # no key: everybody who reaches a port may call; default false
-//   certificates = true              # nodes prove their names; default false
+//   name = "shop"                    # default: the name of the directory
+//   insecure = true                  # no cluster key, so any peer may call; default: false
+//   certificates = true              # nodes authenticate with certificates; default: false
 //   allow = ["shop.Payment.*: node:cart-*"]
-//   roles = ["clerk: client:ann"]    # also impersonate and served_by; all rules need certificates
+//   roles = ["clerk: client:ann"]    # also impersonate and served_by; all rules require certificates
 //
-//   [options]                        # of every node, and tables of others: see framework/docs/options.md
+//   [options]                        # options for all nodes: see framework/docs/reference/options.md
 //   log_format = "json"
 //
-//   [balancing]
+//   [balancing]                      # other option sections keep their names
 //   slow_start_window = "10s"
 //
-//   [service."shop.Cart"]            # of one service, for every node
+//   [service."shop.Cart"]            # settings of one service, passed to all nodes
 //   policy = "consistent_hash"
 //   weights = { load = 0.8 }
 //
 //   [[node]]                         # one or more
-//   name = "cart"                    # replicas are cart-1, cart-2, ...
-//   run = "shop_cart"                # beside this file, beside the running program, or on the PATH
-//   replicas = 3                     # default 1
-//   arguments = ["--shard", "{n}"]   # {n} becomes the replica's number, {replicas} their count
-//   zone = "eu/a"                    # where they run
-//   port = 7100                      # of the first; the others follow. Default: free ones
-//   config = "options"               # an options file, beside this one
-//   working_directory = "{name}"     # beside this file, made if need be. Default: where `up` runs
-//   env = { DATABASE = "cart-{n}" }  # besides the environment of `up`
+//   name = "cart"                    # replicas are named cart-1, cart-2, ...
+//   run = "shop_cart"                # searched next to this file, next to this program, and on the PATH
+//   replicas = 3                     # default: 1
+//   arguments = ["--shard", "{n}"]   # {n} expands to the replica's number, {replicas} to the count
+//   zone = "eu/a"                    # the zone of these replicas
+//   port = 7100                      # the first of consecutive ports; default: any free ports
+//   config = "options"               # an options file, relative to this file
+//   working_directory = "{name}"     # relative to this file, created if missing; default: inherited
+//   env = { DATABASE = "cart-{n}" }  # added to the environment of `troupe up`
 //
-// framework/docs/cluster-file.md tells all of it.
+// See framework/docs/reference/cluster-file.md for the full reference.
 #pragma once
 
 #include <filesystem>
@@ -39,19 +39,20 @@
 
 namespace troupe::local {
 
-/// Of a cluster, and of a group: the name of a node has a number besides.
-inline constexpr std::size_t name_bytes_max = 56;
+/// The maximum length of the name of a cluster or of a [[node]] table. It is below the limit for node names,
+/// to leave space for the replica number, as in "cart-2".
+inline constexpr std::size_t max_name_bytes = 56;
 
-/// Replicas of one program.
+/// The replicas of one program, as declared by one [[node]] table.
 struct node_group {
-  std::string name;                         // 1 to 56 characters, see base/name_validation.hpp
-  std::filesystem::path program;            // absolute
-  unsigned replicas = 1;                    // 1 to 1,000
-  std::vector<std::string> arguments;       // the options that all nodes get first, then its own
-  std::vector<std::string> environment;     // "NAME=value"
-  std::filesystem::path working_directory;  // absolute, or empty: that of whoever starts it
-  std::uint16_t first_port = 0;             // 0: free ones
-  std::string subcommand;                   // of a program that has some: it goes before the options
+  std::string name;                         // 1 to 56 characters; see base/name_validation.hpp.
+  std::filesystem::path program;            // An absolute path.
+  unsigned replicas = 1;                    // 1 to 1,000.
+  std::vector<std::string> arguments;       // The cluster-wide options, then the group's own arguments.
+  std::vector<std::string> environment;     // Entries of the form "NAME=value".
+  std::filesystem::path working_directory;  // An absolute path, or empty to inherit the directory.
+  std::uint16_t first_port = 0;             // Replica 1's port. If 0, free ports are chosen.
+  std::string subcommand;                   // If not empty, the program's first argument, such as "gateway".
 
   friend bool operator==(const node_group&, const node_group&) = default;
 };
@@ -59,17 +60,19 @@ struct node_group {
 struct cluster_file {
   std::string name;
   std::vector<node_group> groups;
-  std::vector<std::string> options;   // that every node gets; the groups' arguments begin with them
-  std::vector<std::string> services;  // how each is chosen, as nodes take it after --service
-  bool insecure = false;              // no key is made when the cluster is started
-  bool certificates = false;          // besides the key
+  std::vector<std::string> options;   // Flags for all nodes. Also copied into `node_group::arguments`.
+  std::vector<std::string> services;  // Per-service settings, in the format of --service.
+  bool insecure = false;              // If true, no cluster key is generated.
+  bool certificates = false;          // If true, certificates are issued in addition to the cluster key.
 
   friend bool operator==(const cluster_file&, const cluster_file&) = default;
 };
 
-/// `path` is the file, or a folder with a cluster.toml. Programs are looked up: an absolute path, else beside
-/// the file, else beside the running executable, else on the PATH. Errors: not_found for a file or a program
-/// that is not there, invalid_argument for everything else, naming file, line, and what to write.
+/// Reads and validates a cluster file. `path` is the file, or a directory that contains cluster.toml.
+///
+/// A program with a relative path is searched for next to the file, then next to the running executable, then
+/// on the PATH. Fails with `not_found` if the file or a program is missing. Other problems fail with
+/// `invalid_argument`, and the message gives the file and line.
 result<cluster_file> read_cluster_file(const std::filesystem::path& path);
 
 }  // namespace troupe::local

@@ -1,4 +1,4 @@
-// Ports for nodes that are about to start.
+// Finds unused ports for the nodes of a local cluster.
 #pragma once
 
 #include <cstdint>
@@ -8,9 +8,12 @@
 
 namespace troupe::local {
 
-/// `count` ports of 127.0.0.1 that nobody has now, neither TCP nor UDP. They lie below the range from which
-/// the kernel gives ports to outgoing connections: a node that restarts finds its own still free. Where a
-/// search starts is random, so two at once are unlikely to choose the same. Errors: resource_exhausted.
+/// Returns `count` ports that are currently free on 127.0.0.1 for both TCP and UDP, or fails with
+/// `resource_exhausted`.
+///
+/// The ports are below the kernel's ephemeral range if possible, so that no outgoing connection takes a
+/// node's port while the node restarts. The search starts at a random port, so concurrent searches are
+/// unlikely to collide.
 result<std::vector<std::uint16_t>> find_free_ports(std::size_t count);
 
 }  // namespace troupe::local

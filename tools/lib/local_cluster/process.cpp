@@ -18,32 +18,32 @@ namespace troupe::local {
 
 namespace {
 
-/// What this file needs of /proc/PID/stat.
+/// The relevant fields of /proc/PID/stat.
 struct proc_stat {
   char state = '?';
-  std::uint64_t started = 0;
-  int exit_status = 0;  // as waitpid gives it; 0 where the kernel does not tell
+  std::uint64_t start_ticks = 0;
+  int exit_status = 0;  // In the format of waitpid; 0 if the kernel does not report it.
 };
 
 std::optional<proc_stat> read_stat(pid_t pid) {
   std::ifstream file("/proc/" + std::to_string(pid) + "/stat");
   std::string line;
   if (!std::getline(file, line)) return std::nullopt;
-  // The program's name is in parentheses and may hold anything, so count from the last one.
+  // The program name is in parentheses and may contain any character, so parse from the last ')'.
   const auto name_end = line.rfind(')');
   if (name_end == std::string::npos) return std::nullopt;
   std::istringstream fields(line.substr(name_end + 1));
-  constexpr int state_field = 3;  // proc(5) counts from 1
+  constexpr int state_field = 3;  // proc(5) numbers the fields from 1.
   constexpr int started_field = 22;
   constexpr int exit_field = 52;
-  proc_stat read;
+  proc_stat stat;
   std::string field;
   for (int number = state_field; fields >> field; ++number) {
-    if (number == state_field) read.state = field[0];
-    if (number == started_field) read.started = std::stoull(field);
-    if (number == exit_field) read.exit_status = std::stoi(field);
+    if (number == state_field) stat.state = field[0];
+    if (number == started_field) stat.start_ticks = std::stoull(field);
+    if (number == exit_field) stat.exit_status = std::stoi(field);
   }
-  return read;
+  return stat;
 }
 
 std::string describe_status(int status) {
@@ -55,67 +55,70 @@ std::string describe_status(int status) {
   return "exited with code " + std::to_string(WEXITSTATUS(status));
 }
 
-std::string system_says(int number) { return std::strerror(number); }
+std::string describe_errno(int error_number) { return std::strerror(error_number); }
 
-/// What a child has of its parent between fork and exec.
-struct inheritance {
+/// The data that the child needs between fork and exec.
+struct child_context {
   int log;
   int null_device;
-  int permission;  // one byte comes when it may run; nothing if the parent has died
-  int failure;     // takes the errno of exec
-  lifetime ends;
+  int start_pipe;  // A pipe on which the parent sends one byte to allow exec. EOF means abort.
+  int error_pipe;  // A pipe on which the child reports errno if chdir or exec fails.
+  lifetime child_lifetime;
   pid_t parent;
-  const char* folder;  // null: the parent's
+  const char* directory;  // If null, the parent's working directory is kept.
   char* const* environment;
 };
 
-/// The child's half, between fork and exec: only calls that are safe there. Does not return.
-[[noreturn]] void become(const char* program, char* const* arguments, const inheritance& from) {
-  // Not setsid: Linux shares processors out by session (autogroups), and beside a busy program processes that
-  // mostly sleep, each in a session of its own, waited for seconds. A group of its own, deaf to SIGHUP,
-  // outlives the terminal as well.
+/// Runs in the child between fork and exec, so it may only use async-signal-safe functions.
+[[noreturn]] void exec_child(const char* program, char* const* arguments, const child_context& context) {
+  // Start a new process group, but not a new session (setsid). Linux schedules each session as one unit
+  // (autogroups), and in tests a busy program starved nodes in separate sessions for seconds. Ignoring SIGHUP
+  // is enough for the process to outlive the terminal.
   ::setpgid(0, 0);
-  sigset_t none;
-  ::sigemptyset(&none);
-  ::sigprocmask(SIG_SETMASK, &none, nullptr);
-  for (const int each : {SIGPIPE, SIGINT, SIGQUIT}) ::signal(each, SIG_DFL);  // a shell's background jobs
+  sigset_t empty_set;
+  ::sigemptyset(&empty_set);
+  ::sigprocmask(SIG_SETMASK, &empty_set, nullptr);
+  // Shells ignore some of these signals in background jobs, so restore the defaults.
+  for (const int signal_number : {SIGPIPE, SIGINT, SIGQUIT}) ::signal(signal_number, SIG_DFL);
   ::signal(SIGHUP, SIG_IGN);
-  ::dup2(from.null_device, STDIN_FILENO);
-  ::dup2(from.log, STDOUT_FILENO);
-  ::dup2(from.log, STDERR_FILENO);
+  ::dup2(context.null_device, STDIN_FILENO);
+  ::dup2(context.log, STDOUT_FILENO);
+  ::dup2(context.log, STDERR_FILENO);
   ::close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC);
-  if (from.ends == lifetime::bound) {
+  if (context.child_lifetime == lifetime::bound) {
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (::getppid() != from.parent) ::_exit(127);  // it died before the line above
+    if (::getppid() != context.parent) ::_exit(127);  // The parent died before prctl took effect.
   }
   char permitted = 0;
-  if (::read(from.permission, &permitted, 1) != 1) ::_exit(127);
-  if (from.folder == nullptr || ::chdir(from.folder) == 0) ::execve(program, arguments, from.environment);
+  if (::read(context.start_pipe, &permitted, 1) != 1) ::_exit(127);
+  if (context.directory == nullptr || ::chdir(context.directory) == 0)
+    ::execve(program, arguments, context.environment);
   const int reason = errno;
-  (void)!::write(from.failure, &reason, sizeof reason);
+  (void)!::write(context.error_pipe, &reason, sizeof reason);
   ::_exit(127);
 }
 
-/// This process's, in which `more` goes before what has the same name.
-std::vector<std::string> environment_with(const std::vector<std::string>& more) {
-  std::vector<std::string> all = more;
-  for (char** each = ::environ; *each != nullptr; ++each) {
-    const std::string_view said(*each);
-    const auto name = said.substr(0, said.find('=') + 1);
-    if (std::none_of(more.begin(), more.end(), [&](const auto& one) { return one.starts_with(name); }))
-      all.emplace_back(said);
+/// Returns this process's environment with `overrides` applied.
+std::vector<std::string> environment_with(const std::vector<std::string>& overrides) {
+  std::vector<std::string> merged = overrides;
+  for (char** entry = ::environ; *entry != nullptr; ++entry) {
+    const std::string_view variable(*entry);
+    const auto name = variable.substr(0, variable.find('=') + 1);
+    if (std::none_of(overrides.begin(), overrides.end(),
+                     [&](const auto& replacement) { return replacement.starts_with(name); }))
+      merged.emplace_back(variable);
   }
-  return all;
+  return merged;
 }
 
-/// Closes itself.
-struct descriptor {
+/// An owned file descriptor, closed on destruction.
+struct unique_fd {
   int number = -1;
 
-  descriptor() = default;
-  explicit descriptor(int which) : number(which) {}
-  descriptor(descriptor&& other) noexcept : number(std::exchange(other.number, -1)) {}
-  ~descriptor() { reset(); }
+  unique_fd() = default;
+  explicit unique_fd(int fd) : number(fd) {}
+  unique_fd(unique_fd&& other) noexcept : number(std::exchange(other.number, -1)) {}
+  ~unique_fd() { reset(); }
   void reset() {
     if (number >= 0) ::close(number);
     number = -1;
@@ -123,14 +126,14 @@ struct descriptor {
 };
 
 struct pipe_ends {
-  descriptor read;
-  descriptor write;
+  unique_fd read;
+  unique_fd write;
 };
 
 std::optional<pipe_ends> make_pipe() {
   std::array<int, 2> ends{};
   if (::pipe2(ends.data(), O_CLOEXEC) != 0) return std::nullopt;
-  return pipe_ends{descriptor(ends[0]), descriptor(ends[1])};
+  return pipe_ends{unique_fd(ends[0]), unique_fd(ends[1])};
 }
 
 }  // namespace
@@ -147,78 +150,79 @@ std::string_view to_string(process_state value) {
   return "?";
 }
 
-result<process_id> start_process(const process_order& order, const process_made& made) {
-  const auto failed = [&](const std::string& what, int reason) {
+result<process_id> start_process(const process_spec& spec, const fork_callback& on_fork) {
+  const auto start_failure = [&](const std::string& step, int reason) {
     return error{code::unavailable,
-                 "cannot start " + order.program.string() + ": " + what + ": " + system_says(reason)};
+                 "cannot start " + spec.program.string() + ": " + step + ": " + describe_errno(reason)};
   };
-  descriptor log(::open(order.log.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644));
-  if (log.number < 0) return failed(order.log.string(), errno);
-  descriptor null_device(::open("/dev/null", O_RDONLY | O_CLOEXEC));
-  if (null_device.number < 0) return failed("/dev/null", errno);
-  auto permission = make_pipe();
-  auto failure = make_pipe();
-  if (!permission || !failure) return failed("pipe", errno);
+  unique_fd log(::open(spec.log.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644));
+  if (log.number < 0) return start_failure(spec.log.string(), errno);
+  unique_fd null_device(::open("/dev/null", O_RDONLY | O_CLOEXEC));
+  if (null_device.number < 0) return start_failure("/dev/null", errno);
+  auto start_pipe = make_pipe();
+  auto error_pipe = make_pipe();
+  if (!start_pipe || !error_pipe) return start_failure("pipe", errno);
 
-  const auto program = order.program.string();
+  const auto program = spec.program.string();
   std::vector<char*> arguments{const_cast<char*>(program.c_str())};
-  for (const auto& one : order.arguments) arguments.push_back(const_cast<char*>(one.c_str()));
+  for (const auto& argument : spec.arguments) arguments.push_back(const_cast<char*>(argument.c_str()));
   arguments.push_back(nullptr);
 
-  const auto environment = environment_with(order.environment);
+  const auto environment = environment_with(spec.environment);
   std::vector<char*> variables;
-  for (const auto& one : environment) variables.push_back(const_cast<char*>(one.c_str()));
+  for (const auto& variable : environment) variables.push_back(const_cast<char*>(variable.c_str()));
   variables.push_back(nullptr);
-  const auto folder = order.working_directory.string();
-  if (std::error_code problem;
-      !folder.empty() && !std::filesystem::create_directories(folder, problem) && problem)
-    return failed(folder, problem.value());
+  const auto directory = spec.working_directory.string();
+  if (std::error_code directory_error; !directory.empty() &&
+                                       !std::filesystem::create_directories(directory, directory_error) &&
+                                       directory_error)
+    return start_failure(directory, directory_error.value());
 
   const auto parent = ::getpid();
   const auto child = ::fork();
-  if (child < 0) return failed("fork", errno);
+  if (child < 0) return start_failure("fork", errno);
   if (child == 0) {
-    permission->write.reset();  // else its own end would keep it waiting for a parent that has died
-    become(program.c_str(), arguments.data(),
-           {log.number, null_device.number, permission->read.number, failure->write.number, order.lifetime,
-            parent, folder.empty() ? nullptr : folder.c_str(), variables.data()});
+    start_pipe->write.reset();  // Otherwise the child would never see EOF if the parent died.
+    exec_child(program.c_str(), arguments.data(),
+               {log.number, null_device.number, start_pipe->read.number, error_pipe->write.number,
+                spec.lifetime, parent, directory.empty() ? nullptr : directory.c_str(), variables.data()});
   }
-  failure->write.reset();
+  error_pipe->write.reset();
   const auto stat = read_stat(child);
-  const process_id started{child, stat ? stat->started : 0};
-  const auto heard = made ? made(started) : result<void>();
-  if (heard) (void)!::write(permission->write.number, "", 1);
-  permission->write.reset();
+  const process_id started{child, stat ? stat->start_ticks : 0};
+  const auto accepted = on_fork ? on_fork(started) : result<void>();
+  if (accepted) (void)!::write(start_pipe->write.number, "", 1);
+  start_pipe->write.reset();
   int reason = 0;
-  const bool is_running = ::read(failure->read.number, &reason, sizeof reason) != sizeof reason;
-  if (is_running && heard) return started;
+  const bool is_running = ::read(error_pipe->read.number, &reason, sizeof reason) != sizeof reason;
+  if (is_running && accepted) return started;
   ::waitpid(child, nullptr, 0);
-  return heard ? failed("exec", reason) : heard.error();
+  return accepted ? start_failure("exec", reason) : accepted.error();
 }
 
-process_view look_at(process_id which) {
-  if (which.pid <= 0) return {};
-  const auto stat = read_stat(which.pid);
-  if (!stat || stat->started != which.started) return {};
+process_view inspect_process(process_id id) {
+  if (id.pid <= 0) return {};
+  const auto stat = read_stat(id.pid);
+  if (!stat || stat->start_ticks != id.start_ticks) return {};
   if (stat->state == 'Z' || stat->state == 'X') {
     int status = 0;
-    if (::waitpid(which.pid, &status, WNOHANG) == which.pid)
+    if (::waitpid(id.pid, &status, WNOHANG) == id.pid)
       return {process_state::exited, describe_status(status)};
-    // Somebody else's child, not reaped yet: the kernel tells its status to its own user.
+    // The exited process is not a child of this one, so read its exit status from /proc instead.
     return {process_state::exited, describe_status(stat->exit_status)};
   }
   if (stat->state == 'T' || stat->state == 't') return {process_state::paused, {}};
   return {process_state::running, {}};
 }
 
-bool send_signal(process_id which, int signal) {
-  if (which.pid <= 0) return false;
-  // The descriptor is taken first: from then on the number cannot pass to another process unnoticed.
-  // By number, as glibc 2.36 declares the functions for C only.
-  const descriptor process(static_cast<int>(::syscall(SYS_pidfd_open, which.pid, 0)));
+bool send_signal(process_id id, int signal) {
+  if (id.pid <= 0) return false;
+  // Open the pidfd before checking the start time, so that the pid cannot be reused between the check and the
+  // signal. Raw system calls are used because glibc 2.36 declares the wrappers without C++ linkage guards.
+  const unique_fd process(static_cast<int>(::syscall(SYS_pidfd_open, id.pid, 0)));
   if (process.number < 0) return false;
-  const auto stat = read_stat(which.pid);
-  if (!stat || stat->started != which.started || stat->state == 'Z') return false;
+  const auto stat = read_stat(id.pid);
+  if (!stat || stat->start_ticks != id.start_ticks || stat->state == 'Z') return false;
   return ::syscall(SYS_pidfd_send_signal, process.number, signal, nullptr, 0) == 0;
 }
 

@@ -1,4 +1,4 @@
-// One process on this machine, named so that another one which got its number later is never meant.
+// Starts, inspects and signals local processes, with protection against pid reuse.
 #pragma once
 
 #include <cstdint>
@@ -14,10 +14,10 @@
 
 namespace troupe::local {
 
-/// A process id alone is reused; with the start time from /proc it is not.
+/// Identifies a process. The kernel reuses pids, so the start time from /proc is part of the identity.
 struct process_id {
   pid_t pid = 0;
-  std::uint64_t started = 0;  // clock ticks since boot
+  std::uint64_t start_ticks = 0;  // When the process started, in clock ticks since boot.
 
   friend bool operator==(const process_id&, const process_id&) = default;
 };
@@ -27,35 +27,37 @@ std::string_view to_string(process_state value);
 
 struct process_view {
   process_state state = process_state::exited;
-  /// "exited with code 1", "killed by SIGKILL"; empty while it runs, and where nobody can know.
-  std::string ending;
+  /// For example "exited with code 1" or "killed by SIGKILL". Empty if the process is running or the reason
+  /// is unknown.
+  std::string exit_reason;
 };
 
-/// Whether a process ends when the thread that started it does: for tests and the demo.
+/// Whether a child process outlives its parent. A `bound` process is killed when the thread that started it
+/// exits, so that tests and demos leave no processes behind.
 enum class lifetime : bool { independent, bound };
 
-struct process_order {
+struct process_spec {
   std::filesystem::path program;
-  std::vector<std::string> arguments;       // without the program's name
-  std::filesystem::path log;                // stdout and stderr are appended to it
-  std::vector<std::string> environment;     // "NAME=value", besides the caller's
-  std::filesystem::path working_directory;  // made where it is not there; empty: the caller's
+  std::vector<std::string> arguments;       // Excludes the program name.
+  std::filesystem::path log;                // Both stdout and stderr are appended to this file.
+  std::vector<std::string> environment;     // "NAME=value" entries that extend the inherited environment.
+  std::filesystem::path working_directory;  // Created if missing. If empty, it is inherited.
   local::lifetime lifetime = local::lifetime::independent;
 };
 
-/// Hears of a process before its program runs: if this fails, or the caller dies in it, the program never
-/// does.
-using process_made = std::function<result<void>(process_id)>;
+/// A callback that the parent runs after fork, while the child waits to exec. If the callback fails, or the
+/// parent dies during it, the child exits without running the program.
+using fork_callback = std::function<result<void>(process_id)>;
 
-/// Starts a process in its own process group (it hears neither the terminal's ^C nor its end: SIGHUP is
-/// ignored), stdin from /dev/null, no signal blocked, and no file of the caller's open. Errors: what the
-/// kernel said, with the program's name; what `made` said.
-result<process_id> start_process(const process_order& order, const process_made& made = {});
+/// Starts a process in its own process group with SIGHUP ignored, so that it survives Ctrl-C and a closed
+/// terminal. The process reads stdin from /dev/null, has no blocked signals, and inherits no other file
+/// descriptors. Fails with `unavailable` if a system call fails, or with the error of `on_fork`.
+result<process_id> start_process(const process_spec& spec, const fork_callback& on_fork = {});
 
-/// How it is now. Reaps it if it has ended and was started by this process.
-process_view look_at(process_id which);
+/// Returns the current state of a process. Reaps the process if it has exited and is a child of this process.
+process_view inspect_process(process_id id);
 
-/// False where it has ended already.
-bool send_signal(process_id which, int signal);
+/// Sends `signal` to a process. Returns false if the process has already exited or cannot be signaled.
+bool send_signal(process_id id, int signal);
 
 }  // namespace troupe::local

@@ -15,20 +15,21 @@ namespace troupe::local {
 
 namespace {
 
-constexpr auto asks_every = std::chrono::milliseconds(10);
-constexpr duration ask_within = std::chrono::milliseconds(300);
-constexpr std::size_t log_lines_shown = 20;
+constexpr auto poll_interval = std::chrono::milliseconds(10);
+constexpr duration query_timeout = std::chrono::milliseconds(300);
+constexpr std::size_t max_log_lines = 20;
 
-/// The names that `who` calls alive and ready, in the life that was started last. Errors: it may not be
-/// asked.
-result<std::set<std::string>> ready_according_to(const node& observer, node_id who,
-                                                 const std::vector<node_status>& nodes) {
+/// Asks the member `target` which of `nodes` are alive and ready, and returns their names. Entries about a
+/// node's earlier process, from before a restart, do not count. Fails only with `permission_denied`; any
+/// other error yields an empty set, so that the caller polls again.
+result<std::set<std::string>> query_ready_nodes(const node& observer, node_id target,
+                                                const std::vector<node_status>& nodes) {
   std::set<std::string> ready;
-  const auto told = observer.client<admin::Admin>().members().to_node(who).timeout(ask_within).wait();
-  if (!told && told.error().code == code::permission_denied)
-    return error{told.error().code, told.error().message};
-  if (!told) return ready;
-  for (const auto member : told->getMembers())
+  const auto reply = observer.client<admin::Admin>().members().to_node(target).timeout(query_timeout).wait();
+  if (!reply && reply.error().code == code::permission_denied)
+    return error{reply.error().code, reply.error().message};
+  if (!reply) return ready;
+  for (const auto member : reply->getMembers())
     for (const auto& node : nodes)
       if (node.name == member.getName().cStr() && member.getState() == "alive" &&
           member.getMode() == "ready" && static_cast<std::int64_t>(member.getEpoch()) >= node.started_micros)
@@ -36,118 +37,127 @@ result<std::set<std::string>> ready_according_to(const node& observer, node_id w
   return ready;
 }
 
-/// What one node knows the others hear a moment later. Who is cut off or too busy holds nobody up for long.
-void let_news_spread(const node& observer, const local_cluster& of, const std::vector<node_status>& to,
-                     const std::set<std::string>& ready) {
-  constexpr duration spreads_within = std::chrono::seconds(2);
-  const auto end = std::chrono::steady_clock::now() + spreads_within;
-  for (const auto& each : to)
-    for (; std::chrono::steady_clock::now() < end; std::this_thread::sleep_for(asks_every)) {
-      const auto seen = ready_according_to(observer, node_id_of(of.name(), each.name), to);
-      if (!seen || std::includes(seen->begin(), seen->end(), ready.begin(), ready.end())) break;
+/// Waits until each of `nodes` has learned through gossip that all nodes in `ready` are ready. Gives up after
+/// 2 s, so that a partitioned or overloaded node cannot block the caller.
+void wait_for_convergence(const node& observer, const local_cluster& cluster,
+                          const std::vector<node_status>& nodes, const std::set<std::string>& ready) {
+  constexpr duration convergence_timeout = std::chrono::seconds(2);
+  const auto deadline = std::chrono::steady_clock::now() + convergence_timeout;
+  for (const auto& peer : nodes)
+    for (; std::chrono::steady_clock::now() < deadline; std::this_thread::sleep_for(poll_interval)) {
+      const auto reported = query_ready_nodes(observer, node_id_of(cluster.name(), peer.name), nodes);
+      if (!reported || std::includes(reported->begin(), reported->end(), ready.begin(), ready.end())) break;
     }
 }
 
-error died(const node_status& node) {
-  std::string text = node.name + " has ended" + (node.ending.empty() ? "" : " (" + node.ending + ")") +
-                     "; its log ends with:";
-  for (const auto& line : end_of_log(node.log, log_lines_shown)) text += "\n  " + line;
+error exited_error(const node_status& node) {
+  std::string text = node.name + " is no longer running" +
+                     (node.exit_reason.empty() ? "" : " (" + node.exit_reason + ")") +
+                     "; the last lines of its log are:";
+  for (const auto& line : tail_log(node.log, max_log_lines)) text += "\n  " + line;
   return {code::aborted, std::move(text)};
 }
 
-std::string listed(const std::vector<std::string>& names, const std::set<std::string>& without) {
+std::string join_names(const std::vector<std::string>& names, const std::set<std::string>& excluded) {
   std::string text;
   for (const auto& name : names)
-    if (!without.contains(name)) text += (text.empty() ? "" : ", ") + name;
+    if (!excluded.contains(name)) text += (text.empty() ? "" : ", ") + name;
   return text;
 }
 
 }  // namespace
 
 result<node> observe(const std::string& cluster, const std::vector<std::string>& addresses,
-                     const shown_files& by, const std::string& http) {
+                     const observer_credentials& credentials, const std::string& http) {
   if (addresses.empty())
-    return error{code::unavailable, "no node of cluster " + cluster + " runs: see troupe ps"};
+    return error{code::unavailable, "no node of cluster " + cluster + " is running; see troupe ps"};
   try {
     return connect(addresses.front(),
                    {.cluster = cluster,
                     .join = {addresses.begin() + 1, addresses.end()},
-                    .keyring = by.keyring,
-                    .trust = {.certificate = by.certificate,
-                              .certificate_key = by.certificate_key,
-                              .certificate_authority = by.certificate_authority,
-                              .served_by = by.served_by},
+                    .keyring = credentials.keyring,
+                    .trust = {.certificate = credentials.certificate,
+                              .certificate_key = credentials.certificate_key,
+                              .certificate_authority = credentials.certificate_authority,
+                              .served_by = credentials.served_by},
                     .pool_threads = 1,
                     .log = {.level = "off"},
-                    .gateway = {.listen = http, .tokens = by.tokens, .allow_anonymous = true}});
-  } catch (const start_error& problem) {
-    return error{problem.code(), problem.what()};
+                    .gateway = {.listen = http, .tokens = credentials.tokens, .allow_anonymous = true}});
+  } catch (const start_error& failure) {
+    return error{failure.code(), failure.what()};
   }
 }
 
-result<node> observe(const local_cluster& of, const std::string& http) {
-  return observe(of.name(), of.addresses(),
-                 {.keyring = of.keyring(), .certificate = of.certificate(), .tokens = tokens_in(of.folder())},
+result<node> observe(const local_cluster& cluster, const std::string& http) {
+  return observe(cluster.name(), cluster.addresses(),
+                 {.keyring = cluster.keyring(),
+                  .certificate = cluster.certificate(),
+                  .tokens = tokens_in(cluster.directory())},
                  http);
 }
 
-result<local_cluster> start_ready(const cluster_file& what, const std::filesystem::path& folder) {
-  constexpr duration ready_within = std::chrono::seconds(20);
-  auto made = local_cluster::up(what, {.folder = folder, .lifetime = lifetime::bound, .log_level = "error"});
-  if (!made) return made;
-  if (const auto ready = wait_until_ready(*made, {}, ready_within); !ready) return ready.error();
-  return made;
+result<local_cluster> start_ready(const cluster_file& file, const std::filesystem::path& directory) {
+  constexpr duration ready_timeout = std::chrono::seconds(20);
+  auto cluster =
+      local_cluster::up(file, {.directory = directory, .lifetime = lifetime::bound, .log_level = "error"});
+  if (!cluster) return cluster;
+  if (const auto ready = wait_until_ready(*cluster, {}, ready_timeout); !ready) return ready.error();
+  return cluster;
 }
 
-result<void> wait_until_ready(const local_cluster& of, std::vector<std::string> names, duration limit,
-                              const std::function<void(std::size_t, std::size_t)>& progress) {
-  const auto end = std::chrono::steady_clock::now() + limit;
+result<void> wait_until_ready(const local_cluster& cluster, std::vector<std::string> names, duration timeout,
+                              const std::function<void(std::size_t, std::size_t)>& on_progress) {
+  const auto deadline = std::chrono::steady_clock::now() + timeout;
   if (names.empty())
-    for (const auto& node : of.nodes()) names.push_back(node.name);
+    for (const auto& node : cluster.nodes()) names.push_back(node.name);
   std::optional<node> observer;
   std::set<std::string> ready;
   for (;;) {
-    const auto nodes = of.nodes();
-    std::vector<node_status> asked;
+    const auto nodes = cluster.nodes();
+    std::vector<node_status> running;
     for (const auto& node : nodes) {
-      const bool waited_for = std::find(names.begin(), names.end(), node.name) != names.end();
-      if (node.state == process_state::exited && waited_for) return died(node);
-      if (node.state == process_state::running) asked.push_back(node);
+      const bool is_awaited = std::find(names.begin(), names.end(), node.name) != names.end();
+      if (node.state == process_state::exited && is_awaited) return exited_error(node);
+      if (node.state == process_state::running) running.push_back(node);
     }
-    // Best somebody who is not waited for: what the others see is what counts.
-    std::stable_partition(asked.begin(), asked.end(), [&](const auto& node) {
+    // If possible, query a node that is not in `names`. A new node receives calls only once its peers see it
+    // as ready, so their view matters more than its own.
+    std::stable_partition(running.begin(), running.end(), [&](const auto& node) {
       return std::find(names.begin(), names.end(), node.name) == names.end();
     });
-    if (!observer && !asked.empty()) {
-      if (auto made = observe(of.name(), {asked.front().address}, {of.keyring(), of.certificate()}))
-        observer.emplace(std::move(*made));
+    if (!observer && !running.empty()) {
+      if (auto connected =
+              observe(cluster.name(), {running.front().address}, {cluster.keyring(), cluster.certificate()}))
+        observer.emplace(std::move(*connected));
     }
-    if (observer && !asked.empty()) {
-      const auto before = ready.size();
-      const auto seen = ready_according_to(*observer, node_id_of(of.name(), asked.front().name), nodes);
-      if (!seen) return seen.error();
+    if (observer && !running.empty()) {
+      const auto previous_count = ready.size();
+      const auto reported =
+          query_ready_nodes(*observer, node_id_of(cluster.name(), running.front().name), nodes);
+      if (!reported) return reported.error();
       ready.clear();
       for (const auto& name : names)
-        if (seen->contains(name)) ready.insert(name);
-      if (progress && ready.size() != before) progress(ready.size(), names.size());
-      if (ready.size() == names.size()) return let_news_spread(*observer, of, asked, ready), result<void>();
+        if (reported->contains(name)) ready.insert(name);
+      if (on_progress && ready.size() != previous_count) on_progress(ready.size(), names.size());
+      if (ready.size() == names.size())
+        return wait_for_convergence(*observer, cluster, running, ready), result<void>();
     }
-    if (std::chrono::steady_clock::now() >= end)
-      return error{code::deadline_exceeded, "not ready after " + format_duration(limit) + ": " +
-                                                listed(names, ready) + " (see their logs)"};
-    std::this_thread::sleep_for(asks_every);
+    if (std::chrono::steady_clock::now() >= deadline)
+      return error{code::deadline_exceeded, "nodes not ready after " + format_duration(timeout) + ": " +
+                                                join_names(names, ready) + " (see their logs)"};
+    std::this_thread::sleep_for(poll_interval);
   }
 }
 
-std::vector<std::string> end_of_log(const std::filesystem::path& log, std::size_t lines) {
+std::vector<std::string> tail_log(const std::filesystem::path& log, std::size_t lines) {
   std::ifstream file(log);
-  std::vector<std::string> all;
+  std::vector<std::string> tail;
   for (std::string line; std::getline(file, line);) {
-    all.push_back(std::move(line));
-    if (all.size() > 2 * lines) all.erase(all.begin(), all.end() - static_cast<std::ptrdiff_t>(lines));
+    tail.push_back(std::move(line));
+    if (tail.size() > 2 * lines) tail.erase(tail.begin(), tail.end() - static_cast<std::ptrdiff_t>(lines));
   }
-  if (all.size() > lines) all.erase(all.begin(), all.end() - static_cast<std::ptrdiff_t>(lines));
-  return all;
+  if (tail.size() > lines) tail.erase(tail.begin(), tail.end() - static_cast<std::ptrdiff_t>(lines));
+  return tail;
 }
 
 }  // namespace troupe::local

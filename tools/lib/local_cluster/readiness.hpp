@@ -1,4 +1,5 @@
-// Waiting until the nodes of a local cluster serve: what is asked is the cluster itself, not its processes.
+// Readiness checks for a local cluster. They query the cluster's membership view, because a running process
+// is not necessarily serving yet.
 #pragma once
 
 #include <functional>
@@ -13,32 +14,41 @@
 
 namespace troupe::local {
 
-/// An observer of the cluster, which knows its members: see troupe::connect, also for the errors.
-/// `http`: where it answers HTTP, and shows the cluster's page; empty: nowhere.
-result<node> observe(const local_cluster& of, const std::string& http = {});
-/// The files of who observes; empty where the cluster has none.
-struct shown_files {
+/// Connects to the cluster as an observer, a client that tracks the members without becoming one. If `http`
+/// is not empty, the observer serves the HTTP gateway and the dashboard at that address. Fails with
+/// `unavailable` if no node is running, or with an error of `troupe::connect`.
+result<node> observe(const local_cluster& cluster, const std::string& http = {});
+/// The credential files with which `observe` connects to a cluster. A path is empty if the cluster does not
+/// use that credential.
+struct observer_credentials {
   std::string keyring, certificate;
-  std::string certificate_key{}, certificate_authority{};  // if they are not in `certificate`
-  std::vector<std::string> served_by = {};                 // as the node option
-  std::string tokens = {};                                 // for its HTTP gateway
+  /// The private key file and the CA file. Each is needed only if the `certificate` file does not include it.
+  std::string certificate_key{}, certificate_authority{};
+  std::vector<std::string> served_by = {};  // Restricts which nodes may serve a service.
+  /// The file of access tokens for the HTTP gateway that the connecting client can serve.
+  std::string tokens = {};
 };
-/// The same through addresses of any of its nodes. `cluster`: its name, or empty.
+/// Connects to a cluster as an observer (a client that tracks the members without becoming one) through
+/// `addresses`, which may belong to any of its nodes. `cluster` is the cluster's name, and may be empty.
 result<node> observe(const std::string& cluster, const std::vector<std::string>& addresses,
-                     const shown_files& by, const std::string& http = {});
+                     const observer_credentials& credentials, const std::string& http = {});
 
-/// Returns once every node named (all, when none is) has said to another one that it is ready, in the life
-/// that was started last, and the others have heard of it or had two seconds to. `progress` is told how many
-/// of them are, whenever that changes. Errors: aborted, with the end of its log, when one of them has ended;
-/// deadline_exceeded, naming those that are missing.
-result<void> wait_until_ready(const local_cluster& of, std::vector<std::string> names, duration limit,
-                              const std::function<void(std::size_t ready, std::size_t all)>& progress = {});
+/// Waits until the named nodes, or all nodes if `names` is empty, are ready to serve. Polls one running
+/// member until its membership list shows their current processes as alive and ready. Then waits up to two
+/// more seconds for gossip to inform the other members.
+///
+/// Calls `on_progress` whenever the number of ready nodes changes. Fails with `aborted` and the tail of the
+/// log if a node exits, and with `deadline_exceeded` and the names of the remaining nodes if `timeout`
+/// expires.
+result<void> wait_until_ready(
+    const local_cluster& cluster, std::vector<std::string> names, duration timeout,
+    const std::function<void(std::size_t ready, std::size_t total)>& on_progress = {});
 
-/// Starts a cluster for a benchmark, which ends with the calling thread and logs errors only, and waits until
-/// all of it is ready. Errors: of both.
-result<local_cluster> start_ready(const cluster_file& what, const std::filesystem::path& folder);
+/// Starts a cluster for a benchmark and waits until all nodes are ready. The nodes log only errors, and are
+/// killed when the calling thread exits. Fails with an error of `local_cluster::up` or `wait_until_ready`.
+result<local_cluster> start_ready(const cluster_file& file, const std::filesystem::path& directory);
 
-/// The last `lines` lines of a log; fewer where there are fewer.
-std::vector<std::string> end_of_log(const std::filesystem::path& log, std::size_t lines);
+/// Returns up to `lines` lines from the end of a log file.
+std::vector<std::string> tail_log(const std::filesystem::path& log, std::size_t lines);
 
 }  // namespace troupe::local

@@ -16,116 +16,135 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr duration lasting = std::chrono::hours(24 * 365);
+constexpr duration certificate_lifetime = std::chrono::hours(24 * 365);
 
-fs::path keys_folder(const fs::path& state) { return state / "keys"; }
-fs::path ports_folder(const fs::path& state) { return keyring_by_port(state, 0).parent_path(); }
-fs::path certificates_folder(const fs::path& state) { return operator_certificate(state).parent_path(); }
-fs::path authority_file(const fs::path& state) { return certificates_folder(state) / "authority.pem"; }
-fs::path file_for(const fs::path& state, const std::string& node) { return keys_folder(state) / node; }
+fs::path keys_directory(const fs::path& directory) { return directory / "keys"; }
+fs::path ports_directory(const fs::path& directory) {
+  return keyring_path_for_port(directory, 0).parent_path();
+}
+fs::path certificates_directory(const fs::path& directory) {
+  return operator_certificate_path(directory).parent_path();
+}
+fs::path authority_file(const fs::path& directory) {
+  return certificates_directory(directory) / "authority.pem";
+}
+fs::path keyring_file(const fs::path& directory, const std::string& node) {
+  return keys_directory(directory) / node;
+}
 
-fs::path tokens_file(const fs::path& state) { return keys_folder(state) / ".tokens"; }
-constexpr std::string_view token_owner = "operator:troupe ";
+fs::path tokens_file(const fs::path& directory) { return keys_directory(directory) / ".tokens"; }
+constexpr std::string_view operator_token_prefix = "operator:troupe ";
 
-std::string if_there(const fs::path& file) {
+std::string path_if_exists(const fs::path& file) {
   std::error_code ignored;
   return fs::exists(file, ignored) ? file.string() : std::string();
 }
 
-result<void> make_private_folder(const fs::path& which) {
+result<void> create_private_directory(const fs::path& directory) {
   std::error_code failure;
-  fs::create_directory(which, failure);
-  fs::permissions(which, fs::perms::owner_all, failure);
-  if (failure) return error{code::unavailable, "cannot make " + which.string() + ": " + failure.message()};
+  fs::create_directory(directory, failure);
+  fs::permissions(directory, fs::perms::owner_all, failure);
+  if (failure)
+    return error{code::unavailable, "cannot create " + directory.string() + ": " + failure.message()};
   return {};
 }
 
-result<void> issue(const fs::path& state, const principal& who, const fs::path& to) {
-  auto authority = security::read_private_file("the authority", authority_file(state).string());
+result<void> issue_certificate(const fs::path& directory, const principal& identity, const fs::path& path) {
+  auto authority = security::read_private_file("the CA file", authority_file(directory).string());
   if (!authority) return authority.error();
-  auto made = security::issue(*authority, who, lasting, std::time(nullptr));
+  auto certificate =
+      security::issue_certificate(*authority, identity, certificate_lifetime, std::time(nullptr));
   security::wipe(*authority);
-  if (!made) return made.error();
-  auto written = security::write_private_file("the certificate", to.string(), *made);
-  security::wipe(*made);
+  if (!certificate) return certificate.error();
+  auto written = security::write_private_file("the certificate", path.string(), *certificate);
+  security::wipe(*certificate);
   return written;
 }
 
-result<void> make_certificates(const fs::path& state, const std::string& cluster) {
-  if (auto made = make_private_folder(certificates_folder(state)); !made) return made;
-  auto authority = security::make_authority(cluster, lasting, std::time(nullptr));
-  auto written = security::write_private_file("the authority", authority_file(state).string(), authority);
+result<void> create_certificates(const fs::path& directory, const std::string& cluster) {
+  if (auto created = create_private_directory(certificates_directory(directory)); !created) return created;
+  auto authority = security::create_ca(cluster, certificate_lifetime, std::time(nullptr));
+  auto written = security::write_private_file("the CA file", authority_file(directory).string(), authority);
   security::wipe(authority);
   if (!written) return written;
-  return issue(state, {cluster, std::string(principal_kind::human_operator), "troupe"},
-               operator_certificate(state));
+  return issue_certificate(directory, {cluster, std::string(principal_kind::human_operator), "troupe"},
+                           operator_certificate_path(directory));
 }
 
-/// A node that never ran gets a copy of another one's.
-result<void> share_keys(const fs::path& state, const cluster_state& all, const std::string& node) {
-  const auto own = file_for(state, node);
+/// Gives a node that has no keyring yet a copy of another node's keyring.
+result<void> copy_keyring_if_missing(const fs::path& directory, const cluster_state& state,
+                                     const std::string& node) {
+  const auto node_keyring = keyring_file(directory, node);
   std::error_code ignored;
-  for (const auto& other : all.nodes) {
-    if (fs::exists(own, ignored)) break;
-    if (const auto keys = security::read_ring_file(file_for(state, other.name).string()))
-      if (auto copied = security::write_ring_file(own.string(), *keys); !copied) return copied;
+  for (const auto& other : state.nodes) {
+    if (fs::exists(node_keyring, ignored)) break;
+    if (const auto keys = security::read_keyring_file(keyring_file(directory, other.name).string()))
+      if (auto copied = security::write_keyring_file(node_keyring.string(), *keys); !copied) return copied;
   }
   return {};
 }
 
 }  // namespace
 
-result<void> make_secrets(const fs::path& folder, const cluster_file& what, const std::string& first_node) {
-  if (what.insecure) return {};
-  if (auto made = make_private_folder(keys_folder(folder)); !made) return made;
+result<void> create_secrets(const fs::path& directory, const cluster_file& cluster,
+                            const std::string& first_node) {
+  if (cluster.insecure) return {};
+  if (auto created = create_private_directory(keys_directory(directory)); !created) return created;
   security::keyring keys;
-  if (const auto made = keys.install(security::key::generate()); !made) return made.error();
-  const auto token = std::string(token_owner) + security::key::generate().to_text() + "\n";
-  if (auto done = security::write_private_file("the tokens", tokens_file(folder).string(), token); !done)
-    return done;
-  const auto written = security::write_ring_file(file_for(folder, first_node).string(), keys);
-  return written && what.certificates ? make_certificates(folder, what.name) : written;
+  if (const auto created = keys.install(security::key::generate()); !created) return created.error();
+  const auto token = std::string(operator_token_prefix) + security::key::generate().to_text() + "\n";
+  if (auto saved = security::write_private_file("the token file", tokens_file(directory).string(), token);
+      !saved)
+    return saved;
+  const auto written = security::write_keyring_file(keyring_file(directory, first_node).string(), keys);
+  return written && cluster.certificates ? create_certificates(directory, cluster.name) : written;
 }
 
-void remove_secrets(const fs::path& folder) {
+void remove_secrets(const fs::path& directory) {
   std::error_code ignored;
-  for (const auto& each : {keys_folder(folder), ports_folder(folder), certificates_folder(folder)})
-    fs::remove_all(each, ignored);
+  for (const auto& subdirectory :
+       {keys_directory(directory), ports_directory(directory), certificates_directory(directory)})
+    fs::remove_all(subdirectory, ignored);
 }
 
-result<std::vector<option_setting>> secrets_for(const fs::path& folder, const cluster_state& all,
-                                                const node_record& node) {
+result<std::vector<option_setting>> prepare_node_secrets(const fs::path& directory,
+                                                         const cluster_state& state,
+                                                         const node_record& node) {
   std::vector<option_setting> options;
   std::error_code ignored;
-  if (!fs::exists(keys_folder(folder), ignored)) return options;
-  if (const auto shared = share_keys(folder, all, node.name); !shared) return shared.error();
-  const auto own = file_for(folder, node.name);
-  options = {{"keyring", own.string()}};
-  // For programs that nobody starts but a person, in this folder.
-  const auto link = keyring_by_port(folder, node.port);
+  if (!fs::exists(keys_directory(directory), ignored)) return options;
+  if (const auto shared = copy_keyring_if_missing(directory, state, node.name); !shared)
+    return shared.error();
+  const auto node_keyring = keyring_file(directory, node.name);
+  options = {{"keyring", node_keyring.string()}};
+  // The symlink lets a client that is started manually find the keyring from the node's port.
+  const auto link = keyring_path_for_port(directory, node.port);
   fs::create_directory(link.parent_path(), ignored);
   fs::remove(link, ignored);
-  fs::create_symlink(own, link, ignored);
-  if (!fs::exists(authority_file(folder), ignored)) return options;
-  const auto shown = certificates_folder(folder) / (node.name + ".pem");
-  const principal who{all.cluster, std::string(principal_kind::node), node.name};
-  if (const auto issued = issue(folder, who, shown); !issued) return issued.error();
-  options.push_back({"certificate", shown.string()});
+  fs::create_symlink(node_keyring, link, ignored);
+  if (!fs::exists(authority_file(directory), ignored)) return options;
+  const auto certificate_path = certificates_directory(directory) / (node.name + ".pem");
+  const principal identity{state.cluster, std::string(principal_kind::node), node.name};
+  if (const auto issued = issue_certificate(directory, identity, certificate_path); !issued)
+    return issued.error();
+  options.push_back({"certificate", certificate_path.string()});
   return options;
 }
 
-std::string keyring_of(const fs::path& folder, const std::string& node) {
-  return if_there(file_for(folder, node));
+std::string keyring_of(const fs::path& directory, const std::string& node) {
+  return path_if_exists(keyring_file(directory, node));
 }
 
-std::string tokens_in(const fs::path& folder) { return if_there(tokens_file(folder)); }
+std::string tokens_in(const fs::path& directory) { return path_if_exists(tokens_file(directory)); }
 
-std::string operator_token(const fs::path& folder) {
-  const auto text = security::read_private_file("the tokens", tokens_file(folder).string());
-  if (!text || !text->starts_with(token_owner)) return {};
-  return text->substr(token_owner.size(), text->find('\n') - token_owner.size());
+std::string operator_token(const fs::path& directory) {
+  const auto text = security::read_private_file("the token file", tokens_file(directory).string());
+  if (!text || !text->starts_with(operator_token_prefix)) return {};
+  return text->substr(operator_token_prefix.size(), text->find('\n') - operator_token_prefix.size());
 }
 
-std::string certificate_in(const fs::path& folder) { return if_there(operator_certificate(folder)); }
+std::string certificate_in(const fs::path& directory) {
+  return path_if_exists(operator_certificate_path(directory));
+}
 
 }  // namespace troupe::local

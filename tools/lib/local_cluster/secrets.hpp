@@ -1,9 +1,9 @@
-// What the nodes of a local cluster know each other by: a keyring each, and certificates where it has these.
+// Generates and locates the credentials of a local cluster: keyrings, certificates and the gateway token.
 //
-//   .troupe/shop/keys/          one keyring a node, unless the cluster is insecure
-//   .troupe/shop/ports/         links to them, by the node's port: for programs that are started by hand
-//   .troupe/shop/certificates/  the authority, an operator's certificate, and one a node
-//   .troupe/shop/keys/.tokens   whose token is whose at its gateway: one, of who runs the cluster
+//   .troupe/shop/keys/          one keyring per node, unless the cluster is insecure
+//   .troupe/shop/ports/         symlinks to the keyrings by port, for clients that are started manually
+//   .troupe/shop/certificates/  the CA, the operator's certificate, and one certificate per node
+//   .troupe/shop/keys/.tokens   the gateway's token file, which contains the operator's token
 #pragma once
 
 #include <filesystem>
@@ -18,23 +18,27 @@
 
 namespace troupe::local {
 
-/// A key for the first node; the others copy it. Errors: unavailable, with what the system said.
-result<void> make_secrets(const std::filesystem::path& folder, const cluster_file& what,
-                          const std::string& first_node);
-void remove_secrets(const std::filesystem::path& folder);
+/// Generates the credentials of a new cluster: the cluster key, a bearer token for the HTTP gateway and, if
+/// the cluster uses certificates, a CA. The key is written to the keyring file of `first_node`, and copied
+/// from there for the other nodes. Does nothing for an insecure cluster. Fails with `unavailable` on an I/O
+/// error.
+result<void> create_secrets(const std::filesystem::path& directory, const cluster_file& cluster,
+                            const std::string& first_node);
+void remove_secrets(const std::filesystem::path& directory);
 
-/// The options that a node gets, which is to start now. Its keyring is its own from then on; its certificate
-/// is a new one. Errors as above.
-result<std::vector<option_setting>> secrets_for(const std::filesystem::path& folder, const cluster_state& all,
-                                                const node_record& node);
+/// Writes the credential files of a node that is about to start, and returns the node options that give their
+/// paths. The node keeps its keyring across restarts, but gets a new certificate each time. Fails with
+/// `unavailable` on an I/O error.
+result<std::vector<option_setting>> prepare_node_secrets(const std::filesystem::path& directory,
+                                                         const cluster_state& state, const node_record& node);
 
-/// A node's file; empty where there is none.
-std::string keyring_of(const std::filesystem::path& folder, const std::string& node);
-/// The tokens file of the cluster's gateways; empty if there is none.
-std::string tokens_in(const std::filesystem::path& folder);
-/// The token by which a gateway knows who runs the cluster; empty where there is none.
-std::string operator_token(const std::filesystem::path& folder);
-/// That of who runs the cluster; empty where there is none.
-std::string certificate_in(const std::filesystem::path& folder);
+/// Returns the path of a node's keyring, or an empty string if it has none.
+std::string keyring_of(const std::filesystem::path& directory, const std::string& node);
+/// Returns the path of the gateway's token file, or an empty string if the file does not exist.
+std::string tokens_in(const std::filesystem::path& directory);
+/// Returns the operator's bearer token for the gateway, or an empty string if the cluster has no token.
+std::string operator_token(const std::filesystem::path& directory);
+/// Returns the path of the operator's certificate, or an empty string if the file does not exist.
+std::string certificate_in(const std::filesystem::path& directory);
 
 }  // namespace troupe::local

@@ -1,4 +1,4 @@
-# What troupe bench, record, replay and sim balance --traffic stand on.
+# Load testing and traffic recording, for `troupe bench`, `record`, `replay` and `sim balance --traffic`.
 add_library(troupe_traffic STATIC
   response_diff.cpp
   load_driver.cpp

@@ -1,7 +1,7 @@
-// Parameters as JSON with ranges in it: {"user": "user{1..1000}", "count": {1..5}}. Each call has a number of
-// each range in its place, drawn uniformly and on its own.
+// A JSON template for call parameters with random ranges, such as {"user": "user{1..1000}", "count": {1..5}}.
+// For each call, every range is replaced by an independent, uniformly distributed integer.
 //
-// Reading JSON costs about as much as a call, so what was made is kept for when it is drawn again.
+// Parsing JSON costs about as much as a call, so the encoded parameters are cached.
 #pragma once
 
 #include <cstddef>
@@ -19,30 +19,34 @@ namespace troupe::traffic {
 
 class params_template {
  public:
-  /// `of` must outlive it. Errors: invalid_argument for a range that goes down or has more than 18 digits,
-  /// and those of reflection::fill_params with the ranges at either end.
-  static result<params_template> parse(const reflection::method_view& of, std::string_view json,
+  /// Parses the template `json` for the parameters of `method`, which must outlive the result. Fails with
+  /// `invalid_argument` if a range is descending or a bound has more than 18 digits. Also fails if the JSON
+  /// is not valid for `method` with all ranges at their lower bounds, or with all at their upper bounds.
+  static result<params_template> parse(const reflection::method_view& method, std::string_view json,
                                        reflection::file_reader files = {});
 
-  /// They live until the next draw. Errors: those of reflection::fill_params.
+  /// Returns parameters with a new random value for each range. The reader is valid until the next call to
+  /// `draw`. Fails if the resulting JSON is not valid for the method.
   result<capnp::DynamicStruct::Reader> draw(random_source& random);
 
  private:
   struct range {
-    std::string before;  // the text since the last one
+    std::string prefix;  // The template text between the previous range and this one.
     std::int64_t low = 0, high = 0;
     std::int64_t drawn = 0;
   };
 
-  result<capnp::DynamicStruct::Reader> filled();
+  /// Substitutes each range's `drawn` value into the template and converts the JSON to Cap'n Proto. Uses the
+  /// cached result if there is one.
+  result<capnp::DynamicStruct::Reader> encode();
 
   const reflection::method_view* method_ = nullptr;
   reflection::file_reader files_;
   std::vector<range> ranges_;
-  std::string rest_;
-  std::unordered_map<std::uint64_t, kj::Array<capnp::word>> kept_;  // by a hash of what was drawn
-  std::size_t kept_bytes_ = 0;
-  kj::Array<capnp::word> last_;  // once no more is kept
+  std::string suffix_;
+  std::unordered_map<std::uint64_t, kj::Array<capnp::word>> cache_;  // Keyed by a hash of the drawn values.
+  std::size_t cache_bytes_ = 0;
+  kj::Array<capnp::word> uncached_;  // Holds the latest parameters once the cache is full.
 };
 
 }  // namespace troupe::traffic

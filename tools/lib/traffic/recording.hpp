@@ -1,5 +1,5 @@
-// The file of `troupe record`, written and read. idl/troupe/recording.capnp is its specification, and Cap'n
-// Proto its parser.
+// Reads and writes the traffic recordings of `troupe record`. A recording is a sequence of Cap'n Proto
+// messages, specified in idl/troupe/recording.capnp.
 #pragma once
 
 #include <cstdint>
@@ -18,46 +18,49 @@ namespace troupe::traffic {
 
 class recording_writer {
  public:
-  /// A new file that only its owner may read. Errors: already_exists, unavailable.
-  static result<recording_writer> create(const std::string& path, const reflection::interface_view& of,
-                                         std::uint32_t one_in, const std::vector<std::string>& replicas);
+  /// Creates a file that only its owner can access, and writes the header. Fails with `already_exists` if the
+  /// file exists, and `unavailable` on an I/O error.
+  static result<recording_writer> create(const std::string& path, const reflection::interface_view& service,
+                                         std::uint32_t sample_one_in,
+                                         const std::vector<std::string>& replicas);
 
-  /// Without what is secret by this schema: its replica's may be older.
+  /// Appends a call to the file. The replica that recorded the call has already removed secret fields, but
+  /// its schema may be older, so they are removed again using this program's schema.
   void add(admin::RecordedCall::Reader call, std::uint16_t replica);
-  /// Errors: unavailable, where anything so far could not be written.
+  /// Writes buffered calls to the file. Fails with `unavailable` if this or any earlier write failed.
   result<void> flush();
 
  private:
   void write(capnp::MessageBuilder& message);
 
-  reflection::interface_view of_;
+  reflection::interface_view interface_;
   std::string path_;
   std::unique_ptr<std::FILE, int (*)(std::FILE*)> file_{nullptr, std::fclose};
 };
 
 struct recorded_call {
   const reflection::method_view* method = nullptr;
-  duration arrived{0};  // since the first
+  duration arrived{0};  // Relative to the first call in the recording.
   kj::Array<capnp::word> words;
 
-  // Reading them does not throw.
-  admin::RecordedCall::Reader facts() const;
+  // These accessors do not throw, because the call was validated when it was loaded.
+  admin::RecordedCall::Reader metadata() const;
   capnp::DynamicStruct::Reader params() const;
   capnp::DynamicStruct::Reader results() const;
 };
 
 struct recording {
   reflection::interface_view interface;
-  std::uint32_t one_in = 1;
+  std::uint32_t sample_one_in = 1;
   std::vector<std::string> replicas;
-  /// At least one; in the order of their arrival, each once.
+  /// The recorded calls, sorted by arrival time and without duplicates. Never empty.
   std::vector<recorded_call> calls;
-  /// What was passed over, a sentence each: a damaged end, methods that the schema does not have.
-  std::vector<std::string> flaws;
+  /// Warnings about data that was skipped: a damaged end of the file, or calls to unknown methods.
+  std::vector<std::string> warnings;
 };
 
-/// All of it, into memory. Errors, naming the file: not_found; invalid_argument for what is no recording, or
-/// has no call.
+/// Loads a whole recording into memory. Fails with `not_found` if the file cannot be opened, and
+/// `invalid_argument` if it is not a recording or contains no calls.
 result<recording> read_recording(const std::string& path);
 
 }  // namespace troupe::traffic

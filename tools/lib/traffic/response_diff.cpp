@@ -9,54 +9,59 @@ namespace troupe::traffic {
 
 namespace {
 
-std::string member_of(capnp::DynamicStruct::Reader in) {
-  KJ_IF_MAYBE (chosen, in.which()) return chosen->getProto().getName().cStr();
+std::string active_union_member(capnp::DynamicStruct::Reader value) {
+  KJ_IF_MAYBE (active, value.which()) return active->getProto().getName().cStr();
   return "unknown";
 }
 
 struct comparison {
   const std::vector<std::string>& ignored;
-  std::vector<response_diff> found;
+  std::vector<response_diff> diffs;
 
-  bool same(const std::string& path, const std::string& was, const std::string& is) {
-    if (was == is) return true;
-    if (std::none_of(found.begin(), found.end(), [&](const auto& each) { return each.path == path; }))
-      found.push_back({path, was, is});
+  bool check_equal(const std::string& path, const std::string& recorded, const std::string& replayed) {
+    if (recorded == replayed) return true;
+    if (std::none_of(diffs.begin(), diffs.end(), [&](const auto& diff) { return diff.path == path; }))
+      diffs.push_back({path, recorded, replayed});
     return false;
   }
 
-  void fields(const std::string& path, capnp::DynamicStruct::Reader was, capnp::DynamicStruct::Reader is) {
-    const auto type = was.getSchema();
-    const bool same_member = same(path, member_of(was), member_of(is));
+  void compare_fields(const std::string& path, capnp::DynamicStruct::Reader recorded,
+                      capnp::DynamicStruct::Reader replayed) {
+    const auto type = recorded.getSchema();
+    const bool same_member = check_equal(path, active_union_member(recorded), active_union_member(replayed));
     for (const auto field : type.getFields()) {
       if (!same_member && field.getProto().getDiscriminantValue() != capnp::schema::Field::NO_DISCRIMINANT)
         continue;
-      if (!reflection::may_be_shown(field) || (!was.has(field) && !is.has(field))) continue;
-      const auto below = path + (path.empty() ? "" : ".") + field.getProto().getName().cStr();
-      if (std::find(ignored.begin(), ignored.end(), below) == ignored.end())
-        values(below, was.get(field), is.get(field));
+      if (!reflection::may_be_shown(field) || (!recorded.has(field) && !replayed.has(field))) continue;
+      const auto field_path = path + (path.empty() ? "" : ".") + field.getProto().getName().cStr();
+      if (std::find(ignored.begin(), ignored.end(), field_path) == ignored.end())
+        compare_values(field_path, recorded.get(field), replayed.get(field));
     }
   }
 
-  void values(const std::string& path, const capnp::DynamicValue::Reader& was,
-              const capnp::DynamicValue::Reader& is) {
-    if (was.getType() == capnp::DynamicValue::STRUCT)
-      return fields(path, was.as<capnp::DynamicStruct>(), is.as<capnp::DynamicStruct>());
-    if (was.getType() != capnp::DynamicValue::LIST)
-      return void(same(path, kj::str(was).cStr(), kj::str(is).cStr()));
-    const auto before = was.as<capnp::DynamicList>(), now = is.as<capnp::DynamicList>();
-    if (same(path, "a list of " + std::to_string(before.size()), "a list of " + std::to_string(now.size())))
-      for (capnp::uint i = 0; i < now.size(); ++i) values(path, before[i], now[i]);
+  void compare_values(const std::string& path, const capnp::DynamicValue::Reader& recorded,
+                      const capnp::DynamicValue::Reader& replayed) {
+    if (recorded.getType() == capnp::DynamicValue::STRUCT)
+      return compare_fields(path, recorded.as<capnp::DynamicStruct>(), replayed.as<capnp::DynamicStruct>());
+    if (recorded.getType() != capnp::DynamicValue::LIST)
+      return void(check_equal(path, kj::str(recorded).cStr(), kj::str(replayed).cStr()));
+    const auto recorded_list = recorded.as<capnp::DynamicList>(),
+               replayed_list = replayed.as<capnp::DynamicList>();
+    if (check_equal(path, "a list of " + std::to_string(recorded_list.size()),
+                    "a list of " + std::to_string(replayed_list.size())))
+      for (capnp::uint i = 0; i < replayed_list.size(); ++i)
+        compare_values(path, recorded_list[i], replayed_list[i]);
   }
 };
 
 }  // namespace
 
-std::vector<response_diff> diff_responses(capnp::DynamicStruct::Reader was, capnp::DynamicStruct::Reader is,
+std::vector<response_diff> diff_responses(capnp::DynamicStruct::Reader recorded,
+                                          capnp::DynamicStruct::Reader replayed,
                                           const std::vector<std::string>& ignored) {
-  comparison made{ignored, {}};
-  made.fields("", was, is);
-  return std::move(made.found);
+  comparison comparer{ignored, {}};
+  comparer.compare_fields("", recorded, replayed);
+  return std::move(comparer.diffs);
 }
 
 }  // namespace troupe::traffic

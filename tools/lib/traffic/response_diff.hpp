@@ -1,4 +1,4 @@
-// Where an answer is another than the one that was recorded.
+// Compares a replayed response with the recorded one, field by field.
 #pragma once
 
 #include <string>
@@ -9,14 +9,16 @@
 namespace troupe::traffic {
 
 struct response_diff {
-  std::string path;  // "items.count": lists are not in it; empty: the answer as a whole
-  std::string was, is;
+  std::string path;  // For example "items.count", without list indices. Empty for the root.
+  std::string recorded, replayed;
 };
 
-/// The first at each path. Not looked at: what recordings do not have (reflection/redaction.hpp), and the
-/// `ignored` paths with all that is below them. Throws kj::Exception where either cannot be read.
-/// REQUIRES: both are of one schema.
-std::vector<response_diff> diff_responses(capnp::DynamicStruct::Reader was, capnp::DynamicStruct::Reader is,
+/// Returns the fields in which two responses differ. For a field inside a list, only the first differing
+/// element is reported. Skips secret fields, which recordings omit, and the `ignored` field paths with their
+/// subfields. Throws `kj::Exception` if either response is malformed.
+/// REQUIRES: both responses have the same schema.
+std::vector<response_diff> diff_responses(capnp::DynamicStruct::Reader recorded,
+                                          capnp::DynamicStruct::Reader replayed,
                                           const std::vector<std::string>& ignored);
 
 }  // namespace troupe::traffic

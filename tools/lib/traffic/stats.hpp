@@ -1,4 +1,4 @@
-// What became of any number of calls, in memory that does not grow with them.
+// Call counts and latency histograms, whose memory use does not grow with the number of calls.
 #pragma once
 
 #include <array>
@@ -12,28 +12,31 @@
 
 namespace troupe::traffic {
 
-/// Log-linear buckets, 256 to an octave, as in Gil Tene's HdrHistogram: times are right to 0.4%.
+/// A log-linear latency histogram like Gil Tene's HdrHistogram. It has 256 buckets per power of two, so the
+/// relative error is at most 0.4%.
 class histogram {
  public:
-  /// A negative one counts as 0.
+  /// A negative sample counts as 0.
   void add(duration sample);
   std::uint64_t count() const { return count_; }
-  /// The least time that a share `q` in [0, 1] of the samples do not exceed, rounded up; 0 without samples.
+  /// Returns the `q`-quantile, for `q` in [0, 1], or 0 if there are no samples. The value is rounded up to
+  /// its bucket's upper bound, but never exceeds the largest sample.
   duration quantile(double q) const;
-  /// How many are shorter, to a bucket's width.
-  std::uint64_t below(duration limit) const;
+  /// Returns the number of samples below `limit`, accurate to the width of a bucket.
+  std::uint64_t count_below(duration limit) const;
 
  private:
   std::vector<std::uint64_t> buckets_;
   std::uint64_t count_ = 0;
-  duration longest_{0};
+  duration max_sample_{0};
 };
 
 struct named_quantile {
   std::string_view name;
-  double share;
+  double fraction;
 };
-/// Those that are shown, and may be expected.
+/// The latency quantiles that load test reports show, and that pass/fail thresholds such as "p99=2ms" can
+/// name.
 inline constexpr std::array<named_quantile, 5> quantiles{
     {{"p50", .5}, {"p90", .9}, {"p99", .99}, {"p99.9", .999}, {"max", 1}}};
 
@@ -41,11 +44,11 @@ struct call_stats {
   std::uint64_t calls = 0;
   std::uint64_t errors = 0;
   std::map<code, std::uint64_t> errors_by_code;
-  /// Of those that succeeded or missed their deadline, as in the simulator: what fails at once would make a
-  /// broken replica look fast.
-  histogram times;
+  /// The latencies of calls that succeeded or exceeded their deadline. Other failures are excluded, because
+  /// fast failures would make a broken replica look fast.
+  histogram latencies;
 
-  void add(code how, duration took);
+  void add(code status, duration latency);
 };
 
 }  // namespace troupe::traffic

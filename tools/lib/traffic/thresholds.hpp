@@ -1,4 +1,5 @@
-// What a load has to come to: "p99=2ms", "errors=0" and "errors=0.1%" at most, "rate=5000" at least.
+// Pass/fail thresholds for load tests. "p99=2ms", "errors=0" and "errors=0.1%" are upper bounds, and
+// "rate=5000" is a lower bound on successful calls per second.
 #pragma once
 
 #include <functional>
@@ -8,10 +9,12 @@
 
 namespace troupe::traffic {
 
-/// How calls that took `lasted` together fall short: "p99 is 3 ms, expected p99=2ms". Empty: they do not.
-using threshold = std::function<std::string(const call_stats& of, duration lasted)>;
+/// Checks the statistics of a test that ran for `elapsed`. Returns an empty string if the threshold is met,
+/// and otherwise a message such as "p99 is 3 ms, expected p99=2ms".
+using threshold = std::function<std::string(const call_stats& stats, duration elapsed)>;
 
-/// Errors: invalid_argument, saying what there is.
+/// Parses a threshold such as "p99=2ms". If `text` is malformed, fails with `invalid_argument` and lists the
+/// valid forms.
 result<threshold> parse_threshold(const std::string& text);
 
 }  // namespace troupe::traffic

@@ -1,4 +1,4 @@
-# Plain comments that Doxygen should show: what opens a header is about the file, and what follows a member about that.
+# Converts plain comments for Doxygen. A header's opening comment documents the file, and a trailing comment its member.
 1,/^#pragma once/ {
   s,^//   ,//     ,
   s,^//,///,

@@ -1,6 +1,6 @@
-"""For mkdocs: the pages link to examples, schemas and headers of the tree, and these become pages below tree/.
+"""MkDocs hooks that publish the examples, schemas and headers that the documentation links to, as pages under tree/.
 
-So one text has working links in a checkout and on the site.
+This makes the same Markdown links work both in a checkout and on the site.
 """
 
 import os
@@ -13,11 +13,11 @@ HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
 DOCS = ROOT / "framework/docs"
 LINK = re.compile(r"(?<=\]\()[\w./@-]+(?=[#)])")
-API = "reference/annotated.html"
+API = "api/annotated.html"
 
 
 def target_of(link, source):
-    """The file that is meant. None where there is none: C++ has brackets before parentheses, too."""
+    """Returns the linked file, or None if it does not exist. C++ lambdas in code blocks also look like links."""
     target = (source.parent / link).resolve()
     return target if target.is_file() else None
 
@@ -29,15 +29,15 @@ def page_of(source):
 
 
 def on_files(files, config):
-    def add(place, source):
-        file = File(str(place), config.docs_dir, config.site_dir, config.use_directory_urls)
+    def add(site_path, source):
+        file = File(str(site_path), config.docs_dir, config.site_dir, config.use_directory_urls)
         file.abs_src_path = str(source)
         files.append(file)
 
     add("site.css", HERE / "site.css")
-    add(API, os.devnull)  # for the navigation: Doxygen writes it afterwards
+    add(API, os.devnull)  # A placeholder for the navigation. Doxygen writes the real page later.
     sources = sorted(DOCS.rglob("*.md"))
-    for source in sources:  # which grow meanwhile
+    for source in sources:  # The list grows during the loop, so links are followed transitively.
         for link in LINK.findall(source.read_text()) if source.suffix == ".md" else []:
             target = target_of(link, source)
             if target and target not in sources:
@@ -51,8 +51,8 @@ def on_page_read_source(page, config):
     if source.suffix != ".md":
         return f"# {source.relative_to(ROOT)}\n\n````{source.suffix[1:].replace('hpp', 'cpp')}\n{source.read_text()}````\n"
 
-    def on_site(link):
+    def rewrite_link(link):
         target = target_of(link.group(), source)
         return os.path.relpath(page_of(target), page_of(source).parent) if target else link.group()
 
-    return LINK.sub(on_site, source.read_text())
+    return LINK.sub(rewrite_link, source.read_text())

@@ -10,32 +10,58 @@ markdown_extensions:
   - toc: {permalink: true}
 nav:
   - index.md
-  - tutorial.md
+  - Getting started:
+      - getting-started/installing.md
+      - getting-started/tutorial.md
+      - getting-started/from-grpc-envoy-orleans.md
   - Guides:
-      - writing-services.md
-      - virtual-actors.md
-      - http.md
-      - testing.md
-      - traffic.md
-      - installing.md
-      - deploying.md
-      - upgrading.md
-      - security.md
-      - tuning.md
-      - overload.md
-      - troubleshooting.md
+      - guides/writing-a-service.md
+      - guides/timeouts.md
+      - guides/retries.md
+      - guides/error-handling.md
+      - guides/streaming.md
+      - guides/middleware.md
+      - guides/blocking-code.md
+      - guides/virtual-actors.md
+      - guides/singleton-job.md
+      - guides/schema-evolution.md
+      - guides/testing.md
+      - guides/load-balancing.md
+      - guides/load-shedding.md
+      - guides/canary-releases.md
+      - guides/http-gateway.md
+      - guides/load-testing.md
+      - guides/configuration.md
+      - guides/service-discovery.md
+      - guides/health-checks.md
+      - guides/kubernetes.md
+      - guides/systemd.md
+      - guides/rolling-upgrades.md
+      - guides/security.md
+      - guides/certificate-rotation.md
+      - guides/observability.md
+      - guides/slow-calls.md
+      - guides/troubleshooting.md
+  - Concepts:
+      - concepts/life-of-a-call.md
+      - concepts/threading.md
+      - concepts/membership.md
+      - concepts/overload-control.md
+      - concepts/virtual-actors.md
+      - concepts/security-model.md
   - Reference:
-      - command.md
-      - cluster-file.md
-      - options.md
-      - API: reference/annotated.html
-      - wire-format.md
-      - glossary.md
-      - changelog.md
-  - Background:
-      - comparison.md
-      - measured.md
-      - architecture.md
-      - life-of-a-call.md
-      - life-of-a-gossip-round.md
-      - decisions/README.md
+      - reference/options.md
+      - reference/annotations.md
+      - reference/metrics.md
+      - reference/cli.md
+      - reference/cluster-file.md
+      - reference/http.md
+      - reference/benchmarks.md
+      - reference/comparison.md
+      - reference/glossary.md
+      - reference/changelog.md
+      - C++ API: api/annotated.html
+  - Internals:
+      - internals/architecture.md
+      - internals/wire-format.md
+      - internals/decisions/README.md

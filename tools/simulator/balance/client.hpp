@@ -1,7 +1,8 @@
-// A router as the simulated world sees it: it is handed requests and news, and acts on a client_host.
+// The interface between the simulated world and a router. A `client` receives requests and cluster events,
+// and acts through a `client_host`.
 //
-// Two kinds take part: choosing_client around a policy, which places one attempt (or repeats it naively),
-// and routing_client around router::router_core with all it does.
+// There are two implementations. `policy_client` wraps a single `policy` and adds at most naive retries.
+// `routing_client` runs Troupe's full router.
 #pragma once
 
 #include <memory>
@@ -17,66 +18,74 @@
 
 namespace troupe::simulator {
 
-/// What a client may do. Nothing in here calls back into the client.
+/// The actions that a simulated router (`client`) can perform. None of these methods calls back into the
+/// router.
 class client_host {
  public:
   virtual ~client_host() = default;
-  /// Sends the request; `tag` comes back with the answer, and so does the request where it meets `bounce_at`
-  /// others or more; 0: never.
-  virtual attempt_ref transmit(request_ref what, server_index to, std::uint64_t tag, rpc::attempt_kind which,
-                               std::uint32_t bounce_at) = 0;
-  /// Nobody waits for the attempt any more: its answer will not come, and the server is told. Nothing happens
-  /// when it has been answered.
-  virtual void withdraw(attempt_ref what) = 0;
-  /// Exactly once for each request.
-  virtual void finish(request_ref what, ending how, server_index by) = 0;
-  virtual void probe(server_index whom) = 0;
-  /// Who may take it, as membership knows them now: ascending; empty when nobody is there.
-  virtual std::span<const server_index> candidates(request_ref what) const = 0;
-  /// `client::wake` is wanted at this time; earlier wishes stay.
-  virtual void wake_at(time_point when) = 0;
+  /// Sends an attempt of the request `ref` to `server`. `tag` is passed back to `client::on_response`. If the
+  /// server already has at least `redirect_threshold` requests in flight, it returns the attempt unexecuted
+  /// (a redirect). A threshold of 0 disables redirects.
+  virtual attempt_ref send_attempt(request_ref ref, server_index server, std::uint64_t tag,
+                                   rpc::attempt_kind kind, std::uint32_t redirect_threshold) = 0;
+  /// Cancels an attempt. The server is notified, and the client receives no response. Does nothing if the
+  /// response has already arrived.
+  virtual void cancel_attempt(attempt_ref ref) = 0;
+  /// Completes a request. `server` is the target of its last attempt. Must be called exactly once per
+  /// request.
+  virtual void finish_request(request_ref ref, call_status status, server_index server) = 0;
+  virtual void send_probe(server_index server) = 0;
+  /// Returns the servers that may receive the request according to current membership, in ascending order.
+  /// The result is empty if no server is available.
+  virtual std::span<const server_index> candidates(request_ref ref) const = 0;
+  /// Schedules a call to `client::on_wake` at `time`. Does nothing if an earlier call is already scheduled.
+  virtual void wake_at(time_point time) = 0;
 };
 
-/// What came back of an attempt.
+/// The response to an attempt.
 struct reply {
-  ending how = ending::success;
-  const rpc::load_report* load = nullptr;  // null when the server could not be reached, or was lost meanwhile
-  rpc::retry_advice advice = rpc::retry_advice::may_retry;  // of a refusal
+  call_status status = call_status::success;
+  const rpc::load_report* load = nullptr;                   // null if the server was unreachable or went down
+  rpc::retry_advice advice = rpc::retry_advice::may_retry;  // meaningful only for a rejection
 };
 
-/// A request as a client is handed it.
-struct order {
+/// A new request for a client to route.
+struct client_request {
   request_ref ref;
-  pick_request what;
+  pick_request pick;
   time_point deadline{};
   rpc::criticality criticality = rpc::criticality::normal;
-  double level = 0;
+  double shedding_priority = 0;
 };
 
 class client {
  public:
   virtual ~client() = default;
 
-  /// Returns a mark of its own, which comes back in `expired`.
-  virtual std::uint32_t begin(const order& what, time_point now) = 0;
-  virtual void answered(std::uint64_t tag, server_index from, const reply& came, time_point now) = 0;
-  virtual void probed(server_index from, const rpc::load_report& load, duration round_trip,
-                      time_point now) = 0;
-  /// The request's deadline has come and it is not finished: finish it, now or within a tick.
-  virtual void expired(std::uint32_t mark, time_point now) = 0;
-  virtual void wake(time_point now) = 0;
-  virtual void tick(time_point now) = 0;
+  /// Starts routing a request. Returns a client-defined handle, which is passed back to `on_deadline`.
+  virtual std::uint32_t start_request(const client_request& request, time_point now) = 0;
+  virtual void on_response(std::uint64_t tag, server_index server, const reply& response, time_point now) = 0;
+  virtual void on_probe_response(server_index server, const rpc::load_report& load, duration round_trip,
+                                 time_point now) = 0;
+  /// Called if a request is unfinished at its deadline. The client must finish the request now or within one
+  /// `scenario::tick`.
+  virtual void on_deadline(std::uint32_t handle, time_point now) = 0;
+  virtual void on_wake(time_point now) = 0;
+  virtual void on_tick(time_point now) = 0;
 
-  virtual void appeared(server_index which, time_point now) = 0;
-  virtual void draining(server_index which, time_point now) = 0;
-  virtual void left(server_index which, time_point now) = 0;
-  /// The connection to it breaks, or can be made again.
-  virtual void link(server_index which, bool up, time_point now) { (void)which, (void)up, (void)now; }
-  /// Every 250 ms for each server whose connection is up.
-  virtual void keep_alive(server_index which, bool answered, time_point now) {
-    (void)which, (void)answered, (void)now;
+  virtual void on_server_added(server_index server, time_point now) = 0;
+  virtual void on_server_draining(server_index server, time_point now) = 0;
+  virtual void on_server_removed(server_index server, time_point now) = 0;
+  /// Called when the connection to `server` breaks or can be reestablished.
+  virtual void on_connection_changed(server_index server, bool is_up, time_point now) {
+    (void)server, (void)is_up, (void)now;
   }
-  virtual bool wants_keep_alive() const { return false; }
+  /// Called every 250 ms for each connected server, with whether it responded to a keepalive ping. Called
+  /// only if `wants_keepalive` returns true.
+  virtual void on_keepalive(server_index server, bool responded, time_point now) {
+    (void)server, (void)responded, (void)now;
+  }
+  virtual bool wants_keepalive() const { return false; }
 };
 
 }  // namespace troupe::simulator

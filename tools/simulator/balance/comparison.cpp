@@ -13,76 +13,81 @@ namespace troupe::simulator {
 
 namespace {
 
-struct job {
-  std::size_t cell = 0, standing = 0, seed = 0;
+struct run_job {
+  std::size_t cell = 0, policy = 0, seed = 0;
 };
 
-// Everybody who is neither ours nor knows the truth, unless the scenario says who.
-bool published(const scenario& what, const std::string& name) {
-  if (!what.published.empty())
-    return std::find(what.published.begin(), what.published.end(), name) != what.published.end();
+// Returns true if the policy is one of the third-party policies from which the "best_published" baseline is
+// chosen. Unless the scenario lists them, these are all policies except Troupe's own and the oracles.
+bool is_published(const scenario& config, const std::string& name) {
+  if (!config.published.empty())
+    return std::find(config.published.begin(), config.published.end(), name) != config.published.end();
   return !name.starts_with("dynamic_score") && !name.starts_with("troupe") &&
          name.find("oracle") == std::string::npos;
 }
 
-void shorten(scenario& what, double share) {
-  if (share >= 1 || !what.incidents.empty() || !what.windows.empty()) return;
-  what.lasts = from_seconds(to_seconds(what.lasts) * share);
-  what.warm_up = from_seconds(to_seconds(what.warm_up) * std::max(share, .5));
-  what.warm_up = std::min(what.warm_up, what.lasts / 3);
+void scale_duration(scenario& config, double factor) {
+  if (factor >= 1 || !config.incidents.empty() || !config.windows.empty()) return;
+  config.run_duration = from_seconds(to_seconds(config.run_duration) * factor);
+  config.warm_up = from_seconds(to_seconds(config.warm_up) * std::max(factor, .5));
+  config.warm_up = std::min(config.warm_up, config.run_duration / 3);
 }
 
-void settle(standing& into, const std::vector<outcome>& outcomes) {
-  for (const auto& each : outcomes)
-    for (const auto& [name, value] : each.figures) into.by_seed[name].push_back(value);
-  for (const auto& [name, values] : into.by_seed) into.figures[name] = median(values);
-  into.over_time = outcomes.front().over_time;
+void aggregate_seeds(policy_result& aggregate, const std::vector<outcome>& outcomes) {
+  for (const auto& seed_outcome : outcomes)
+    for (const auto& [name, value] : seed_outcome.metrics) aggregate.by_seed[name].push_back(value);
+  for (const auto& [name, values] : aggregate.by_seed) aggregate.metrics[name] = median(values);
+  aggregate.series = outcomes.front().series;
 }
 
-/// Everything to be run, and what it came to.
-class schedule {
+/// Runs a simulation for every combination of scenario variant, policy and random seed, in parallel. Stores
+/// the results in `cells`, which has one entry per scenario variant.
+class comparison_runner {
  public:
-  schedule(std::vector<cell_result>& cells, const comparison_options& how) : cells_(cells), how_(how) {
+  comparison_runner(std::vector<cell_result>& cells, const comparison_options& options)
+      : cells_(cells), options_(options) {
     for (std::size_t c = 0; c < cells.size(); ++c) {
-      outcomes_.emplace_back(cells[c].standings.size());
-      for (std::size_t s = 0; s < cells[c].standings.size(); ++s) {
-        if (!cells[c].standings[s].absent.empty()) continue;
-        outcomes_[c][s].resize(how.seeds.size());
-        for (std::size_t k = 0; k < how.seeds.size(); ++k) jobs_.push_back({c, s, k});
+      outcomes_.emplace_back(cells[c].policy_results.size());
+      for (std::size_t s = 0; s < cells[c].policy_results.size(); ++s) {
+        if (!cells[c].policy_results[s].skip_reason.empty()) continue;
+        outcomes_[c][s].resize(options.seeds.size());
+        for (std::size_t k = 0; k < options.seeds.size(); ++k) jobs_.push_back({c, s, k});
       }
     }
   }
 
   result<void> run_all() {
     progress bar(jobs_.size());
-    for_each_in_parallel(jobs_.size(), how_.threads, [&](std::size_t at) { run_one(jobs_[at], bar); });
+    for_each_in_parallel(jobs_.size(), options_.threads,
+                         [&](std::size_t index) { run_one(jobs_[index], bar); });
     if (failure_) return *failure_;
     for (std::size_t c = 0; c < cells_.size(); ++c)
-      for (std::size_t s = 0; s < cells_[c].standings.size(); ++s)
-        if (cells_[c].standings[s].absent.empty()) settle(cells_[c].standings[s], outcomes_[c][s]);
+      for (std::size_t s = 0; s < cells_[c].policy_results.size(); ++s)
+        if (cells_[c].policy_results[s].skip_reason.empty())
+          aggregate_seeds(cells_[c].policy_results[s], outcomes_[c][s]);
     return {};
   }
 
  private:
-  void run_one(const job& what, progress& bar) {
-    const auto& cell = cells_[what.cell];
-    const auto& name = cell.standings[what.standing].policy;
-    auto overrides = how_.settings;
-    overrides.insert(cell.what.ours.begin(), cell.what.ours.end());
-    auto came = run(cell.what, {name, overrides}, how_.seeds[what.seed]);
-    bar.advance(cell.what.file + " " + cell.what.cell + " " + name);
-    if (!came) {
+  void run_one(const run_job& job, progress& bar) {
+    const auto& cell = cells_[job.cell];
+    const auto& name = cell.policy_results[job.policy].policy;
+    auto overrides = options_.settings;
+    overrides.insert(cell.config.settings.begin(), cell.config.settings.end());
+    auto run_result = run(cell.config, {name, overrides}, options_.seeds[job.seed]);
+    bar.advance(cell.config.file + " " + cell.config.cell + " " + name);
+    if (!run_result) {
       const std::lock_guard lock(mutex_);
-      failure_ = came.error();
+      failure_ = run_result.error();
       return;
     }
-    if (what.seed > 0) came->over_time = {};
-    outcomes_[what.cell][what.standing][what.seed] = std::move(*came);
+    if (job.seed > 0) run_result->series = {};
+    outcomes_[job.cell][job.policy][job.seed] = std::move(*run_result);
   }
 
   std::vector<cell_result>& cells_;
-  const comparison_options& how_;
-  std::vector<job> jobs_;
+  const comparison_options& options_;
+  std::vector<run_job> jobs_;
   std::vector<std::vector<std::vector<outcome>>> outcomes_;
   std::mutex mutex_;
   std::optional<error> failure_;
@@ -90,33 +95,35 @@ class schedule {
 
 }  // namespace
 
-std::optional<double> cell_result::figure(const std::string& who, const std::string& name) const {
-  std::optional<double> found;
-  const auto better = [&](double value) {
-    return name.starts_with("goodput") || name.starts_with("local") ? value > *found : value < *found;
+std::optional<double> cell_result::metric(const std::string& policy_name, const std::string& name) const {
+  std::optional<double> best;
+  const auto is_better = [&](double value) {
+    return name.starts_with("goodput") || name.starts_with("local") ? value > *best : value < *best;
   };
-  for (const auto& each : standings) {
-    const bool asked = who == "best_published" ? published(what, each.policy) : each.policy == who;
-    const auto at = each.figures.find(name);
-    if (!asked || at == each.figures.end()) continue;
-    if (!found || better(at->second)) found = at->second;
+  for (const auto& entry : policy_results) {
+    const bool matches =
+        policy_name == "best_published" ? is_published(config, entry.policy) : entry.policy == policy_name;
+    const auto found = entry.metrics.find(name);
+    if (!matches || found == entry.metrics.end()) continue;
+    if (!best || is_better(found->second)) best = found->second;
   }
-  return found;
+  return best;
 }
 
-result<std::vector<cell_result>> run_comparison(std::vector<scenario> cells, const comparison_options& how) {
+result<std::vector<cell_result>> run_comparison(std::vector<scenario> cells,
+                                                const comparison_options& options) {
   auto names = policy_names();
   names.emplace_back("troupe");
   std::vector<cell_result> results;
-  for (auto& each : cells) {
-    shorten(each, how.shorten);
-    cell_result cell{std::move(each), {}};
-    for (const auto& name : how.policies.empty() ? names : how.policies)
-      cell.standings.push_back({.policy = name, .absent = unfit({name}, cell.what)});
+  for (auto& config : cells) {
+    scale_duration(config, options.duration_scale);
+    cell_result cell{std::move(config), {}};
+    for (const auto& name : options.policies.empty() ? names : options.policies)
+      cell.policy_results.push_back({.policy = name, .skip_reason = skip_reason({name}, cell.config)});
     results.push_back(std::move(cell));
   }
-  schedule all(results, how);
-  if (const auto done = all.run_all(); !done) return done.error();
+  comparison_runner runner(results, options);
+  if (const auto status = runner.run_all(); !status) return status.error();
   return results;
 }
 

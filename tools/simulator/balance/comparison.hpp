@@ -1,4 +1,5 @@
-// Scenarios times policies times seeds: medians, the table with its thresholds, JSON, charts.
+// Compares load-balancing policies. Runs every combination of scenario variant (cell), policy and random
+// seed, takes the median of each metric across seeds, and reports the results as a table, JSON or charts.
 #pragma once
 
 #include <cstdint>
@@ -15,42 +16,51 @@
 namespace troupe::simulator {
 
 struct comparison_options {
-  std::vector<std::string> policies;  // empty: everybody, and "troupe"
+  std::vector<std::string> policies;  // if empty, all registered policies plus "troupe"
   std::vector<std::uint64_t> seeds{1, 2, 3, 4, 5};
-  double shorten = 1;  // a run without incidents and windows lasts this share of its time, in (0, 1]
+  /// Fraction of each scenario's duration to simulate, in (0, 1]. Ignored for scenarios that schedule faults
+  /// or metrics windows at fixed times.
+  double duration_scale = 1;
   unsigned threads = 2;
-  std::map<std::string, double> settings;  // policy_context::settings
+  std::map<std::string, double> settings;  // option overrides; see `policy_context::settings`
 };
 
-/// What one policy came to in one cell.
-struct standing {
+/// The results of one policy in one scenario variant.
+struct policy_result {
   std::string policy;
-  std::string absent;                     // why it did not take part; empty when it did
-  std::map<std::string, double> figures;  // medians over the seeds
+  std::string skip_reason;                // why the policy was skipped; empty if it ran
+  std::map<std::string, double> metrics;  // each metric's median over the runs, one per random seed
   std::map<std::string, std::vector<double>> by_seed;
-  series over_time;  // of the first seed
+  time_series series;  // from the first seed only
 };
 
+/// The results of all policies in one variant (cell) of a scenario.
 struct cell_result {
-  scenario what;
-  std::vector<standing> standings;
+  scenario config;
+  std::vector<policy_result> policy_results;
 
-  /// Nothing: it did not take part, or has no such figure. `who` may be "best_published".
-  std::optional<double> figure(const std::string& who, const std::string& name) const;
+  /// Returns the metric `name` of a policy, or `std::nullopt` if the policy was skipped or has no such
+  /// metric. The special name "best_published" selects the best value among the third-party policies.
+  std::optional<double> metric(const std::string& policy_name, const std::string& name) const;
 };
 
-/// `file` is every cell of the scenario's file.
-threshold_result judge(const std::vector<const cell_result*>& file, const cell_result& cell,
-                       const threshold& wanted);
+/// Checks the results of one scenario variant, `cell`, against `limit`. `file_cells` must hold the results of
+/// all variants in the same scenario file, because a threshold can compare one variant with another.
+threshold_result evaluate_threshold(const std::vector<const cell_result*>& file_cells,
+                                    const cell_result& cell, const threshold& limit);
 
-/// Errors: invalid_argument for a policy that is not known.
-result<std::vector<cell_result>> run_comparison(std::vector<scenario> cells, const comparison_options& how);
+/// Runs the selected policies on each scenario variant in `cells`. Returns `invalid_argument` if a policy
+/// name is unknown.
+result<std::vector<cell_result>> run_comparison(std::vector<scenario> cells,
+                                                const comparison_options& options);
 
-/// For people; figures with three significant digits.
-std::string table(const std::vector<cell_result>& results);
-std::string json(const std::vector<cell_result>& results, const comparison_options& how);
-/// A file for each scenario with a grid (figure by x), and for each cell with incidents (share of load of
-/// each server over time, for every policy). Errors: unavailable.
-result<void> write_charts(const std::vector<cell_result>& results, const std::filesystem::path& folder);
+/// Formats the results and thresholds as human-readable tables, with three significant digits.
+std::string format_comparison(const std::vector<cell_result>& results);
+std::string format_comparison_json(const std::vector<cell_result>& results,
+                                   const comparison_options& options);
+/// Writes SVG charts to `directory`. For a scenario that sweeps a parameter, plots its first metric against
+/// that parameter. For a scenario with injected faults, writes one chart per policy, showing each server's
+/// request rate over time. Returns `unavailable` if a file cannot be written.
+result<void> write_charts(const std::vector<cell_result>& results, const std::filesystem::path& directory);
 
 }  // namespace troupe::simulator

@@ -1,4 +1,4 @@
-// The kinds of events in a run, 16 bytes each.
+// The events of the load-balancing simulation. They are kept small because the event queue copies them.
 #pragma once
 
 #include <cstdint>
@@ -8,27 +8,30 @@
 namespace troupe::simulator {
 
 struct balance_event {
+  /// For the events of an attempt or a probe, `subject` is the index (slot) of that attempt or probe.
   enum class kind : std::uint8_t {
-    request_arrives,    // the next one, at a router
-    follow_up_arrives,  // subject: its index in arrival_model::follow_ups
-    attempt_arrives,    // subject: attempt; at its server
-    attempt_done,       // subject: attempt; FIFO: its service time is over
-    attempt_rejected,   // subject: attempt; its server's queue rejected it
-    item_due,           // subject: server, detail: stream there; its next item may be made
-    item_made,          // the same; a worker is free again
-    sharing_due,        // subject: server, detail: generation; processor sharing: somebody may be done
-    answer_arrives,     // subject: attempt; at its router
-    withdraw_arrives,   // subject: attempt, detail: generation
-    probe_arrives,      // subject: probe slot; at the server
-    probe_answered,     // subject: probe slot
-    client_wakes,       // subject: router
-    speed_changes,      // subject: server
-    incident_changes,   // subject: index into the timeline
-    ticks,              // every 10 ms
-    keep_alive,         // every 250 ms
+    request_arrives,    // the next request arrives at a router
+    follow_up_arrives,  // a closed-loop client sends request `arrival_model::follow_ups[subject]`
+    attempt_arrives,    // an attempt reaches its server
+    attempt_done,  // an attempt finishes executing on a FIFO server, or its handler's simulated await ends
+    attempt_rejected,        // a server's queue sheds an attempt; `detail` is the reason
+    item_due,                // stream `detail` on server `subject` may produce its next item
+    item_produced,           // stream `detail` on server `subject` has produced an item
+    sharing_due,             // processor-sharing server `subject` checks for finished requests
+    response_arrives,        // an attempt's response reaches the router
+    cancel_arrives,          // an attempt's cancellation reaches the server
+    probe_arrives,           // a load probe reaches the server
+    probe_response_arrives,  // a probe's response reaches the router
+    client_wakes,            // the timer of router `subject` fires
+    speed_changes,           // server `subject` gets a new random speed
+    incident_changes,        // entry `subject` of the fault timeline takes effect
+    tick,                    // fires every `scenario::tick`
+    keepalive,               // fires every 250 ms
   };
-  kind what = kind::ticks;
+  kind type = kind::tick;
   std::uint32_t subject = 0;
+  /// A second argument of the event. Unless the comment on the event's `kind` says otherwise, it is either
+  /// unused or a generation number that identifies stale events.
   std::uint32_t detail = 0;
 };
 

@@ -1,8 +1,9 @@
-// What takes part in the comparison: one router's way of choosing a server, ours and everybody else's alike.
+// The load-balancing policy interface of the simulator, implemented by Troupe's policies and by the baselines
+// that they are compared with.
 //
-// A policy sees what such a router sees in production: the requests it is asked to place, the answers with
-// the load reports in them, and the probes that it asked for. It never sees the simulated servers; only the
-// oracle does. One object is one router (one client); routers share nothing.
+// A policy sees only what a production router would see: the requests to route, the responses with their load
+// reports, and the results of its own probes. Only the oracle policies can inspect the simulated servers.
+// Each router (one client of the service) has its own policy object, and routers share no state.
 #pragma once
 
 #include <cstdint>
@@ -23,109 +24,113 @@ namespace troupe::simulator {
 
 using server_index = std::uint32_t;
 
-/// A link is silent after this many missed keep-alives, as with the defaults of
-/// net::keepalive_options.
-inline constexpr int silent_after = 2;
+/// The number of consecutive missed keepalives after which a connection counts as unresponsive. Matches the
+/// defaults of `net::keepalive_options`.
+inline constexpr int keepalive_miss_limit = 2;
 
-/// One request to be placed.
+/// The input to `policy::choose`.
 struct pick_request {
   std::uint32_t method = 0;
   std::optional<std::uint64_t> key;
-  std::span<const server_index>
-      candidates;  // ascending, not empty; all servers unless the scenario restricts
-  enum class again : bool { no, bounced } after = again::no;
+  /// The servers that may be picked, sorted and never empty. Contains all known servers unless the scenario
+  /// restricts requests to a subset.
+  std::span<const server_index> candidates;
+  enum class repick_reason : bool { none, redirected } repick = repick_reason::none;
 };
 
-enum class ending : std::uint8_t {
+enum class call_status : std::uint8_t {
   success,
-  failure,    // the server answered with an error
-  refused,    // the server answered that it is overloaded, and did nothing
-  bounced,    // the request met as many others as `bounce_at` said, and came back
-  timed_out,  // no answer by the request's deadline
+  failure,     // the server returned an error or was unreachable
+  rejected,    // the server shed the request without executing it
+  redirected,  // the server was busier than expected and returned the request unexecuted
+  timed_out,   // no response arrived in time
 };
 
-/// What became of a request that was sent.
-struct verdict {
-  server_index from = 0;
+/// The result of one attempt.
+struct attempt_result {
+  server_index server = 0;
   std::uint32_t method = 0;
-  time_point sent{};
-  ending how = ending::success;
-  const rpc::load_report* load = nullptr;  // null where nothing came back
+  time_point sent_at{};
+  call_status status = call_status::success;
+  const rpc::load_report* load = nullptr;  // null if no response arrived
 };
 
 class policy {
  public:
   virtual ~policy() = default;
 
-  /// Who takes this request: one of its candidates, and it counts as sent there. Nothing: hold it back (C3's
-  /// rate control does); it is asked again at `held_until`.
-  virtual std::optional<server_index> choose(const pick_request& what, time_point now) = 0;
+  /// Picks one of the request's candidates; the caller then sends the request there. Returns `std::nullopt`
+  /// to hold the request back, as C3's rate control does. The caller tries again at `held_until`.
+  virtual std::optional<server_index> choose(const pick_request& request, time_point now) = 0;
   virtual time_point held_until() const { return never; }
-  /// Of what was chosen last: with so many requests at the server already, it is to come back, and `choose`
-  /// is asked anew, once. 0: never.
-  virtual std::uint32_t bounce_at() const { return 0; }
+  /// Returns the redirect threshold for the latest pick, or 0 to disable redirects. If the picked server
+  /// already has this many requests in flight, it returns the request unexecuted and `choose` is called
+  /// again. A request is redirected at most once.
+  virtual std::uint32_t redirect_threshold() const { return 0; }
 
-  /// Exactly once for each request that was sent.
-  virtual void ended(const verdict& what, time_point now) = 0;
+  /// Called exactly once for each attempt that was sent.
+  virtual void on_attempt_finished(const attempt_result& result, time_point now) = 0;
 
-  /// Called after each `choose`: appends the servers to be asked for their load now.
-  virtual void probe(time_point now, std::vector<server_index>& out) { (void)now, (void)out; }
-  /// A probe's answer. A probe to a server that is frozen or gone is never answered.
-  virtual void probed(server_index from, const rpc::load_report& load, duration round_trip, time_point now) {
-    (void)from, (void)load, (void)round_trip, (void)now;
+  /// Appends the servers whose load should be probed now. Called after each `choose`.
+  virtual void collect_probe_targets(time_point now, std::vector<server_index>& out) { (void)now, (void)out; }
+  /// Delivers a probe response. A server that is frozen or down never responds to a probe.
+  virtual void on_probe_response(server_index server, const rpc::load_report& load, duration round_trip,
+                                 time_point now) {
+    (void)server, (void)load, (void)round_trip, (void)now;
   }
 
-  /// Every 10 ms, for what ages by itself.
-  virtual void tick(time_point now) { (void)now; }
+  /// Lets the policy update time-dependent state. Called every 10 ms by default.
+  virtual void on_tick(time_point now) { (void)now; }
 
-  /// True if the policy's router has keep-alives. It then gets the result of one for each server every
+  /// Returns true if the policy uses keepalives. If so, `on_keepalive` reports a result for each server every
   /// 250 ms.
-  virtual bool wants_keep_alive() const { return false; }
-  virtual void keep_alive(server_index /*server*/, bool /*answered*/) {}
+  virtual bool wants_keepalive() const { return false; }
+  virtual void on_keepalive(server_index /*server*/, bool /*responded*/) {}
 
-  /// A server appears or leaves, as membership would tell. All present servers are announced before the first
-  /// request.
-  virtual void appeared(server_index which, time_point now) { (void)which, (void)now; }
-  virtual void left(server_index which, time_point now) { (void)which, (void)now; }
+  /// Called when a server joins or leaves. All initial servers are added before the first request.
+  virtual void on_server_added(server_index server, time_point now) { (void)server, (void)now; }
+  virtual void on_server_removed(server_index server, time_point now) { (void)server, (void)now; }
 };
 
-/// The truth about the servers, for the oracle alone.
-class truth {
+/// The true state of the simulated servers. Only the oracle policies may use it.
+class ground_truth {
  public:
-  virtual ~truth() = default;
-  /// Requests on their way to it, queued there and being served; not those that await something else.
-  virtual std::uint32_t in_flight(server_index which) const = 0;
-  /// Requests it can serve at once without slowing each other.
-  virtual double workers(server_index which) const = 0;
-  /// Work per second of one worker now, relative to the nominal 1; 0 when it answers nobody (or nothing
-  /// well).
-  virtual double speed(server_index which) const = 0;
-  /// Time that a request spends on the network, there and back.
-  virtual duration network(server_index which) const = 0;
-  /// Mean time a request takes to serve at speed 1.
+  virtual ~ground_truth() = default;
+  /// Returns the number of requests that are in transit to the server, queued or executing. Requests whose
+  /// handler is suspended need no worker and are not counted.
+  virtual std::uint32_t in_flight(server_index server) const = 0;
+  /// Returns the number of requests that the server can execute concurrently at full speed.
+  virtual double workers(server_index server) const = 0;
+  /// Returns the current speed of one worker, where 1 is nominal. Returns 0 if the server is down, frozen or
+  /// failing every request.
+  virtual double speed(server_index server) const = 0;
+  /// Returns the network round-trip time between the calling router and the server.
+  virtual duration round_trip_time(server_index server) const = 0;
+  /// Returns the mean service time of a request on a worker that runs at nominal speed.
   virtual duration mean_work() const = 0;
 };
 
-/// How far a server is from this router.
+/// The network distance between a router and a server.
 enum class proximity : std::uint8_t { same_host, same_zone, same_region, remote };
 
-/// What a router is told at its start.
+/// The configuration that a policy is created with.
 struct policy_context {
-  std::uint32_t servers = 0;           // indices 0 to servers - 1, of which some may appear later
-  std::uint32_t routers = 1;           // in all
-  std::uint32_t router = 0;            // this one's index
-  std::uint32_t workers = 1;           // of a server, as configured (C3's and gRPC's weights need none of it)
-  duration deadline{0};                // of a request
-  std::vector<double> static_weights;  // by server, for static weighted policies; empty: equal
-  std::vector<proximity> zones;        // by server; empty: all same_zone
-  const simulator::truth* oracle = nullptr;  // outlives the policy
-  std::map<std::string, double> settings;    // of our own options, by name: `--set cost_floor=2ms`
+  std::uint32_t servers = 0;           // number of servers, including those that join later
+  std::uint32_t routers = 1;           // total number of routers
+  std::uint32_t router = 0;            // index of this router
+  std::uint32_t workers = 1;           // configured workers per server
+  duration deadline{0};                // request timeout
+  std::vector<double> static_weights;  // indexed by server; empty if all weights are equal
+  std::vector<proximity> zones;        // indexed by server; empty if all servers are in the router's zone
+  const simulator::ground_truth* oracle = nullptr;  // must outlive the policy
+  std::map<std::string, double> settings;  // overrides of Troupe's options, as in `--set cost_floor=2ms`
 };
 
-/// Every known name, in the order of the tables.
+/// Returns the names of all registered policies, in report column order.
 std::vector<std::string> policy_names();
-/// Errors: invalid_argument listing the names.
-result<std::unique_ptr<policy>> make_policy(std::string_view name, const policy_context& of,
+/// Creates a policy by name. If the name is unknown, returns `invalid_argument` with a list of the valid
+/// names.
+result<std::unique_ptr<policy>> make_policy(std::string_view name, const policy_context& context,
                                             std::uint64_t seed);
 
 }  // namespace troupe::simulator

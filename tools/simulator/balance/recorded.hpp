@@ -1,7 +1,9 @@
-// Recorded calls as a scenario, and which of the built-in policies serves them best.
+// Trace-driven simulation. Converts recorded calls into a scenario and recommends the built-in policy that
+// serves them best.
 //
-// Each request arrives when it did, at a router for its caller, with its method, key and work. A replica is
-// as fast as it was beside the others on the same methods, and takes its requests in turn.
+// Each request is replayed at its recorded time, with its method, key and amount of work, through one router
+// per caller. Each replica is a FIFO server whose speed is estimated by comparing its service times with
+// those of all replicas on the same methods.
 #pragma once
 
 #include <cstdint>
@@ -14,24 +16,26 @@ namespace troupe::simulator {
 
 struct recorded_traffic {
   std::string service;
-  std::string policy;                      // that its interface declares; empty: none
-  std::uint32_t one_in = 1;                // of so many calls one is here
-  std::vector<std::uint32_t> workers;      // of each replica, at least 1
-  std::vector<recorded_request> requests;  // in the order of their arrival
+  std::string policy;                      // the service's declared load-balancing policy, if any
+  std::uint32_t sample_interval = 1;       // the recording contains one call in this many
+  std::vector<std::uint32_t> workers;      // worker count of each replica; at least 1
+  std::vector<recorded_request> requests;  // in arrival order
   duration deadline = 1s;
 };
 
-/// At `pace` times the rate that there was; a sample is drawn together so that it has the rate of the whole.
-/// Errors: invalid_argument for fewer than 100 requests or 2 replicas, for more than 24 h, and for virtual
-/// actors.
-result<scenario> scenario_of(recorded_traffic recorded, double pace);
+/// Builds a scenario that replays the recording at `speed` times the original rate. If only one call in N was
+/// recorded, the replay runs another N times faster to restore the full rate. Returns `invalid_argument` if
+/// the recording has fewer than 100 requests or 2 replicas, if the replay would exceed 24 h, or if the
+/// service hosts virtual actors.
+result<scenario> make_replay_scenario(recorded_traffic recorded, double speed);
 
-/// As policies: "troupe:round_robin".
+/// Returns the simulator's names for Troupe's built-in policies, such as "troupe:round_robin".
 std::vector<std::string> built_in_policies();
 
-/// The best first: by errors, in whole tenths of a percent, then by p99.
-void rank(cell_result& all);
-/// A row for each, and what to do. REQUIRES: `rank`.
-std::string advice(const cell_result& ranked, const std::string& declared_policy);
+/// Sorts the policies from best to worst by error rate, rounded to 0.1%, and then by p99 latency.
+void rank_policies(cell_result& cell);
+/// Formats a table with one row per policy, followed by a recommendation. REQUIRES: `ranked` was sorted by
+/// `rank_policies`.
+std::string format_recommendation(const cell_result& ranked, const std::string& declared_policy);
 
 }  // namespace troupe::simulator

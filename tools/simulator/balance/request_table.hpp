@@ -1,8 +1,9 @@
-// The requests and attempts of a run: slots that are reused, so that a request costs no allocation.
+// Slab storage for the requests and attempts of a run. Slots are reused to avoid allocating per request.
 //
-// A request is live until its client finishes it; its slot is kept until its last attempt is gone, too, so
-// that executions can be counted to the end. An attempt has one owner at a time: the network, a server, the
-// network again. References carry a generation, since both sides may hold one for too long.
+// A request is live until its client finishes it. Its slot is freed only after its last attempt has also been
+// closed, so that late executions are still counted. An attempt has one owner at a time: first the network,
+// then a server, then the network again. References carry a generation number to detect use after a slot has
+// been freed.
 #pragma once
 
 #include <cstdint>
@@ -31,94 +32,98 @@ struct attempt_ref {
 
 struct request {
   time_point arrived{}, deadline{};
-  double work = 0;     // seconds at speed 1
-  duration awaits{0};  // after that, without a worker
-  item_model items;    // after its answer
-  double level = 0;    // see troupe/detail/rpc/shedding_level.hpp
+  double work = 0;               // service time in seconds, before scaling by the server's speed
+  duration await_time{0};        // time for which the request waits after `work`, without using a worker
+  item_model items;              // the items to stream, if the response is a stream
+  double shedding_priority = 0;  // in [0, 1]; requests with lower values are shed first
   std::uint64_t key = 0;
   std::uint32_t router = 0;
   std::uint32_t method = 0;
   std::uint32_t generation = 0;
-  std::uint32_t attempts_out = 0;
+  std::uint32_t open_attempts = 0;
   std::uint32_t executions = 0;
   std::optional<std::uint32_t> follow_up;
-  std::uint32_t mark = 0;  // the client's own
+  std::uint32_t client_handle = 0;  // returned by `client::start_request`
   rpc::criticality criticality = rpc::criticality::normal;
-  bool live = false;
+  bool is_live = false;
 };
 
 struct attempt {
-  std::uint64_t tag = 0;  // the client's own
-  time_point sent{}, deadline{};
-  time_point arrived{}, started{};  // at the server
-  rpc::time_spent spent;            // the same
+  std::uint64_t tag = 0;  // chosen by the client
+  time_point sent_at{}, deadline{};
+  time_point arrived{}, started{};  // when the server admitted the attempt and began executing it
+  rpc::time_spent spent;            // time spent at the server
   std::uint32_t request = 0;
   std::uint32_t generation = 0;
   server_index server = 0;
   std::uint32_t router = 0;
-  std::uint32_t bounce_at = 0;
+  std::uint32_t redirect_threshold = 0;
   rpc::attempt_kind kind = rpc::attempt_kind::first;
-  enum class wanted : std::uint8_t { yes, no } still = wanted::yes;  // does the client wait for it
-  ending how = ending::success;
-  bool counted = false;   // as in flight at its server
-  bool awaiting = false;  // there: its work is done
-  bool reports = false;   // its answer brings `report`
+  /// Whether the client is still waiting for the response.
+  enum class client_state : std::uint8_t { waiting, cancelled } client = client_state::waiting;
+  call_status status = call_status::success;
+  bool is_in_flight = false;  // whether the server counts the attempt as in flight
+  bool is_suspended = false;  // true once the work is done and the handler is awaiting
+  bool has_report = false;    // whether the server attached the load report below
   rpc::load_report report;
-  rpc::retry_advice advice = rpc::retry_advice::may_retry;  // of a refusal
+  rpc::retry_advice advice = rpc::retry_advice::may_retry;  // meaningful only for a rejection
 };
 
 class request_table {
  public:
-  std::uint32_t open_request() { return open(requests_, free_requests_); }
-  /// Its client is done with it.
+  std::uint32_t open_request() { return allocate(requests_, free_requests_); }
+  /// Marks the request at index `slot` as finished by its client. The entry is freed once none of its
+  /// attempts is open.
   void close_request(std::uint32_t slot) {
-    TROUPE_INVARIANT(requests_[slot].live);
-    requests_[slot].live = false;
-    if (requests_[slot].attempts_out == 0) retire(slot);
+    TROUPE_INVARIANT(requests_[slot].is_live);
+    requests_[slot].is_live = false;
+    if (requests_[slot].open_attempts == 0) retire(slot);
   }
-  std::uint32_t open_attempt(std::uint32_t of) {
-    ++requests_[of].attempts_out;
-    const auto slot = open(attempts_, free_attempts_);
-    attempts_[slot].request = of;
+  std::uint32_t open_attempt(std::uint32_t request_slot) {
+    ++requests_[request_slot].open_attempts;
+    const auto slot = allocate(attempts_, free_attempts_);
+    attempts_[slot].request = request_slot;
     return slot;
   }
   void close_attempt(std::uint32_t slot) {
-    const auto of = attempts_[slot].request;
+    const auto request_slot = attempts_[slot].request;
     ++attempts_[slot].generation;
     free_attempts_.push_back(slot);
-    if (--requests_[of].attempts_out == 0 && !requests_[of].live) retire(of);
+    if (--requests_[request_slot].open_attempts == 0 && !requests_[request_slot].is_live)
+      retire(request_slot);
   }
 
   simulator::request& request(std::uint32_t slot) { return requests_[slot]; }
   const simulator::request& request(std::uint32_t slot) const { return requests_[slot]; }
   simulator::attempt& attempt(std::uint32_t slot) { return attempts_[slot]; }
-  simulator::request& request_of(const simulator::attempt& it) { return requests_[it.request]; }
+  simulator::request& request_of(const simulator::attempt& entry) { return requests_[entry.request]; }
   request_ref reference(std::uint32_t slot) const { return {slot, requests_[slot].generation}; }
-  bool current(request_ref it) const {
-    return requests_[it.slot].generation == it.generation && requests_[it.slot].live;
+  bool is_current(request_ref ref) const {
+    return requests_[ref.slot].generation == ref.generation && requests_[ref.slot].is_live;
   }
-  bool current(attempt_ref it) const { return attempts_[it.slot].generation == it.generation; }
-  /// Executions of a request beyond its first, of those that are gone.
-  std::uint64_t repeats() const { return repeats_; }
-  /// Attempts that somebody still owns.
-  std::size_t attempts_open() const { return attempts_.size() - free_attempts_.size(); }
+  bool is_current(attempt_ref ref) const { return attempts_[ref.slot].generation == ref.generation; }
+  /// Returns how often servers executed a request again after its first execution. Counts only requests that
+  /// have finished and have no open attempts.
+  std::uint64_t retries() const { return retries_; }
+  /// Returns the number of attempts that are still in the network or at a server.
+  std::size_t open_attempt_count() const { return attempts_.size() - free_attempts_.size(); }
 
  private:
   template <class T>
-  static std::uint32_t open(std::vector<T>& all, std::vector<std::uint32_t>& free) {
-    if (free.empty()) {
-      all.emplace_back();
-      return static_cast<std::uint32_t>(all.size() - 1);
+  static std::uint32_t allocate(std::vector<T>& slots, std::vector<std::uint32_t>& free_slots) {
+    if (free_slots.empty()) {
+      slots.emplace_back();
+      return static_cast<std::uint32_t>(slots.size() - 1);
     }
-    const auto slot = free.back();
-    free.pop_back();
-    const auto generation = all[slot].generation;
-    all[slot] = {};
-    all[slot].generation = generation;
+    const auto slot = free_slots.back();
+    free_slots.pop_back();
+    const auto generation = slots[slot].generation;
+    slots[slot] = {};
+    slots[slot].generation = generation;
     return slot;
   }
   void retire(std::uint32_t slot) {
-    if (requests_[slot].executions > 1) repeats_ += requests_[slot].executions - 1;
+    if (requests_[slot].executions > 1) retries_ += requests_[slot].executions - 1;
     ++requests_[slot].generation;
     free_requests_.push_back(slot);
   }
@@ -126,7 +131,7 @@ class request_table {
   std::vector<simulator::request> requests_;
   std::vector<simulator::attempt> attempts_;
   std::vector<std::uint32_t> free_requests_, free_attempts_;
-  std::uint64_t repeats_ = 0;
+  std::uint64_t retries_ = 0;
 };
 
 }  // namespace troupe::simulator

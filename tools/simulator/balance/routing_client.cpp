@@ -7,130 +7,139 @@
 
 namespace troupe::simulator {
 
-routing_client::routing_client(const scenario& what, const policy_context& of, std::uint64_t seed,
-                               client_host& on, time_point now)
-    : what_(what),
-      host_(on),
-      zones_(of.zones),
-      core_(options_with(of.settings).value(), {1 + of.router + 1'000'000}, "eu/a", seed, now),
+routing_client::routing_client(const scenario& config, const policy_context& context, std::uint64_t seed,
+                               client_host& host, time_point now)
+    : scenario_(config),
+      host_(host),
+      zones_(context.zones),
+      core_(make_router_options(context.settings).value(), {1 + context.router + 1'000'000}, "eu/a", seed,
+            now),
       service_(core_.intern("sim.Service")),
-      peers_(of.servers) {}
+      peers_(context.servers) {}
 
-routing_client::pending& routing_client::pending_of(call_id call) {
+routing_client::pending_call& routing_client::pending_for(call_id call) {
   const auto slot = router::router_core::slot_of(call);
   if (slot >= pending_.size()) pending_.resize(slot + 1);
   return pending_[slot];
 }
 
-std::uint32_t routing_client::begin(const order& what, time_point now) {
-  const auto safe =
-      what_.calls == calls::non_idempotent ? rpc::idempotency::none : rpc::idempotency::idempotent;
+std::uint32_t routing_client::start_request(const client_request& request, time_point now) {
+  const auto idempotency =
+      scenario_.calls == calls::non_idempotent ? rpc::idempotency::none : rpc::idempotency::idempotent;
   router::call_spec spec;
   spec.service = service_;
-  spec.method.ordinal = static_cast<std::uint16_t>(what.what.method);
-  spec.traits.idempotency = safe;
-  spec.deadline = what.deadline;
-  spec.traits.criticality = what.criticality;
-  spec.affinity = what.what.key;
-  spec.shedding_priority = what.level;
-  const auto call = core_.begin(spec, now, out_);
-  pending_of(call).what = what.ref;
-  perform();
+  spec.method.ordinal = static_cast<std::uint16_t>(request.pick.method);
+  spec.traits.idempotency = idempotency;
+  spec.deadline = request.deadline;
+  spec.traits.criticality = request.criticality;
+  spec.affinity = request.pick.key;
+  spec.shedding_priority = request.shedding_priority;
+  const auto call = core_.begin(spec, now, actions_);
+  pending_for(call).ref = request.ref;
+  execute_actions();
   return 0;
 }
 
-void routing_client::answered(std::uint64_t tag, server_index from, const reply& came, time_point now) {
-  if (came.load == nullptr) return;  // the broken link has said it
-  core_.heard_from(id_of(from), now);
-  router::attempt_response what;
-  what.load = came.load;
-  what.advice = came.advice;
-  if (came.how == ending::bounced) what.outcome = retry::attempt_outcome::redirected;
-  if (came.how == ending::refused)
-    what.outcome = retry::attempt_outcome::rejected, what.code = code::resource_exhausted;
-  if (came.how == ending::failure) what.code = code::internal, failing_ = {tag};
-  core_.answered({tag}, what, now, out_);
-  perform();
-  failing_ = {};
+void routing_client::on_response(std::uint64_t tag, server_index server, const reply& response,
+                                 time_point now) {
+  if (response.load == nullptr) return;  // the server is down, so no response reaches the router
+  core_.on_frame_received(id_of(server), now);
+  router::attempt_response result;
+  result.load = response.load;
+  result.advice = response.advice;
+  if (response.status == call_status::redirected) result.outcome = retry::attempt_outcome::redirected;
+  if (response.status == call_status::rejected)
+    result.outcome = retry::attempt_outcome::rejected, result.code = code::resource_exhausted;
+  if (response.status == call_status::failure) result.code = code::internal, failed_attempt_ = {tag};
+  core_.on_response({tag}, result, now, actions_);
+  execute_actions();
+  failed_attempt_ = {};
 }
 
-void routing_client::probed(server_index from, const rpc::load_report& load, duration, time_point now) {
-  core_.heard_from(id_of(from), now);
-  core_.load_told(id_of(from), service_, load, now);
+void routing_client::on_probe_response(server_index server, const rpc::load_report& load, duration,
+                                       time_point now) {
+  core_.on_frame_received(id_of(server), now);
+  core_.on_probe_response(id_of(server), service_, load, now);
 }
 
-void routing_client::wake(time_point now) {
-  core_.tick(now, out_);
-  perform();
+void routing_client::on_wake(time_point now) {
+  core_.tick(now, actions_);
+  execute_actions();
 }
 
-void routing_client::report(server_index which, router::node_status status, time_point now) {
+void routing_client::report_status(server_index server, router::node_status status, time_point now) {
   router::node_view view;
-  view.self = {id_of(which), {peers_[which].epoch}};
-  view.name = "server-" + std::to_string(which);
-  view.zone = zones_.empty() || zones_[which] == proximity::same_zone ? "eu/a" : "us/b";
+  view.self = {id_of(server), {peers_[server].epoch}};
+  view.name = "server-" + std::to_string(server);
+  view.zone = zones_.empty() || zones_[server] == proximity::same_zone ? "eu/a" : "us/b";
   view.status = status;
   view.services.push_back({"sim.Service", 100});
-  core_.node_changed(view, now, out_);
+  core_.on_node_changed(view, now, actions_);
 }
 
-void routing_client::appeared(server_index which, time_point now) {
-  if (std::exchange(peers_[which].known, true)) return;
-  peers_[which].missed = 0;
-  report(which, router::node_status::serving, now);
-  core_.link_up(id_of(which), now, out_);
-  perform();
+void routing_client::on_server_added(server_index server, time_point now) {
+  if (std::exchange(peers_[server].is_member, true)) return;
+  peers_[server].missed_keepalives = 0;
+  report_status(server, router::node_status::serving, now);
+  core_.on_link_up(id_of(server), now, actions_);
+  execute_actions();
 }
 
-void routing_client::draining(server_index which, time_point now) {
-  report(which, router::node_status::draining, now);
-  perform();
+void routing_client::on_server_draining(server_index server, time_point now) {
+  report_status(server, router::node_status::draining, now);
+  execute_actions();
 }
 
-void routing_client::left(server_index which, time_point now) {
-  if (!std::exchange(peers_[which].known, false)) return;
-  report(which, router::node_status::gone, now);
-  ++peers_[which].epoch;
-  perform();
+void routing_client::on_server_removed(server_index server, time_point now) {
+  if (!std::exchange(peers_[server].is_member, false)) return;
+  report_status(server, router::node_status::gone, now);
+  ++peers_[server].epoch;
+  execute_actions();
 }
 
-void routing_client::link(server_index which, bool up, time_point now) {
-  if (up || !peers_[which].known) return;
-  core_.link_down(id_of(which), "connection reset", now, out_);
-  perform();
+void routing_client::on_connection_changed(server_index server, bool is_up, time_point now) {
+  if (is_up || !peers_[server].is_member) return;
+  core_.on_link_down(id_of(server), "connection reset", now, actions_);
+  execute_actions();
 }
 
-void routing_client::keep_alive(server_index which, bool answered, time_point now) {
-  peer& it = peers_[which];
-  if (!it.known) return;
-  it.missed = answered ? 0 : it.missed + 1;
-  if (answered) core_.heard_from(id_of(which), now);
-  if (it.missed == silent_after) core_.fell_silent(id_of(which), now, out_);
-  perform();
+void routing_client::on_keepalive(server_index server, bool responded, time_point now) {
+  peer& state = peers_[server];
+  if (!state.is_member) return;
+  state.missed_keepalives = responded ? 0 : state.missed_keepalives + 1;
+  if (responded) core_.on_frame_received(id_of(server), now);
+  if (state.missed_keepalives == keepalive_miss_limit)
+    core_.on_keepalive_timeout(id_of(server), now, actions_);
+  execute_actions();
 }
 
-void routing_client::perform() {
-  for (const auto& wanted : out_) {
-    if (const auto* sent = std::get_if<router::send_attempt>(&wanted)) {
-      pending& it = pending_of(sent->call);
-      it.last = index_of(sent->to);
-      it.attempts[(sent->attempt.value & 15) - 1] =
-          host_.transmit(it.what, it.last, sent->attempt.value,
-                         sent->number > 1 ? rpc::attempt_kind::subsequent : rpc::attempt_kind::first,
-                         sent->redirect_threshold);
-    } else if (const auto* off = std::get_if<router::cancel_attempt>(&wanted)) {
-      host_.withdraw(
-          pending_of(router::router_core::call_of(off->attempt)).attempts[(off->attempt.value & 15) - 1]);
-    } else if (const auto* asked = std::get_if<router::probe>(&wanted)) {
-      host_.probe(index_of(asked->to));
-    } else if (const auto* done = std::get_if<router::finish>(&wanted)) {
-      const pending& it = pending_of(done->call);
-      const bool good = done->winner && done->winner != failing_;
-      const bool late = !good && !done->winner && done->failure.code == code::deadline_exceeded;
-      host_.finish(it.what, good ? ending::success : late ? ending::timed_out : ending::failure, it.last);
+void routing_client::execute_actions() {
+  for (const auto& action : actions_) {
+    if (const auto* send = std::get_if<router::send_attempt>(&action)) {
+      pending_call& call = pending_for(send->call);
+      call.last_server = index_of(send->to);
+      call.attempts[(send->attempt.value & 15) - 1] =
+          host_.send_attempt(call.ref, call.last_server, send->attempt.value,
+                             send->number > 1 ? rpc::attempt_kind::subsequent : rpc::attempt_kind::first,
+                             send->redirect_threshold);
+    } else if (const auto* cancel = std::get_if<router::cancel_attempt>(&action)) {
+      host_.cancel_attempt(pending_for(router::router_core::call_of(cancel->attempt))
+                               .attempts[(cancel->attempt.value & 15) - 1]);
+    } else if (const auto* probe_action = std::get_if<router::probe>(&action)) {
+      host_.send_probe(index_of(probe_action->to));
+    } else if (const auto* completion = std::get_if<router::finish>(&action)) {
+      const pending_call& call = pending_for(completion->call);
+      const bool succeeded = completion->winner && completion->winner != failed_attempt_;
+      const bool timed_out =
+          !succeeded && !completion->winner && completion->failure.code == code::deadline_exceeded;
+      host_.finish_request(call.ref,
+                           succeeded   ? call_status::success
+                           : timed_out ? call_status::timed_out
+                                       : call_status::failure,
+                           call.last_server);
     }
   }
-  out_.clear();
+  actions_.clear();
   host_.wake_at(core_.next_deadline());
 }
 

@@ -1,5 +1,5 @@
-// The whole router as a participant: router::router_core with its retries, backups and failover, driven as
-// its actor drives it, links and keep-alives included. "troupe" in the tables.
+// Runs Troupe's full router core as a simulator client, including retries, hedging and failover. It feeds the
+// core the same connection and keepalive events as a real node does. Reports list it as the policy "troupe".
 #pragma once
 
 #include <vector>
@@ -11,49 +11,50 @@ namespace troupe::simulator {
 
 class routing_client : public client {
  public:
-  routing_client(const scenario& what, const policy_context& of, std::uint64_t seed, client_host& on,
+  routing_client(const scenario& config, const policy_context& context, std::uint64_t seed, client_host& host,
                  time_point now);
 
-  std::uint32_t begin(const order& what, time_point now) override;
-  void answered(std::uint64_t tag, server_index from, const reply& came, time_point now) override;
-  void probed(server_index from, const rpc::load_report& load, duration round_trip, time_point now) override;
-  void expired(std::uint32_t, time_point now) override { wake(now); }
-  void wake(time_point now) override;
-  void tick(time_point) override {}
-  void appeared(server_index which, time_point now) override;
-  void draining(server_index which, time_point now) override;
-  void left(server_index which, time_point now) override;
-  void link(server_index which, bool up, time_point now) override;
-  void keep_alive(server_index which, bool answered, time_point now) override;
-  bool wants_keep_alive() const override { return true; }
+  std::uint32_t start_request(const client_request& request, time_point now) override;
+  void on_response(std::uint64_t tag, server_index server, const reply& response, time_point now) override;
+  void on_probe_response(server_index server, const rpc::load_report& load, duration round_trip,
+                         time_point now) override;
+  void on_deadline(std::uint32_t, time_point now) override { on_wake(now); }
+  void on_wake(time_point now) override;
+  void on_tick(time_point) override {}
+  void on_server_added(server_index server, time_point now) override;
+  void on_server_draining(server_index server, time_point now) override;
+  void on_server_removed(server_index server, time_point now) override;
+  void on_connection_changed(server_index server, bool is_up, time_point now) override;
+  void on_keepalive(server_index server, bool responded, time_point now) override;
+  bool wants_keepalive() const override { return true; }
 
  private:
   struct peer {
     std::uint64_t epoch = 1;
-    bool known = false;
-    int missed = 0;  // keep-alives
+    bool is_member = false;
+    int missed_keepalives = 0;
   };
-  struct pending {
-    request_ref what;
-    server_index last = 0;
-    attempt_ref attempts[router::call_state::attempts_recorded_max];
+  struct pending_call {
+    request_ref ref;
+    server_index last_server = 0;
+    attempt_ref attempts[router::call_state::max_recorded_attempts];
   };
 
-  static node_id id_of(server_index which) { return {10 + which}; }
+  static node_id id_of(server_index server) { return {10 + server}; }
   static server_index index_of(node_id node) { return static_cast<server_index>(node.value - 10); }
-  pending& pending_of(call_id call);
-  void report(server_index which, router::node_status status, time_point now);
-  void perform();
+  pending_call& pending_for(call_id call);
+  void report_status(server_index server, router::node_status status, time_point now);
+  void execute_actions();
 
-  const scenario& what_;
+  const scenario& scenario_;
   client_host& host_;
   std::vector<proximity> zones_;
   router::router_core core_;
   router::service_ref service_;
   std::vector<peer> peers_;
-  std::vector<pending> pending_;  // by slot of the call
-  router::actions out_;
-  attempt_id failing_;  // the answer that is being delivered says that it failed
+  std::vector<pending_call> pending_;  // indexed by `router_core::slot_of(call)`
+  router::actions actions_;
+  attempt_id failed_attempt_;  // the attempt whose error response is currently being delivered, if any
 };
 
 }  // namespace troupe::simulator

@@ -1,8 +1,9 @@
-// What is simulated: servers, their speed, what arrives, and what goes wrong, read from a TOML file.
+// The scenario model of the load-balancing simulator: servers, their speeds, the workload and the injected
+// faults, as read from a TOML file.
 //
-// One file is one scenario with one cell or more: [[cell]] entries and the arrays of [grid] (all
-// combinations) override the file's own keys. scenarios/balance/ has those that the project is judged by;
-// each says where it is from.
+// A scenario file expands into one or more cells, which are variants of the scenario. Each [[cell]] entry,
+// and each combination of the values in [grid], overrides the file's top-level keys. The project's standard
+// scenarios are in scenarios/balance/, and those that reproduce a publication cite it.
 #pragma once
 
 #include <cstdint>
@@ -23,137 +24,164 @@
 namespace troupe::simulator {
 
 enum class discipline : std::uint8_t {
-  fifo,  // `workers` requests at once, the others wait; a request keeps the speed it started with
-  processor_sharing,  // all at once; beyond `workers` of them, they slow each other
+  /// Executes up to `workers` requests at once and queues the rest. A request keeps the speed at which it
+  /// started.
+  fifo,
+  /// Executes all requests at once. If there are more requests than `workers`, they slow each other down.
+  processor_sharing,
 };
 
 enum class work_shape : std::uint8_t { exponential, truncated_normal, lognormal, uniform, constant };
 
-/// How much there is to do for a request.
+/// The distribution of the service time of a request.
 struct work_model {
   work_shape shape = work_shape::exponential;
-  duration mean = 10ms;  // at speed 1, after truncation
-  double deviation = 1;  // of truncated_normal (before truncation at 0) and lognormal, over the mean
+  duration mean = 10ms;  // at server speed factor 1; for `truncated_normal`, the mean after truncation
+  /// Standard deviation divided by the mean. Used only by `lognormal` and `truncated_normal`. For the latter,
+  /// it describes the distribution before negative values are cut off.
+  double deviation = 1;
 };
 
 struct server_model {
   std::uint32_t count = 10;
   std::uint32_t workers = 4;
-  std::vector<double> cores{1};  // server i has cores[i % size] times as many workers
+  std::vector<double> cores{1};  // server i has `workers * cores[i % size]` workers
   simulator::discipline discipline = discipline::fifo;
-  // As a real node hosts a service, unless the scenario says otherwise.
-  admission::options admission;                                              // without `workers`
-  enum class overdue : bool { served, dropped } expired = overdue::dropped;  // when nobody waits any more
-  std::uint32_t group = 0;  // candidates of a request: this many neighbours, by its key; 0: all
+  // Admission control options, with the same defaults as on a real node. `admission.workers` is replaced by
+  // each server's own worker count.
+  admission::options admission;
+  /// Whether a server executes requests that have been cancelled or have missed their deadline.
+  enum class expired_handling : bool { served, dropped } expired = expired_handling::dropped;
+  /// If nonzero, each request may go only to a group of this many consecutive servers. The request's key
+  /// selects the group, as in a replicated data store.
+  std::uint32_t group = 0;
 
   std::uint32_t workers_of(std::uint32_t server) const {
     return static_cast<std::uint32_t>(workers * cores[server % cores.size()]);
   }
 };
 
-/// A server's speed is its base times a draw, renewed at random intervals.
+/// Models each server's speed as a fixed base value times a random factor that is redrawn at random
+/// intervals.
 struct speed_model {
   struct range {
-    double low = 1, high = 1;  // uniform
-    double chance = 1;         // relative to the other ranges
-    std::uint32_t lot = 0;     // a server draws its lot once, and then only among that lot's ranges
+    double low = 1, high = 1;  // bounds of a uniform distribution
+    double weight = 1;         // probability relative to the other ranges
+    // The group that this range belongs to. Each server is assigned to a random group once, and then draws
+    // its speed factors only from the ranges in that group.
+    std::uint32_t group = 0;
   };
   enum class quantity : std::uint8_t {
-    speed,     // how fast each request is served
-    capacity,  // how many are served at full speed (what neighbours on the machine leave)
+    speed,     // the server's random factor scales how fast each request executes
+    capacity,  // the factor scales how many requests can run at full speed, to model noisy neighbors
   };
-  std::vector<double> base{1};  // server i has base[i % size]
-  std::vector<range> draws;     // empty: none
-  quantity of = quantity::speed;
-  duration every_min{0}, every_max{0};  // 0: one draw for the whole run
+  std::vector<double> base{1};  // server i has the base speed `base[i % size]`
+  std::vector<range> draws;     // ranges for the random speed factor; if empty, the factor is always 1
+  quantity applies_to = quantity::speed;
+  /// Bounds on the time until a server draws a new random speed factor. If both are 0, it keeps its first
+  /// one.
+  duration min_interval{0}, max_interval{0};
 
   double mean_draw() const;
 };
 
-/// What follows the head of a stream.
+/// The items of a response stream.
 struct item_model {
   std::uint32_t count = 0;
-  duration every{100ms};
-  duration work{1ms};  // of each, at speed 1
+  duration interval{100ms};
+  duration work{1ms};  // service time per item; divided by the server's speed factor
 };
 
-/// Some of the calls that are not like the others.
+/// A class of requests that behaves differently from the rest of the workload.
 struct call_kind {
-  double share = 0;  // of all requests
+  double share = 0;  // fraction of all requests
   std::uint32_t method = 0;
-  double times = 1;    // the work that is drawn for it
-  duration awaits{0};  // something else once its work is done, without a worker, before it is answered
-  item_model items;    // it is answered by a stream of them, where there are any
+  double work_factor = 1;  // multiplies the sampled service time
+  /// Time spent suspended between the work and the response, without occupying a worker.
+  duration await_time{0};
+  item_model items;  // if `items.count` is nonzero, the response is a stream
 };
 
-/// A call that was really made.
+/// A request replayed from a recording.
 struct recorded_request {
-  duration arrives{0};
-  double work = 0;  // seconds, more than 0
-  duration awaits{0};
+  duration arrival_time{0};
+  double work = 0;  // service time in seconds; must be positive
+  duration await_time{0};
   std::optional<std::uint64_t> key;
   std::uint32_t method = 0;
   std::uint32_t router = 0;
-  std::uint32_t replica = 0;  // that executed it then
-  duration timeout{0};        // 0: the scenario's deadline
+  std::uint32_t replica = 0;  // the replica that originally executed the request
+  duration timeout{0};        // if 0, the scenario's `deadline` applies
   rpc::criticality criticality = rpc::criticality::normal;
-  /// Closed loop: the index in `arrival_model::follow_ups` of the call that is made when this one has ended.
+  /// For closed-loop workloads, the index in `arrival_model::follow_ups` of the request to send after this
+  /// one finishes.
   std::optional<std::uint32_t> follow_up{};
 };
 
 struct arrival_model {
-  double load = .7;  // share of the capacity; unless `rate`
+  double load = .7;  // request rate as a fraction of all servers' capacity; ignored if `rate` is set
   double rate = 0;   // requests/s
-  enum class capacity : std::uint8_t { nominal, mean } of = capacity::nominal;  // draws left out, or in
-  enum class spacing : std::uint8_t {
-    random,  // a Poisson process, at routers drawn by `shares`
-    even,    // a fixed rate, at the routers in turn, as a load generator has it
-  } spaced = spacing::random;
-  std::vector<double> steps;  // loads or rates in turn, `step` long each, instead; windows "step_1"...
+  /// Defines the total capacity of which `load` is a fraction. `nominal` uses the servers' base speeds, and
+  /// `mean` multiplies those speeds by the mean of the random speed factor.
+  enum class capacity_basis : std::uint8_t { nominal, mean } capacity = capacity_basis::nominal;
+  enum class spacing_kind : std::uint8_t {
+    random,  // Poisson arrivals, at routers chosen at random according to `shares`
+    even,    // fixed intervals, at routers chosen round robin, as from a load generator
+  } spacing = spacing_kind::random;
+  /// Varies the request rate over time: `load` (or `rate`, if it is set) takes each of these values for the
+  /// duration `step`. Metrics are also reported for each of these periods, as "step_1" and so on.
+  std::vector<double> steps;
   duration step = 10s;
-  std::vector<double> shares;  // of the first routers; the others share the rest evenly
-  std::uint32_t keys = 0;      // 0: requests have no key
-  double hot_key = 0;          // share of the requests that have one and the same key
+  /// `shares[i]` is the fraction of all requests that router i sends. Routers without an entry split the
+  /// remainder evenly.
+  std::vector<double> shares;
+  std::uint32_t keys = 0;  // number of distinct affinity keys; if 0, requests have no key
+  double hot_key = 0;      // fraction of requests that use the single hot key
   std::uint32_t methods = 1;
-  std::vector<call_kind> kinds;        // the requests that are left are of `methods`, as drawn
-  double critical = 0, sheddable = 0;  // shares of the requests; the others are normal
-  /// Where there are any, these arrive, and nothing is drawn.
+  /// Classes of requests with special behavior. A request in none of them calls a random method.
+  std::vector<call_kind> kinds;
+  double critical = 0, sheddable = 0;  // fractions of requests; the rest have normal criticality
+  /// If not empty, these requests are replayed instead of generating random arrivals.
   std::vector<recorded_request> recorded;
-  /// Their `arrives` counts from the end of the preceding call.
+  /// The requests of closed-loop clients. Each is sent only after an earlier request has finished, and its
+  /// `arrival_time` is the delay after that finish.
   std::vector<recorded_request> follow_ups;
 };
 
 struct network_model {
   duration round_trip = 500us;
-  duration report_delay{0};  // the figures in a load report are so old
-  std::uint32_t zones = 1;   // server i is in zone i % zones; so is router i
-  duration across_zones{0};  // added to the round trip
-  duration notice = 200ms;   // until routers are told of an arrival, a departure or a draining
+  duration report_delay{0};      // age of the data in a load report
+  std::uint32_t zones = 1;       // server i and router i are in zone i % zones
+  duration cross_zone_delay{0};  // added to the round trip between different zones
+  /// Time until routers learn that a server has joined, left or begun draining.
+  duration discovery_delay = 200ms;
 };
 
 enum class incident_kind : std::uint8_t {
-  slow,          // speed times `speed`
-  sinkhole,      // fails everything at once, and reports no load
-  frozen,        // takes everything and answers nothing; connections stay open
-  down,          // connections break and are refused
-  outlier,       // one request takes `takes`
-  fails_method,  // requests of `method` fail at once
-  appears,       // absent before `from`, then at `speed` until `until`
-  restart,  // one after the other, `every`: drains for `drain`, is gone for `gone`, comes back at `speed`
-            // for `cold`
+  slow,          // the server's speed is multiplied by `speed`
+  sinkhole,      // the server fails every request immediately and reports no load
+  frozen,        // the server keeps its connections open but never responds
+  down,          // existing connections break and new ones fail
+  outlier,       // a single request takes `latency`
+  fails_method,  // calls to `method` fail immediately
+  appears,       // the server joins at `from` and has the speed factor `speed` until `until`
+  /// A rolling restart, which restarts one server every `interval`. The fields `drain`, `downtime` and
+  /// `cold_start` give how long each server drains, is down, and then runs with the speed factor `speed`.
+  restart,
 };
 
+/// A fault that is injected into a range of servers.
 struct incident {
   incident_kind kind = incident_kind::slow;
-  std::uint32_t first = 0, last = 0;  // servers
+  std::uint32_t first = 0, last = 0;  // inclusive range of affected servers
   duration from{0}, until{0};
   double speed = 1;
-  duration takes{0};
+  duration latency{0};
   std::uint32_t method = 0;
-  duration every{0}, drain{0}, gone{0}, cold{0};
+  duration interval{0}, drain{0}, downtime{0}, cold_start{0};
 };
 
-/// A part of the run with figures of its own, of the requests that arrived in it.
+/// A time interval with its own metrics, computed over the requests that arrive during it.
 struct window {
   std::string name;
   duration from{0}, until{0};
@@ -162,13 +190,15 @@ struct window {
 enum class calls : std::uint8_t { idempotent, non_idempotent };
 
 struct scenario {
-  std::string file;  // its name without folder and ending
+  std::string file;  // file name without directory or extension
   std::string title;
-  std::string cell;  // "load .7, workers 4"; empty when there is one
-  double x = 0;      // what the charts have on their horizontal axis: the last grid value that is a number
-  std::vector<std::string> figures{"p99_ms"};  // the table's rows: a figure, or figure@window
-  std::vector<std::string> published;  // that "best_published" ranges over; empty: all but ours, oracles
-  std::vector<std::string> policies;   // who runs; empty: everybody
+  std::string cell;  // name of this variant, such as "load 0.7, workers 4"; may be empty
+  double x = 0;      // x coordinate in charts: the value of the last swept parameter
+  std::vector<std::string> metrics{"p99_ms"};  // table rows, each "metric" or "metric@window"
+  /// The third-party policies from which the "best_published" baseline is chosen. If empty, all policies
+  /// except Troupe's own and the oracles are used.
+  std::vector<std::string> published;
+  std::vector<std::string> policies;  // policies to run; if empty, all of them run
   std::vector<threshold> thresholds;
 
   server_model servers;
@@ -177,28 +207,32 @@ struct scenario {
   arrival_model arrivals;
   network_model network;
   std::uint32_t routers = 10;
-  std::map<std::string, double> ours;  // options of dynamic_score that differ here, as `--set` names them
+  std::map<std::string, double> settings;  // overrides of Troupe's options, named as for `--set`
   std::vector<incident> incidents;
   std::vector<window> windows;
 
-  duration lasts = 30s;
-  duration warm_up = 5s;        // ignored in the figures of the whole run
-  duration tick = 10ms;         // the interval of samples, and of the policies' periodic work
-  duration deadline = 5s;       // of a request
-  std::uint32_t attempts = 1;   // of a policy's request; the repeats are naive: at once, without a budget
-  duration attempt_timeout{0};  // after which an attempt is repeated; 0: at the deadline
-  simulator::calls calls = calls::idempotent;  // for the whole router
+  duration run_duration = 30s;
+  duration warm_up = 5s;   // excluded from the whole-run metrics
+  duration tick = 10ms;    // interval between load samples and `on_tick` calls
+  duration deadline = 5s;  // request timeout
+  /// Maximum attempts per request for policies other than "troupe". Retries have no backoff and no budget.
+  std::uint32_t attempts = 1;
+  duration attempt_timeout{0};  // per-attempt timeout before a retry; if 0, only `deadline` applies
+  /// Whether the calls are idempotent. Only the policy "troupe" (the full router) uses this.
+  simulator::calls calls = calls::idempotent;
 
-  /// Requests/s that the servers can do with the speeds that `arrivals.of` names.
+  /// Returns the total capacity of the servers in requests/s, at the speeds selected by `arrivals.capacity`.
   double capacity() const;
-  /// Requests/s at a time of the run, and when that changes next.
+  /// Returns the arrival rate in requests/s at the given time.
   double rate_at(duration since_start) const;
   const window* find_window(std::string_view name) const;
 };
 
-/// All cells of a file. Errors: not_found; invalid_argument naming file, line, key and bound.
+/// Reads a scenario file and returns one `scenario` for each variant (cell) that it defines. Returns
+/// `not_found` if the file is missing. If a value is invalid, returns `invalid_argument` with a message that
+/// names the file, the line, the key and the allowed range.
 result<std::vector<scenario>> read_scenario(const std::filesystem::path& file);
-/// The same from a text, for tests; `name` stands for the file.
+/// Like `read_scenario`, but parses a string. `name` is used as the file name. Intended for tests.
 result<std::vector<scenario>> parse_scenario(std::string_view text, const std::string& name);
 
 }  // namespace troupe::simulator

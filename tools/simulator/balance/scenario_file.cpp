@@ -1,4 +1,4 @@
-// Scenario files of the balancing simulator: TOML to scenarios.
+// Parses and validates the TOML scenario files of the load-balancing simulator.
 #include <algorithm>
 
 #include "../admission_options.hpp"
@@ -11,212 +11,227 @@ namespace troupe::simulator {
 
 namespace {
 
-constexpr double seconds_max = 86'400;
+constexpr double seconds_per_day = 86'400;
 
-void read_servers(section from, scenario& into) {
-  from.count("count", into.servers.count, 1, 10'000);
-  from.count("workers", into.servers.workers, 1, 10'000);
-  from.numbers("cores", into.servers.cores, 1, 1000);
-  if (into.servers.cores.empty()) from.complain("servers.cores is empty: write cores = [1]");
-  read_admission(from, into.servers.admission);
-  from.count("group", into.servers.group, 0, into.servers.count);
-  from.choice("discipline", into.servers.discipline,
-              {named<discipline>{"fifo", discipline::fifo},
-               named<discipline>{"processor_sharing", discipline::processor_sharing}});
-  using overdue = server_model::overdue;
-  from.choice("expired", into.servers.expired,
-              {named<overdue>{"served", overdue::served}, named<overdue>{"dropped", overdue::dropped}});
-  from.done();
+void read_servers(section table, scenario& config) {
+  table.read_count("count", config.servers.count, 1, 10'000);
+  table.read_count("workers", config.servers.workers, 1, 10'000);
+  table.read_numbers("cores", config.servers.cores, 1, 1000);
+  if (config.servers.cores.empty())
+    table.report_error("servers.cores must not be empty; use cores = [1] for identical servers");
+  read_admission(table, config.servers.admission);
+  table.read_count("group", config.servers.group, 0, config.servers.count);
+  table.read_enum("discipline", config.servers.discipline,
+                  {enum_entry<discipline>{"fifo", discipline::fifo},
+                   enum_entry<discipline>{"processor_sharing", discipline::processor_sharing}});
+  using handling = server_model::expired_handling;
+  table.read_enum(
+      "expired", config.servers.expired,
+      {enum_entry<handling>{"served", handling::served}, enum_entry<handling>{"dropped", handling::dropped}});
+  table.check_unknown_keys();
 }
 
-void read_speed(section from, scenario& into) {
-  auto& speed = into.speed;
-  from.numbers("base", speed.base, 1e-4, 1e4);
-  if (speed.base.empty()) from.complain("speed.base is empty: write base = [1]");
-  from.tables("draw", [&](section& one) {
+void read_speed(section table, scenario& config) {
+  auto& speed = config.speed;
+  table.read_numbers("base", speed.base, 1e-4, 1e4);
+  if (speed.base.empty())
+    table.report_error("speed.base must not be empty; use base = [1] for identical speeds");
+  table.for_each_table("draw", [&](section& entry) {
     speed_model::range range;
-    one.number("low", range.low, 1e-3, 1e4);
+    entry.read_number("low", range.low, 1e-3, 1e4);
     range.high = range.low;
-    one.number("high", range.high, range.low, 1e4);
-    one.number("weight", range.chance, 1e-6, 1e6);
-    one.count("group", range.lot, 0, 100);
+    entry.read_number("high", range.high, range.low, 1e4);
+    entry.read_number("weight", range.weight, 1e-6, 1e6);
+    entry.read_count("group", range.group, 0, 100);
     speed.draws.push_back(range);
   });
   using quantity = speed_model::quantity;
-  from.choice("applies_to", speed.of,
-              {named<quantity>{"speed", quantity::speed}, named<quantity>{"capacity", quantity::capacity}});
-  duration every{0};
-  from.time("interval", every, 1ms);
-  speed.every_min = speed.every_max = every;
-  from.time("min_interval", speed.every_min, 1ms);
-  from.time("max_interval", speed.every_max, speed.every_min);
-  if (speed.every_min > speed.every_max)
-    from.complain("speed.max_interval must be at least speed.min_interval");
-  from.done();
+  table.read_enum(
+      "applies_to", speed.applies_to,
+      {enum_entry<quantity>{"speed", quantity::speed}, enum_entry<quantity>{"capacity", quantity::capacity}});
+  duration interval{0};
+  table.read_duration("interval", interval, 1ms);
+  speed.min_interval = speed.max_interval = interval;
+  table.read_duration("min_interval", speed.min_interval, 1ms);
+  table.read_duration("max_interval", speed.max_interval, speed.min_interval);
+  if (speed.min_interval > speed.max_interval)
+    table.report_error("speed.max_interval must be at least speed.min_interval");
+  table.check_unknown_keys();
 }
 
-void read_work(section from, scenario& into) {
+void read_work(section table, scenario& config) {
   using shape = work_shape;
-  from.choice(
-      "shape", into.work.shape,
-      {named<shape>{"exponential", shape::exponential},
-       named<shape>{"truncated_normal", shape::truncated_normal}, named<shape>{"lognormal", shape::lognormal},
-       named<shape>{"uniform", shape::uniform}, named<shape>{"constant", shape::constant}});
-  from.time("mean", into.work.mean, 1us);
-  from.number("deviation", into.work.deviation, .01, 100);
-  from.done();
+  table.read_enum(
+      "shape", config.work.shape,
+      {enum_entry<shape>{"exponential", shape::exponential},
+       enum_entry<shape>{"truncated_normal", shape::truncated_normal},
+       enum_entry<shape>{"lognormal", shape::lognormal}, enum_entry<shape>{"uniform", shape::uniform},
+       enum_entry<shape>{"constant", shape::constant}});
+  table.read_duration("mean", config.work.mean, 1us);
+  table.read_number("deviation", config.work.deviation, .01, 100);
+  table.check_unknown_keys();
 }
 
-void read_kinds(section& from, arrival_model& into) {
-  double shares = 0;
-  from.tables("kind", [&](section& one) {
-    call_kind it;
-    one.number("share", it.share, 0, 1);
-    one.count("method", it.method, 0, 31);
-    one.number("work_factor", it.times, 1e-3, 1e4);
-    one.time("await_time", it.awaits);
-    auto items = one.sub("items");
-    items.count("count", it.items.count, 0, 1'000'000);
-    items.time("interval", it.items.every, 1ms);
-    items.time("work", it.items.work, 1us);
-    items.done();
-    shares += it.share;
-    into.kinds.push_back(it);
+void read_kinds(section& table, arrival_model& arrivals) {
+  double total_share = 0;
+  table.for_each_table("kind", [&](section& entry) {
+    call_kind kind;
+    entry.read_number("share", kind.share, 0, 1);
+    entry.read_count("method", kind.method, 0, 31);
+    entry.read_number("work_factor", kind.work_factor, 1e-3, 1e4);
+    entry.read_duration("await_time", kind.await_time);
+    auto items = entry.subtable("items");
+    items.read_count("count", kind.items.count, 0, 1'000'000);
+    items.read_duration("interval", kind.items.interval, 1ms);
+    items.read_duration("work", kind.items.work, 1us);
+    items.check_unknown_keys();
+    total_share += kind.share;
+    arrivals.kinds.push_back(kind);
   });
-  if (shares > 1) from.complain("the shares of [[arrivals.kind]] are of 1 together at most");
+  if (total_share > 1)
+    table.report_error("the shares of all [[arrivals.kind]] entries must add up to at most 1");
 }
 
-void read_arrivals(section from, scenario& into) {
-  auto& arrivals = into.arrivals;
-  from.number("load", arrivals.load, 1e-3, 100);
-  from.number("rate", arrivals.rate, 0, 1e7);
-  from.numbers("steps", arrivals.steps, 1e-3, 1e7);
-  from.time("step", arrivals.step, 10ms);
-  from.numbers("shares", arrivals.shares, 0, 1);
-  from.count("keys", arrivals.keys, 0, 10'000'000);
-  from.number("hot_key", arrivals.hot_key, 0, 1);
-  from.count("methods", arrivals.methods, 1, 32);
-  read_kinds(from, arrivals);
-  from.number("critical", arrivals.critical, 0, 1);
-  from.number("sheddable", arrivals.sheddable, 0, 1);
+void read_arrivals(section table, scenario& config) {
+  auto& arrivals = config.arrivals;
+  table.read_number("load", arrivals.load, 1e-3, 100);
+  table.read_number("rate", arrivals.rate, 0, 1e7);
+  table.read_numbers("steps", arrivals.steps, 1e-3, 1e7);
+  table.read_duration("step", arrivals.step, 10ms);
+  table.read_numbers("shares", arrivals.shares, 0, 1);
+  table.read_count("keys", arrivals.keys, 0, 10'000'000);
+  table.read_number("hot_key", arrivals.hot_key, 0, 1);
+  table.read_count("methods", arrivals.methods, 1, 32);
+  read_kinds(table, arrivals);
+  table.read_number("critical", arrivals.critical, 0, 1);
+  table.read_number("sheddable", arrivals.sheddable, 0, 1);
   if (arrivals.critical + arrivals.sheddable > 1)
-    from.complain("arrivals.critical and arrivals.sheddable are shares, of 1 together at most");
-  using capacity = arrival_model::capacity;
-  from.choice("capacity", arrivals.of,
-              {named<capacity>{"nominal", capacity::nominal}, named<capacity>{"mean", capacity::mean}});
-  using spacing = arrival_model::spacing;
-  from.choice("spacing", arrivals.spaced,
-              {named<spacing>{"random", spacing::random}, named<spacing>{"even", spacing::even}});
-  from.done();
+    table.report_error("arrivals.critical and arrivals.sheddable must add up to at most 1");
+  using capacity = arrival_model::capacity_basis;
+  table.read_enum(
+      "capacity", arrivals.capacity,
+      {enum_entry<capacity>{"nominal", capacity::nominal}, enum_entry<capacity>{"mean", capacity::mean}});
+  using spacing = arrival_model::spacing_kind;
+  table.read_enum(
+      "spacing", arrivals.spacing,
+      {enum_entry<spacing>{"random", spacing::random}, enum_entry<spacing>{"even", spacing::even}});
+  table.check_unknown_keys();
   for (std::size_t k = 0; k < arrivals.steps.size(); ++k)
-    into.windows.push_back({"step_" + std::to_string(k + 1), arrivals.step * static_cast<int>(k),
-                            arrivals.step * static_cast<int>(k + 1)});
+    config.windows.push_back({"step_" + std::to_string(k + 1), arrivals.step * static_cast<int>(k),
+                              arrivals.step * static_cast<int>(k + 1)});
 }
 
-void read_network(section from, scenario& into) {
-  from.time("round_trip", into.network.round_trip, 1us);
-  from.time("report_delay", into.network.report_delay);
-  from.count("zones", into.network.zones, 1, 100);
-  from.time("cross_zone_delay", into.network.across_zones);
-  from.time("discovery_delay", into.network.notice);
-  from.done();
+void read_network(section table, scenario& config) {
+  table.read_duration("round_trip", config.network.round_trip, 1us);
+  table.read_duration("report_delay", config.network.report_delay);
+  table.read_count("zones", config.network.zones, 1, 100);
+  table.read_duration("cross_zone_delay", config.network.cross_zone_delay);
+  table.read_duration("discovery_delay", config.network.discovery_delay);
+  table.check_unknown_keys();
 }
 
-void read_incident(section& from, scenario& into) {
-  incident it;
-  from.choice("kind", it.kind,
-              {named<incident_kind>{"slow", incident_kind::slow},
-               named<incident_kind>{"sinkhole", incident_kind::sinkhole},
-               named<incident_kind>{"frozen", incident_kind::frozen},
-               named<incident_kind>{"down", incident_kind::down},
-               named<incident_kind>{"outlier", incident_kind::outlier},
-               named<incident_kind>{"fails_method", incident_kind::fails_method},
-               named<incident_kind>{"appears", incident_kind::appears},
-               named<incident_kind>{"restart", incident_kind::restart}});
-  if (!from.has("kind")) from.complain("this [[incident]] has no kind");
+void read_incident(section& table, scenario& config) {
+  incident event;
+  table.read_enum("kind", event.kind,
+                  {enum_entry<incident_kind>{"slow", incident_kind::slow},
+                   enum_entry<incident_kind>{"sinkhole", incident_kind::sinkhole},
+                   enum_entry<incident_kind>{"frozen", incident_kind::frozen},
+                   enum_entry<incident_kind>{"down", incident_kind::down},
+                   enum_entry<incident_kind>{"outlier", incident_kind::outlier},
+                   enum_entry<incident_kind>{"fails_method", incident_kind::fails_method},
+                   enum_entry<incident_kind>{"appears", incident_kind::appears},
+                   enum_entry<incident_kind>{"restart", incident_kind::restart}});
+  if (!table.has("kind"))
+    table.report_error("this [[incident]] has no 'kind'; add one, such as kind = 'slow'");
   std::vector<double> range{0, 0};
-  from.numbers("servers", range, 0, into.servers.count - 1);
+  table.read_numbers("servers", range, 0, config.servers.count - 1);
   if (range.empty() || range.size() > 2 || range.front() > range.back())
-    from.complain("incident.servers is the first and the last of them, such as [0, 9]");
+    table.report_error("incident.servers must be a range [first, last] with first <= last, such as [0, 9]");
   else
-    it.first = static_cast<std::uint32_t>(range.front()), it.last = static_cast<std::uint32_t>(range.back());
-  it.until = into.lasts + from_seconds(seconds_max);  // for good
-  from.time("from", it.from);
-  from.time("until", it.until, it.from);
-  from.number("speed", it.speed, 1e-3, 1e3);
-  from.time("latency", it.takes);
-  from.count("method", it.method, 0, 31);
-  from.time("interval", it.every);
-  from.time("drain", it.drain);
-  from.time("downtime", it.gone);
-  from.time("cold_start", it.cold);
-  into.incidents.push_back(it);
+    event.first = static_cast<std::uint32_t>(range.front()),
+    event.last = static_cast<std::uint32_t>(range.back());
+  // By default, the incident outlasts the run.
+  event.until = config.run_duration + from_seconds(seconds_per_day);
+  table.read_duration("from", event.from);
+  table.read_duration("until", event.until, event.from);
+  table.read_number("speed", event.speed, 1e-3, 1e3);
+  table.read_duration("latency", event.latency);
+  table.read_count("method", event.method, 0, 31);
+  table.read_duration("interval", event.interval);
+  table.read_duration("drain", event.drain);
+  table.read_duration("downtime", event.downtime);
+  table.read_duration("cold_start", event.cold_start);
+  config.incidents.push_back(event);
 }
 
-void read_run(section from, scenario& into) {
-  from.time("duration", into.lasts, 100ms);
-  from.time("warm_up", into.warm_up);
-  from.time("deadline", into.deadline, 1ms);
-  from.count("attempts", into.attempts, 1, 8);
-  from.time("attempt_timeout", into.attempt_timeout);
-  from.choice(
-      "calls", into.calls,
-      {named<calls>{"idempotent", calls::idempotent}, named<calls>{"non_idempotent", calls::non_idempotent}});
-  if (into.warm_up >= into.lasts) from.complain("run.warm_up must be less than run.duration");
-  from.done();
+void read_run(section table, scenario& config) {
+  table.read_duration("duration", config.run_duration, 100ms);
+  table.read_duration("warm_up", config.warm_up);
+  table.read_duration("deadline", config.deadline, 1ms);
+  table.read_count("attempts", config.attempts, 1, 8);
+  table.read_duration("attempt_timeout", config.attempt_timeout);
+  table.read_enum("calls", config.calls,
+                  {enum_entry<calls>{"idempotent", calls::idempotent},
+                   enum_entry<calls>{"non_idempotent", calls::non_idempotent}});
+  if (config.warm_up >= config.run_duration) table.report_error("run.warm_up must be less than run.duration");
+  table.check_unknown_keys();
 }
 
-void read_windows(section& from, scenario& into) {
-  from.tables("window", [&](section& one) {
-    window it;
-    one.text("name", it.name);
-    one.time("from", it.from);
-    it.until = into.lasts;
-    one.time("until", it.until, it.from);
-    if (it.name.empty() || it.until <= it.from)
-      one.complain("a [[window]] has a name, a from and a later until");
-    into.windows.push_back(it);
+void read_windows(section& table, scenario& config) {
+  table.for_each_table("window", [&](section& entry) {
+    window period;
+    entry.read_string("name", period.name);
+    entry.read_duration("from", period.from);
+    period.until = config.run_duration;
+    entry.read_duration("until", period.until, period.from);
+    if (period.name.empty() || period.until <= period.from)
+      entry.report_error("a [[window]] needs a name, and its 'until' must be later than its 'from'");
+    config.windows.push_back(period);
   });
 }
 
-void check_figures(section& from, const scenario& what) {
-  const auto check = [&](const std::string& figure) {
-    const auto at = figure.find('@');
-    if (at != std::string::npos && what.find_window(figure.substr(at + 1)) == nullptr)
-      from.complain("there is no window '" + figure.substr(at + 1) + "' for the metric " + figure);
+void validate_metrics(section& table, const scenario& config) {
+  const auto check = [&](const std::string& metric_name) {
+    const auto separator = metric_name.find('@');
+    if (separator != std::string::npos && config.find_window(metric_name.substr(separator + 1)) == nullptr)
+      table.report_error("there is no [[window]] named '" + metric_name.substr(separator + 1) +
+                         "' for the metric " + metric_name);
   };
-  for (const auto& each : what.figures) check(each);
-  for (const auto& each : what.thresholds) check(each.figure);
+  for (const auto& name : config.metrics) check(name);
+  for (const auto& limit : config.thresholds) check(limit.metric);
 }
 
-scenario read_cell(section& from) {
-  scenario into;
-  from.text("title", into.title);
-  from.texts("metrics", into.figures);
-  from.texts("published", into.published);
-  from.texts("policies", into.policies);
-  from.count("routers", into.routers, 1, 10'000);
-  from.sub("settings").settings(into.ours, read_setting);
-  if (const auto sound = options_with(into.ours); !sound) from.complain(sound.error().message);
-  read_run(from.sub("run"), into);
-  read_servers(from.sub("servers"), into);
-  read_speed(from.sub("speed"), into);
-  read_work(from.sub("work"), into);
-  read_arrivals(from.sub("arrivals"), into);
-  read_network(from.sub("network"), into);
-  from.tables("incident", [&](section& one) { read_incident(one, into); });
-  read_windows(from, into);
-  from.tables("threshold",
-              [&](section& one) { into.thresholds.push_back(read_threshold(one, "dynamic_score")); });
-  check_figures(from, into);
-  from.done();
-  const auto& kinds = into.arrivals.kinds;
-  if (into.servers.discipline != discipline::fifo &&
-      std::any_of(kinds.begin(), kinds.end(), [](const call_kind& each) { return each.items.count > 0; }))
-    from.complain("streams (arrivals.kind.items) are simulated at servers with discipline = 'fifo' alone");
-  if (into.arrivals.shares.size() > into.routers)
-    from.complain("arrivals.shares has more entries than there are routers");
-  return into;
+scenario read_cell(section& table) {
+  scenario config;
+  table.read_string("title", config.title);
+  table.read_strings("metrics", config.metrics);
+  table.read_strings("published", config.published);
+  table.read_strings("policies", config.policies);
+  table.read_count("routers", config.routers, 1, 10'000);
+  table.subtable("settings").read_settings(config.settings, read_setting);
+  if (const auto options = make_router_options(config.settings); !options)
+    table.report_error(options.error().message);
+  read_run(table.subtable("run"), config);
+  read_servers(table.subtable("servers"), config);
+  read_speed(table.subtable("speed"), config);
+  read_work(table.subtable("work"), config);
+  read_arrivals(table.subtable("arrivals"), config);
+  read_network(table.subtable("network"), config);
+  table.for_each_table("incident", [&](section& entry) { read_incident(entry, config); });
+  read_windows(table, config);
+  table.for_each_table("threshold", [&](section& entry) {
+    config.thresholds.push_back(read_threshold(entry, "dynamic_score"));
+  });
+  validate_metrics(table, config);
+  table.check_unknown_keys();
+  const auto& kinds = config.arrivals.kinds;
+  if (config.servers.discipline != discipline::fifo &&
+      std::any_of(kinds.begin(), kinds.end(), [](const call_kind& kind) { return kind.items.count > 0; }))
+    table.report_error("streams (arrivals.kind.items) require servers.discipline = 'fifo'");
+  if (config.arrivals.shares.size() > config.routers)
+    table.report_error(
+        "arrivals.shares has more entries than there are routers; give at most one share per router");
+  return config;
 }
 
 }  // namespace

@@ -7,341 +7,349 @@ namespace troupe::simulator {
 
 namespace {
 
-admission::options options_of(const server_model& model, server_index self) {
+admission::options admission_options_for(const server_model& model, server_index index) {
   auto options = model.admission;
-  options.workers = model.workers_of(self);
+  options.workers = model.workers_of(index);
   return options;
 }
 
-// Nothing is known of a request's size here, and nothing fails by chance.
-constexpr std::size_t unbounded = ~std::size_t{0};
-constexpr std::uint64_t no_chance = 0;
+// The simulator does not model request sizes or random fault injection, so the admission controller needs no
+// memory limit and no real seed.
+constexpr std::size_t no_memory_limit = ~std::size_t{0};
+constexpr std::uint64_t unused_seed = 0;
 
-void take_out(std::vector<std::uint32_t>& from, std::uint32_t slot) {
-  *std::find(from.begin(), from.end(), slot) = from.back();
-  from.pop_back();
+void swap_remove(std::vector<std::uint32_t>& slots, std::uint32_t slot) {
+  *std::find(slots.begin(), slots.end(), slot) = slots.back();
+  slots.pop_back();
 }
 
 }  // namespace
 
-server::server(const server_model& model, server_index self, std::uint32_t routers, request_table& all,
-               balance_event_queue& next)
+server::server(const server_model& model, server_index index, std::uint32_t routers, request_table& requests,
+               balance_event_queue& events)
     : model_(&model),
-      self_(self),
-      all_(&all),
-      next_(&next),
-      workers_(model.workers_of(self)),
-      controller_(unbounded, no_chance),
-      service_(options_of(model, self)),
-      by_router_(routers),
-      queue_(options_of(model, self)) {
-  begin_life();
+      index_(index),
+      requests_(&requests),
+      events_(&events),
+      workers_(model.workers_of(index)),
+      controller_(no_memory_limit, unused_seed),
+      service_(admission_options_for(model, index)),
+      in_flight_by_router_(routers),
+      queue_(admission_options_for(model, index)) {
+  reset_admission();
 }
 
-void server::begin_life() {
-  controller_ = admission::admission_controller(unbounded, no_chance);
-  service_ = admission::service_admission(options_of(*model_, self_));
-  service_.life().launched({});
-  service_.life().began();
-  meter_ = admission::service_time_estimator(workers_);
-  queue_ = admission::request_queue(options_of(*model_, self_));
+void server::reset_admission() {
+  controller_ = admission::admission_controller(no_memory_limit, unused_seed);
+  service_ = admission::service_admission(admission_options_for(*model_, index_));
+  service_.lifecycle().on_launch({});
+  service_.lifecycle().on_ready();
+  estimator_ = admission::service_time_estimator(workers_);
+  queue_ = admission::request_queue(admission_options_for(*model_, index_));
 }
 
 admission::admission_decision server::admit(std::uint32_t slot, time_point now) {
-  attempt& it = all_->attempt(slot);
-  const request& call = all_->request_of(it);
-  const auto decision =
-      controller_.admit(service_, {.criticality = call.criticality, .bounce_at = it.bounce_at},
-                        [&] { return meter_.under_way(); });
+  attempt& entry = requests_->attempt(slot);
+  const request& call = requests_->request_of(entry);
+  const auto decision = controller_.admit(
+      service_, {.criticality = call.criticality, .redirect_threshold = entry.redirect_threshold},
+      [&] { return estimator_.started_requests(); });
   if (decision.action != admission::admission_decision::kind::admit) return decision;
-  it.arrived = now;
-  it.counted = true;
-  ++by_router_[it.router];
+  entry.arrived = now;
+  entry.is_in_flight = true;
+  ++in_flight_by_router_[entry.router];
   if (model_->discipline == discipline::fifo) {
     queue_.push(as_queued(slot), now);
-    start_waiting(now);
+    dispatch(now);
   } else {
-    share(slot, now);
+    start_sharing(slot, now);
   }
   return decision;
 }
 
 admission::queued_request server::as_queued(std::uint32_t slot) const {
-  const attempt& it = all_->attempt(slot);
-  const request& call = all_->request_of(it);
+  const attempt& entry = requests_->attempt(slot);
+  const request& call = requests_->request_of(entry);
   return {.id = slot,
           .method = call.method,
           .criticality = call.criticality,
           .flow = static_cast<admission::flow_id>(mix(mix(call.method) ^ call.router)),
-          .level = static_cast<float>(call.level),
-          .arrived = it.arrived,
-          .deadline = heeds_deadlines() ? it.deadline : never};
+          .shedding_priority = static_cast<float>(call.shedding_priority),
+          .arrived = entry.arrived,
+          .deadline = drops_expired() ? entry.deadline : never};
 }
 
-void server::start_waiting(time_point now) {
-  while (!frozen_ && busy_ < workers_ && !due_items_.empty()) {
-    const auto which = due_items_.front();
+void server::dispatch(time_point now) {
+  while (!frozen_ && busy_workers_ < workers_ && !due_items_.empty()) {
+    const auto stream_index = due_items_.front();
     due_items_.pop_front();
-    make_item(which, now);
+    produce_item(stream_index, now);
   }
-  while (!frozen_ && busy_ < workers_ && !queue_.empty()) {
+  while (!frozen_ && busy_workers_ < workers_ && !queue_.empty()) {
     const auto slot = queue_.pop(now, rejected_);
     for (const auto& rejected : rejected_) {
-      leave(rejected.id, admission::request_outcome::rejected);
-      next_->push(now, {balance_event::kind::attempt_rejected, rejected.id,
-                        static_cast<std::uint32_t>(rejected.rejection.reason)});
+      release(rejected.id, admission::request_outcome::rejected);
+      events_->push(now, {balance_event::kind::attempt_rejected, rejected.id,
+                          static_cast<std::uint32_t>(rejected.rejection.reason)});
     }
     rejected_.clear();
     if (!slot) return;
-    if (unwanted(all_->attempt(*slot), now)) {
-      leave(*slot, admission::request_outcome::expired);
-      all_->close_attempt(*slot);
+    if (should_drop(requests_->attempt(*slot), now)) {
+      release(*slot, admission::request_outcome::expired);
+      requests_->close_attempt(*slot);
     } else {
       start(*slot, now);
     }
   }
 }
 
-bool server::unwanted(const attempt& it, time_point now) const {
-  return heeds_deadlines() && (it.deadline <= now || it.still == attempt::wanted::no);
+bool server::should_drop(const attempt& entry, time_point now) const {
+  return drops_expired() && (entry.deadline <= now || entry.client == attempt::client_state::cancelled);
 }
 
 void server::start(std::uint32_t slot, time_point now) {
-  attempt& it = all_->attempt(slot);
-  request& whose = all_->request_of(it);
-  ++whose.executions;
-  it.started = now;
-  meter_.began(now - it.arrived, now);
-  ++busy_;
+  attempt& entry = requests_->attempt(slot);
+  request& call = requests_->request_of(entry);
+  ++call.executions;
+  entry.started = now;
+  estimator_.on_start(now - entry.arrived, now);
+  ++busy_workers_;
   running_.push_back(slot);
-  auto takes = from_seconds(whose.work / speed_);
-  if (stumble_ > duration{0}) takes = std::exchange(stumble_, duration{0});
-  next_->push(now + takes, {balance_event::kind::attempt_done, slot, it.generation});
+  auto service_time = from_seconds(call.work / speed_);
+  if (injected_latency_ > duration{0}) service_time = std::exchange(injected_latency_, duration{0});
+  events_->push(now + service_time, {balance_event::kind::attempt_done, slot, entry.generation});
 }
 
 bool server::finish(std::uint32_t slot, time_point now) {
-  if (frozen_) return stuck_.push_back(slot), false;
-  if (all_->attempt(slot).awaiting) {
-    take_out(awaiting_, slot);
-    meter_.resumed(now);
+  if (frozen_) return finished_while_frozen_.push_back(slot), false;
+  if (requests_->attempt(slot).is_suspended) {
+    swap_remove(suspended_, slot);
+    estimator_.on_resume(now);
     complete(slot, now, now);
     return true;
   }
-  const bool done = worked(slot, now);
-  --busy_;
-  take_out(running_, slot);
-  start_waiting(now);
+  const bool done = finish_work(slot, now);
+  --busy_workers_;
+  swap_remove(running_, slot);
+  dispatch(now);
   return done;
 }
 
-bool server::worked(std::uint32_t slot, time_point now) {
-  attempt& it = all_->attempt(slot);
-  const auto awaits = all_->request_of(it).awaits;
-  it.spent = {.waited = it.started - it.arrived, .worked = now - it.started, .awaited = awaits};
-  if (awaits <= duration{0}) return complete(slot, it.started, now), true;
-  it.awaiting = true;
-  meter_.suspended(it.spent.worked, now);
-  awaiting_.push_back(slot);
-  next_->push(now + awaits, {balance_event::kind::attempt_done, slot, it.generation});
+bool server::finish_work(std::uint32_t slot, time_point now) {
+  attempt& entry = requests_->attempt(slot);
+  const auto await_time = requests_->request_of(entry).await_time;
+  entry.spent = {
+      .queued = entry.started - entry.arrived, .executing = now - entry.started, .suspended = await_time};
+  if (await_time <= duration{0}) return complete(slot, entry.started, now), true;
+  entry.is_suspended = true;
+  estimator_.on_suspend(entry.spent.executing, now);
+  suspended_.push_back(slot);
+  events_->push(now + await_time, {balance_event::kind::attempt_done, slot, entry.generation});
   return false;
 }
 
-void server::complete(std::uint32_t slot, time_point turn_began, time_point now) {
-  attempt& it = all_->attempt(slot);
-  const auto& items = all_->request_of(it).items;
+void server::complete(std::uint32_t slot, time_point running_since, time_point now) {
+  attempt& entry = requests_->attempt(slot);
+  const auto& items = requests_->request_of(entry).items;
   if (items.count > 0) {
-    meter_.opened(now);
-    meter_.suspended(now - turn_began, now);
+    estimator_.on_stream_open(now);
+    estimator_.on_suspend(now - running_since, now);
     open_stream(items, now);
   } else {
-    meter_.ended(now - turn_began, now);
+    estimator_.on_finish(now - running_since, now);
   }
-  queue_.record_execution(as_queued(slot), it.started, now, now);
-  it.report = report(it.router, now);
-  it.report.spent = it.spent;
-  it.reports = true;
-  leave(slot, admission::request_outcome::succeeded);
+  queue_.record_execution(as_queued(slot), entry.started, now, now);
+  entry.report = report(entry.router, now);
+  entry.report.spent = entry.spent;
+  entry.has_report = true;
+  release(slot, admission::request_outcome::succeeded);
 }
 
-// --- Streams: each item takes a worker, as a handler does that goes on ------------------------------------
+// --- Streams. Producing an item occupies a worker, like a handler that resumes. ---
 
 void server::open_stream(const item_model& items, time_point now) {
   streams_.push_back({items});
   ++open_streams_;
-  next_->push(now + items.every,
-              {balance_event::kind::item_due, self_, static_cast<std::uint32_t>(streams_.size() - 1)});
+  events_->push(now + items.interval,
+                {balance_event::kind::item_due, index_, static_cast<std::uint32_t>(streams_.size() - 1)});
 }
 
-void server::item_due(std::uint32_t which, time_point now) {
-  if (streams_[which].left.count == 0) return;  // lost with an earlier life
-  due_items_.push_back(which);
-  start_waiting(now);
+void server::on_item_due(std::uint32_t stream_index, time_point now) {
+  if (streams_[stream_index].remaining.count == 0) return;  // the stream was lost in a crash
+  due_items_.push_back(stream_index);
+  dispatch(now);
 }
 
-void server::make_item(std::uint32_t which, time_point now) {
-  ++busy_;
-  meter_.resumed(now);
-  streams_[which].turn_began = now;
-  next_->push(now + from_seconds(to_seconds(streams_[which].left.work) / speed_),
-              {balance_event::kind::item_made, self_, which});
+void server::produce_item(std::uint32_t stream_index, time_point now) {
+  ++busy_workers_;
+  estimator_.on_resume(now);
+  streams_[stream_index].item_started_at = now;
+  events_->push(now + from_seconds(to_seconds(streams_[stream_index].remaining.work) / speed_),
+                {balance_event::kind::item_produced, index_, stream_index});
 }
 
-void server::item_made(std::uint32_t which, time_point now) {
-  stream& it = streams_[which];
-  if (it.left.count == 0) return;
-  if (frozen_) return next_->push(now + 10ms, {balance_event::kind::item_made, self_, which});
-  --busy_;
-  meter_.suspended(now - it.turn_began, now);
-  if (--it.left.count == 0)
+void server::on_item_produced(std::uint32_t stream_index, time_point now) {
+  stream& state = streams_[stream_index];
+  if (state.remaining.count == 0) return;
+  if (frozen_) return events_->push(now + 10ms, {balance_event::kind::item_produced, index_, stream_index});
+  --busy_workers_;
+  estimator_.on_suspend(now - state.item_started_at, now);
+  if (--state.remaining.count == 0)
     --open_streams_;
   else
-    next_->push(std::max(now, it.turn_began + it.left.every), {balance_event::kind::item_due, self_, which});
-  start_waiting(now);
+    events_->push(std::max(now, state.item_started_at + state.remaining.interval),
+                  {balance_event::kind::item_due, index_, stream_index});
+  dispatch(now);
 }
 
-void server::leave(std::uint32_t slot, admission::request_outcome outcome) {
-  attempt& it = all_->attempt(slot);
-  it.counted = false;
+void server::release(std::uint32_t slot, admission::request_outcome outcome) {
+  attempt& entry = requests_->attempt(slot);
+  entry.is_in_flight = false;
   controller_.release(service_, 0, outcome);
-  --by_router_[it.router];
+  --in_flight_by_router_[entry.router];
 }
 
-void server::share(std::uint32_t slot, time_point now) {
-  attempt& it = all_->attempt(slot);
-  if (unwanted(it, now)) {
-    leave(slot, admission::request_outcome::expired);
-    return all_->close_attempt(slot);
+void server::start_sharing(std::uint32_t slot, time_point now) {
+  attempt& entry = requests_->attempt(slot);
+  if (should_drop(entry, now)) {
+    release(slot, admission::request_outcome::expired);
+    return requests_->close_attempt(slot);
   }
   advance(now);
-  it.started = now;
-  meter_.began(duration{0}, now);
-  request& whose = all_->request_of(it);
-  ++whose.executions;
-  double work = whose.work;
-  if (stumble_ > duration{0}) work = to_seconds(std::exchange(stumble_, duration{0})) * speed_;
-  ++sharing_;
-  shares_.push_back({attained_ + work, slot});
+  entry.started = now;
+  estimator_.on_start(duration{0}, now);
+  request& call = requests_->request_of(entry);
+  ++call.executions;
+  double work = call.work;
+  if (injected_latency_ > duration{0})
+    work = to_seconds(std::exchange(injected_latency_, duration{0})) * speed_;
+  ++active_shares_;
+  shares_.push_back({attained_service_ + work, slot});
   std::push_heap(shares_.begin(), shares_.end());
-  schedule(now);
+  schedule_completion(now);
 }
 
-double server::rate() const {
-  if (frozen_ || sharing_ == 0) return 0;
-  return speed_ * std::min(1., workers() / sharing_);
+double server::service_rate() const {
+  if (frozen_ || active_shares_ == 0) return 0;
+  return speed_ * std::min(1., workers() / active_shares_);
 }
 
 void server::advance(time_point now) {
-  if (sharing_ > 0) attained_ += rate() * to_seconds(now - advanced_);
-  advanced_ = now;
+  if (active_shares_ > 0) attained_service_ += service_rate() * to_seconds(now - advanced_at_);
+  advanced_at_ = now;
 }
 
-// An event that is too early costs one more look; only one that is too late has to be replaced.
-void server::schedule(time_point now) {
-  while (!shares_.empty() && all_->attempt(shares_.front().attempt).still == attempt::wanted::no &&
-         !all_->attempt(shares_.front().attempt).counted) {
-    const auto gone = shares_.front().attempt;
+// Schedules a `sharing_due` event for the time at which the next of the requests that share this server's
+// processors will finish. An already scheduled event is replaced only if it would fire too late; one that
+// fires too early just causes another check.
+void server::schedule_completion(time_point now) {
+  while (!shares_.empty() &&
+         requests_->attempt(shares_.front().attempt).client == attempt::client_state::cancelled &&
+         !requests_->attempt(shares_.front().attempt).is_in_flight) {
+    const auto cancelled_slot = shares_.front().attempt;
     std::pop_heap(shares_.begin(), shares_.end());
     shares_.pop_back();
-    all_->close_attempt(gone);
+    requests_->close_attempt(cancelled_slot);
   }
-  const double speed = rate();
+  const double speed = service_rate();
   if (speed <= 0 || shares_.empty()) return;
-  const double left = std::max(0., shares_.front().done_at - attained_);
-  const auto at = now + from_seconds(left / speed) + duration{1};
-  if (due_ <= at && due_ >= now) return;
-  due_ = at;
-  next_->push(at, {balance_event::kind::sharing_due, self_, ++generation_});
+  const double remaining_work = std::max(0., shares_.front().done_at - attained_service_);
+  const auto completion_time = now + from_seconds(remaining_work / speed) + duration{1};
+  if (next_completion_ <= completion_time && next_completion_ >= now) return;
+  next_completion_ = completion_time;
+  events_->push(completion_time, {balance_event::kind::sharing_due, index_, ++generation_});
 }
 
-void server::collect(std::uint32_t generation, time_point now, std::vector<std::uint32_t>& done) {
+void server::collect_finished(std::uint32_t generation, time_point now, std::vector<std::uint32_t>& done) {
   if (generation != generation_) return;
-  due_ = never;
+  next_completion_ = never;
   advance(now);
-  // A request within a nanosecond of its end is done: rounding of the event's time.
+  // Event times are rounded to nanoseconds, so treat a request that is this close to completion as done.
   constexpr double rounding = 2e-9;
-  while (!shares_.empty() && sharing_ > 0 && shares_.front().done_at <= attained_ + rounding) {
+  while (!shares_.empty() && active_shares_ > 0 && shares_.front().done_at <= attained_service_ + rounding) {
     const auto slot = shares_.front().attempt;
     std::pop_heap(shares_.begin(), shares_.end());
     shares_.pop_back();
-    if (!all_->attempt(slot).counted) {
-      all_->close_attempt(slot);
+    if (!requests_->attempt(slot).is_in_flight) {
+      requests_->close_attempt(slot);
       continue;
     }
-    if (worked(slot, now)) done.push_back(slot);
-    --sharing_;
+    if (finish_work(slot, now)) done.push_back(slot);
+    --active_shares_;
   }
-  schedule(now);
+  schedule_completion(now);
 }
 
-void server::withdraw(std::uint32_t slot, time_point now) {
-  attempt& it = all_->attempt(slot);
-  if (model_->expired == server_model::overdue::served || !it.counted || it.awaiting) return;
-  if (model_->discipline == discipline::fifo) return;  // found at dequeue
+void server::cancel(std::uint32_t slot, time_point now) {
+  attempt& entry = requests_->attempt(slot);
+  if (model_->expired == server_model::expired_handling::served || !entry.is_in_flight || entry.is_suspended)
+    return;
+  if (model_->discipline == discipline::fifo) return;  // `dispatch` drops the attempt when it is dequeued
   advance(now);
-  leave(slot, admission::request_outcome::expired);
-  meter_.abandoned(now);
-  --sharing_;
-  schedule(now);
+  release(slot, admission::request_outcome::expired);
+  estimator_.on_abandon(now);
+  --active_shares_;
+  schedule_completion(now);
 }
 
-void server::lose_all(std::vector<std::uint32_t>& lost) {
-  const auto lose = [&](std::uint32_t slot) {
-    if (all_->attempt(slot).counted) {
-      leave(slot, admission::request_outcome::expired);
+void server::crash(std::vector<std::uint32_t>& lost) {
+  const auto abandon = [&](std::uint32_t slot) {
+    if (requests_->attempt(slot).is_in_flight) {
+      release(slot, admission::request_outcome::expired);
       lost.push_back(slot);
     } else {
-      all_->close_attempt(slot);
+      requests_->close_attempt(slot);
     }
   };
-  for (const auto slot : queue_.take_all()) lose(slot);
-  for (const auto slot : running_) lose(slot);
-  for (const auto slot : awaiting_) lose(slot);
-  for (const auto& each : shares_) lose(each.attempt);
+  for (const auto slot : queue_.take_all()) abandon(slot);
+  for (const auto slot : running_) abandon(slot);
+  for (const auto slot : suspended_) abandon(slot);
+  for (const auto& share : shares_) abandon(share.attempt);
   running_.clear();
-  awaiting_.clear();
-  stuck_.clear();
+  suspended_.clear();
+  finished_while_frozen_.clear();
   shares_.clear();
-  for (auto& each : streams_) each.left.count = 0;
+  for (auto& state : streams_) state.remaining.count = 0;
   due_items_.clear();
-  busy_ = sharing_ = open_streams_ = 0;
-  due_ = never;
+  busy_workers_ = active_shares_ = open_streams_ = 0;
+  next_completion_ = never;
   ++generation_;
-  begin_life();
+  reset_admission();
 }
 
 void server::set_speed(double speed, double capacity, time_point now) {
   advance(now);
   speed_ = speed;
   capacity_ = capacity;
-  schedule(now);
+  schedule_completion(now);
 }
 
-void server::freeze(bool frozen, time_point now, std::vector<std::uint32_t>& done) {
+void server::set_frozen(bool frozen, time_point now, std::vector<std::uint32_t>& done) {
   advance(now);
   frozen_ = frozen;
   if (frozen) return;
-  schedule(now);
-  for (const auto slot : std::exchange(stuck_, {}))
+  schedule_completion(now);
+  for (const auto slot : std::exchange(finished_while_frozen_, {}))
     if (finish(slot, now)) done.push_back(slot);
-  start_waiting(now);
+  dispatch(now);
 }
 
 rpc::load_report server::report(std::uint32_t router, time_point now) const {
-  return controller_.report(service_, meter_.read(now), by_router_[router]);
+  return controller_.report(service_, estimator_.read(now), in_flight_by_router_[router]);
 }
 
-void server::snapshot(time_point now) {
-  while (past_.size() > 1 && past_[1].at <= now - report_delay_) past_.pop_front();
-  past_.push_back({now, report(0, now), by_router_});
+void server::take_snapshot(time_point now) {
+  while (snapshots_.size() > 1 && snapshots_[1].taken_at <= now - report_delay_) snapshots_.pop_front();
+  snapshots_.push_back({now, report(0, now), in_flight_by_router_});
 }
 
-rpc::load_report server::past_report(std::uint32_t router, time_point now) const {
-  if (past_.empty()) return report(router, now);
-  auto at = past_.begin();
-  while (at + 1 != past_.end() && (at + 1)->at <= now - report_delay_) ++at;
-  auto load = at->load;
-  load.yours = at->yours[router];
-  load.age = now - at->at;
+rpc::load_report server::delayed_report(std::uint32_t router, time_point now) const {
+  if (snapshots_.empty()) return report(router, now);
+  auto snapshot = snapshots_.begin();
+  while (snapshot + 1 != snapshots_.end() && (snapshot + 1)->taken_at <= now - report_delay_) ++snapshot;
+  auto load = snapshot->load;
+  load.caller_in_flight = snapshot->in_flight_by_router[router];
+  load.age = now - snapshot->taken_at;
   return load;
 }
 

@@ -1,12 +1,13 @@
-// One simulated server: a queue with workers, or processor sharing, at a speed that may change at any time.
+// A simulated server, modeled as a FIFO queue with workers or as processor sharing. Its speed can change at
+// any time.
 //
-// Whom it lets in, and what it reports, is the framework's own: admission::admission_controller and
-// admission::request_queue. Only the execution of requests is simulated here.
+// Admission control and load reports use the production code (`admission::admission_controller` and
+// `admission::request_queue`). Only the execution of requests is simulated.
 //
-// FIFO: a request's service time is fixed when it starts, by the speed of that moment, as in the simulators
-// that published figures come from. Processor sharing: each of n requests is served at speed * min(1, k/n);
-// "attained service" is one number that grows at that rate for all of them alike, and a request is done when
-// it has grown by the request's work. So a change of speed costs O(1) and an arrival O(log n).
+// With FIFO, a request's service time is fixed by the server's speed when the request starts, as in the
+// simulators behind the published results. With processor sharing, n requests on k workers each progress at
+// speed * min(1, k/n). A single counter, the attained service, grows at that rate, and a request is done when
+// the counter has grown by the request's work. A speed change therefore costs O(1) and an arrival O(log n).
 #pragma once
 
 #include <cstdint>
@@ -27,63 +28,73 @@ namespace troupe::simulator {
 
 class server {
  public:
-  server(const server_model& model, server_index self, std::uint32_t routers, request_table& all,
-         balance_event_queue& next);
+  server(const server_model& model, server_index index, std::uint32_t routers, request_table& requests,
+         balance_event_queue& events);
 
-  // --- Requests, each by its attempt's slot in the request table ---------------------------------------
+  // --- Requests. `slot` is the index of an attempt in the `request_table`. ---
 
-  /// A request asks to be let in. What is not let in stays the caller's of this. REQUIRES: not frozen.
+  /// Runs admission control on the arriving attempt at index `slot` of the `request_table`. If the attempt is
+  /// not admitted, the caller keeps ownership of it. REQUIRES: the server is not frozen by an injected fault.
   admission::admission_decision admit(std::uint32_t slot, time_point now);
-  /// The time of `attempt_done` has come: of its work, with FIFO, or of what it awaited. False: the request
-  /// stays, as the server is frozen or the request begins to await something.
+  /// Called when the attempt at index `slot` has finished its work on a worker, or the wait that follows it
+  /// (a simulated `co_await`). Returns true if the response is ready. Returns false if the server is frozen,
+  /// or if that wait now begins.
   bool finish(std::uint32_t slot, time_point now);
-  /// The time of `item_due` has come, or of `item_made`, of a stream that began here.
-  void item_due(std::uint32_t which, time_point now);
-  void item_made(std::uint32_t which, time_point now);
-  /// Processor sharing: `sharing_due` of this generation. Appends who is done.
-  void collect(std::uint32_t generation, time_point now, std::vector<std::uint32_t>& done);
-  /// Nobody waits for it any more: it is not started, or gives way at once under processor sharing.
-  void withdraw(std::uint32_t slot, time_point now);
-  /// It died: appends what it held, which is the caller's again. Its next life knows nothing of this one.
-  void lose_all(std::vector<std::uint32_t>& lost);
-  /// Frozen, it reads nothing: what arrives is the caller's again after the thaw, in its order.
-  void leave_unread(std::uint32_t slot) { unread_.push_back(slot); }
+  /// `on_item_due` queues a stream's next item for a worker, and `on_item_produced` frees that worker.
+  void on_item_due(std::uint32_t stream_index, time_point now);
+  void on_item_produced(std::uint32_t stream_index, time_point now);
+  /// If the server runs all requests at once (processor sharing), appends the attempts that have completed by
+  /// `now` to `done`. `generation` identifies the `sharing_due` event that triggered this call. The function
+  /// does nothing if a newer such event has been scheduled since.
+  void collect_finished(std::uint32_t generation, time_point now, std::vector<std::uint32_t>& done);
+  /// Cancels an attempt. With processor sharing, the attempt stops immediately. With FIFO, it is dropped when
+  /// it is dequeued. Has no effect if the scenario makes servers execute cancelled requests anyway.
+  void cancel(std::uint32_t slot, time_point now);
+  /// Simulates a crash, which resets the server's admission control. Appends the attempts in flight to
+  /// `lost`. The code that calls this function then owns those attempts.
+  void crash(std::vector<std::uint32_t>& lost);
+  /// Buffers an attempt that arrives while the server is frozen. `take_unread` returns the buffered attempts
+  /// in arrival order.
+  void buffer_unread(std::uint32_t slot) { unread_.push_back(slot); }
   std::vector<std::uint32_t> take_unread() { return std::exchange(unread_, {}); }
 
-  // --- State -------------------------------------------------------------------------------------------
+  // --- State ---
 
   void set_speed(double speed, double capacity, time_point now);
-  /// Appends, at the thaw, what was done meanwhile.
-  void freeze(bool frozen, time_point now, std::vector<std::uint32_t>& done);
-  /// The next request that starts takes this long.
-  void stumble(duration takes) { stumble_ = takes; }
+  /// Freezes or unfreezes the server. Unfreezing appends the attempts that completed in the meantime to
+  /// `done`.
+  void set_frozen(bool frozen, time_point now, std::vector<std::uint32_t>& done);
+  /// Overrides the service time of the next request that starts.
+  void inject_latency(duration latency) { injected_latency_ = latency; }
 
-  bool frozen() const { return frozen_; }
+  bool is_frozen() const { return frozen_; }
   double speed() const { return speed_; }
   double workers() const { return workers_ * capacity_; }
   std::uint32_t in_flight() const { return service_.in_flight(); }
-  /// Streams that have not ended.
-  std::uint32_t streams() const { return open_streams_; }
-  /// Of those, who await something else than a worker.
-  std::uint32_t awaiting() const { return static_cast<std::uint32_t>(awaiting_.size()); }
+  /// Returns the number of open streams.
+  std::uint32_t open_stream_count() const { return open_streams_; }
+  /// Returns the number of in-flight requests that are suspended and need no worker.
+  std::uint32_t suspended_count() const { return static_cast<std::uint32_t>(suspended_.size()); }
 
-  /// As it would write it now.
+  /// Returns the current load report for `router`.
   rpc::load_report report(std::uint32_t router, time_point now) const;
-  /// From now on reports are of the past: `snapshot` is to be called every so often.
-  void remember(duration delay) { report_delay_ = delay; }
-  void snapshot(time_point now);
-  /// The youngest snapshot of `report_delay` ago or earlier, or else the oldest.
-  rpc::load_report past_report(std::uint32_t router, time_point now) const;
+  /// Sets how stale the load reports from `delayed_report` are. The caller must then call `take_snapshot`
+  /// periodically.
+  void set_report_delay(duration delay) { report_delay_ = delay; }
+  void take_snapshot(time_point now);
+  /// Returns a stale load report for `router`: the newest snapshot that is at least as old as the report
+  /// delay, or the oldest snapshot if none is old enough.
+  rpc::load_report delayed_report(std::uint32_t router, time_point now) const;
 
  private:
-  struct memory {
-    time_point at{};
+  struct load_snapshot {
+    time_point taken_at{};
     rpc::load_report load;
-    std::vector<std::uint32_t> yours;
+    std::vector<std::uint32_t> in_flight_by_router;
   };
   struct stream {
-    item_model left;  // `count` of them
-    time_point turn_began{};
+    item_model remaining;  // `count` is the number of items left
+    time_point item_started_at{};
   };
   struct processor_share {
     double done_at = 0;
@@ -91,57 +102,62 @@ class server {
     bool operator<(const processor_share& other) const { return done_at > other.done_at; }
   };
 
-  void begin_life();
+  void reset_admission();
   admission::queued_request as_queued(std::uint32_t slot) const;
-  void start_waiting(time_point now);
+  void dispatch(time_point now);
   void start(std::uint32_t slot, time_point now);
-  void share(std::uint32_t slot, time_point now);
-  /// Its work is done. False: now it awaits something.
-  bool worked(std::uint32_t slot, time_point now);
-  void complete(std::uint32_t slot, time_point turn_began, time_point now);
-  void leave(std::uint32_t slot, admission::request_outcome outcome);
+  void start_sharing(std::uint32_t slot, time_point now);
+  /// Called when an attempt no longer needs a worker. Returns true if the attempt is complete, or false if
+  /// its handler first has to wait for the request's `await_time`.
+  bool finish_work(std::uint32_t slot, time_point now);
+  void complete(std::uint32_t slot, time_point running_since, time_point now);
+  void release(std::uint32_t slot, admission::request_outcome outcome);
   void open_stream(const item_model& items, time_point now);
-  void make_item(std::uint32_t which, time_point now);
-  bool heeds_deadlines() const { return model_->expired == server_model::overdue::dropped; }
-  bool unwanted(const attempt& it, time_point now) const;
-  double rate() const;
+  void produce_item(std::uint32_t stream_index, time_point now);
+  bool drops_expired() const { return model_->expired == server_model::expired_handling::dropped; }
+  bool should_drop(const attempt& entry, time_point now) const;
+  double service_rate() const;
   void advance(time_point now);
-  void schedule(time_point now);
+  void schedule_completion(time_point now);
 
   const server_model* model_;
-  server_index self_;
-  request_table* all_;
-  balance_event_queue* next_;
+  server_index index_;
+  request_table* requests_;
+  balance_event_queue* events_;
 
   std::uint32_t workers_;
   double speed_ = 1, capacity_ = 1;
   bool frozen_ = false;
-  duration stumble_{0};
+  duration injected_latency_{0};
   admission::admission_controller controller_;
   admission::service_admission service_;
-  admission::service_time_estimator meter_;
-  std::vector<std::uint32_t> by_router_;  // in flight
+  admission::service_time_estimator estimator_;
+  std::vector<std::uint32_t> in_flight_by_router_;  // indexed by router
 
   admission::request_queue queue_;
   std::vector<admission::request_queue::rejected_request> rejected_;
-  std::uint32_t busy_ = 0;
-  std::vector<std::uint32_t> running_;  // FIFO, for lose_all only when it matters: small
-  std::vector<std::uint32_t> awaiting_;
-  std::vector<stream> streams_;  // ended ones, too
+  std::uint32_t busy_workers_ = 0;
+  /// The attempts that occupy a worker on a FIFO server. There are few, so a linear search is cheap.
+  std::vector<std::uint32_t> running_;
+  std::vector<std::uint32_t> suspended_;
+  std::vector<stream> streams_;  // includes finished streams, so that indices stay stable
   std::uint32_t open_streams_ = 0;
-  std::deque<std::uint32_t> due_items_;  // streams whose item waits for a worker, before any request
-  std::vector<std::uint32_t> stuck_;     // done while frozen
-  std::vector<std::uint32_t> unread_;    // arrived while frozen
+  /// Streams whose next item is waiting for a worker. They take priority over queued requests.
+  std::deque<std::uint32_t> due_items_;
+  std::vector<std::uint32_t> finished_while_frozen_;  // attempts that completed while the server was frozen
+  std::vector<std::uint32_t> unread_;                 // attempts that arrived while the server was frozen
 
-  double attained_ = 0;  // seconds of work done for each since the start
-  time_point advanced_{};
-  std::uint32_t sharing_ = 0;  // of shares_, those that were not withdrawn
+  /// Under processor sharing, the seconds of work that a request would have done if it had always been
+  /// running.
+  double attained_service_ = 0;
+  time_point advanced_at_{};
+  std::uint32_t active_shares_ = 0;  // entries of `shares_` that have not been cancelled
   std::vector<processor_share> shares_;
   std::uint32_t generation_ = 0;
-  time_point due_ = never;
+  time_point next_completion_ = never;
 
   duration report_delay_{0};
-  std::deque<memory> past_;
+  std::deque<load_snapshot> snapshots_;
 };
 
 }  // namespace troupe::simulator

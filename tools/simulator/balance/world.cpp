@@ -4,324 +4,343 @@
 #include <numeric>
 
 #include "baselines/dynamic_score.hpp"
-#include "choosing_client.hpp"
+#include "policy_client.hpp"
 #include "routing_client.hpp"
 
 namespace troupe::simulator {
 
 namespace {
 
-constexpr duration keep_alive_every = 250ms;
+constexpr duration keepalive_interval = 250ms;
 
-std::uint64_t stream(std::uint64_t seed, std::uint64_t which) { return mix(seed * 0x10001 + which); }
+std::uint64_t derive_seed(std::uint64_t seed, std::uint64_t stream_id) {
+  return mix(seed * 0x10001 + stream_id);
+}
 
 }  // namespace
 
-std::string unfit(const entrant& who, const scenario& what) {
-  if (who.name == "troupe" && what.servers.group > 0) return "a call cannot be restricted to some replicas";
-  if (!what.policies.empty() &&
-      std::find(what.policies.begin(), what.policies.end(), who.name) == what.policies.end())
-    return "not asked for";
+std::string skip_reason(const policy_spec& spec, const scenario& config) {
+  if (spec.name == "troupe" && config.servers.group > 0)
+    return "the policy 'troupe' (Troupe's full router) cannot restrict calls to a subset of the replicas "
+           "(servers.group)";
+  if (!config.policies.empty() &&
+      std::find(config.policies.begin(), config.policies.end(), spec.name) == config.policies.end())
+    return "not in the scenario's list of policies";
   return {};
 }
 
-result<outcome> run(const scenario& what, const entrant& who, std::uint64_t seed) {
-  world it(what, seed);
-  if (const auto entered = it.enter(who); !entered) return entered.error();
-  return it.run();
+result<outcome> run(const scenario& config, const policy_spec& spec, std::uint64_t seed) {
+  world simulation(config, seed);
+  if (const auto status = simulation.create_clients(spec); !status) return status.error();
+  return simulation.run();
 }
 
-world::world(const scenario& what, std::uint64_t seed)
-    : what_(what),
+world::world(const scenario& config, std::uint64_t seed)
+    : scenario_(config),
       seed_(seed),
-      arrivals_(stream(seed, 1)),
-      levels_(stream(seed, 2)),
-      on_the_way_(what.servers.count),
-      wakes_(what.routers, never) {
-  places_.reserve(what.servers.count);
-  for (server_index i = 0; i < what.servers.count; ++i) {
-    places_.push_back({server(what.servers, i, what.routers, all_, next_),
-                       random_source(stream(seed, 1000 + i)), what.speed.base[i % what.speed.base.size()]});
-    places_[i].server.remember(what.network.report_delay);
-    for (std::uint32_t k = 0; k < what.servers.group; ++k) groups_.push_back((i + k) % what.servers.count);
-    if (what.servers.group > 0)
-      std::sort(groups_.end() - static_cast<std::ptrdiff_t>(what.servers.group), groups_.end());
+      arrival_random_(derive_seed(seed, 1)),
+      priority_random_(derive_seed(seed, 2)),
+      in_transit_(config.servers.count),
+      wake_times_(config.routers, never) {
+  machines_.reserve(config.servers.count);
+  for (server_index i = 0; i < config.servers.count; ++i) {
+    machines_.push_back({server(config.servers, i, config.routers, requests_, events_),
+                         random_source(derive_seed(seed, 1000 + i)),
+                         config.speed.base[i % config.speed.base.size()]});
+    machines_[i].server.set_report_delay(config.network.report_delay);
+    for (std::uint32_t k = 0; k < config.servers.group; ++k)
+      groups_.push_back((i + k) % config.servers.count);
+    if (config.servers.group > 0)
+      std::sort(groups_.end() - static_cast<std::ptrdiff_t>(config.servers.group), groups_.end());
   }
-  announced_.reserve(what.servers.count);
-  double given = 0;
-  for (std::uint32_t r = 0; r < what.routers; ++r) {
-    const auto own = what.arrivals.shares;
-    const double rest = 1 - std::accumulate(own.begin(), own.end(), 0.);
-    given += r < own.size() ? own[r] : rest / std::max(1., static_cast<double>(what.routers - own.size()));
-    shares_.push_back(given);
+  announced_.reserve(config.servers.count);
+  double cumulative = 0;
+  for (std::uint32_t r = 0; r < config.routers; ++r) {
+    const auto explicit_shares = config.arrivals.shares;
+    const double rest = 1 - std::accumulate(explicit_shares.begin(), explicit_shares.end(), 0.);
+    cumulative += r < explicit_shares.size()
+                      ? explicit_shares[r]
+                      : rest / std::max(1., static_cast<double>(config.routers - explicit_shares.size()));
+    cumulative_shares_.push_back(cumulative);
   }
-  over_time_.servers = what.servers.count;
+  series_.servers = config.servers.count;
 }
 
 world::~world() = default;
 
-result<void> world::enter(const entrant& who) {
-  if (const auto sound = options_with(who.settings); !sound) return sound.error();
-  policy_context of{.servers = what_.servers.count,
-                    .routers = what_.routers,
-                    .workers = what_.servers.workers,
-                    .deadline = what_.deadline,
-                    .oracle = this,
-                    .settings = who.settings};
-  // Speeds that were found in a recording are nobody's weights.
-  if (what_.speed.base.size() > 1 && what_.arrivals.recorded.empty())
-    for (const auto& each : places_) of.static_weights.push_back(each.base);
-  for (std::uint32_t r = 0; r < what_.routers; ++r) {
-    of.router = r;
-    of.zones.clear();
-    if (what_.network.zones > 1)
-      for (server_index i = 0; i < what_.servers.count; ++i)
-        of.zones.push_back(zone_of(i) == zone_of(r) ? proximity::same_zone : proximity::remote);
-    const auto seed = stream(seed_, 1'000'000 + r);
-    if (who.name == "troupe" && !who.make) {
-      clients_.push_back(std::make_unique<routing_client>(what_, of, seed, *this, start_));
+result<void> world::create_clients(const policy_spec& spec) {
+  if (const auto options = make_router_options(spec.settings); !options) return options.error();
+  policy_context context{.servers = scenario_.servers.count,
+                         .routers = scenario_.routers,
+                         .workers = scenario_.servers.workers,
+                         .deadline = scenario_.deadline,
+                         .oracle = this,
+                         .settings = spec.settings};
+  // Policies may use configured server speeds as static weights. Speeds that were estimated from a recording
+  // are withheld, because a real router would not know them.
+  if (scenario_.speed.base.size() > 1 && scenario_.arrivals.recorded.empty())
+    for (const auto& host : machines_) context.static_weights.push_back(host.base);
+  for (std::uint32_t r = 0; r < scenario_.routers; ++r) {
+    context.router = r;
+    context.zones.clear();
+    if (scenario_.network.zones > 1)
+      for (server_index i = 0; i < scenario_.servers.count; ++i)
+        context.zones.push_back(zone_of(i) == zone_of(r) ? proximity::same_zone : proximity::remote);
+    const auto seed = derive_seed(seed_, 1'000'000 + r);
+    if (spec.name == "troupe" && !spec.make) {
+      clients_.push_back(std::make_unique<routing_client>(scenario_, context, seed, *this, start_));
       continue;
     }
-    std::unique_ptr<policy> chooser;
-    if (who.make) {
-      chooser = who.make(of, seed);
+    std::unique_ptr<policy> balancer;
+    if (spec.make) {
+      balancer = spec.make(context, seed);
     } else {
-      auto made = make_policy(who.name, of, seed);
-      if (!made) return error{made.error().code, made.error().message + ", or troupe for the whole router"};
-      chooser = std::move(*made);
+      auto created = make_policy(spec.name, context, seed);
+      if (!created)
+        return error{created.error().code,
+                     created.error().message + "; use the policy 'troupe' to simulate Troupe's full router"};
+      balancer = std::move(*created);
     }
-    clients_.push_back(std::make_unique<choosing_client>(what_, std::move(chooser), *this));
+    clients_.push_back(std::make_unique<policy_client>(scenario_, std::move(balancer), *this));
   }
   return {};
 }
 
 outcome world::run() {
   schedule_incidents();
-  for (server_index i = 0; i < what_.servers.count; ++i) {
+  for (server_index i = 0; i < scenario_.servers.count; ++i) {
     draw_speed(i);
-    if (places_[i].present) tell({{}, change::kind::told_appeared, i});
+    if (machines_[i].is_up) announce({{}, change::kind::announce_added, i});
   }
-  keeps_alive_ = clients_.front()->wants_keep_alive();
-  next_.push(now_ + what_.tick, {balance_event::kind::ticks});
-  if (keeps_alive_) next_.push(now_ + keep_alive_every, {balance_event::kind::keep_alive});
-  samples_.reserve(static_cast<std::size_t>(what_.rate_at({}) * to_seconds(what_.lasts) * 1.1));
+  uses_keepalive_ = clients_.front()->wants_keepalive();
+  events_.push(now_ + scenario_.tick, {balance_event::kind::tick});
+  if (uses_keepalive_) events_.push(now_ + keepalive_interval, {balance_event::kind::keepalive});
+  samples_.reserve(
+      static_cast<std::size_t>(scenario_.rate_at({}) * to_seconds(scenario_.run_duration) * 1.1));
   schedule_arrival();
-  const auto end = start_ + what_.lasts;
-  while (live_ > 0 || now_ < end) {
-    const auto soonest = std::min(next_.next(), deadlines_.empty() ? never : deadlines_.top().at);
-    if (soonest > end && live_ == 0) break;
-    if (!deadlines_.empty() && deadlines_.top().at <= next_.next()) {
-      expire(deadlines_.top().at);
+  const auto end = start_ + scenario_.run_duration;
+  while (live_requests_ > 0 || now_ < end) {
+    const auto next_time = std::min(events_.next_time(), deadlines_.empty() ? never : deadlines_.top().at);
+    if (next_time > end && live_requests_ == 0) break;
+    if (!deadlines_.empty() && deadlines_.top().at <= events_.next_time()) {
+      expire_next_request(deadlines_.top().at);
       continue;
     }
-    const auto event = next_.pop();
+    const auto event = events_.pop();
     now_ = event.at;
-    perform(event.what);
+    handle_event(event.payload);
   }
-  counted_.repeats = all_.repeats();
-  return conclude(what_, samples_, counted_, std::move(over_time_));
+  counters_.retries = requests_.retries();
+  return compute_outcome(scenario_, samples_, counters_, std::move(series_));
 }
 
-void world::perform(const balance_event& what) {
-  switch (what.what) {
+void world::handle_event(const balance_event& event) {
+  switch (event.type) {
     case balance_event::kind::request_arrives:
-      return request_arrives();
+      return on_request_arrived();
     case balance_event::kind::follow_up_arrives:
-      --live_;
-      return begin_request(&what_.arrivals.follow_ups[what.subject]);
+      --live_requests_;
+      return begin_request(&scenario_.arrivals.follow_ups[event.subject]);
     case balance_event::kind::attempt_arrives:
-      return attempt_arrives(what.subject);
+      return on_attempt_arrived(event.subject);
     case balance_event::kind::attempt_done:
-      return attempt_done(what.subject, what.detail);
+      return on_attempt_done(event.subject, event.detail);
     case balance_event::kind::attempt_rejected:
-      return refuse(what.subject, static_cast<admission::reject_reason>(what.detail));
+      return reject(event.subject, static_cast<admission::reject_reason>(event.detail));
     case balance_event::kind::sharing_due:
-      return sharing_due(what.subject, what.detail);
-    case balance_event::kind::answer_arrives:
-      return answer_arrives(what.subject);
-    case balance_event::kind::withdraw_arrives:
-      return withdraw_arrives(what.subject, what.detail);
+      return on_sharing_due(event.subject, event.detail);
+    case balance_event::kind::response_arrives:
+      return on_response_arrived(event.subject);
+    case balance_event::kind::cancel_arrives:
+      return on_cancel_arrived(event.subject, event.detail);
     case balance_event::kind::probe_arrives:
-      return probe_arrives(what.subject);
-    case balance_event::kind::probe_answered:
-      return probe_answered(what.subject);
+      return on_probe_arrived(event.subject);
+    case balance_event::kind::probe_response_arrives:
+      return on_probe_response_arrived(event.subject);
     case balance_event::kind::client_wakes:
-      if (wakes_[what.subject] > now_) return;
-      wakes_[what.subject] = never;
-      return with_client(what.subject, [&](client& it) { it.wake(now_); });
+      if (wake_times_[event.subject] > now_) return;
+      wake_times_[event.subject] = never;
+      return with_client(event.subject, [&](client& router) { router.on_wake(now_); });
     case balance_event::kind::speed_changes:
-      return draw_speed(what.subject);
+      return draw_speed(event.subject);
     case balance_event::kind::item_due:
-      return places_[what.subject].server.item_due(what.detail, now_);
-    case balance_event::kind::item_made:
-      return places_[what.subject].server.item_made(what.detail, now_);
+      return machines_[event.subject].server.on_item_due(event.detail, now_);
+    case balance_event::kind::item_produced:
+      return machines_[event.subject].server.on_item_produced(event.detail, now_);
     case balance_event::kind::incident_changes:
-      return apply(timeline_[what.subject]);
-    case balance_event::kind::ticks:
-      return tick();
-    case balance_event::kind::keep_alive:
-      return keep_alive();
+      return apply_change(timeline_[event.subject]);
+    case balance_event::kind::tick:
+      return on_tick();
+    case balance_event::kind::keepalive:
+      return send_keepalives();
   }
 }
 
-// --- Requests --------------------------------------------------------------------------------------------
+// --- Requests ---
 
-std::span<const server_index> world::candidates(request_ref what) const {
-  if (what_.servers.group == 0) return announced_;
-  const auto group = what_.servers.group;
-  const auto key = all_.request(what.slot).key % what_.servers.count;
+std::span<const server_index> world::candidates(request_ref ref) const {
+  if (scenario_.servers.group == 0) return announced_;
+  const auto group = scenario_.servers.group;
+  const auto key = requests_.request(ref.slot).key % scenario_.servers.count;
   return std::span(groups_).subspan(key * group, group);
 }
 
-attempt_ref world::transmit(request_ref what, server_index to, std::uint64_t tag, rpc::attempt_kind which,
-                            std::uint32_t bounce_at) {
-  TROUPE_INVARIANT(all_.current(what) && to < what_.servers.count);
-  const auto slot = all_.open_attempt(what.slot);
-  attempt& it = all_.attempt(slot);
-  it.tag = tag;
-  it.bounce_at = bounce_at;
-  it.kind = which;
-  it.sent = now_;
-  it.deadline = all_.request(what.slot).deadline;
-  it.server = to;
-  it.router = acting_;
-  ++on_the_way_[to];
-  if (now_ >= start_ + what_.warm_up) ++counted_.attempts;
-  ++over_time_.sent[cell_of(it)];
-  next_.push(now_ + one_way(acting_, to), {balance_event::kind::attempt_arrives, slot});
-  return {slot, it.generation};
+attempt_ref world::send_attempt(request_ref ref, server_index index, std::uint64_t tag,
+                                rpc::attempt_kind kind, std::uint32_t redirect_threshold) {
+  TROUPE_INVARIANT(requests_.is_current(ref) && index < scenario_.servers.count);
+  const auto slot = requests_.open_attempt(ref.slot);
+  attempt& entry = requests_.attempt(slot);
+  entry.tag = tag;
+  entry.redirect_threshold = redirect_threshold;
+  entry.kind = kind;
+  entry.sent_at = now_;
+  entry.deadline = requests_.request(ref.slot).deadline;
+  entry.server = index;
+  entry.router = current_router_;
+  ++in_transit_[index];
+  if (now_ >= start_ + scenario_.warm_up) ++counters_.attempts;
+  ++series_.sent[series_index(entry)];
+  events_.push(now_ + one_way_delay(current_router_, index), {balance_event::kind::attempt_arrives, slot});
+  return {slot, entry.generation};
 }
 
-/// Where the series count an attempt: when it was sent, at its server.
-std::size_t world::cell_of(const attempt& what) {
-  const auto row = static_cast<std::size_t>((what.sent - start_) / series::step);
-  if (over_time_.sent.size() <= row * over_time_.servers) {
-    over_time_.sent.resize((row + 1) * over_time_.servers);
-    over_time_.refused.resize(over_time_.sent.size());
+/// Returns the index of the counter in `series_` for the attempt's server and for the time step in which the
+/// attempt was sent. Grows the series if needed.
+std::size_t world::series_index(const attempt& entry) {
+  const auto row = static_cast<std::size_t>((entry.sent_at - start_) / time_series::step);
+  if (series_.sent.size() <= row * series_.servers) {
+    series_.sent.resize((row + 1) * series_.servers);
+    series_.rejected.resize(series_.sent.size());
   }
-  return row * over_time_.servers + what.server;
+  return row * series_.servers + entry.server;
 }
 
-void world::attempt_arrives(std::uint32_t slot) {
-  attempt& it = all_.attempt(slot);
-  place& at = places_[it.server];
-  if (at.present && at.server.frozen()) return at.server.leave_unread(slot);
-  --on_the_way_[it.server];
-  const auto method = all_.request_of(it).method;
-  if (!at.present) return answer(slot, ending::failure);
-  if (at.sinkhole || at.failing_method == method) {
-    ++all_.request_of(it).executions;
-    it.reports = true;
-    it.report = report(it.server, it.router);
-    return answer(slot, ending::failure);
+void world::on_attempt_arrived(std::uint32_t slot) {
+  attempt& entry = requests_.attempt(slot);
+  machine& host = machines_[entry.server];
+  if (host.is_up && host.server.is_frozen()) return host.server.buffer_unread(slot);
+  --in_transit_[entry.server];
+  const auto method = requests_.request_of(entry).method;
+  if (!host.is_up) return respond(slot, call_status::failure);
+  if (host.is_sinkhole || host.failing_method == method) {
+    ++requests_.request_of(entry).executions;
+    entry.has_report = true;
+    entry.report = report(entry.server, entry.router);
+    return respond(slot, call_status::failure);
   }
-  const auto decision = at.server.admit(slot, now_);
+  const auto decision = host.server.admit(slot, now_);
   switch (decision.action) {
     case admission::admission_decision::kind::admit:
       return;
-    case admission::admission_decision::kind::bounce:
-      return bounce(slot);
+    case admission::admission_decision::kind::redirect:
+      return redirect(slot);
     case admission::admission_decision::kind::reject:
-      return refuse(slot, decision.rejection.reason);
+      return reject(slot, decision.rejection.reason);
   }
 }
 
-void world::bounce(std::uint32_t slot) {
-  attempt& it = all_.attempt(slot);
-  it.reports = true;
-  it.report = report(it.server, it.router);
-  // As if it had been a probe: it was never let in.
-  if (it.sent >= start_ + what_.warm_up) ++counted_.bounced, --counted_.attempts;
-  --over_time_.sent[cell_of(it)];
-  answer(slot, ending::bounced);
+void world::redirect(std::uint32_t slot) {
+  attempt& entry = requests_.attempt(slot);
+  entry.has_report = true;
+  entry.report = report(entry.server, entry.router);
+  // The attempt was never admitted, so count it as overhead, like a probe, rather than as an attempt.
+  if (entry.sent_at >= start_ + scenario_.warm_up) ++counters_.redirected, --counters_.attempts;
+  --series_.sent[series_index(entry)];
+  respond(slot, call_status::redirected);
 }
 
-void world::refuse(std::uint32_t slot, admission::reject_reason reason) {
-  attempt& it = all_.attempt(slot);
-  it.reports = true;
-  it.report = report(it.server, it.router);
-  it.report.flags = it.report.flags | admission::load_flag_for(reason);
-  it.advice = admission::retry_advice_for(it.kind);
-  if (it.sent >= start_ + what_.warm_up) ++counted_.refused;
-  ++over_time_.refused[cell_of(it)];
-  answer(slot, ending::refused);
+void world::reject(std::uint32_t slot, admission::reject_reason reason) {
+  attempt& entry = requests_.attempt(slot);
+  entry.has_report = true;
+  entry.report = report(entry.server, entry.router);
+  entry.report.flags = entry.report.flags | admission::load_flag_for(reason);
+  entry.advice = admission::retry_advice_for(entry.kind);
+  if (entry.sent_at >= start_ + scenario_.warm_up) ++counters_.rejected;
+  ++series_.rejected[series_index(entry)];
+  respond(slot, call_status::rejected);
 }
 
-void world::attempt_done(std::uint32_t slot, std::uint32_t generation) {
-  attempt& it = all_.attempt(slot);
-  if (it.generation != generation || !it.counted) return;  // lost with its server
-  if (places_[it.server].server.finish(slot, now_)) answer(slot, ending::success);
+void world::on_attempt_done(std::uint32_t slot, std::uint32_t generation) {
+  attempt& entry = requests_.attempt(slot);
+  // Ignore the event if the attempt was lost in a server crash.
+  if (entry.generation != generation || !entry.is_in_flight) return;
+  if (machines_[entry.server].server.finish(slot, now_)) respond(slot, call_status::success);
 }
 
-void world::sharing_due(server_index which, std::uint32_t generation) {
-  done_.clear();
-  places_[which].server.collect(generation, now_, done_);
-  for (const auto slot : done_) answer(slot, ending::success);
+void world::on_sharing_due(server_index index, std::uint32_t generation) {
+  finished_attempts_.clear();
+  machines_[index].server.collect_finished(generation, now_, finished_attempts_);
+  for (const auto slot : finished_attempts_) respond(slot, call_status::success);
 }
 
-void world::answer(std::uint32_t slot, ending how) {
-  attempt& it = all_.attempt(slot);
-  it.how = how;
-  if (what_.network.report_delay > duration{0} && it.reports && how == ending::success) {
-    it.report = report(it.server, it.router);
-    it.report.spent = it.spent;  // its own times are never late
+void world::respond(std::uint32_t slot, call_status status) {
+  attempt& entry = requests_.attempt(slot);
+  entry.status = status;
+  if (scenario_.network.report_delay > duration{0} && entry.has_report && status == call_status::success) {
+    entry.report = report(entry.server, entry.router);
+    // The load report is deliberately stale, but this request's own timings must be current.
+    entry.report.spent = entry.spent;
   }
-  next_.push(now_ + one_way(it.router, it.server), {balance_event::kind::answer_arrives, slot});
+  events_.push(now_ + one_way_delay(entry.router, entry.server),
+               {balance_event::kind::response_arrives, slot});
 }
 
-void world::answer_arrives(std::uint32_t slot) {
-  const attempt it = all_.attempt(slot);
-  if (it.still == attempt::wanted::yes)
-    with_client(it.router, [&](client& whose) {
-      whose.answered(it.tag, it.server, {it.how, it.reports ? &it.report : nullptr, it.advice}, now_);
+void world::on_response_arrived(std::uint32_t slot) {
+  const attempt entry = requests_.attempt(slot);
+  if (entry.client == attempt::client_state::waiting)
+    with_client(entry.router, [&](client& router) {
+      router.on_response(entry.tag, entry.server,
+                         {entry.status, entry.has_report ? &entry.report : nullptr, entry.advice}, now_);
     });
-  all_.close_attempt(slot);
+  requests_.close_attempt(slot);
 }
 
-void world::withdraw(attempt_ref what) {
-  if (!all_.current(what)) return;
-  attempt& it = all_.attempt(what.slot);
-  it.still = attempt::wanted::no;
-  next_.push(now_ + one_way(it.router, it.server),
-             {balance_event::kind::withdraw_arrives, what.slot, what.generation});
+void world::cancel_attempt(attempt_ref ref) {
+  if (!requests_.is_current(ref)) return;
+  attempt& entry = requests_.attempt(ref.slot);
+  entry.client = attempt::client_state::cancelled;
+  events_.push(now_ + one_way_delay(entry.router, entry.server),
+               {balance_event::kind::cancel_arrives, ref.slot, ref.generation});
 }
 
-void world::withdraw_arrives(std::uint32_t slot, std::uint32_t generation) {
-  if (!all_.current(attempt_ref{slot, generation})) return;
-  places_[all_.attempt(slot).server].server.withdraw(slot, now_);
+void world::on_cancel_arrived(std::uint32_t slot, std::uint32_t generation) {
+  if (!requests_.is_current(attempt_ref{slot, generation})) return;
+  machines_[requests_.attempt(slot).server].server.cancel(slot, now_);
 }
 
-void world::finish(request_ref what, ending how, server_index by) {
-  TROUPE_INVARIANT(all_.current(what));  // each request ends exactly once
-  const request& it = all_.request(what.slot);
-  // What it awaited on purpose is nobody's delay.
-  const auto latency = how == ending::timed_out ? it.deadline - it.arrived : now_ - it.arrived - it.awaits;
-  samples_.push_back({static_cast<float>(to_seconds(it.arrived - start_)),
-                      static_cast<float>(to_seconds(latency)), static_cast<std::uint16_t>(by), how,
-                      zone_of(it.router) == zone_of(by), it.criticality,
-                      it.router >= what_.arrivals.shares.size()});
-  // A follow-up counts as live until it arrives, so that the run waits for it.
-  if (it.follow_up)
-    next_.push(now_ + what_.arrivals.follow_ups[*it.follow_up].arrives,
-               {balance_event::kind::follow_up_arrives, *it.follow_up});
+void world::finish_request(request_ref ref, call_status status, server_index index) {
+  TROUPE_INVARIANT(requests_.is_current(ref));  // each request finishes exactly once
+  const request& call = requests_.request(ref.slot);
+  // Exclude the handler's await time, which no routing decision can reduce.
+  const auto latency =
+      status == call_status::timed_out ? call.deadline - call.arrived : now_ - call.arrived - call.await_time;
+  samples_.push_back({static_cast<float>(to_seconds(call.arrived - start_)),
+                      static_cast<float>(to_seconds(latency)), static_cast<std::uint16_t>(index), status,
+                      zone_of(call.router) == zone_of(index), call.criticality,
+                      call.router >= scenario_.arrivals.shares.size()});
+  // If the client sends a follow-up request after this one, do not decrement `live_requests_`. Otherwise the
+  // simulation could end before the follow-up arrives.
+  if (call.follow_up)
+    events_.push(now_ + scenario_.arrivals.follow_ups[*call.follow_up].arrival_time,
+                 {balance_event::kind::follow_up_arrives, *call.follow_up});
   else
-    --live_;
-  all_.close_request(what.slot);
+    --live_requests_;
+  requests_.close_request(ref.slot);
 }
 
-void world::expire(time_point until) {
-  now_ = until;
-  const auto whose = deadlines_.top().whose;
+void world::expire_next_request(time_point deadline) {
+  now_ = deadline;
+  const auto ref = deadlines_.top().ref;
   deadlines_.pop();
-  if (!all_.current(whose)) return;
-  with_client(all_.request(whose.slot).router,
-              [&](client& it) { it.expired(all_.request(whose.slot).mark, now_); });
+  if (!requests_.is_current(ref)) return;
+  with_client(requests_.request(ref.slot).router,
+              [&](client& router) { router.on_deadline(requests_.request(ref.slot).client_handle, now_); });
 }
 
-// --- Probes ----------------------------------------------------------------------------------------------
+// --- Probes ---
 
-void world::probe(server_index whom) {
-  if (now_ >= start_ + what_.warm_up) ++counted_.probes;
+void world::send_probe(server_index index) {
+  if (now_ >= start_ + scenario_.warm_up) ++counters_.probes;
   std::uint32_t slot = 0;
   if (free_probes_.empty()) {
     slot = static_cast<std::uint32_t>(probes_.size());
@@ -330,89 +349,99 @@ void world::probe(server_index whom) {
     slot = free_probes_.back();
     free_probes_.pop_back();
   }
-  probes_[slot] = {acting_, whom, now_, {}};
-  next_.push(now_ + one_way(acting_, whom), {balance_event::kind::probe_arrives, slot});
+  probes_[slot] = {current_router_, index, now_, {}};
+  events_.push(now_ + one_way_delay(current_router_, index), {balance_event::kind::probe_arrives, slot});
 }
 
-void world::probe_arrives(std::uint32_t slot) {
-  probing& it = probes_[slot];
-  if (!places_[it.server].present || places_[it.server].server.frozen()) return free_probes_.push_back(slot);
-  it.load = report(it.server, it.router);
-  next_.push(now_ + one_way(it.router, it.server), {balance_event::kind::probe_answered, slot});
+void world::on_probe_arrived(std::uint32_t slot) {
+  pending_probe& pending = probes_[slot];
+  if (!machines_[pending.server].is_up || machines_[pending.server].server.is_frozen())
+    return free_probes_.push_back(slot);
+  pending.load = report(pending.server, pending.router);
+  events_.push(now_ + one_way_delay(pending.router, pending.server),
+               {balance_event::kind::probe_response_arrives, slot});
 }
 
-void world::probe_answered(std::uint32_t slot) {
-  const probing it = probes_[slot];
+void world::on_probe_response_arrived(std::uint32_t slot) {
+  const pending_probe pending = probes_[slot];
   free_probes_.push_back(slot);
-  with_client(it.router, [&](client& whose) { whose.probed(it.server, it.load, now_ - it.sent, now_); });
+  with_client(pending.router, [&](client& router) {
+    router.on_probe_response(pending.server, pending.load, now_ - pending.sent_at, now_);
+  });
 }
 
-rpc::load_report world::report(server_index which, std::uint32_t router) const {
-  const place& at = places_[which];
-  if (at.sinkhole) return {.workers = what_.servers.workers, .limit = what_.servers.admission.max_in_flight};
-  return what_.network.report_delay == duration{0} ? at.server.report(router, now_)
-                                                   : at.server.past_report(router, now_);
+rpc::load_report world::report(server_index index, std::uint32_t router) const {
+  const machine& host = machines_[index];
+  if (host.is_sinkhole)
+    return {.workers = scenario_.servers.workers, .limit = scenario_.servers.admission.max_in_flight};
+  return scenario_.network.report_delay == duration{0} ? host.server.report(router, now_)
+                                                       : host.server.delayed_report(router, now_);
 }
 
-// --- Time ------------------------------------------------------------------------------------------------
+// --- Time ---
 
-void world::wake_at(time_point when) {
-  if (when >= wakes_[acting_]) return;
-  wakes_[acting_] = when;
-  next_.push(std::max(when, now_), {balance_event::kind::client_wakes, acting_});
+void world::wake_at(time_point time) {
+  if (time >= wake_times_[current_router_]) return;
+  wake_times_[current_router_] = time;
+  events_.push(std::max(time, now_), {balance_event::kind::client_wakes, current_router_});
 }
 
-void world::tick() {
-  next_.push(now_ + what_.tick, {balance_event::kind::ticks});
-  for (std::uint32_t r = 0; r < what_.routers; ++r) with_client(r, [&](client& it) { it.tick(now_); });
-  if (what_.network.report_delay > duration{0})
-    for (auto& each : places_) each.server.snapshot(now_);
-  if (now_ < start_ + what_.warm_up || now_ >= start_ + what_.lasts) return;
-  std::uint32_t most = 0, sum = 0, present = 0, most_streams = 0, streams = 0;
-  for (const auto& each : places_) {
-    if (!each.present) continue;
-    most = std::max(most, each.server.in_flight());
-    sum += each.server.in_flight();
-    most_streams = std::max(most_streams, each.server.streams());
-    streams += each.server.streams();
-    ++present;
+void world::on_tick() {
+  events_.push(now_ + scenario_.tick, {balance_event::kind::tick});
+  for (std::uint32_t r = 0; r < scenario_.routers; ++r)
+    with_client(r, [&](client& router) { router.on_tick(now_); });
+  if (scenario_.network.report_delay > duration{0})
+    for (auto& host : machines_) host.server.take_snapshot(now_);
+  if (now_ < start_ + scenario_.warm_up || now_ >= start_ + scenario_.run_duration) return;
+  std::uint32_t max_in_flight = 0, total_in_flight = 0, up_count = 0, max_streams = 0, total_streams = 0;
+  for (const auto& host : machines_) {
+    if (!host.is_up) continue;
+    max_in_flight = std::max(max_in_flight, host.server.in_flight());
+    total_in_flight += host.server.in_flight();
+    max_streams = std::max(max_streams, host.server.open_stream_count());
+    total_streams += host.server.open_stream_count();
+    ++up_count;
   }
-  counted_.most_in_flight += most;
-  counted_.mean_in_flight += static_cast<double>(sum) / std::max(1u, present);
-  counted_.most_streams += most_streams;
-  counted_.mean_streams += static_cast<double>(streams) / std::max(1u, present);
-  const auto row = static_cast<std::size_t>((now_ - start_) / series::step);
-  over_time_.in_flight.resize((row + 1) * over_time_.servers);
-  for (server_index i = 0; i < what_.servers.count; ++i)
-    over_time_.in_flight[row * over_time_.servers + i] = places_[i].server.in_flight();
+  counters_.max_in_flight += max_in_flight;
+  counters_.mean_in_flight += static_cast<double>(total_in_flight) / std::max(1u, up_count);
+  counters_.max_streams += max_streams;
+  counters_.mean_streams += static_cast<double>(total_streams) / std::max(1u, up_count);
+  const auto row = static_cast<std::size_t>((now_ - start_) / time_series::step);
+  series_.in_flight.resize((row + 1) * series_.servers);
+  for (server_index i = 0; i < scenario_.servers.count; ++i)
+    series_.in_flight[row * series_.servers + i] = machines_[i].server.in_flight();
 }
 
-void world::keep_alive() {
-  next_.push(now_ + keep_alive_every, {balance_event::kind::keep_alive});
-  for (std::uint32_t r = 0; r < what_.routers; ++r)
-    for (server_index i = 0; i < what_.servers.count; ++i)
-      if (places_[i].present)
-        with_client(r, [&](client& it) { it.keep_alive(i, !places_[i].server.frozen(), now_); });
+void world::send_keepalives() {
+  events_.push(now_ + keepalive_interval, {balance_event::kind::keepalive});
+  for (std::uint32_t r = 0; r < scenario_.routers; ++r)
+    for (server_index i = 0; i < scenario_.servers.count; ++i)
+      if (machines_[i].is_up)
+        with_client(r,
+                    [&](client& router) { router.on_keepalive(i, !machines_[i].server.is_frozen(), now_); });
 }
 
-duration world::one_way(std::uint32_t router, server_index which) const {
-  const auto across = zone_of(router) == zone_of(which) ? duration{0} : what_.network.across_zones;
-  return (what_.network.round_trip + across) / 2;
+duration world::one_way_delay(std::uint32_t router, server_index index) const {
+  const auto zone_delay =
+      zone_of(router) == zone_of(index) ? duration{0} : scenario_.network.cross_zone_delay;
+  return (scenario_.network.round_trip + zone_delay) / 2;
 }
 
-// --- The truth -------------------------------------------------------------------------------------------
+// --- Ground truth for the oracle policies ---
 
-std::uint32_t world::in_flight(server_index which) const {
-  return on_the_way_[which] + places_[which].server.in_flight() - places_[which].server.awaiting();
+std::uint32_t world::in_flight(server_index index) const {
+  return in_transit_[index] + machines_[index].server.in_flight() - machines_[index].server.suspended_count();
 }
 
-double world::workers(server_index which) const { return places_[which].server.workers(); }
+double world::workers(server_index index) const { return machines_[index].server.workers(); }
 
-double world::speed(server_index which) const {
-  const place& at = places_[which];
-  return at.present && !at.sinkhole && !at.server.frozen() ? at.server.speed() : 0;
+double world::speed(server_index index) const {
+  const machine& host = machines_[index];
+  return host.is_up && !host.is_sinkhole && !host.server.is_frozen() ? host.server.speed() : 0;
 }
 
-duration world::network(server_index which) const { return 2 * one_way(acting_, which); }
+duration world::round_trip_time(server_index index) const {
+  return 2 * one_way_delay(current_router_, index);
+}
 
 }  // namespace troupe::simulator

@@ -1,4 +1,5 @@
-// What arrives in a run: when, at which router, and how much there is to do.
+// Workload generation for the simulated world: when each request arrives, at which router, and how much work
+// it needs.
 #include <algorithm>
 #include <cmath>
 #include <numbers>
@@ -14,132 +15,138 @@ double standard_normal(random_source& random) {
   return radius * std::cos(2 * std::numbers::pi * random.uniform());
 }
 
-// The mean of a normal distribution with mean 1 and this deviation, cut off at 0.
+// Returns the mean of a normal distribution with mean 1 and the given standard deviation, after its negative
+// values are discarded.
 double truncated_mean(double deviation) {
-  const double cut = -1 / deviation;
-  const double density = std::exp(-cut * cut / 2) / std::sqrt(2 * std::numbers::pi);
-  const double above = .5 * std::erfc(cut / std::numbers::sqrt2);
-  return 1 + deviation * density / above;
+  const double cutoff = -1 / deviation;
+  const double density = std::exp(-cutoff * cutoff / 2) / std::sqrt(2 * std::numbers::pi);
+  const double tail_probability = .5 * std::erfc(cutoff / std::numbers::sqrt2);
+  return 1 + deviation * density / tail_probability;
 }
 
 }  // namespace
 
 void world::schedule_arrival() {
-  if (const auto& recorded = what_.arrivals.recorded; !recorded.empty()) {
-    if (arrived_ < recorded.size())
-      next_.push(start_ + recorded[arrived_].arrives, {balance_event::kind::request_arrives});
+  if (const auto& recorded = scenario_.arrivals.recorded; !recorded.empty()) {
+    if (arrival_count_ < recorded.size())
+      events_.push(start_ + recorded[arrival_count_].arrival_time, {balance_event::kind::request_arrives});
     return;
   }
-  auto at = now_ - start_;
+  auto offset = now_ - start_;
   for (;;) {
-    const double rate = what_.rate_at(at);
-    const bool even = what_.arrivals.spaced == arrival_model::spacing::even;
-    const auto next = at + from_seconds(even ? 1 / rate : arrivals_.exponential(1 / rate));
-    // Beyond a step of the ramp the rate is another one: draw again from there (Poisson has no memory).
-    const auto step =
-        what_.arrivals.steps.empty() ? what_.lasts : (at / what_.arrivals.step + 1) * what_.arrivals.step;
-    if (next < step || step >= what_.lasts) {
-      if (next < what_.lasts) next_.push(start_ + next, {balance_event::kind::request_arrives});
+    const double rate = scenario_.rate_at(offset);
+    const bool is_even = scenario_.arrivals.spacing == arrival_model::spacing_kind::even;
+    const auto next = offset + from_seconds(is_even ? 1 / rate : arrival_random_.exponential(1 / rate));
+    // If the arrival would fall in the next load step, where the rate differs, draw again from the start of
+    // that step. This is valid because a Poisson process is memoryless.
+    const auto step_end = scenario_.arrivals.steps.empty()
+                              ? scenario_.run_duration
+                              : (offset / scenario_.arrivals.step + 1) * scenario_.arrivals.step;
+    if (next < step_end || step_end >= scenario_.run_duration) {
+      if (next < scenario_.run_duration) events_.push(start_ + next, {balance_event::kind::request_arrives});
       return;
     }
-    at = step;
+    offset = step_end;
   }
 }
 
 double world::draw_work() {
-  const auto& model = what_.work;
+  const auto& model = scenario_.work;
   const double mean = to_seconds(model.mean);
   switch (model.shape) {
     case work_shape::exponential:
-      return arrivals_.exponential(mean);
+      return arrival_random_.exponential(mean);
     case work_shape::constant:
       return mean;
     case work_shape::uniform:
-      return arrivals_.between(0, 2 * mean);
+      return arrival_random_.between(0, 2 * mean);
     case work_shape::truncated_normal:
       for (;;) {
-        const double drawn = 1 + model.deviation * standard_normal(arrivals_);
+        const double drawn = 1 + model.deviation * standard_normal(arrival_random_);
         if (drawn > 0) return mean * drawn / truncated_mean(model.deviation);
       }
     case work_shape::lognormal: {
       const double variance = std::log1p(model.deviation * model.deviation);
-      return mean * std::exp(std::sqrt(variance) * standard_normal(arrivals_) - variance / 2);
+      return mean * std::exp(std::sqrt(variance) * standard_normal(arrival_random_) - variance / 2);
     }
   }
   return mean;
 }
 
-void world::draw_kind(request& what) {
-  if (what_.arrivals.kinds.empty()) return;
-  double drawn = arrivals_.uniform();
-  for (const auto& each : what_.arrivals.kinds) {
-    if ((drawn -= each.share) >= 0) continue;
-    what.method = each.method;
-    what.work *= each.times;
-    what.awaits = each.awaits;
-    what.items = each.items;
+void world::draw_kind(request& call) {
+  if (scenario_.arrivals.kinds.empty()) return;
+  double drawn = arrival_random_.uniform();
+  for (const auto& kind : scenario_.arrivals.kinds) {
+    if ((drawn -= kind.share) >= 0) continue;
+    call.method = kind.method;
+    call.work *= kind.work_factor;
+    call.await_time = kind.await_time;
+    call.items = kind.items;
     return;
   }
 }
 
 rpc::criticality world::draw_criticality() {
-  const auto& model = what_.arrivals;
+  const auto& model = scenario_.arrivals;
   if (model.critical + model.sheddable <= 0) return rpc::criticality::normal;
-  const double drawn = arrivals_.uniform();
+  const double drawn = arrival_random_.uniform();
   if (drawn < model.critical) return rpc::criticality::critical;
   return drawn < model.critical + model.sheddable ? rpc::criticality::sheddable : rpc::criticality::normal;
 }
 
 std::uint32_t world::draw_router() {
-  if (what_.arrivals.spaced == arrival_model::spacing::even) return arrived_++ % what_.routers;
-  const double which = arrivals_.uniform();
-  const auto router = std::upper_bound(shares_.begin(), shares_.end(), which) - shares_.begin();
-  return std::min(static_cast<std::uint32_t>(router), what_.routers - 1);
+  if (scenario_.arrivals.spacing == arrival_model::spacing_kind::even)
+    return arrival_count_++ % scenario_.routers;
+  const double unit = arrival_random_.uniform();
+  const auto router = std::upper_bound(cumulative_shares_.begin(), cumulative_shares_.end(), unit) -
+                      cumulative_shares_.begin();
+  return std::min(static_cast<std::uint32_t>(router), scenario_.routers - 1);
 }
 
-std::optional<std::uint64_t> world::draw_request(request& it) {
-  it.router = draw_router();
-  const auto& model = what_.arrivals;
-  if (model.methods > 1) it.method = arrivals_.below(model.methods);
-  const auto keys = model.keys > 0 ? model.keys : what_.servers.group > 0 ? what_.servers.count : 0;
-  if (keys > 0) it.key = arrivals_.uniform() < model.hot_key ? 0 : arrivals_.below(keys);
-  it.work = draw_work();
-  draw_kind(it);
-  it.criticality = draw_criticality();
-  return model.keys > 0 ? std::optional(mix(it.key + 1)) : std::nullopt;
+std::optional<std::uint64_t> world::draw_request(request& call) {
+  call.router = draw_router();
+  const auto& model = scenario_.arrivals;
+  if (model.methods > 1) call.method = arrival_random_.below(model.methods);
+  const auto keys = model.keys > 0 ? model.keys : scenario_.servers.group > 0 ? scenario_.servers.count : 0;
+  if (keys > 0) call.key = arrival_random_.uniform() < model.hot_key ? 0 : arrival_random_.below(keys);
+  call.work = draw_work();
+  draw_kind(call);
+  call.criticality = draw_criticality();
+  return model.keys > 0 ? std::optional(mix(call.key + 1)) : std::nullopt;
 }
 
-void world::request_arrives() {
-  const auto& recorded = what_.arrivals.recorded;
-  begin_request(recorded.empty() ? nullptr : &recorded[arrived_++]);
+void world::on_request_arrived() {
+  const auto& recorded = scenario_.arrivals.recorded;
+  begin_request(recorded.empty() ? nullptr : &recorded[arrival_count_++]);
   schedule_arrival();
 }
 
 void world::begin_request(const recorded_request* recorded) {
-  const auto slot = all_.open_request();
-  request& it = all_.request(slot);
-  const auto key = recorded == nullptr ? draw_request(it) : recorded->key;
-  it.arrived = now_;
-  it.deadline = now_ + what_.deadline;
-  it.level = levels_.uniform();
+  const auto slot = requests_.open_request();
+  request& call = requests_.request(slot);
+  const auto key = recorded == nullptr ? draw_request(call) : recorded->key;
+  call.arrived = now_;
+  call.deadline = now_ + scenario_.deadline;
+  call.shedding_priority = priority_random_.uniform();
   if (recorded != nullptr) {
-    it.router = recorded->router;
-    it.method = recorded->method;
-    it.work = recorded->work;
-    it.awaits = recorded->awaits;
-    it.criticality = recorded->criticality;
-    it.follow_up = recorded->follow_up;
-    if (recorded->timeout > duration{0}) it.deadline = now_ + recorded->timeout;
+    call.router = recorded->router;
+    call.method = recorded->method;
+    call.work = recorded->work;
+    call.await_time = recorded->await_time;
+    call.criticality = recorded->criticality;
+    call.follow_up = recorded->follow_up;
+    if (recorded->timeout > duration{0}) call.deadline = now_ + recorded->timeout;
   }
-  it.live = true;
-  ++live_;
-  if (now_ >= start_ + what_.warm_up) ++counted_.requests;
-  const auto ref = all_.reference(slot);
-  deadlines_.push({it.deadline, ref});
-  order placed{ref, {it.method, key, {}}, it.deadline, it.criticality, it.level};
-  std::uint32_t mark = 0;
-  with_client(it.router, [&](client& at) { mark = at.begin(placed, now_); });
-  if (all_.current(ref)) all_.request(slot).mark = mark;
+  call.is_live = true;
+  ++live_requests_;
+  if (now_ >= start_ + scenario_.warm_up) ++counters_.requests;
+  const auto ref = requests_.reference(slot);
+  deadlines_.push({call.deadline, ref});
+  client_request new_request{
+      ref, {call.method, key, {}}, call.deadline, call.criticality, call.shedding_priority};
+  std::uint32_t handle = 0;
+  with_client(call.router, [&](client& router) { handle = router.start_request(new_request, now_); });
+  if (requests_.is_current(ref)) requests_.request(slot).client_handle = handle;
 }
 
 }  // namespace troupe::simulator

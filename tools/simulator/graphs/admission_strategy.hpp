@@ -1,4 +1,6 @@
-// Whom a replica lets in, and whose turn it is: what policies differ in.
+// The interface for admission control in the call-graph simulator. Each simulated replica has one
+// `admission_strategy`, which decides whether to admit a request and which queued request runs next. A
+// `graph_policy` combines a strategy with the behavior of the callers.
 #pragma once
 
 #include <cstdint>
@@ -15,15 +17,15 @@
 
 namespace troupe::simulator {
 
-/// What a request shows at a replica.
-struct ticket {
-  std::uint32_t visit = 0;
-  double level = 0;        // in [0, 1): what everything has that is done for one user's request
-  std::uint32_t flow = 0;  // identifies its client and its entry
-  time_point born{};
+/// A request as the replica sees it.
+struct replica_request {
+  std::uint32_t call_index = 0;
+  double shedding_priority = 0;  // in [0, 1); shared by all calls made for one user request
+  std::uint32_t flow = 0;        // fair-queuing key, one per client and entry point
+  time_point created{};
   time_point arrived{};
   time_point deadline{};
-  bool has_begun = false;  // what it asked for has been answered
+  bool is_resumed = false;  // true if the request is continuing after its downstream calls
 };
 
 class admission_strategy {
@@ -33,35 +35,40 @@ class admission_strategy {
   admission_strategy& operator=(const admission_strategy&) = delete;
   virtual ~admission_strategy() = default;
 
-  virtual bool lets_in(const ticket& what, time_point now) = 0;
-  /// Whose turn it is. Appends those that leave instead.
-  virtual std::optional<ticket> next(time_point now, std::vector<std::uint32_t>& turned_away) = 0;
+  /// Queues `request` and returns true, or returns false to reject it.
+  virtual bool admit(const replica_request& request, time_point now) = 0;
+  /// Returns the next request to run, or nullopt if the queue is empty. Appends the `call_index` of each
+  /// request that it drops from the queue to `dropped`.
+  virtual std::optional<replica_request> dequeue(time_point now, std::vector<std::uint32_t>& dropped) = 0;
 
-  /// One goes on that had its first turn: whether it waits in this queue for that, as in those of most
-  /// runtimes. If not it goes before all others.
-  virtual bool queues_again(const ticket&, time_point) { return false; }
-  /// A request that had started has its response.
-  virtual void ended(const ticket&, time_point /*began*/, time_point /*now*/) {}
+  /// Called when a request is ready to continue after its downstream calls. Returns true if the strategy has
+  /// put it back in the queue, as most runtimes do. Otherwise the request runs ahead of all queued requests.
+  virtual bool requeue(const replica_request&, time_point) { return false; }
+  /// Called when a request that has started running finishes, whether it succeeded or failed.
+  virtual void on_complete(const replica_request&, time_point /*started*/, time_point /*now*/) {}
 
-  /// What a request needs to be let in here, and by those that are asked for it: a level.
+  /// Returns the replica's price: the minimum shedding priority that a request needs to be admitted. It may
+  /// include the prices of downstream services. The price is piggybacked on each response.
   virtual double price(time_point) { return 0; }
-  /// Of a service that this one has asked.
-  virtual void heard(service_index, double /*price*/, time_point) {}
+  /// Records the admission threshold (see `price`) that a downstream service sent with a response.
+  virtual void on_callee_price(service_index, double /*price*/, time_point) {}
 };
 
 struct graph_policy {
   std::string name;
-  std::function<std::unique_ptr<admission_strategy>(const graph_service& of, std::uint64_t seed)> make;
-  /// Callers do not ask a service whose price a request cannot pay.
-  bool heeds_prices = false;
-  /// Users' requests have to pass entry_limits.hpp first.
+  std::function<std::unique_ptr<admission_strategy>(const graph_service& service, std::uint64_t seed)>
+      make_strategy;
+  /// If true, a caller fails a request without sending it if the request's shedding priority is below the
+  /// callee's "price", the lowest priority that the callee last reported admitting.
+  bool checks_prices = false;
+  /// If true, user requests are rate-limited at the entry points (see entry_limits.hpp).
   bool limits_entries = false;
-  /// Callers use the client-side throttle of the router.
+  /// If true, callers apply the router's client-side throttling.
   bool throttles = false;
 };
 
 const std::vector<graph_policy>& graph_policies();
-/// Errors: not_found, naming the nearest.
+/// Returns `not_found`, with a spelling suggestion, if no policy has this name.
 result<const graph_policy*> find_graph_policy(const std::string& name);
 
 }  // namespace troupe::simulator

@@ -1,4 +1,4 @@
-// Graphs that nobody has drawn: for what must hold in all of them.
+// Randomly generated call graphs, used to check that overload control recovers from a surge in any topology.
 #pragma once
 
 #include <cstdint>
@@ -8,17 +8,17 @@
 
 namespace troupe::simulator {
 
-/// 3 to 15 services, of which the later ones are asked by the earlier ones, one or two kinds of requests at
-/// .6 to .85 of what it can do, and a surge of one of them, up to ten times as many, for 3 s.
+/// Returns an acyclic graph of 3 to 15 services with one or two entry points, loaded to between 60% and 85%
+/// of its capacity. One entry point gets a 3 s surge of up to ten times its normal traffic.
 graph_scenario random_graph(std::uint64_t seed);
 
-/// What did not come back to normal within 2 s after its surge.
-struct graphs_that_stayed {
-  std::uint64_t runs = 0, stayed = 0;
-  std::uint64_t first_seed = 0;  // of these
-  double longest_s = 0;
+/// The result of `run_random_graphs`. A graph fails if it takes more than 2 s to recover after its surge.
+struct random_graphs_result {
+  std::uint64_t runs = 0, failures = 0;
+  std::uint64_t first_failed_seed = 0;  // the lowest seed that failed
+  double max_recovery_s = 0;
 };
-graphs_that_stayed run_random_graphs(std::uint64_t first_seed, std::uint64_t count, unsigned threads,
-                                     const graph_policy& who);
+random_graphs_result run_random_graphs(std::uint64_t first_seed, std::uint64_t count, unsigned threads,
+                                       const graph_policy& policy);
 
 }  // namespace troupe::simulator

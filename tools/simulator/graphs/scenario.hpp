@@ -1,5 +1,5 @@
-// What is simulated: services that ask each other, who asks them, and by how much that is more than they can
-// do. Files are read as scenario_reader.hpp says; scenarios/graphs/ has those that the project is judged by.
+// Scenarios for the call-graph simulator: the services, the calls between them, and the offered load. See
+// scenario_reader.hpp for the file format and scenarios/graphs/ for the built-in scenarios.
 #pragma once
 
 #include <cstdint>
@@ -21,27 +21,28 @@ struct graph_service {
   std::string name;
   std::uint32_t replicas = 4;
   std::uint32_t workers = 1;
-  /// A worker's time for a request: exponential, or a tenth of them take `longer` times as long as the
-  /// others. It is split equally: a part before, between and after its steps.
+  /// The mean total time for which a request occupies a worker. It is split equally into parts that run
+  /// before, between and after the downstream calls in `steps`. Times are exponentially distributed. One
+  /// request in ten is slow: its mean is `tail_factor` times that of the others.
   duration work = 1ms;
-  double longer = 1;
-  /// One after the other; the services of each are asked at once.
+  double tail_factor = 1;
+  /// The downstream calls. Steps run in sequence, and the services within a step are called in parallel.
   std::vector<std::vector<service_index>> steps;
 };
 
-/// A kind of user's request.
+/// An entry point: one type of user request, and the service that receives it.
 struct graph_entry {
   service_index service = 0;
-  double share = 1;  // of the requests, relative to the others'
-  /// So many times as many of them, for a time.
+  double share = 1;  // weight of this entry point in the request mix
+  /// The factor by which the request rate increases between `surge_from` and `surge_until`.
   double surge = 1;
   duration surge_from{0}, surge_until{0};
 };
 
-/// One service whose work takes so many times as long, for a time.
+/// Multiplies the work of one service by `factor` between `from` and `until`.
 struct graph_slowdown {
   service_index service = 0;
-  double times = 1;
+  double factor = 1;
   duration from{0}, until{0};
 };
 
@@ -51,20 +52,23 @@ struct graph_scenario {
   std::vector<graph_service> services;
   std::vector<graph_entry> entries;
   std::vector<graph_slowdown> slowdowns;
-  double load = .8;           // of what the service that is full first can do
-  std::uint32_t clients = 1;  // that share the load equally
-  duration way = 50us;
+  double load = .8;           // offered load, as a fraction of `capacity()`
+  std::uint32_t clients = 1;  // the load is split equally among them
+  /// The one-way latency of each call and each response.
+  duration network_delay = 50us;
   duration deadline = 500ms;
-  duration lasts = 20s;
+  duration run_duration = 20s;
   duration warm_up = 4s;
-  std::vector<std::string> policies;  // empty: all
+  std::vector<std::string> policies;  // if empty, all policies run
   std::vector<threshold> thresholds;
 
-  /// Users' requests a second that keep the first of the services always at work.
+  /// Returns the rate of user requests per second that saturates the bottleneck service.
   double capacity() const;
 };
 
-/// Errors: invalid_argument naming file, line, key and bound.
+/// Parse a scenario from a string or a file, and return one `graph_scenario` for each variant that it
+/// defines. If the input is invalid, both functions return `invalid_argument` with a message that names the
+/// file, the line, the key and the allowed values.
 result<std::vector<graph_scenario>> parse_graph_scenario(std::string_view text, const std::string& name);
 result<std::vector<graph_scenario>> read_graph_scenario(const std::filesystem::path& file);
 

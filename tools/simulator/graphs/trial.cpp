@@ -11,100 +11,109 @@ namespace troupe::simulator {
 
 namespace {
 
-struct graph_figure {
+struct graph_metric {
   const char* name;
   double graph_outcome::*value;
 };
-constexpr graph_figure graph_figures[] = {
+constexpr graph_metric graph_metrics[] = {
     {"goodput", &graph_outcome::goodput},      {"mean_ms", &graph_outcome::mean_ms},
     {"p50_ms", &graph_outcome::p50_ms},        {"p99_ms", &graph_outcome::p99_ms},
     {"wasted", &graph_outcome::wasted},        {"worst_entry", &graph_outcome::worst_entry},
     {"recovery_s", &graph_outcome::recovery_s}};
 
 graph_outcome median_of(const std::vector<graph_outcome>& runs) {
-  graph_outcome told;
-  for (const auto& each : graph_figures) {
-    std::vector<double> all;
-    for (const auto& run : runs) all.push_back(run.*each.value);
-    std::nth_element(all.begin(), all.begin() + static_cast<std::ptrdiff_t>(all.size() / 2), all.end());
-    told.*each.value = all[all.size() / 2];
+  graph_outcome medians;
+  for (const auto& metric : graph_metrics) {
+    std::vector<double> values;
+    for (const auto& run : runs) values.push_back(run.*metric.value);
+    std::nth_element(values.begin(), values.begin() + static_cast<std::ptrdiff_t>(values.size() / 2),
+                     values.end());
+    medians.*metric.value = values[values.size() / 2];
   }
-  return told;
+  return medians;
 }
 
-std::optional<double> figure_of(const std::vector<graph_result>& all, const graph_result& where,
-                                const std::string& who, const std::string& what, const std::string& cell) {
-  for (const auto& one : all) {
-    if (one.cell.file != where.cell.file || one.cell.cell != (cell.empty() ? where.cell.cell : cell))
+std::optional<double> find_graph_metric(const std::vector<graph_result>& results, const graph_result& current,
+                                        const std::string& policy_name, const std::string& metric_name,
+                                        const std::string& cell) {
+  for (const auto& cell_result : results) {
+    if (cell_result.cell.file != current.cell.file ||
+        cell_result.cell.cell != (cell.empty() ? current.cell.cell : cell))
       continue;
-    for (const auto& row : one.rows)
-      for (const auto& each : graph_figures)
-        if (row.policy == who && each.name == what) return row.median.*each.value;
+    for (const auto& row : cell_result.rows)
+      for (const auto& metric : graph_metrics)
+        if (row.policy == policy_name && metric.name == metric_name) return row.median.*metric.value;
   }
   return std::nullopt;
 }
 
 }  // namespace
 
-result<std::vector<graph_result>> hold_graph_trials(std::vector<graph_scenario> cells,
-                                                    const graph_trial_options& how) {
-  for (const auto& each : how.policies)
-    if (const auto found = find_graph_policy(each); !found) return found.error();
-  struct run {
+result<std::vector<graph_result>> run_graph_trials(std::vector<graph_scenario> cells,
+                                                   const graph_trial_options& options) {
+  for (const auto& name : options.policies)
+    if (const auto found = find_graph_policy(name); !found) return found.error();
+  struct policy_runs {
     std::size_t cell;
-    const graph_policy* who;
-    std::vector<graph_outcome> told;
+    const graph_policy* policy;
+    std::vector<graph_outcome> outcomes;
   };
-  std::vector<run> runs;
-  const auto& chosen = how.policies;
+  std::vector<policy_runs> runs;
+  const auto& requested = options.policies;
   for (std::size_t i = 0; i < cells.size(); ++i)
-    for (const auto& who : graph_policies()) {
-      const auto& wanted = chosen.empty() ? cells[i].policies : chosen;
-      if (wanted.empty() || std::find(wanted.begin(), wanted.end(), who.name) != wanted.end())
-        runs.push_back({i, &who, std::vector<graph_outcome>(how.seeds.size())});
+    for (const auto& policy : graph_policies()) {
+      const auto& selected = requested.empty() ? cells[i].policies : requested;
+      if (selected.empty() || std::find(selected.begin(), selected.end(), policy.name) != selected.end())
+        runs.push_back({i, &policy, std::vector<graph_outcome>(options.seeds.size())});
     }
-  for_each_in_parallel(runs.size() * how.seeds.size(), how.threads, [&](std::size_t at) {
-    auto& one = runs[at / how.seeds.size()];
-    const auto seed = at % how.seeds.size();
-    one.told[seed] = graph_world(cells[one.cell], *one.who, how.seeds[seed]).run();
+  for_each_in_parallel(runs.size() * options.seeds.size(), options.threads, [&](std::size_t index) {
+    auto& job = runs[index / options.seeds.size()];
+    const auto seed_index = index % options.seeds.size();
+    job.outcomes[seed_index] = graph_world(cells[job.cell], *job.policy, options.seeds[seed_index]).run();
   });
-  std::vector<graph_result> all;
-  for (auto& each : cells) all.push_back({std::move(each), {}, {}});
-  for (const auto& each : runs) all[each.cell].rows.push_back({each.who->name, median_of(each.told)});
-  for (auto& one : all)
-    for (const auto& wanted : one.cell.thresholds)
-      one.verdicts.push_back(
-          judge(wanted, [&](const std::string& who, const std::string& what, const std::string& cell) {
-            return figure_of(all, one, who, what, cell);
+  std::vector<graph_result> results;
+  for (auto& cell : cells) results.push_back({std::move(cell), {}, {}});
+  for (const auto& job : runs) results[job.cell].rows.push_back({job.policy->name, median_of(job.outcomes)});
+  for (auto& cell_result : results)
+    for (const auto& spec : cell_result.cell.thresholds)
+      cell_result.threshold_results.push_back(evaluate_threshold(
+          spec, [&](const std::string& policy_name, const std::string& metric_name, const std::string& cell) {
+            return find_graph_metric(results, cell_result, policy_name, metric_name, cell);
           }));
-  return all;
+  return results;
 }
 
-std::string table(const std::vector<graph_result>& all) {
+std::string format_comparison(const std::vector<graph_result>& results) {
   std::string text;
   std::string title;
-  for (const auto& one : all) {
-    if (one.cell.title != title) text += "\n" + (title = one.cell.title) + "\n";
-    rows shown = {{one.cell.file + (one.cell.cell.empty() ? "" : ": " + one.cell.cell)}};
-    for (const auto& each : graph_figures) shown[0].emplace_back(each.name);
-    for (const auto& row : one.rows) {
-      auto& line = shown.emplace_back(std::vector<std::string>{row.policy});
-      for (const auto& each : graph_figures) line.push_back(simulator::shown(row.median.*each.value));
+  for (const auto& cell_result : results) {
+    if (cell_result.cell.title != title) text += "\n" + (title = cell_result.cell.title) + "\n";
+    table_rows lines = {
+        {cell_result.cell.file + (cell_result.cell.cell.empty() ? "" : ": " + cell_result.cell.cell)}};
+    for (const auto& metric : graph_metrics) lines[0].emplace_back(metric.name);
+    for (const auto& row : cell_result.rows) {
+      auto& line = lines.emplace_back(std::vector<std::string>{row.policy});
+      for (const auto& metric : graph_metrics)
+        line.push_back(simulator::format_number(row.median.*metric.value));
     }
-    text += "\n" + aligned(shown);
-    for (const auto& each : one.verdicts) text += std::string(name_of(each.state)) + "  " + each.text + "\n";
+    text += "\n" + format_columns(lines);
+    for (const auto& check : cell_result.threshold_results)
+      text += std::string(name_of(check.state)) + "  " + check.text + "\n";
   }
   return text;
 }
 
-std::string json(const std::vector<graph_result>& all, const graph_trial_options& how) {
+std::string format_comparison_json(const std::vector<graph_result>& results,
+                                   const graph_trial_options& options) {
   auto cells = nlohmann::ordered_json::array();
-  for (const auto& one : all) {
-    nlohmann::ordered_json cell = {{"file", one.cell.file}, {"cell", one.cell.cell}, {"seeds", how.seeds}};
-    for (const auto& row : one.rows)
-      for (const auto& each : graph_figures) cell["policies"][row.policy][each.name] = row.median.*each.value;
-    for (const auto& each : one.verdicts)
-      cell["thresholds"].push_back({{"threshold", each.text}, {"state", name_of(each.state)}});
+  for (const auto& cell_result : results) {
+    nlohmann::ordered_json cell = {
+        {"file", cell_result.cell.file}, {"cell", cell_result.cell.cell}, {"seeds", options.seeds}};
+    for (const auto& row : cell_result.rows)
+      for (const auto& metric : graph_metrics)
+        cell["policies"][row.policy][metric.name] = row.median.*metric.value;
+    for (const auto& check : cell_result.threshold_results)
+      cell["thresholds"].push_back({{"threshold", check.text}, {"state", name_of(check.state)}});
     cells.push_back(std::move(cell));
   }
   return cells.dump(2) + "\n";

@@ -1,4 +1,8 @@
-// One run of a scenario: users' requests, what is called for them, and what becomes of each.
+// A discrete-event simulation of one call-graph scenario with one policy and one random seed.
+//
+// User requests arrive at each entry point as a Poisson process. Each call goes to the less loaded of two
+// random replicas, and is retried once if that replica rejects it. A request occupies a worker only while it
+// executes, not while it waits for downstream calls. Each uninterrupted stretch of execution is a turn.
 #pragma once
 
 #include <cstdint>
@@ -18,112 +22,118 @@
 
 namespace troupe::simulator {
 
-/// Of the users' requests that came after the warm-up.
+/// The metrics of one run, measured after the warm-up. A user request succeeds if it gets a successful
+/// response before its deadline.
 struct graph_outcome {
-  double goodput = 0;                          // answered in time, of the capacity
-  double mean_ms = 0, p50_ms = 0, p99_ms = 0;  // of these
-  double wasted = 0;                           // of the workers' time: for requests that failed
-  double worst_entry = 1;  // answered in time, of what was asked: of the kinds of requests without a surge
-  double recovery_s = 0;   // after the last surge, until things are as before
+  double goodput = 0;  // successful requests per second, as a fraction of the service graph's capacity
+  double mean_ms = 0, p50_ms = 0, p99_ms = 0;  // latency of successful requests
+  double wasted = 0;                           // fraction of worker time spent on failed requests
+  /// The lowest success rate among the call graph's entry points that have no traffic surge.
+  double worst_entry = 1;
+  double recovery_s = 0;  // seconds until the success rate recovers after the last surge or slowdown
 };
 
 class graph_world {
  public:
-  graph_world(const graph_scenario& what, const graph_policy& who, std::uint64_t seed);
+  graph_world(const graph_scenario& graph, const graph_policy& policy, std::uint64_t seed);
 
   graph_outcome run();
 
  private:
-  static constexpr std::uint32_t nobody = ~std::uint32_t{0};
+  static constexpr std::uint32_t no_index = ~std::uint32_t{0};
 
   struct user_request {
     std::uint32_t entry = 0;
     std::uint32_t flow = 0;
-    double level = 0;
-    time_point born{}, deadline{};
-    duration worked{0};
+    double shedding_priority = 0;
+    time_point created{}, deadline{};
+    duration work_time{0};
   };
-  /// A service's work for one request, from the first attempt at a replica to its answer.
+  /// One call to a service on behalf of a user request, from the first attempt to the response.
   struct visit {
-    user_request* whose = nullptr;
-    std::uint32_t above = nobody;  // who waits for it
+    user_request* user = nullptr;
+    std::uint32_t parent = no_index;  // index of the upstream call that made this call
     service_index service = 0;
-    std::uint32_t replica = 0;  // of all
-    std::uint32_t tries = 0;
-    std::uint32_t step = 0;     // that is next
-    std::uint32_t awaited = 0;  // answers
-    bool failed = false;        // one of these has
-    duration turn{0};           // that each of its turns takes
-    time_point sent{}, began{};
-    ticket shown;
+    std::uint32_t replica = 0;  // index into `replicas_`
+    std::uint32_t rejections = 0;
+    std::uint32_t next_step = 0;      // index into the service's `steps` of downstream calls
+    std::uint32_t pending_calls = 0;  // downstream calls in flight
+    bool failed = false;              // true if a downstream call has failed
+    duration turn_time{0};            // duration of each stretch of work between downstream calls
+    time_point sent{}, started{};
+    replica_request request;
   };
-  /// As the last answer said.
+  /// The price that a service reported in its latest response to this caller. The service rejects requests
+  /// whose priority is below its price.
   struct known_price {
-    double level = 0;
-    time_point heard{};
+    double value = 0;
+    time_point received_at{};
   };
-  /// What a caller keeps about one service.
+  /// A caller's state for one downstream service.
   struct callee {
     known_price price;
     retry::throttle throttle{time_point{}};
   };
   struct replica {
-    std::unique_ptr<admission_strategy> at;
-    std::uint32_t busy = 0, in_flight = 0;
+    std::unique_ptr<admission_strategy> strategy;
+    std::uint32_t busy_workers = 0, in_flight = 0;
     std::deque<std::uint32_t> resumed;
-    std::vector<callee> callees;  // by service
+    std::vector<callee> callees;  // indexed by service
   };
-  enum class event : std::uint8_t { asked, arrives, turn_ends, answered, refused, failed };
+  enum class event : std::uint8_t { user_arrival, call_arrival, turn_end, succeeded, rejected, failed };
   struct graph_event {
-    event what = event::asked;
-    std::uint32_t which = 0;
+    event type = event::user_arrival;
+    std::uint32_t index = 0;
   };
 
-  void ask(std::uint32_t entry);
-  void call(user_request* whose, std::uint32_t above, service_index service);
-  /// To the emptier one of two that it has not tried.
-  void send(std::uint32_t which);
-  void arrive(std::uint32_t which);
-  void work(replica& at, service_index of);
-  void begin_turn(std::uint32_t which);
-  void end_turn(std::uint32_t which);
-  void answer(std::uint32_t which, event how);
-  void hear(std::uint32_t which, event how);
-  void end(user_request* whose, bool is_answered);
-  callee& callee_state(std::uint32_t above, service_index of);
-  /// It cannot pay, as far as its caller knows. Once in a while one is asked for all the same: whoever asks
-  /// nobody hears nothing new.
-  bool is_too_dear(const visit& it);
-  void sum_up();
-  /// Of the requests that came then.
-  double share_in_time(duration from, duration until) const;
-  /// After `calm`, until nine of ten of as many as before the surge have their answers in time.
-  double recovery(duration surge, duration calm) const;
-  duration draw_work(const graph_service& of);
+  void on_user_request(std::uint32_t entry);
+  void start_call(user_request* user, std::uint32_t parent, service_index service);
+  /// Sends an attempt to the less loaded of two random replicas, avoiding the replica of the previous
+  /// attempt.
+  void send_attempt(std::uint32_t visit_id);
+  void on_arrival(std::uint32_t visit_id);
+  void run_workers(replica& host, service_index service);
+  void begin_turn(std::uint32_t visit_id);
+  void end_turn(std::uint32_t visit_id);
+  void respond(std::uint32_t visit_id, event status);
+  void on_response(std::uint32_t visit_id, event status);
+  void finish_user_request(user_request* user, bool succeeded);
+  callee& callee_state(std::uint32_t parent, service_index service);
+  /// Returns true if the call's shedding priority is below the minimum (the price) that the callee last
+  /// reported. If that price is at least 100 ms old, one call is let through to fetch a new one.
+  bool is_priced_out(const visit& call);
+  void compute_metrics();
+  /// Returns the success rate of the user requests that arrived in [`from`, `until`).
+  double success_rate(duration from, duration until) const;
+  /// Returns how many seconds after `overload_end` the success rate recovers for good, meaning that it stays
+  /// at or above 90% of what it was before `overload_start`.
+  double recovery_seconds(duration overload_start, duration overload_end) const;
+  duration sample_work(const graph_service& service);
 
-  const graph_scenario& how_;
-  const graph_policy& who_;
+  const graph_scenario& graph_;
+  const graph_policy& policy_;
   std::optional<entry_limits> limits_;
   random_source random_;
-  event_queue<graph_event> next_;
+  event_queue<graph_event> events_;
   time_point now_{};
-  std::vector<double> rates_;                 // of requests a second, by entry, but for surges
-  std::vector<std::uint32_t> first_replica_;  // by service
+  std::vector<double> rates_;  // requests per second of each entry point, without surges
+  /// For each service, the index in `replicas_` of its first replica.
+  std::vector<std::uint32_t> first_replica_;
   std::vector<replica> replicas_;
-  std::vector<callee> users_callees_;  // by service: what users' own callers know
+  std::vector<callee> client_callees_;  // the external clients' state for each service
   std::vector<visit> visits_;
-  std::vector<std::uint32_t> free_;
+  std::vector<std::uint32_t> free_visits_;
   std::deque<user_request> users_;
   std::vector<user_request*> free_users_;
-  std::vector<std::uint32_t> turned_away_;
+  std::vector<std::uint32_t> dropped_;
   std::vector<double> latencies_;
   struct request_counts {
-    std::uint64_t asked = 0, answered = 0;  // in time
+    std::uint64_t arrivals = 0, successes = 0;
   };
-  std::vector<request_counts> by_entry_, by_tenth_;  // of a second, when they came
-  std::uint64_t answered_after_warm_up_ = 0;
-  duration worked_{0}, wasted_{0};
-  graph_outcome told_;
+  std::vector<request_counts> by_entry_, by_interval_;  // per entry point, and per 100 ms of arrival time
+  std::uint64_t successes_after_warm_up_ = 0;
+  duration total_work_{0}, wasted_work_{0};
+  graph_outcome outcome_;
 };
 
 }  // namespace troupe::simulator

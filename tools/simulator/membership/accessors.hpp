@@ -1,4 +1,5 @@
-// What the simulator reads in a core's values, in one place.
+// Uniform accessors for the two representations of a member: the compact record inside the SWIM state
+// machine, and the public struct that membership events carry.
 #pragma once
 
 #include <cstdint>
@@ -11,55 +12,57 @@
 namespace troupe::simulator {
 
 template <class Member>
-const std::string& name_in(const Member& of) {
-  if constexpr (requires { of.who; })
-    return of.who->name;
+const std::string& member_name(const Member& member) {
+  if constexpr (requires { member.attributes; })
+    return member.attributes->name;
   else
-    return of.name;
+    return member.name;
 }
 
 template <class Member>
-endpoint address_in(const Member& of) {
-  if constexpr (requires { of.who; })
-    return of.who->address;
+endpoint member_address(const Member& member) {
+  if constexpr (requires { member.attributes; })
+    return member.attributes->address;
   else
-    return of.address;
+    return member.address;
 }
 
-/// What equal standings must have in common.
+/// Returns a hash of the member's name, address, mode and worker lag. These attributes may change only when
+/// the member's SWIM incarnation number does.
 template <class Member>
-std::uint64_t attributes_in(const Member& of) {
-  const auto where = address_in(of);
-  auto sum = hash_of(std::string_view(name_in(of))) ^ hash_of(where.address.data(), where.address.size());
-  sum = mix(sum ^ where.port ^ static_cast<std::uint64_t>(of.mode) << 16);
-  if constexpr (requires { of.worker_lag; }) sum = mix(sum ^ of.worker_lag);
-  return sum;
+std::uint64_t attributes_hash(const Member& member) {
+  const auto address = member_address(member);
+  auto hash = hash_of(std::string_view(member_name(member))) ^
+              hash_of(address.address.data(), address.address.size());
+  hash = mix(hash ^ address.port ^ static_cast<std::uint64_t>(member.mode) << 16);
+  if constexpr (requires { member.worker_lag; }) hash = mix(hash ^ member.worker_lag);
+  return hash;
 }
 
-inline std::uint64_t content_in(const membership::registration& document) {
-  auto sum = mix(document.version ^ hash_of(document.zone));
-  for (const auto& each : document.services)
-    sum = mix(sum ^ hash_of(each.name) ^
-              mix(each.interface_id ^ static_cast<std::uint64_t>(each.weight) << 40));
-  return sum;
+inline std::uint64_t content_hash(const membership::registration& registration) {
+  auto hash = mix(registration.version ^ hash_of(registration.zone));
+  for (const auto& service : registration.services)
+    hash = mix(hash ^ hash_of(service.name) ^
+               mix(service.interface_id ^ static_cast<std::uint64_t>(service.weight) << 40));
+  return hash;
 }
 
 template <class Member>
-std::uint64_t document_version_in(const Member& of) {
-  if constexpr (requires { of.document->version; })
-    return of.document ? of.document->version : 0;
+std::uint64_t registration_version_of(const Member& member) {
+  if constexpr (requires { member.registration->version; })
+    return member.registration ? member.registration->version : 0;
   else
-    return of.registration.version;
+    return member.registration.version;
 }
 
-/// 0 without a document.
+/// Returns a hash of the member's registration (its zone and services), or 0 if it has none.
 template <class Member>
-std::uint64_t document_in(const Member& of) {
-  if (document_version_in(of) == 0) return 0;
-  if constexpr (requires { of.document->version; })
-    return content_in(*of.document);
+std::uint64_t registration_hash(const Member& member) {
+  if (registration_version_of(member) == 0) return 0;
+  if constexpr (requires { member.registration->version; })
+    return content_hash(*member.registration);
   else
-    return content_in(of.registration);
+    return content_hash(member.registration);
 }
 
 }  // namespace troupe::simulator

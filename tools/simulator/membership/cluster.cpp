@@ -10,220 +10,225 @@ namespace troupe::simulator {
 
 namespace {
 
-constexpr std::uint16_t port = 7000;
-/// More than a processor's own caches: what a node does once a second finds them filled by other work.
-constexpr std::size_t cold_bytes = 8 << 20;
+constexpr std::uint16_t gossip_port = 7000;
+/// Larger than a core's private caches, so that touching this much memory evicts them.
+constexpr std::size_t cache_flush_bytes = 8 << 20;
 
 }  // namespace
 
-cluster::cluster(const cluster_options& how)
-    : how_(how),
-      random_(mix(how.seed)),
-      network_(how.conditions, mix(how.seed + 1)),
-      checker_(how.watched_max) {
-  if (network_.disturbed()) disturbed_until(never);
-  if (how.tolerant) checker_.tolerate();
+cluster::cluster(const cluster_options& options)
+    : options_(options),
+      random_(mix(options.seed)),
+      network_(options.network, mix(options.seed + 1)),
+      checker_(options.max_tracked_views) {
+  if (network_.is_disturbed()) extend_disturbance(never);
+  if (options.ignore_violations) checker_.ignore_violations();
 }
 
 cluster::~cluster() = default;
 
-// --- Clocks, addresses -----------------------------------------------------------------------------------
+// --- Clocks and addresses --------------------------------------------------------------------------------
 
-time_point cluster::clock(const place& of) const {
-  const auto passed = now_.time_since_epoch();
-  if (of.rate == 1) return now_ + of.offset;
-  return time_point(from_seconds(to_seconds(passed) * of.rate)) + of.offset;
+time_point cluster::local_time(const node_state& process) const {
+  const auto elapsed = now_.time_since_epoch();
+  if (process.clock_rate == 1) return now_ + process.clock_offset;
+  return time_point(from_seconds(to_seconds(elapsed) * process.clock_rate)) + process.clock_offset;
 }
 
-/// The first instant at which that clock shows `local` or later.
-time_point cluster::from_clock(const place& of, time_point local) const {
+/// Returns the earliest simulation time at which the process's clock reads `local` or later.
+time_point cluster::to_global_time(const node_state& process, time_point local) const {
   if (local == never) return never;
-  const auto wanted = local - of.offset;
-  if (of.rate == 1) return wanted;
-  return time_point(from_seconds(to_seconds(wanted.time_since_epoch()) / of.rate) + 1us);
+  const auto without_offset = local - process.clock_offset;
+  if (process.clock_rate == 1) return without_offset;
+  return time_point(from_seconds(to_seconds(without_offset.time_since_epoch()) / process.clock_rate) + 1us);
 }
 
-endpoint cluster::address_of(std::uint32_t number) const {
-  endpoint where;
-  where.address[10] = where.address[11] = 0xff;
-  where.address[12] = 10;
-  where.address[13] = static_cast<std::uint8_t>(number >> 16);
-  where.address[14] = static_cast<std::uint8_t>(number >> 8);
-  where.address[15] = static_cast<std::uint8_t>(number);
-  where.port = port;
-  return where;
+endpoint cluster::address_of(std::uint32_t index) const {
+  endpoint address;
+  address.address[10] = address.address[11] = 0xff;
+  address.address[12] = 10;
+  address.address[13] = static_cast<std::uint8_t>(index >> 16);
+  address.address[14] = static_cast<std::uint8_t>(index >> 8);
+  address.address[15] = static_cast<std::uint8_t>(index);
+  address.port = gossip_port;
+  return address;
 }
 
-std::uint32_t cluster::node_at(const endpoint& where) const {
-  const auto number = static_cast<std::uint32_t>(where.address[13]) << 16 |
-                      static_cast<std::uint32_t>(where.address[14]) << 8 | where.address[15];
-  return number < owner_.size() ? owner_[number] : ~0u;
+std::uint32_t cluster::node_at(const endpoint& address) const {
+  const auto index = static_cast<std::uint32_t>(address.address[13]) << 16 |
+                     static_cast<std::uint32_t>(address.address[14]) << 8 | address.address[15];
+  return index < address_owners_.size() ? address_owners_[index] : ~0u;
 }
 
-// --- What a core wants done ------------------------------------------------------------------------------
+// --- Driving the state machine ---------------------------------------------------------------------------
 
-circumstances cluster::why(std::uint32_t observer) {
-  auto& it = nodes_[observer];
-  const auto limited = it.brain->counted().suspicions_rate_limited;
-  if (std::exchange(it.limited, limited) < limited) it.limited_until = now_ + 2 * replay_after_max;
-  return {disturbed_until_, ever_disturbed_, forgiveness_, now_ < it.limited_until};
+fault_context cluster::fault_context_for(std::uint32_t observer) {
+  auto& process = nodes_[observer];
+  const auto rate_limited = process.protocol->stats().suspicions_rate_limited;
+  if (std::exchange(process.rate_limited_count, rate_limited) < rate_limited)
+    process.rate_limited_until = now_ + 2 * max_replay_delay;
+  return {disturbed_until_, ever_disturbed_, grace_period_, now_ < process.rate_limited_until};
 }
 
-void cluster::disturbed_until(time_point when) {
+void cluster::extend_disturbance(time_point until) {
   ever_disturbed_ = true;
-  disturbed_until_ = std::max(disturbed_until_, when);
-  const auto bounds = membership::bounds_of(how_.mode.settings, nodes_.size());
-  forgiveness_ = 2 * bounds.longest + 60s;
+  disturbed_until_ = std::max(disturbed_until_, until);
+  const auto bounds = membership::suspicion_bounds_for(options_.mode.options, nodes_.size());
+  grace_period_ = 2 * bounds.max_timeout + 60s;
 }
 
-void cluster::set_faults(const std::vector<fault>& all) {
-  const bool before = network_.disturbed();
-  network_.set_faults(all);
-  if (network_.disturbed()) {
-    disturbed_until(never);
-  } else if (before && disturbed_until_ == never) {
+void cluster::set_faults(const std::vector<fault>& faults) {
+  const bool was_disturbed = network_.is_disturbed();
+  network_.set_faults(faults);
+  if (network_.is_disturbed()) {
+    extend_disturbance(never);
+  } else if (was_disturbed && disturbed_until_ == never) {
     disturbed_until_ = now_;
-    for (const auto& each : nodes_)
-      if (each.up) disturbed_until_ = std::max(disturbed_until_, each.paused_until);
+    for (const auto& process : nodes_)
+      if (process.is_up) disturbed_until_ = std::max(disturbed_until_, process.paused_until);
   }
   for (std::uint32_t node = 0; node < size(); ++node)
-    if (nodes_[node].up) checker_.isolated(node, network_.isolated(node) ? now_ : never);
+    if (nodes_[node].is_up) checker_.set_isolated_since(node, network_.is_isolated(node) ? now_ : never);
 }
 
-void cluster::settle(std::uint32_t node, membership::actions& out, invariant_checker::arrival how) {
-  auto& it = nodes_[node];
-  const auto& self = it.brain->self();
-  if (self.state != membership::state::left &&
-      (self.incarnation != it.told_incarnation || self.document_version() != it.told_version)) {
-    it.told_incarnation = self.incarnation;
-    it.told_version = self.document_version();
-    checker_.own(node, self, now_);
+void cluster::apply_actions(std::uint32_t node, membership::actions& actions,
+                            invariant_checker::arrival arrival_kind) {
+  auto& process = nodes_[node];
+  const auto& self = process.protocol->self();
+  if (self.state != membership::state::left && (self.incarnation != process.reported_incarnation ||
+                                                self.registration_version() != process.reported_version)) {
+    process.reported_incarnation = self.incarnation;
+    process.reported_version = self.registration_version();
+    checker_.on_self_update(node, self, now_);
   }
-  for (const auto& event : out.events) {
-    trace(event.subject.id.node.value ^ static_cast<std::uint64_t>(event.kind) << 56 ^ node);
-    if (!it.leaving) checker_.observe(node, event, how, why(node), now_);
+  for (const auto& event : actions.events) {
+    add_to_trace(event.subject.id.node.value ^ static_cast<std::uint64_t>(event.kind) << 56 ^ node);
+    if (!process.is_leaving) checker_.observe(node, event, arrival_kind, fault_context_for(node), now_);
   }
-  for (auto& sent : out.packets) send(node, sent);
-  for (const auto& with : out.syncs) open_stream(node, with, purpose::sync, {});
-  for (const auto& ping : out.stream_pings) open_stream(node, ping.at, purpose::ping, ping.who);
-  counted_.notes += out.notes.size();
-  if (self.state == membership::state::left && !it.leaving) {
-    ++counted_.superseded;
-    checker_.break_rule(2, it.name + " stopped although nobody asked it to: " + out.end, now_);
-    checker_.stopped(node, invariant_checker::ending::left, now_);
-    return end_process(node);
+  for (auto& outgoing : actions.packets) send_packet(node, outgoing);
+  for (const auto& peer : actions.syncs) open_stream(node, peer, purpose::sync, {});
+  for (const auto& ping : actions.tcp_pings) open_stream(node, ping.address, purpose::ping, ping.target);
+  stats_.notices += actions.warnings.size();
+  if (self.state == membership::state::left && !process.is_leaving) {
+    ++stats_.superseded;
+    checker_.report_violation(2, process.name + " shut down on its own: " + actions.stop_reason, now_);
+    checker_.on_stop(node, invariant_checker::stop_reason::left, now_);
+    return exit_process(node);
   }
-  schedule(node);
+  schedule_tick(node);
 }
 
-void cluster::schedule(std::uint32_t node) {
-  auto& it = nodes_[node];
-  const auto due = from_clock(it, it.brain->next_deadline());
+void cluster::schedule_tick(std::uint32_t node) {
+  auto& process = nodes_[node];
+  const auto due = to_global_time(process, process.protocol->next_deadline());
   if (due == never) return;
-  const auto at = std::max(due, now_);
-  if (at >= it.scheduled) return;  // it is looked at again then
-  it.scheduled = at;
-  queue_.push(at, {occurrence::kind::tick, node, 0, it.life});
+  const auto tick_time = std::max(due, now_);
+  // A tick that is already scheduled for this time or earlier will schedule the next one when it runs.
+  if (tick_time >= process.next_tick) return;
+  process.next_tick = tick_time;
+  queue_.push(tick_time, {sim_event::kind::tick, node, 0, process.generation});
 }
 
-void cluster::tick(std::uint32_t node, const occurrence& what) {
-  auto& it = nodes_[node];
-  if (!it.up || it.life != what.life || it.scheduled != now_) return;
-  it.scheduled = never;
-  if (it.paused_until > now_) return;
-  if (it.brain->next_deadline() > clock(it)) return schedule(node);
-  if (node == recorded_node_) recorded_.push_back({clock(it), {}, {}});
-  perform(node,
-          [](membership::swim& brain, time_point now, membership::actions& out) { brain.tick(now, out); });
+void cluster::on_tick(std::uint32_t node, const sim_event& event) {
+  auto& process = nodes_[node];
+  if (!process.is_up || process.generation != event.generation || process.next_tick != now_) return;
+  process.next_tick = never;
+  if (process.paused_until > now_) return;
+  if (process.protocol->next_deadline() > local_time(process)) return schedule_tick(node);
+  if (node == recorded_node_) recorded_calls_.push_back({local_time(process), {}, {}});
+  invoke(node, [](membership::swim& protocol, time_point now, membership::actions& actions) {
+    protocol.tick(now, actions);
+  });
 }
 
 // --- Time ------------------------------------------------------------------------------------------------
 
-void cluster::perform_occurrence(const occurrence& what) {
-  using kind = occurrence::kind;
-  const auto& it = nodes_[what.node];
-  switch (what.what) {
+void cluster::dispatch(const sim_event& event) {
+  using kind = sim_event::kind;
+  const auto& process = nodes_[event.node];
+  switch (event.type) {
     case kind::packet:
     case kind::replay:
-      return packet_comes(what);
+      return on_packet(event);
     case kind::tick:
-      return tick(what.node, what);
+      return on_tick(event.node, event);
     case kind::resume:
-      if (it.up && it.life == what.life) resume(what.node);
+      if (process.is_up && process.generation == event.generation) resume(event.node);
       return;
     case kind::unblock:
-      if (it.up && it.life == what.life) unblock(what.node);
+      if (process.is_up && process.generation == event.generation) unblock(event.node);
       return;
-    case kind::end:
-      if (it.up && it.life == what.life) end_process(what.node);
+    case kind::process_exit:
+      if (process.is_up && process.generation == event.generation) exit_process(event.node);
       return;
     case kind::stream_opened:
-      if (streams_[what.slot].generation == what.life) stream_opened(what.slot);
+      if (streams_[event.slot].generation == event.generation) on_stream_opened(event.slot);
       return;
     case kind::stream_message:
-      if (streams_[what.slot].generation == what.life) stream_message(what.slot, what.node);
+      if (streams_[event.slot].generation == event.generation) on_stream_message(event.slot, event.node);
       return;
     case kind::stream_broken:
-      if (streams_[what.slot].generation == what.life) stream_broken(what.slot);
+      if (streams_[event.slot].generation == event.generation) end_stream(event.slot);
       return;
   }
 }
 
 void cluster::run_to(time_point until) {
-  while (!queue_.empty() && queue_.next() <= until && !checker_.broken()) {
+  while (!queue_.empty() && queue_.next_time() <= until && !checker_.first_violation()) {
     const auto next = queue_.pop();
     now_ = next.at;
-    ++counted_.events;
-    perform_occurrence(next.what);
+    ++stats_.events;
+    dispatch(next.payload);
   }
-  if (!checker_.broken()) now_ = std::max(now_, until);
+  if (!checker_.first_violation()) now_ = std::max(now_, until);
 }
 
 std::optional<duration> cluster::run_until(duration limit, const std::function<bool()>& condition,
                                            duration step) {
-  const auto begun = now_;
+  const auto start_time = now_;
   while (!condition()) {
-    if (now_ - begun >= limit || checker_.broken()) return std::nullopt;
+    if (now_ - start_time >= limit || checker_.first_violation()) return std::nullopt;
     run(step);
   }
-  return now_ - begun;
+  return now_ - start_time;
 }
 
-void cluster::compare_all() {
+void cluster::verify_views() {
   for (std::uint32_t node = 0; node < size(); ++node)
-    if (nodes_[node].up && !nodes_[node].leaving) checker_.compare(node, *nodes_[node].brain, now_);
+    if (nodes_[node].is_up && !nodes_[node].is_leaving)
+      checker_.verify_view(node, *nodes_[node].protocol, now_);
 }
 
-// --- What a core costs -----------------------------------------------------------------------------------
+// --- CPU measurement -------------------------------------------------------------------------------------
 
-void cluster::record(std::uint32_t node) {
+void cluster::record_calls(std::uint32_t node) {
   recorded_node_ = node;
-  recorded_core_ = *nodes_[node].brain;
-  recorded_.clear();
+  recorded_protocol_ = *nodes_[node].protocol;
+  recorded_calls_.clear();
 }
 
-double cluster::cost_of_recorded(int rounds) const {
+double cluster::time_recorded_calls(int rounds) const {
   using clock_source = std::chrono::steady_clock;
-  std::vector<std::uint8_t> elsewhere(cold_bytes);
-  std::vector<double> took;
+  std::vector<std::uint8_t> flush_buffer(cache_flush_bytes);
+  std::vector<double> round_seconds;
   for (int round = 0; round < rounds; ++round) {
-    auto again = *recorded_core_;
-    membership::actions out;
-    double all = 0;
-    for (const auto& call : recorded_) {
-      out.clear();
-      for (std::size_t at = 0; at < elsewhere.size(); at += 64) ++elsewhere[at];
-      const auto before = clock_source::now();
+    auto replayed = *recorded_protocol_;
+    membership::actions actions;
+    double total = 0;
+    for (const auto& call : recorded_calls_) {
+      actions.clear();
+      for (std::size_t offset = 0; offset < flush_buffer.size(); offset += 64) ++flush_buffer[offset];
+      const auto start_time = clock_source::now();
       if (call.from)
-        again.receive(call.what, call.from, call.at, out);
+        replayed.receive(call.packet, call.from, call.at, actions);
       else
-        again.tick(call.at, out);
-      all += std::chrono::duration<double>(clock_source::now() - before).count();
+        replayed.tick(call.at, actions);
+      total += std::chrono::duration<double>(clock_source::now() - start_time).count();
     }
-    took.push_back(all);
+    round_seconds.push_back(total);
   }
-  std::sort(took.begin(), took.end());
-  return took[took.size() / 2];
+  std::sort(round_seconds.begin(), round_seconds.end());
+  return round_seconds[round_seconds.size() / 2];
 }
 
 }  // namespace troupe::simulator

@@ -1,11 +1,13 @@
-// A cluster of membership cores on a simulated network, in virtual time: what happens, and nothing of when.
+// A simulated cluster: one production SWIM state machine per node, connected by a simulated network and run
+// in virtual time. This class provides the operations (start, crash, pause, ...), and the caller decides when
+// to apply them.
 //
-// Every process has a clock of its own, which starts anywhere and runs at its own rate. A process that stands
-// still keeps what arrives in its socket, as far as that has room, and reads it when it goes on. Streams have
-// latency, share their sender's uplink, and break as TCP's do. The invariant checker is told of everything.
+// Each process has its own clock, with a random offset and rate. While a process is paused, incoming packets
+// wait in its socket buffer until the buffer is full. TCP streams have latency, share the sender's uplink,
+// and can time out. Every membership event is passed to the invariant checker.
 //
-// One seed is one run: all draws come from generators that are seeded by it, and events of the same instant
-// happen in the order in which they were planned.
+// A run is deterministic. All randomness derives from the seed, and simultaneous events run in the order in
+// which they were scheduled.
 #pragma once
 
 #include <cstdint>
@@ -23,232 +25,249 @@
 
 namespace troupe::simulator {
 
-/// What a UDP packet takes beside the message: IPv4 and UDP headers, and the seal (key id, nonce, tag).
+/// The overhead of a UDP packet: IPv4 and UDP headers, plus encryption (key id, nonce and tag).
 inline constexpr std::size_t packet_envelope_bytes = 28 + 40;
 
 struct cluster_options {
   membership_mode mode;
-  network_conditions conditions;
+  network_conditions network;
   double skew = 0;
   std::uint32_t services = 1;
-  std::size_t watched_max = 2100;  // views kept by the invariant checker: its memory is their square
-  bool tolerant = false;           // of broken rules
+  std::size_t max_tracked_views = 2100;  // nodes whose member lists are checked; limits memory use
+  bool ignore_violations = false;        // if true, invariant violations do not stop the run
   std::uint64_t seed = 1;
 };
 
 class cluster {
  public:
-  explicit cluster(const cluster_options& how);
+  explicit cluster(const cluster_options& options);
   ~cluster();
   cluster(const cluster&) = delete;
   cluster& operator=(const cluster&) = delete;
 
   // --- Processes ---------------------------------------------------------------------------------------
 
-  /// A place for a node, with a name and an address of its own, that does not run yet.
-  std::uint32_t add();
-  /// Starts its process, a new life of it. Seeds are asked; without any it is alone until somebody comes.
-  /// They are names: until one has answered it hears of their new addresses.
-  void start(std::uint32_t node, const std::vector<std::uint32_t>& seeds, disk kept = disk::kept,
-             new_address where = new_address::same);
-  /// All of them at once, each knowing all the others.
-  void start_together(std::uint32_t nodes);
+  /// Adds a stopped node with a unique name and IP address, and returns its index.
+  std::uint32_t add_node();
+  /// Starts a new process on `node`, which joins the cluster through the seed nodes in `seeds`. Without seed
+  /// nodes, it stays alone until another node contacts it. Seed nodes behave like DNS names: if one moves to
+  /// a new IP address, nodes that have not joined yet retry there.
+  void start(std::uint32_t node, const std::vector<std::uint32_t>& seeds, disk disk_state = disk::kept,
+             new_address address_change = new_address::same);
+  /// Starts `node_count` nodes as an already converged cluster.
+  void start_together(std::uint32_t node_count);
   void crash(std::uint32_t node);
-  void pause(std::uint32_t node, duration how_long);
-  /// Its messages wait for so long, in and out, and its timers do not.
-  void block(std::uint32_t node, duration how_long);
-  /// Its process ends `linger` later.
+  /// Suspends the whole process, including its timers.
+  void pause(std::uint32_t node, duration length);
+  /// Holds back the node's incoming and outgoing messages for `length`, while its timers keep running.
+  void block(std::uint32_t node, duration length);
+  /// Starts a graceful leave. The process exits after `linger`.
   void leave(std::uint32_t node, duration linger = 1s);
   void publish(std::uint32_t node, std::uint32_t services);
   void set_mode(std::uint32_t node, membership::mode mode);
 
-  // --- The network -------------------------------------------------------------------------------------
+  // --- Network -----------------------------------------------------------------------------------------
 
-  /// Beside the network conditions; replaces what was set before. Kinds: loss, delay, cut.
-  void set_faults(const std::vector<fault>& all);
+  /// Replaces the active network faults, which add to the baseline loss and delay in `options().network`.
+  /// REQUIRES: each fault is of kind `loss`, `delay` or `cut`.
+  void set_faults(const std::vector<fault>& faults);
 
   // --- Time --------------------------------------------------------------------------------------------
 
-  /// To `until`, or to the first broken rule.
+  /// Runs the simulation until the time `until`, or until an invariant is violated.
   void run_to(time_point until);
-  void run(duration how_long) { run_to(now_ + how_long); }
-  /// In steps of `step`: how long it took, or nothing within `limit`.
+  void run(duration length) { run_to(now_ + length); }
+  /// Runs until `condition` holds, checking it every `step`, and returns the elapsed time. Returns nullopt if
+  /// `limit` passes or an invariant is violated first.
   std::optional<duration> run_until(duration limit, const std::function<bool()>& condition,
                                     duration step = 100ms);
   time_point now() const { return now_; }
 
-  // --- What there is to see ----------------------------------------------------------------------------
+  // --- Inspection --------------------------------------------------------------------------------------
 
-  const cluster_options& how() const { return how_; }
+  const cluster_options& options() const { return options_; }
 
   std::uint32_t size() const { return static_cast<std::uint32_t>(nodes_.size()); }
-  bool running(std::uint32_t node) const { return nodes_[node].up; }
-  /// In the order in which they started.
-  const std::vector<std::uint32_t>& running_nodes() const { return up_; }
-  bool paused(std::uint32_t node) const { return hears_nothing(nodes_[node]); }
-  /// It runs.
-  const membership::swim& brain(std::uint32_t node) const { return *nodes_[node].brain; }
+  bool is_running(std::uint32_t node) const { return nodes_[node].is_up; }
+  /// Returns the running nodes in the order in which they started.
+  const std::vector<std::uint32_t>& running_nodes() const { return running_nodes_; }
+  /// Returns true if the node's process is paused or its messages are being held back by `block`.
+  bool is_unresponsive(std::uint32_t node) const { return is_stalled(nodes_[node]); }
+  /// Returns the node's SWIM state machine. REQUIRES: the node is running.
+  const membership::swim& protocol(std::uint32_t node) const { return *nodes_[node].protocol; }
   node_id id(std::uint32_t node) const { return nodes_[node].id; }
-  const invariant_checker& seen_by_all() const { return checker_; }
-  invariant_checker& seen_by_all() { return checker_; }
-  /// No packet was lost and no process stood still since then.
-  bool calm_since(time_point when) const { return !ever_disturbed_ || disturbed_until_ <= when; }
-  bool agree() const { return checker_.disagreements() == 0; }
-  const network::counters& network_counters() const { return network_.counted(); }
-  /// Every running core against what its events said. Not while events of theirs wait for their batch.
-  void compare_all();
+  const invariant_checker& checker() const { return checker_; }
+  invariant_checker& checker() { return checker_; }
+  /// Returns true if no network fault, packet loss or pause has been in effect since `since`.
+  bool is_calm_since(time_point since) const { return !ever_disturbed_ || disturbed_until_ <= since; }
+  bool has_converged() const { return checker_.disagreements() == 0; }
+  const network::counters& network_counters() const { return network_.stats(); }
+  /// Checks that each running node's member list matches the membership events it has emitted. REQUIRES: no
+  /// node is holding back events to emit them as a batch.
+  void verify_views();
 
   struct counters {
     std::uint64_t packets = 0, packet_bytes = 0, streams = 0, stream_bytes = 0;
     std::uint64_t pauses = 0, crashes = 0, starts = 0, restarts = 0, lost_disks = 0, leaves = 0, replays = 0;
-    std::uint64_t socket_overflows = 0, superseded = 0, notes = 0;
+    std::uint64_t socket_overflows = 0, superseded = 0, notices = 0;
     std::size_t largest_packet = 0;
-    std::uint64_t events = 0;  // of the simulator
+    std::uint64_t events = 0;  // simulator events processed
   };
-  const counters& counted() const { return counted_; }
-  /// Sent by this node, in bytes, streams included.
-  std::uint64_t sent_by(std::uint32_t node) const { return nodes_[node].sent_bytes; }
-  /// CPU that this node's core has taken so far; measured for node 0 only, which the others join through.
-  duration cpu_of_first() const { return cpu_of_first_; }
-  /// Everything that happened, in one number.
-  std::uint64_t trace() const { return trace_; }
+  const counters& stats() const { return stats_; }
+  /// Returns the bytes that the node has sent, over both UDP and TCP.
+  std::uint64_t bytes_sent_by(std::uint32_t node) const { return nodes_[node].sent_bytes; }
+  /// Returns the CPU time used so far by the state machine of node 0, the seed node that others join through.
+  duration first_node_cpu() const { return first_node_cpu_; }
+  /// Returns a hash of the run's history, for checking that runs are deterministic.
+  std::uint64_t trace_hash() const { return trace_hash_; }
 
-  /// A forger on the wire, for tests of the rules: it may change any packet.
-  void set_forger(std::function<void(membership::packet&)> forger) { forger_ = std::move(forger); }
-  /// Notes every call of one node's core from now on, so that its work can be done again and timed.
-  void record(std::uint32_t node);
-  /// Seconds that the recorded calls take, each after other work has filled the caches, as in a process that
-  /// calls its core a few times a second; the median of `rounds`.
-  double cost_of_recorded(int rounds) const;
+  /// Installs a function that may modify each packet as it is sent. Tests use it to provoke invariant
+  /// violations.
+  void set_packet_mutator(std::function<void(membership::packet&)> mutator) {
+    packet_mutator_ = std::move(mutator);
+  }
+  /// Starts recording the timer ticks and packets that a node's state machine processes, so that
+  /// `time_recorded_calls` can measure their CPU cost.
+  void record_calls(std::uint32_t node);
+  /// Replays the state machine calls captured by `record_calls` `rounds` times, and returns the median time
+  /// of a round in seconds. The CPU caches are flushed before each call, because a real process only calls
+  /// its state machine a few times per second.
+  double time_recorded_calls(int rounds) const;
 
  private:
-  struct place {
-    std::unique_ptr<membership::swim> brain;
+  struct node_state {
+    std::unique_ptr<membership::swim> protocol;
     std::string name;
     node_id id;
     std::uint32_t address = 0;
-    std::uint64_t epoch = 0;  // the last one
-    bool up = false;
-    bool leaving = false;
-    std::uint32_t life = 0;
-    std::vector<std::uint32_t> seeds;  // of this life
-    double rate = 1;
-    duration offset{0};  // of its clock
-    time_point scheduled = never;
+    std::uint64_t epoch = 0;  // identifies the node's most recent process instance
+    bool is_up = false;
+    bool is_leaving = false;
+    /// Incremented whenever the process starts or exits, so that events scheduled before then are ignored.
+    std::uint32_t generation = 0;
+    std::vector<std::uint32_t> seeds;
+    double clock_rate = 1;
+    duration clock_offset{0};  // added to the node's clock
+    time_point next_tick = never;
     time_point paused_until{};
-    time_point uplink_free{};
+    time_point uplink_free_at{};
     time_point blocked_until{};
     std::size_t buffered_bytes = 0;
-    std::vector<membership::actions::send> held;  // to be sent once it is not blocked any more
-    std::vector<std::uint32_t> buffered;          // packets
-    std::vector<std::uint32_t> stalled;           // streams
+    // Outgoing packets that are held back until `blocked_until`.
+    std::vector<membership::actions::outgoing_packet> held_packets;
+    std::vector<std::uint32_t> buffered_packets;  // unread packets, as indices into `packets_`
+    std::vector<std::uint32_t> stalled_streams;   // indices of the `streams_` with an unread message
     std::uint64_t sent_bytes = 0;
-    std::uint64_t limited = 0;   // accusations refused so far in this life, and
-    time_point limited_until{};  // how long one may come again and count
-    std::uint64_t told_incarnation = ~std::uint64_t{0};
-    std::uint64_t told_version = ~std::uint64_t{0};
+    std::uint64_t rate_limited_count = 0;  // suspicion messages that this process ignored as too frequent
+    // Until this time, the network may still redeliver a suspicion message that this process ignored.
+    time_point rate_limited_until{};
+    std::uint64_t reported_incarnation = ~std::uint64_t{0};
+    std::uint64_t reported_version = ~std::uint64_t{0};
   };
-  struct flying {  // a packet
-    membership::packet what;
+  struct in_flight_packet {
+    membership::packet content;
     std::uint32_t from = 0;
     std::uint32_t bytes = 0;
-    std::uint32_t copies = 0;  // planned arrivals
-    bool read = false;
+    std::uint32_t pending_deliveries = 0;  // copies of the packet still in transit or in a socket buffer
+    bool was_delivered = false;
   };
   struct stream;
-  struct occurrence {
+  struct sim_event {
     enum class kind : std::uint8_t {
       packet,
       replay,
       tick,
       resume,
       unblock,
-      end,
+      process_exit,
       stream_opened,
       stream_message,
       stream_broken,
-    } what = kind::tick;
+    } type = kind::tick;
     std::uint32_t node = 0;
     std::uint32_t slot = 0;
-    std::uint32_t life = 0;
+    std::uint32_t generation = 0;
   };
   struct recorded_call {
     time_point at{};
-    endpoint from;  // nobody: a tick
-    membership::packet what;
+    endpoint from;  // the packet's sender; empty if the call was a timer tick
+    membership::packet packet;
   };
 
-  bool hears_nothing(const place& it) const { return it.paused_until > now_ || it.blocked_until > now_; }
-  time_point clock(const place& of) const;
-  time_point from_clock(const place& of, time_point local) const;
-  endpoint address_of(std::uint32_t number) const;
-  std::uint32_t node_at(const endpoint& where) const;
-  void trace(std::uint64_t what) { trace_ = mix(trace_ ^ what) + 1; }
+  bool is_stalled(const node_state& process) const {
+    return process.paused_until > now_ || process.blocked_until > now_;
+  }
+  time_point local_time(const node_state& process) const;
+  time_point to_global_time(const node_state& process, time_point local) const;
+  endpoint address_of(std::uint32_t index) const;
+  std::uint32_t node_at(const endpoint& address) const;
+  void add_to_trace(std::uint64_t value) { trace_hash_ = mix(trace_hash_ ^ value) + 1; }
 
-  template <class Act>
-  void perform(std::uint32_t node, Act&& act,
-               invariant_checker::arrival how = invariant_checker::arrival::first);
-  void settle(std::uint32_t node, membership::actions& out, invariant_checker::arrival how);
-  void schedule(std::uint32_t node);
-  void perform_occurrence(const occurrence& what);
-  void tick(std::uint32_t node, const occurrence& what);
-  circumstances why(std::uint32_t observer);
-  void disturbed_until(time_point when);
+  template <class Operation>
+  void invoke(std::uint32_t node, Operation&& operation,
+              invariant_checker::arrival arrival_kind = invariant_checker::arrival::first);
+  void apply_actions(std::uint32_t node, membership::actions& actions,
+                     invariant_checker::arrival arrival_kind);
+  void schedule_tick(std::uint32_t node);
+  void dispatch(const sim_event& event);
+  void on_tick(std::uint32_t node, const sim_event& event);
+  fault_context fault_context_for(std::uint32_t observer);
+  void extend_disturbance(time_point until);
 
   // cluster_processes.cpp
-  void bring_up(std::uint32_t node, disk kept, new_address where);
+  void start_process(std::uint32_t node, disk disk_state, new_address address_change);
   void introduce_all();
-  void ask_seeds(std::uint32_t node);
-  std::vector<membership::service_entry> offered(std::uint32_t count) const;
-  void hold(std::uint32_t node, time_point& until, duration how_long, occurrence::kind its_end);
+  void join_seeds(std::uint32_t node);
+  std::vector<membership::service_entry> make_services(std::uint32_t count) const;
+  void stall(std::uint32_t node, time_point& until, duration length, sim_event::kind end_event);
   void resume(std::uint32_t node);
   void unblock(std::uint32_t node);
-  void read_what_waits(std::uint32_t node);
-  void end_process(std::uint32_t node);
+  void drain_socket(std::uint32_t node);
+  void exit_process(std::uint32_t node);
 
-  // cluster_packets.cpp
-  void send(std::uint32_t from, membership::actions::send& sent);
-  void plan_arrival(std::uint32_t slot, std::uint32_t to, duration takes);
-  void plan_replay(std::uint32_t slot, std::uint32_t to);
-  void packet_comes(const occurrence& what);
-  void arrive(std::uint32_t slot, std::uint32_t to, invariant_checker::arrival how);
-  void release(std::uint32_t slot);
+  // Packet delivery, defined in cluster_packets.cpp.
+  void send_packet(std::uint32_t from, membership::actions::outgoing_packet& outgoing);
+  void schedule_delivery(std::uint32_t slot, std::uint32_t to, duration delay);
+  void schedule_replay(std::uint32_t slot, std::uint32_t to);
+  void on_packet(const sim_event& event);
+  void deliver_packet(std::uint32_t slot, std::uint32_t to, invariant_checker::arrival arrival_kind);
+  void release_packet(std::uint32_t slot);
 
-  // cluster_streams.cpp
+  // Simulated TCP streams, implemented in cluster_streams.cpp.
   enum class purpose : std::uint8_t { sync, ping };
-  void open_stream(std::uint32_t from, const endpoint& to, purpose what, identity who);
-  void stream_opened(std::uint32_t slot);
-  void stream_message(std::uint32_t slot, std::uint32_t to);
-  void stream_broken(std::uint32_t slot);
-  void send_on(std::uint32_t slot, std::uint32_t from, membership::sync_message message);
-  void hear_on(std::uint32_t slot, std::uint32_t at);
+  void open_stream(std::uint32_t from, const endpoint& to, purpose use, identity ping_target);
+  void on_stream_opened(std::uint32_t slot);
+  void on_stream_message(std::uint32_t slot, std::uint32_t to);
+  void end_stream(std::uint32_t slot);
+  void send_on_stream(std::uint32_t slot, std::uint32_t from, membership::sync_message message);
+  void receive_on_stream(std::uint32_t slot, std::uint32_t receiver);
   void close_stream(std::uint32_t slot);
-  bool both_there(const stream& what) const;
+  bool are_endpoints_up(const stream& connection) const;
 
-  cluster_options how_;
+  cluster_options options_;
   random_source random_;
   network network_;
   invariant_checker checker_;
   time_point now_{1h};
-  event_queue<occurrence> queue_;
-  std::vector<place> nodes_;
-  std::vector<std::uint32_t> up_;
-  std::vector<std::uint32_t> owner_;  // of an address
-  std::vector<flying> air_;
-  std::vector<std::uint32_t> free_air_;
+  event_queue<sim_event> queue_;
+  std::vector<node_state> nodes_;
+  std::vector<std::uint32_t> running_nodes_;
+  std::vector<std::uint32_t> address_owners_;  // the node that has each simulated IP address, or ~0u
+  std::vector<in_flight_packet> packets_;
+  std::vector<std::uint32_t> free_packets_;
   std::vector<stream> streams_;
   std::vector<std::uint32_t> free_streams_;
   membership::actions scratch_;
   time_point disturbed_until_{};
   bool ever_disturbed_ = false;
-  duration forgiveness_{0};
-  std::uint64_t trace_ = 1;
-  counters counted_;
-  std::function<void(membership::packet&)> forger_;
+  duration grace_period_{0};
+  std::uint64_t trace_hash_ = 1;
+  counters stats_;
+  std::function<void(membership::packet&)> packet_mutator_;
   std::uint32_t recorded_node_ = ~0u;
-  std::optional<membership::swim> recorded_core_;
-  std::vector<recorded_call> recorded_;
-  duration cpu_of_first_{0};
+  std::optional<membership::swim> recorded_protocol_;
+  std::vector<recorded_call> recorded_calls_;
+  duration first_node_cpu_{0};
 };
 
 }  // namespace troupe::simulator

@@ -1,5 +1,4 @@
-// What the files of the cluster share and nobody else sees: one stream, how a core is called, and how late a
-// packet may be.
+// Definitions shared by the source files that implement `cluster`. Do not include this header elsewhere.
 #pragma once
 
 #include <ctime>
@@ -10,20 +9,20 @@
 namespace troupe::simulator {
 
 struct cluster::stream {
-  bool open = false;
-  purpose what = purpose::sync;
-  std::uint32_t generation = 0;  // of the slot: what is still planned for its last stream finds another
+  bool is_open = false;
+  purpose use = purpose::sync;
+  std::uint32_t generation = 0;  // incremented on close, so that pending events for the stream are ignored
   std::uint32_t from = 0, to = 0;
-  std::uint32_t from_life = 0, to_life = 0;
-  endpoint with;
-  identity who;  // ping: who must be there
-  std::optional<membership::sync_session> mine, theirs;
-  membership::sync_message under_way;
+  std::uint32_t from_generation = 0, to_generation = 0;
+  endpoint peer_address;
+  identity ping_target;  // for a ping, the process instance that must respond
+  std::optional<membership::sync_session> client_session, server_session;
+  membership::sync_message in_flight;
 };
 
-inline constexpr std::size_t events_kept = 64;
-/// A packet that comes twice comes again so much later at most.
-inline constexpr duration replay_after_max = 60s;
+inline constexpr std::size_t max_retained_events = 64;
+/// The maximum additional delay of a replayed packet.
+inline constexpr duration max_replay_delay = 60s;
 
 inline duration thread_cpu() {
   timespec now{};
@@ -31,18 +30,19 @@ inline duration thread_cpu() {
   return std::chrono::seconds(now.tv_sec) + duration(now.tv_nsec);
 }
 
-/// Calls a core and does what it wants done. Never from within another call.
+/// Calls `operation` on the node's state machine, then carries out the resulting actions. Not reentrant.
 template <class Act>
-void cluster::perform(std::uint32_t node, Act&& act, invariant_checker::arrival how) {
-  auto& it = nodes_[node];
-  const bool timed = node == 0;
-  const auto before = timed ? thread_cpu() : duration{0};
-  // A core may keep the vector that it hands over: it must not be one that grew for thousands of events.
-  if (scratch_.events.capacity() > events_kept) scratch_ = {};
+void cluster::invoke(std::uint32_t node, Act&& operation, invariant_checker::arrival arrival_kind) {
+  auto& process = nodes_[node];
+  const bool is_timed = node == 0;
+  const auto cpu_before = is_timed ? thread_cpu() : duration{0};
+  // The state machine may keep the `events` vector as its own buffer. Discard the vector if it has grown
+  // large, so that nodes do not each end up holding capacity for thousands of events.
+  if (scratch_.events.capacity() > max_retained_events) scratch_ = {};
   scratch_.clear();
-  act(*it.brain, clock(it), scratch_);
-  if (timed) cpu_of_first_ += thread_cpu() - before;
-  settle(node, scratch_, how);
+  operation(*process.protocol, local_time(process), scratch_);
+  if (is_timed) first_node_cpu_ += thread_cpu() - cpu_before;
+  apply_actions(node, scratch_, arrival_kind);
 }
 
 }  // namespace troupe::simulator

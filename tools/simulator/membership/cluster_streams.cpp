@@ -1,7 +1,7 @@
-// Streams between simulated nodes: syncs, and pings that TCP carries where UDP does not.
+// TCP streams between simulated nodes, used for push-pull syncs and for fallback pings.
 //
-// A stream costs a round trip before its first byte. Its messages wait for each other on their sender's
-// uplink. To a process that stands still a stream can be opened, and then nothing comes back.
+// Connecting takes one round trip. Messages queue on the sender's uplink. A paused process accepts
+// connections, as its kernel would, but does not respond.
 #include <utility>
 
 #include "cluster.hpp"
@@ -12,21 +12,21 @@ namespace troupe::simulator {
 namespace {
 
 constexpr double uplink_bytes_per_second = 125e6;  // 1 Gbit/s
-/// No answer for so long ends a stream, also one that is being opened.
-constexpr duration patience = 5s;
-/// Headers of the segments that open and close a connection, and of each segment with bytes in it.
-constexpr std::size_t opening_bytes = 7 * 60;
+/// A stream fails if connecting or waiting for a message takes longer than this.
+constexpr duration stream_timeout = 5s;
+/// The header bytes of the seven TCP segments that open and close a connection.
+constexpr std::size_t connection_overhead_bytes = 7 * 60;
 constexpr std::size_t segment_bytes = 1400;
 constexpr std::size_t segment_overhead = 60;
 
 }  // namespace
 
-bool cluster::both_there(const stream& what) const {
-  return nodes_[what.from].up && nodes_[what.from].life == what.from_life && nodes_[what.to].up &&
-         nodes_[what.to].life == what.to_life;
+bool cluster::are_endpoints_up(const stream& connection) const {
+  return nodes_[connection.from].is_up && nodes_[connection.from].generation == connection.from_generation &&
+         nodes_[connection.to].is_up && nodes_[connection.to].generation == connection.to_generation;
 }
 
-void cluster::open_stream(std::uint32_t from, const endpoint& to, purpose what, identity who) {
+void cluster::open_stream(std::uint32_t from, const endpoint& to, purpose use, identity ping_target) {
   std::uint32_t slot = 0;
   if (free_streams_.empty()) {
     slot = static_cast<std::uint32_t>(streams_.size());
@@ -35,137 +35,145 @@ void cluster::open_stream(std::uint32_t from, const endpoint& to, purpose what, 
     slot = free_streams_.back();
     free_streams_.pop_back();
   }
-  auto& it = streams_[slot];
-  const auto generation = it.generation;
-  it = {};
-  it.generation = generation;
-  it.open = true;
-  it.what = what;
-  it.from = it.to = from;
-  it.from_life = it.to_life = nodes_[from].life;
-  it.with = to;
-  it.who = who;
-  ++counted_.streams;
-  counted_.stream_bytes += opening_bytes;
-  nodes_[from].sent_bytes += opening_bytes;
+  auto& connection = streams_[slot];
+  const auto generation = connection.generation;
+  connection = {};
+  connection.generation = generation;
+  connection.is_open = true;
+  connection.use = use;
+  connection.from = connection.to = from;
+  connection.from_generation = connection.to_generation = nodes_[from].generation;
+  connection.peer_address = to;
+  connection.ping_target = ping_target;
+  ++stats_.streams;
+  stats_.stream_bytes += connection_overhead_bytes;
+  nodes_[from].sent_bytes += connection_overhead_bytes;
   const auto target = node_at(to);
-  const bool there = target != ~0u && nodes_[target].up;
-  const auto trip = target == ~0u ? std::optional(how_.conditions.delay_max) : network_.stream(from, target);
-  const auto back = target == ~0u ? std::optional(how_.conditions.delay_max) : network_.stream(target, from);
+  const bool is_target_up = target != ~0u && nodes_[target].is_up;
+  const auto outbound_delay =
+      target == ~0u ? std::optional(options_.network.max_delay) : network_.stream_delay(from, target);
+  const auto return_delay =
+      target == ~0u ? std::optional(options_.network.max_delay) : network_.stream_delay(target, from);
   const bool blocked = nodes_[from].blocked_until > now_;
-  if (blocked || !trip || !back || *trip + *back > patience)
-    return queue_.push(now_ + patience, {occurrence::kind::stream_broken, from, slot, generation});
-  if (!there)  // the kernel says so at once
-    return queue_.push(now_ + *trip + *back, {occurrence::kind::stream_broken, from, slot, generation});
-  it.to = target;
-  it.to_life = nodes_[target].life;
-  queue_.push(now_ + *trip + *back, {occurrence::kind::stream_opened, from, slot, generation});
+  if (blocked || !outbound_delay || !return_delay || *outbound_delay + *return_delay > stream_timeout)
+    return queue_.push(now_ + stream_timeout, {sim_event::kind::stream_broken, from, slot, generation});
+  if (!is_target_up)  // the remote kernel resets the connection immediately
+    return queue_.push(now_ + *outbound_delay + *return_delay,
+                       {sim_event::kind::stream_broken, from, slot, generation});
+  connection.to = target;
+  connection.to_generation = nodes_[target].generation;
+  queue_.push(now_ + *outbound_delay + *return_delay,
+              {sim_event::kind::stream_opened, from, slot, generation});
 }
 
-void cluster::stream_opened(std::uint32_t slot) {
-  if (!both_there(streams_[slot])) return stream_broken(slot);
-  membership::sync_message first;
+void cluster::on_stream_opened(std::uint32_t slot) {
+  if (!are_endpoints_up(streams_[slot])) return end_stream(slot);
+  membership::sync_message first_message;
   const auto from = streams_[slot].from;
-  perform(from, [&](membership::swim& brain, time_point, membership::actions&) {
-    auto& it = streams_[slot];
-    if (it.what == purpose::ping)
-      first = brain.ask_presence(it.who);
+  invoke(from, [&](membership::swim& protocol, time_point, membership::actions&) {
+    auto& connection = streams_[slot];
+    if (connection.use == purpose::ping)
+      first_message = protocol.make_tcp_ping(connection.ping_target);
     else
-      it.mine = brain.begin_sync(it.with, first);
+      connection.client_session = protocol.begin_sync(connection.peer_address, first_message);
   });
-  send_on(slot, from, std::move(first));
+  send_on_stream(slot, from, std::move(first_message));
 }
 
-void cluster::send_on(std::uint32_t slot, std::uint32_t from, membership::sync_message message) {
-  auto& it = streams_[slot];
-  const auto to = from == it.from ? it.to : it.from;
-  const auto content = size_bound(message);
-  const auto bytes = content + (content / segment_bytes + 1) * segment_overhead;
-  counted_.stream_bytes += bytes;
+void cluster::send_on_stream(std::uint32_t slot, std::uint32_t from, membership::sync_message message) {
+  auto& connection = streams_[slot];
+  const auto to = from == connection.from ? connection.to : connection.from;
+  const auto payload_bytes = size_bound(message);
+  const auto bytes = payload_bytes + (payload_bytes / segment_bytes + 1) * segment_overhead;
+  stats_.stream_bytes += bytes;
   auto& sender = nodes_[from];
   sender.sent_bytes += bytes;
-  sender.uplink_free =
-      std::max(sender.uplink_free, now_) + from_seconds(static_cast<double>(bytes) / uplink_bytes_per_second);
-  it.under_way = std::move(message);
-  const auto takes = network_.stream(from, to);
-  if (!takes || sender.uplink_free - now_ + *takes > patience)
-    return queue_.push(now_ + patience, {occurrence::kind::stream_broken, it.from, slot, it.generation});
-  queue_.push(sender.uplink_free + *takes, {occurrence::kind::stream_message, to, slot, it.generation});
+  sender.uplink_free_at = std::max(sender.uplink_free_at, now_) +
+                          from_seconds(static_cast<double>(bytes) / uplink_bytes_per_second);
+  connection.in_flight = std::move(message);
+  const auto delay = network_.stream_delay(from, to);
+  if (!delay || sender.uplink_free_at - now_ + *delay > stream_timeout)
+    return queue_.push(now_ + stream_timeout,
+                       {sim_event::kind::stream_broken, connection.from, slot, connection.generation});
+  queue_.push(sender.uplink_free_at + *delay,
+              {sim_event::kind::stream_message, to, slot, connection.generation});
 }
 
-void cluster::stream_message(std::uint32_t slot, std::uint32_t to) {
-  if (!both_there(streams_[slot])) return stream_broken(slot);
-  if (!hears_nothing(nodes_[to])) return hear_on(slot, to);
-  // The other side waits for a while; whether it still does is seen when this one goes on.
-  nodes_[to].stalled.push_back(slot);
-  if (std::max(nodes_[to].paused_until, nodes_[to].blocked_until) > now_ + patience)
-    queue_.push(now_ + patience, {occurrence::kind::stream_broken, to, slot, streams_[slot].generation});
+void cluster::on_stream_message(std::uint32_t slot, std::uint32_t to) {
+  if (!are_endpoints_up(streams_[slot])) return end_stream(slot);
+  if (!is_stalled(nodes_[to])) return receive_on_stream(slot, to);
+  // The message waits until the receiver resumes. If that takes too long, the sender times out.
+  nodes_[to].stalled_streams.push_back(slot);
+  if (std::max(nodes_[to].paused_until, nodes_[to].blocked_until) > now_ + stream_timeout)
+    queue_.push(now_ + stream_timeout, {sim_event::kind::stream_broken, to, slot, streams_[slot].generation});
 }
 
-void cluster::hear_on(std::uint32_t slot, std::uint32_t at) {
-  if (!streams_[slot].open || !both_there(streams_[slot])) {
-    if (streams_[slot].open) stream_broken(slot);
+void cluster::receive_on_stream(std::uint32_t slot, std::uint32_t receiver) {
+  if (!streams_[slot].is_open || !are_endpoints_up(streams_[slot])) {
+    if (streams_[slot].is_open) end_stream(slot);
     return;
   }
-  const auto heard = std::exchange(streams_[slot].under_way, {});
-  trace(heard.digest ^ heard.facts.size() << 8 ^ at ^
-        static_cast<std::uint64_t>(now_.time_since_epoch().count()));
-  if (streams_[slot].what == purpose::ping && at == streams_[slot].from) {
-    const auto who = streams_[slot].who;
+  const auto message = std::exchange(streams_[slot].in_flight, {});
+  add_to_trace(message.digest ^ message.updates.size() << 8 ^ receiver ^
+               static_cast<std::uint64_t>(now_.time_since_epoch().count()));
+  if (streams_[slot].use == purpose::ping && receiver == streams_[slot].from) {
+    const auto ping_target = streams_[slot].ping_target;
     close_stream(slot);
-    if (heard.kind == membership::sync_kind::pong && heard.from == who)
-      perform(at, [&](membership::swim& brain, time_point now, membership::actions& out) {
-        brain.stream_answered(who, now, out);
+    if (message.kind == membership::sync_kind::pong && message.from == ping_target)
+      invoke(receiver, [&](membership::swim& protocol, time_point now, membership::actions& actions) {
+        protocol.on_tcp_ping_ack(ping_target, now, actions);
       });
     return;
   }
-  std::optional<membership::sync_message> answer;
-  bool over = false;
-  perform(at, [&](membership::swim& brain, time_point now, membership::actions& out) {
-    auto& it = streams_[slot];
-    auto& session = at == it.from ? it.mine : it.theirs;
-    if (!session) session = brain.serve_sync();
-    auto said = brain.receive_sync(*session, heard, now, out);
-    over = !said;
-    if (said) answer = std::move(*said);
+  std::optional<membership::sync_message> reply;
+  bool has_failed = false;
+  invoke(receiver, [&](membership::swim& protocol, time_point now, membership::actions& actions) {
+    auto& connection = streams_[slot];
+    auto& session = receiver == connection.from ? connection.client_session : connection.server_session;
+    if (!session) session = protocol.serve_sync();
+    auto received = protocol.receive_sync(*session, message, now, actions);
+    has_failed = !received;
+    if (received) reply = std::move(*received);
   });
-  if (!streams_[slot].open || !both_there(streams_[slot])) {
-    if (streams_[slot].open) stream_broken(slot);
+  if (!streams_[slot].is_open || !are_endpoints_up(streams_[slot])) {
+    if (streams_[slot].is_open) end_stream(slot);
     return;
   }
-  if (over) return stream_broken(slot);
-  if (answer) return send_on(slot, at, std::move(*answer));
-  stream_broken(slot);  // in good order: nobody has anything to say
+  if (has_failed) return end_stream(slot);
+  if (reply) return send_on_stream(slot, receiver, std::move(*reply));
+  end_stream(slot);  // normal close: neither side has more to send
 }
 
-/// However it ended, both sides are told.
-void cluster::stream_broken(std::uint32_t slot) {
-  auto& it = streams_[slot];
-  const auto from = it.from, to = it.to;
-  const bool from_there = nodes_[from].up && nodes_[from].life == it.from_life;
-  const bool to_there = nodes_[to].up && nodes_[to].life == it.to_life;
-  const auto what = it.what;
-  auto mine = std::move(it.mine);
-  auto theirs = std::move(it.theirs);
+/// Closes the TCP stream, whether it completed or failed, and ends the sync session on each node.
+void cluster::end_stream(std::uint32_t slot) {
+  auto& connection = streams_[slot];
+  const auto from = connection.from, to = connection.to;
+  const bool is_client_up = nodes_[from].is_up && nodes_[from].generation == connection.from_generation;
+  const bool is_server_up = nodes_[to].is_up && nodes_[to].generation == connection.to_generation;
+  const auto use = connection.use;
+  auto client_session = std::move(connection.client_session);
+  auto server_session = std::move(connection.server_session);
   close_stream(slot);
-  if (from_there && what == purpose::sync)
-    perform(from, [&](membership::swim& brain, time_point, membership::actions&) {
-      if (mine)
-        brain.end_sync(*mine);
+  if (is_client_up && use == purpose::sync)
+    invoke(from, [&](membership::swim& protocol, time_point, membership::actions&) {
+      if (client_session)
+        protocol.end_sync(*client_session);
       else
-        brain.sync_failed();
+        protocol.sync_failed();
     });
-  if (to_there && theirs)
-    perform(to, [&](membership::swim& brain, time_point, membership::actions&) { brain.end_sync(*theirs); });
+  if (is_server_up && server_session)
+    invoke(to, [&](membership::swim& protocol, time_point, membership::actions&) {
+      protocol.end_sync(*server_session);
+    });
 }
 
 void cluster::close_stream(std::uint32_t slot) {
-  auto& it = streams_[slot];
-  it.open = false;
-  ++it.generation;
-  it.mine.reset();
-  it.theirs.reset();
-  it.under_way = {};
+  auto& connection = streams_[slot];
+  connection.is_open = false;
+  ++connection.generation;
+  connection.client_session.reset();
+  connection.server_session.reset();
+  connection.in_flight = {};
   free_streams_.push_back(slot);
 }
 

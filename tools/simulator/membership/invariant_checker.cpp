@@ -11,410 +11,446 @@ namespace {
 using membership::event_kind;
 using membership::state;
 
-std::uint32_t millis(time_point at) { return static_cast<std::uint32_t>(at.time_since_epoch() / 1ms); }
+std::uint32_t to_sim_millis(time_point at) { return static_cast<std::uint32_t>(at.time_since_epoch() / 1ms); }
 
 }  // namespace
 
-invariant_checker::invariant_checker(std::size_t watched_max)
-    : watched_max_(static_cast<std::uint32_t>(watched_max)) {}
+invariant_checker::invariant_checker(std::size_t max_tracked_views)
+    : max_tracked_views_(static_cast<std::uint32_t>(max_tracked_views)) {}
 
-invariant_checker::sight& invariant_checker::view::at(std::uint32_t subject) {
+invariant_checker::view_entry& invariant_checker::view::at(std::uint32_t subject) {
   const auto page = subject / page_size;
   if (page >= pages.size()) pages.resize(page + 1);
-  if (!pages[page]) pages[page] = std::make_unique<std::array<sight, page_size>>();
+  if (!pages[page]) pages[page] = std::make_unique<std::array<view_entry, page_size>>();
   return (*pages[page])[subject % page_size];
 }
 
-const invariant_checker::sight* invariant_checker::view::find(std::uint32_t subject) const {
+const invariant_checker::view_entry* invariant_checker::view::find(std::uint32_t subject) const {
   const auto page = subject / page_size;
   if (page >= pages.size() || !pages[page]) return nullptr;
   return &(*pages[page])[subject % page_size];
 }
 
-std::optional<std::uint32_t> invariant_checker::node_of(node_id who) const {
-  const auto found = index_.find(who);
+std::optional<std::uint32_t> invariant_checker::node_of(node_id id) const {
+  const auto found = index_.find(id);
   if (found == index_.end()) return std::nullopt;
   return found->second;
 }
 
-std::optional<membership::state> invariant_checker::seen(std::uint32_t observer,
-                                                         std::uint32_t subject) const {
-  const auto* held = observer < views_.size() ? views_[observer].find(subject) : nullptr;
-  if (held == nullptr || !held->known) return std::nullopt;
-  return held->state;
+std::optional<membership::state> invariant_checker::observed_state(std::uint32_t observer,
+                                                                   std::uint32_t subject) const {
+  const auto* entry = observer < views_.size() ? views_[observer].find(subject) : nullptr;
+  if (entry == nullptr || !entry->is_known) return std::nullopt;
+  return entry->state;
 }
 
-void invariant_checker::break_rule(int invariant, std::string text, time_point now) {
-  if (!broken_ && !tolerant_) broken_ = violation{invariant, std::move(text), now};
+void invariant_checker::report_violation(int invariant, std::string text, time_point now) {
+  if (!first_violation_ && !ignores_violations_)
+    first_violation_ = violation{invariant, std::move(text), now};
 }
 
-void invariant_checker::expect_known(std::uint32_t node, duration after, time_point now) {
-  if (truth_[node].ghosts > 0)
-    break_rule(6, "a crash is not known to all after " + format_duration(after) + ": " + disagreement(), now);
+void invariant_checker::expect_crash_detected(std::uint32_t node, duration elapsed, time_point now) {
+  if (truth_[node].stale_count > 0)
+    report_violation(6,
+                     "not all nodes have detected a crash after " + format_duration(elapsed) + ": " +
+                         describe_disagreement(),
+                     now);
 }
 
-void invariant_checker::expect_agreement(duration after, time_point now) {
+void invariant_checker::expect_convergence(duration elapsed, time_point now) {
   if (disagreements() > 0)
-    break_rule(5, "no agreement " + format_duration(after) + " after calm: " + disagreement(), now);
+    report_violation(5,
+                     "views have not converged " + format_duration(elapsed) +
+                         " after the last fault: " + describe_disagreement(),
+                     now);
 }
 
-// --- The truth -------------------------------------------------------------------------------------------
+// --- Ground truth ----------------------------------------------------------------------------------------
 
-void invariant_checker::started(std::uint32_t node, const membership::known_node& self, time_point now) {
+void invariant_checker::on_start(std::uint32_t node, const membership::member_record& self, time_point now) {
   if (node >= truth_.size()) {
     truth_.resize(node + 1);
     views_.resize(node + 1);
   }
-  auto& it = truth_[node];
-  it.name = name_in(self);
-  it.exists = it.running = true;
-  index_[self.self.node] = node;
-  it.lives.push_back({self.self.epoch, {}, {}, false});
-  ++running_;
-  if (watched(node)) {
-    ++watching_;
+  auto& actual = truth_[node];
+  actual.name = member_name(self);
+  actual.exists = actual.running = true;
+  index_[self.id.node] = node;
+  actual.instances.push_back({self.id.epoch, {}, {}, false});
+  ++running_count_;
+  if (is_tracked(node)) {
+    ++observer_count_;
     observers_.push_back(node);
   }
-  own(node, self, now);
-  announce(news_item::kind::present, node, now);
+  on_self_update(node, self, now);
+  start_propagation(propagation::kind::present, node, now);
 }
 
-void invariant_checker::stopped(std::uint32_t node, ending how, time_point now) {
-  auto& it = truth_[node];
-  if (!it.running) return;
-  it.running = false;
-  --running_;
-  it.lives.back().left = how == ending::left;
-  if (watched(node)) {
-    --watching_;
+void invariant_checker::on_stop(std::uint32_t node, stop_reason reason, time_point now) {
+  auto& actual = truth_[node];
+  if (!actual.running) return;
+  actual.running = false;
+  --running_count_;
+  actual.instances.back().left = reason == stop_reason::left;
+  if (is_tracked(node)) {
+    --observer_count_;
     std::erase(observers_, node);
   }
   drop_view(node);
-  recount_all(node, now);
-  announce(news_item::kind::gone, node, now);
+  update_all_counts(node, now);
+  start_propagation(propagation::kind::gone, node, now);
 }
 
 void invariant_checker::drop_view(std::uint32_t node) {
-  auto& old = views_[node];
-  right_ -= old.right;
-  ghosts_ -= old.ghosts;
-  for (std::size_t page = 0; page < old.pages.size(); ++page) {
-    if (!old.pages[page]) continue;
+  auto& old_view = views_[node];
+  correct_count_ -= old_view.correct_count;
+  stale_count_ -= old_view.stale_count;
+  for (std::size_t page = 0; page < old_view.pages.size(); ++page) {
+    if (!old_view.pages[page]) continue;
     for (std::uint32_t k = 0; k < view::page_size; ++k) {
-      const auto& held = (*old.pages[page])[k];
-      if (!held.right && !held.ghost) continue;
+      const auto& entry = (*old_view.pages[page])[k];
+      if (!entry.is_correct && !entry.is_stale) continue;
       auto& subject = truth_[page * view::page_size + k];
-      subject.right -= held.right;
-      subject.ghosts -= held.ghost;
+      subject.correct_count -= entry.is_correct;
+      subject.stale_count -= entry.is_stale;
     }
   }
-  old = {};
+  old_view = {};
 }
 
-void invariant_checker::own(std::uint32_t node, const membership::known_node& self, time_point now) {
-  auto& mine = truth_[node].lives.back();
-  if (mine.standings.empty() || mine.standings.back().incarnation < self.incarnation)
-    mine.standings.push_back({self.incarnation, attributes_in(self)});
-  else if (mine.standings.back().incarnation > self.incarnation)
-    break_rule(1, truth_[node].name + " has lowered its own incarnation", now);
-  else if (mine.standings.back().attributes != attributes_in(self))
-    break_rule(3, truth_[node].name + " has changed its attributes within one incarnation", now);
-  const auto version = document_version_in(self);
-  const auto before = mine.documents.empty() ? 0 : mine.documents.back().first;
-  if (version < before) break_rule(3, truth_[node].name + " has lowered its document's version", now);
-  if (version <= before) {
-    recount_all(node, now);
+void invariant_checker::on_self_update(std::uint32_t node, const membership::member_record& self,
+                                       time_point now) {
+  auto& record = truth_[node].instances.back();
+  if (record.incarnations.empty() || record.incarnations.back().incarnation < self.incarnation)
+    record.incarnations.push_back({self.incarnation, attributes_hash(self)});
+  else if (record.incarnations.back().incarnation > self.incarnation)
+    report_violation(1, truth_[node].name + " has lowered its own incarnation", now);
+  else if (record.incarnations.back().attributes != attributes_hash(self))
+    report_violation(3, truth_[node].name + " changed its attributes without increasing its incarnation",
+                     now);
+  const auto version = registration_version_of(self);
+  const auto previous_version = record.registrations.empty() ? 0 : record.registrations.back().first;
+  if (version < previous_version)
+    report_violation(3, truth_[node].name + " has lowered the version of its registration", now);
+  if (version <= previous_version) {
+    update_all_counts(node, now);
     return;
   }
-  mine.documents.emplace_back(version, document_in(self));
-  recount_all(node, now);
-  if (!truth_[node].lives.empty() && mine.documents.size() > 1)
-    announce(news_item::kind::document, node, now);
+  record.registrations.emplace_back(version, registration_hash(self));
+  update_all_counts(node, now);
+  if (!truth_[node].instances.empty() && record.registrations.size() > 1)
+    start_propagation(propagation::kind::registration, node, now);
 }
 
-void invariant_checker::anomalous(std::uint32_t node) {
+void invariant_checker::mark_anomalous(std::uint32_t node) {
   if (node < truth_.size()) truth_[node].anomalous = true;
 }
 
-void invariant_checker::isolated(std::uint32_t node, time_point since) {
-  auto& it = truth_[node].isolated_since;
-  if (since == never || it == never) it = since;
+void invariant_checker::set_isolated_since(std::uint32_t node, time_point since) {
+  auto& isolated_since = truth_[node].isolated_since;
+  if (since == never || isolated_since == never) isolated_since = since;
 }
 
-// --- Agreement -------------------------------------------------------------------------------------------
+// --- Convergence -----------------------------------------------------------------------------------------
 
-bool invariant_checker::is_right(const truth& subject, const sight& held) const {
-  if (!subject.running || !held.known || held.state != state::alive) return false;
-  if (held.life + 1 != subject.lives.size()) return false;
-  const auto& documents = subject.lives.back().documents;
-  return held.document == (documents.empty() ? 0 : documents.back().first);
+bool invariant_checker::matches_truth(const node_truth& subject, const view_entry& entry) const {
+  if (!subject.running || !entry.is_known || entry.state != state::alive) return false;
+  if (entry.instance + 1 != subject.instances.size()) return false;
+  const auto& registrations = subject.instances.back().registrations;
+  return entry.registration_version == (registrations.empty() ? 0 : registrations.back().first);
 }
 
-void invariant_checker::recount(std::uint32_t observer, std::uint32_t subject, sight& held, time_point now) {
-  auto& about = truth_[subject];
-  auto& mine = views_[observer];
-  const bool right = is_right(about, held);
-  const bool ghost =
-      held.known && !about.running && (held.state == state::alive || held.state == state::suspect);
-  const auto adjust = [&](bool& before, bool after, std::uint32_t& of_view, std::uint32_t& of_subject,
+void invariant_checker::update_counts(std::uint32_t observer, std::uint32_t subject, view_entry& entry,
+                                      time_point now) {
+  auto& actual = truth_[subject];
+  auto& observer_view = views_[observer];
+  const bool is_correct = matches_truth(actual, entry);
+  const bool is_stale =
+      entry.is_known && !actual.running && (entry.state == state::alive || entry.state == state::suspect);
+  const auto adjust = [&](bool& flag, bool new_value, std::uint32_t& view_count, std::uint32_t& subject_count,
                           std::uint64_t& total) {
-    if (before == after) return;
-    const auto step = after ? 1u : ~0u;
-    of_view += step;
-    of_subject += step;
-    total += after ? 1 : ~std::uint64_t{0};
-    before = after;
+    if (flag == new_value) return;
+    const auto delta = new_value ? 1u : ~0u;
+    view_count += delta;
+    subject_count += delta;
+    total += new_value ? 1 : ~std::uint64_t{0};
+    flag = new_value;
   };
-  adjust(held.right, right, mine.right, about.right, right_);
-  adjust(held.ghost, ghost, mine.ghosts, about.ghosts, ghosts_);
-  if (about.item != none) follow(subject, now);
+  adjust(entry.is_correct, is_correct, observer_view.correct_count, actual.correct_count, correct_count_);
+  adjust(entry.is_stale, is_stale, observer_view.stale_count, actual.stale_count, stale_count_);
+  if (actual.active_propagation != none) update_propagation(subject, now);
 }
 
-void invariant_checker::recount_all(std::uint32_t subject, time_point now) {
+void invariant_checker::update_all_counts(std::uint32_t subject, time_point now) {
   for (const auto observer : observers_)
     if (observer != subject && views_[observer].find(subject) != nullptr)
-      recount(observer, subject, views_[observer].at(subject), now);
+      update_counts(observer, subject, views_[observer].at(subject), now);
 }
 
 std::uint64_t invariant_checker::disagreements() const {
-  if (running_ == 0) return 0;
-  return static_cast<std::uint64_t>(watching_) * (running_ - 1) - right_ + ghosts_;
+  if (running_count_ == 0) return 0;
+  return static_cast<std::uint64_t>(observer_count_) * (running_count_ - 1) - correct_count_ + stale_count_;
 }
 
-std::string invariant_checker::disagreement() const {
-  for (std::uint32_t observer = 0; observer < std::min<std::size_t>(views_.size(), watched_max_);
+std::string invariant_checker::describe_disagreement() const {
+  for (std::uint32_t observer = 0; observer < std::min<std::size_t>(views_.size(), max_tracked_views_);
        ++observer) {
     if (!truth_[observer].running) continue;
     for (std::uint32_t subject = 0; subject < truth_.size(); ++subject) {
-      const auto* held = views_[observer].find(subject);
+      const auto* entry = views_[observer].find(subject);
       if (subject == observer || !truth_[subject].exists) continue;
-      const bool wrong =
-          truth_[subject].running ? held == nullptr || !held->right : held != nullptr && held->ghost;
-      if (!wrong) continue;
-      std::string text = truth_[observer].name + " holds " + truth_[subject].name + " (";
-      text += truth_[subject].running ? "running" : "gone";
-      text += ") " + (held == nullptr || !held->known ? "unknown" : std::string(to_string(held->state)));
-      if (held != nullptr && held->known && truth_[subject].running) {
-        text += ", life " + std::to_string(held->life + 1) + " of " +
-                std::to_string(truth_[subject].lives.size());
-        const auto& documents = truth_[subject].lives.back().documents;
-        text += ", document " + std::to_string(held->document) + " of " +
-                std::to_string(documents.empty() ? 0 : documents.back().first);
+      const bool is_wrong = truth_[subject].running ? entry == nullptr || !entry->is_correct
+                                                    : entry != nullptr && entry->is_stale;
+      if (!is_wrong) continue;
+      std::string text = truth_[observer].name + " sees " + truth_[subject].name + " (";
+      text += truth_[subject].running ? "running" : "stopped";
+      text +=
+          ") as " + (entry == nullptr || !entry->is_known ? "unknown" : std::string(to_string(entry->state)));
+      if (entry != nullptr && entry->is_known && truth_[subject].running) {
+        text += ", process instance " + std::to_string(entry->instance + 1) + " of " +
+                std::to_string(truth_[subject].instances.size());
+        const auto& registrations = truth_[subject].instances.back().registrations;
+        text += ", registration version " + std::to_string(entry->registration_version) + " of " +
+                std::to_string(registrations.empty() ? 0 : registrations.back().first);
       }
-      return text + "; " + std::to_string(disagreements()) + " pairs are wrong";
+      return text + "; " + std::to_string(disagreements()) + " view entries are wrong in total";
     }
   }
-  return "all agree";
+  return "all views agree";
 }
 
-void invariant_checker::announce(news_item::kind what, std::uint32_t subject, time_point now) {
-  auto& about = truth_[subject];
-  about.item = static_cast<std::uint32_t>(news_.size());
-  news_.push_back({what, subject, now, never, never, never});
-  follow(subject, now);
+void invariant_checker::start_propagation(propagation::kind type, std::uint32_t subject, time_point now) {
+  auto& actual = truth_[subject];
+  actual.active_propagation = static_cast<std::uint32_t>(propagations_.size());
+  propagations_.push_back({type, subject, now, never, never, never});
+  update_propagation(subject, now);
 }
 
-/// How many know the youngest news of this node. Older news of it stay unfinished: they are not true any
-/// more.
-void invariant_checker::follow(std::uint32_t subject, time_point now) {
-  auto& about = truth_[subject];
-  auto& item = news_[about.item];
-  const bool mine = about.running && watched(subject);
-  const auto others = watching_ - (mine ? 1 : 0);
-  if (others == 0) return;
-  const bool gone = item.what == news_item::kind::gone;
-  const auto know = gone ? others - about.ghosts : about.right;
-  const auto most = others - others / 1000;
-  if (item.first == never && know > 0) item.first = now;
-  if (item.most == never && know >= most) item.most = now;
-  if (know >= others) {
-    item.all = now;
-    about.item = none;
+/// Records how many nodes know the most recent change to the node `subject`. An earlier change that was still
+/// spreading is no longer tracked.
+void invariant_checker::update_propagation(std::uint32_t subject, time_point now) {
+  auto& actual = truth_[subject];
+  auto& change = propagations_[actual.active_propagation];
+  const bool is_observer = actual.running && is_tracked(subject);
+  const auto observer_count = observer_count_ - (is_observer ? 1 : 0);
+  if (observer_count == 0) return;
+  const bool is_gone = change.type == propagation::kind::gone;
+  const auto informed = is_gone ? observer_count - actual.stale_count : actual.correct_count;
+  const auto most_count = observer_count - observer_count / 1000;
+  if (change.first_known == never && informed > 0) change.first_known = now;
+  if (change.most_known == never && informed >= most_count) change.most_known = now;
+  if (informed >= observer_count) {
+    change.all_known = now;
+    actual.active_propagation = none;
   }
 }
 
-// --- The views -------------------------------------------------------------------------------------------
+// --- Views -----------------------------------------------------------------------------------------------
 
-const invariant_checker::life_record* invariant_checker::check_standing(std::uint32_t observer,
-                                                                        std::uint32_t subject,
-                                                                        const membership::event& what,
-                                                                        time_point now) {
-  auto& about = truth_[subject];
-  const auto& said = what.subject;
-  const auto where =
-      truth_[observer].name + " on " + about.name + " (" + std::string(to_string(what.kind)) + "): ";
-  const auto lived = std::find_if(about.lives.rbegin(), about.lives.rend(),
-                                  [&](const auto& each) { return each.epoch == said.id.epoch; });
-  if (lived == about.lives.rend()) {
-    break_rule(3, where + "no life of it had epoch " + std::to_string(said.id.epoch.value), now);
+const invariant_checker::instance_record* invariant_checker::check_against_truth(
+    std::uint32_t observer, std::uint32_t subject, const membership::event& event, time_point now) {
+  auto& actual = truth_[subject];
+  const auto& reported = event.subject;
+  const auto prefix =
+      truth_[observer].name + " about " + actual.name + " (" + std::string(to_string(event.kind)) + "): ";
+  const auto record =
+      std::find_if(actual.instances.rbegin(), actual.instances.rend(),
+                   [&](const auto& candidate) { return candidate.epoch == reported.id.epoch; });
+  if (record == actual.instances.rend()) {
+    report_violation(
+        3, prefix + "no run of this node had epoch (start time) " + std::to_string(reported.id.epoch.value),
+        now);
     return nullptr;
   }
-  const auto standing = std::find_if(lived->standings.rbegin(), lived->standings.rend(),
-                                     [&](const auto& each) { return each.incarnation == said.incarnation; });
-  if (said.incarnation > lived->standings.back().incarnation)
-    break_rule(1,
-               where + "incarnation " + std::to_string(said.incarnation) + ", and its owner is at " +
-                   std::to_string(lived->standings.back().incarnation),
-               now);
-  // Of the departed only the standing travels: nothing follows from the rest.
-  else if (membership::is_live(said.state) && standing != lived->standings.rend() &&
-           standing->attributes != attributes_in(said))
-    break_rule(
-        3, where + "other attributes than its owner had at incarnation " + std::to_string(said.incarnation),
+  const auto incarnation =
+      std::find_if(record->incarnations.rbegin(), record->incarnations.rend(),
+                   [&](const auto& candidate) { return candidate.incarnation == reported.incarnation; });
+  if (reported.incarnation > record->incarnations.back().incarnation)
+    report_violation(1,
+                     prefix + "incarnation " + std::to_string(reported.incarnation) +
+                         " is ahead of the node's own incarnation " +
+                         std::to_string(record->incarnations.back().incarnation),
+                     now);
+  // Updates about dead or departed nodes carry no attributes, so only live ones are compared.
+  else if (membership::is_live(reported.state) && incarnation != record->incarnations.rend() &&
+           incarnation->attributes != attributes_hash(reported))
+    report_violation(3,
+                     prefix + "the attributes differ from those that the node had at incarnation " +
+                         std::to_string(reported.incarnation),
+                     now);
+  const auto version = registration_version_of(reported);
+  if (version == 0) return &*record;
+  const auto registration = std::find_if(record->registrations.rbegin(), record->registrations.rend(),
+                                         [&](const auto& candidate) { return candidate.first == version; });
+  if (registration == record->registrations.rend() || registration->second != registration_hash(reported))
+    report_violation(
+        3,
+        prefix + "registration version " + std::to_string(version) + " differs from what the node published",
         now);
-  const auto version = document_version_in(said);
-  if (version == 0) return &*lived;
-  const auto document = std::find_if(lived->documents.rbegin(), lived->documents.rend(),
-                                     [&](const auto& each) { return each.first == version; });
-  if (document == lived->documents.rend() || document->second != document_in(said))
-    break_rule(3, where + "document " + std::to_string(version) + " is not what its owner wrote", now);
-  return &*lived;
+  return &*record;
 }
 
-/// Not by a refutation of its owner's.
-bool invariant_checker::takes_back(const sight& held, const membership::event& what) {
-  return what.kind == event_kind::refuted && what.subject.incarnation == held.incarnation;
+/// Returns true if the event shows a node withdrawing a suspicion by itself. If the suspected node had
+/// refuted the suspicion instead, its incarnation number would have increased.
+bool invariant_checker::is_retraction(const view_entry& entry, const membership::event& event) {
+  return event.kind == event_kind::refuted && event.subject.incarnation == entry.incarnation;
 }
 
-void invariant_checker::check_step(std::uint32_t observer, std::uint32_t subject, const sight& held,
-                                   std::uint32_t which, const membership::event& what, arrival how,
-                                   const circumstances& why, time_point now) {
-  const auto& said = what.subject;
-  const auto where = truth_[observer].name + " on " + truth_[subject].name + " (" +
-                     std::string(to_string(what.kind)) + "): ";
-  const bool met = held.life != none;
-  const bool same_life = met && held.life == which;
-  if (met && which < held.life) return break_rule(2, where + "an earlier life has come back", now);
-  if (same_life && said.incarnation < held.incarnation)
-    return break_rule(1,
-                      where + "the incarnation went back from " + std::to_string(held.incarnation) + " to " +
-                          std::to_string(said.incarnation),
-                      now);
-  if (same_life && held.state == state::left && said.state != state::left)
-    return break_rule(2, where + "it had left in this life", now);
-  if (same_life && held.state == state::dead && said.state != state::dead && said.state != state::left &&
-      said.incarnation <= held.incarnation)
-    return break_rule(2, where + "dead, and live again without having refuted it", now);
-  if (same_life && held.known && document_version_in(said) < held.document)
-    return break_rule(3, where + "its document went back", now);
-  if (what.kind == event_kind::joined && same_life && held.known)
-    return break_rule(9, where + "it was there already", now);
-  if (what.kind != event_kind::joined && !held.known)
-    return break_rule(9, where + "nothing said that it had come", now);
-  // Whoever is isolated takes its own doubts back on any sign of life, and may be given them anew, but
-  // nothing worse; that the sign, or the doubt, is an old one, the seal tells.
-  // A word that came when its giver had accused too many has had no effect yet, and may have it later.
-  const bool doubts_again =
-      (held.taken_back && what.kind == event_kind::suspected) ||
-      (why.limited && (what.kind == event_kind::suspected || what.kind == event_kind::died));
-  if (how == arrival::replay && what.kind != event_kind::forgotten && !takes_back(held, what) &&
-      !doubts_again)
-    return break_rule(10, where + "by a packet that had been received before", now);
+void invariant_checker::check_transition(std::uint32_t observer, std::uint32_t subject,
+                                         const view_entry& entry, std::uint32_t instance,
+                                         const membership::event& event, arrival arrival_kind,
+                                         const fault_context& faults, time_point now) {
+  const auto& reported = event.subject;
+  const auto prefix = truth_[observer].name + " about " + truth_[subject].name + " (" +
+                      std::string(to_string(event.kind)) + "): ";
+  const bool has_met = entry.instance != none;
+  const bool is_same_instance = has_met && entry.instance == instance;
+  if (has_met && instance < entry.instance)
+    return report_violation(2, prefix + "an earlier process instance reappeared", now);
+  if (is_same_instance && reported.incarnation < entry.incarnation)
+    return report_violation(1,
+                            prefix + "the incarnation decreased from " + std::to_string(entry.incarnation) +
+                                " to " + std::to_string(reported.incarnation),
+                            now);
+  if (is_same_instance && entry.state == state::left && reported.state != state::left)
+    return report_violation(2, prefix + "the process instance reappeared after it had left", now);
+  if (is_same_instance && entry.state == state::dead && reported.state != state::dead &&
+      reported.state != state::left && reported.incarnation <= entry.incarnation)
+    return report_violation(2, prefix + "a dead node became live without increasing its incarnation", now);
+  if (is_same_instance && entry.is_known && registration_version_of(reported) < entry.registration_version)
+    return report_violation(3, prefix + "the registration version decreased", now);
+  if (event.kind == event_kind::joined && is_same_instance && entry.is_known)
+    return report_violation(9, prefix + "duplicate join event for a known member", now);
+  if (event.kind != event_kind::joined && !entry.is_known)
+    return report_violation(9, prefix + "event for a member that has not joined", now);
+  // A replayed packet may legitimately have an effect in two cases:
+  // - An isolated node retracts its suspicions when it receives any packet, and a replay may raise them
+  //   again. In production, the encryption layer rejects such replays.
+  // - If rate limiting made the node ignore a suspicion, the replay is the first copy that it acts on.
+  const bool may_suspect_again =
+      (entry.was_retracted && event.kind == event_kind::suspected) ||
+      (faults.is_rate_limited && (event.kind == event_kind::suspected || event.kind == event_kind::died));
+  if (arrival_kind == arrival::replay && event.kind != event_kind::forgotten &&
+      !is_retraction(entry, event) && !may_suspect_again)
+    return report_violation(
+        10, prefix + "a replayed packet caused this event, but replays must have no effect", now);
 }
 
-void invariant_checker::check_death(std::uint32_t observer, std::uint32_t subject, const sight& held,
-                                    const membership::event& what, const circumstances& why, time_point now) {
-  auto& about = truth_[subject];
-  const auto& sees = truth_[observer];
-  if (!about.running || about.lives.back().epoch != what.subject.id.epoch) return;
-  ++counted_.false_deaths;
-  if (!about.anomalous) {
-    ++counted_.false_positives;
-    if (!sees.anomalous) ++counted_.false_positives_at_healthy;
+void invariant_checker::check_death(std::uint32_t observer, std::uint32_t subject, const view_entry& entry,
+                                    const membership::event& event, const fault_context& faults,
+                                    time_point now) {
+  auto& actual = truth_[subject];
+  const auto& observer_truth = truth_[observer];
+  if (!actual.running || actual.instances.back().epoch != event.subject.id.epoch) return;
+  ++stats_.false_deaths;
+  if (!actual.anomalous) {
+    ++stats_.false_positives;
+    if (!observer_truth.anomalous) ++stats_.false_positives_at_healthy;
   }
-  const bool calm =
-      !why.ever_disturbed || (why.disturbed_until != never && now > why.disturbed_until + why.forgiveness);
-  if (calm) break_rule(4, sees.name + " holds " + about.name + " dead, and there was no fault", now);
-  const bool alone = sees.isolated_since != never && about.isolated_since == never &&
-                     views_[observer].live > membership::probe_history::targets_min;
-  const bool own = node_of(what.subject.reporter) == observer;
-  if (alone && own && held.suspected_at > millis(sees.isolated_since) + 5000)
-    break_rule(8, sees.name + ", isolated, holds " + about.name + " dead by its own word", now);
+  const bool is_calm = !faults.ever_disturbed || (faults.disturbed_until != never &&
+                                                  now > faults.disturbed_until + faults.grace_period);
+  if (is_calm)
+    report_violation(
+        4, observer_truth.name + " declared " + actual.name + " dead although there was no fault", now);
+  const bool is_isolated = observer_truth.isolated_since != never && actual.isolated_since == never &&
+                           views_[observer].live_count > membership::probe_history::min_targets;
+  const bool is_reporter = node_of(event.subject.reporter) == observer;
+  if (is_isolated && is_reporter && entry.suspected_at > to_sim_millis(observer_truth.isolated_since) + 5000)
+    report_violation(
+        8,
+        observer_truth.name + " is isolated but declared " + actual.name + " dead based on its own suspicion",
+        now);
 }
 
 void invariant_checker::count_suspicion(std::uint32_t observer, std::uint32_t subject,
-                                        const membership::event& what) {
-  if (node_of(what.subject.reporter) != observer) return;
-  ++counted_.suspicions_by_hand;
-  const auto& about = truth_[subject];
-  if (about.running && !about.anomalous && truth_[observer].anomalous) ++counted_.false_suspicions;
+                                        const membership::event& event) {
+  if (node_of(event.subject.reporter) != observer) return;
+  ++stats_.own_suspicions;
+  const auto& actual = truth_[subject];
+  if (actual.running && !actual.anomalous && truth_[observer].anomalous) ++stats_.false_suspicions;
 }
 
-void invariant_checker::observe(std::uint32_t observer, const membership::event& what, arrival how,
-                                const circumstances& why, time_point now) {
-  const auto kind = static_cast<std::size_t>(what.kind);
-  if (kind < counted_.events.size()) ++counted_.events[kind];
-  const auto subject = node_of(what.subject.id.node);
+void invariant_checker::observe(std::uint32_t observer, const membership::event& event, arrival arrival_kind,
+                                const fault_context& faults, time_point now) {
+  const auto kind = static_cast<std::size_t>(event.kind);
+  if (kind < stats_.events.size()) ++stats_.events[kind];
+  const auto subject = node_of(event.subject.id.node);
   if (!subject) {
-    if (how != arrival::replay || what.kind == event_kind::joined)
-      break_rule(3, truth_[observer].name + " has met somebody who never was", now);
+    if (arrival_kind != arrival::replay || event.kind == event_kind::joined)
+      report_violation(3, truth_[observer].name + " reported an event about a node that never existed", now);
     return;
   }
-  if (*subject == observer || !watched(observer) || !truth_[observer].running) return;
-  const auto* lived = check_standing(observer, *subject, what, now);
-  if (lived == nullptr) return;
-  auto& seen = views_[observer];
-  auto& held = seen.at(*subject);
-  const auto which = static_cast<std::uint32_t>(lived - truth_[*subject].lives.data());
-  check_step(observer, *subject, held, which, what, how, why, now);
+  if (*subject == observer || !is_tracked(observer) || !truth_[observer].running) return;
+  const auto* record = check_against_truth(observer, *subject, event, now);
+  if (record == nullptr) return;
+  auto& observer_view = views_[observer];
+  auto& entry = observer_view.at(*subject);
+  const auto instance = static_cast<std::uint32_t>(record - truth_[*subject].instances.data());
+  check_transition(observer, *subject, entry, instance, event, arrival_kind, faults, now);
 
-  if (what.kind == event_kind::suspected) {
-    held.suspected_at = millis(now);
-    count_suspicion(observer, *subject, what);
+  if (event.kind == event_kind::suspected) {
+    entry.suspected_at = to_sim_millis(now);
+    count_suspicion(observer, *subject, event);
   }
-  if (what.kind == event_kind::died) check_death(observer, *subject, held, what, why, now);
-  if (what.kind == event_kind::died && !truth_[observer].anomalous &&
-      (seen.batches == 0 || now - seen.batch > batch_span)) {
-    ++seen.batches;
-    seen.batch = now;
+  if (event.kind == event_kind::died) check_death(observer, *subject, entry, event, faults, now);
+  if (event.kind == event_kind::died && !truth_[observer].anomalous &&
+      (observer_view.batch_count == 0 || now - observer_view.batch_start > batch_window)) {
+    ++observer_view.batch_count;
+    observer_view.batch_start = now;
   }
-  held.taken_back =
-      takes_back(held, what) || (held.taken_back && what.subject.incarnation == held.incarnation);
-  const bool known = what.kind != event_kind::forgotten;
-  const auto live = [](bool there, state as) { return there && membership::is_live(as) ? 1u : 0u; };
-  seen.known += (known ? 1u : 0u) - (held.known ? 1u : 0u);
-  seen.live += live(known, what.subject.state) - live(held.known, held.state);
-  held.known = known;
-  held.life = which;
-  held.incarnation = static_cast<std::uint32_t>(what.subject.incarnation);
-  held.document = static_cast<std::uint32_t>(document_version_in(what.subject));
-  held.state = what.subject.state;
-  held.mode = what.subject.mode;
-  recount(observer, *subject, held, now);
+  entry.was_retracted =
+      is_retraction(entry, event) || (entry.was_retracted && event.subject.incarnation == entry.incarnation);
+  const bool is_known = event.kind != event_kind::forgotten;
+  const auto live_weight = [](bool is_member, state member_state) {
+    return is_member && membership::is_live(member_state) ? 1u : 0u;
+  };
+  observer_view.known_count += (is_known ? 1u : 0u) - (entry.is_known ? 1u : 0u);
+  observer_view.live_count +=
+      live_weight(is_known, event.subject.state) - live_weight(entry.is_known, entry.state);
+  entry.is_known = is_known;
+  entry.instance = instance;
+  entry.incarnation = static_cast<std::uint32_t>(event.subject.incarnation);
+  entry.registration_version = static_cast<std::uint32_t>(registration_version_of(event.subject));
+  entry.state = event.subject.state;
+  entry.mode = event.subject.mode;
+  update_counts(observer, *subject, entry, now);
 }
 
-void invariant_checker::compare(std::uint32_t observer, const membership::swim& whose, time_point now) {
-  if (!watched(observer)) return;
-  const auto& seen = views_[observer];
-  std::uint32_t others = 0;
-  for (const auto& known : whose.members()) {
-    const auto subject = node_of(known.self.node);
+void invariant_checker::verify_view(std::uint32_t observer, const membership::swim& protocol,
+                                    time_point now) {
+  if (!is_tracked(observer)) return;
+  const auto& observer_view = views_[observer];
+  std::uint32_t other_members = 0;
+  for (const auto& record : protocol.members()) {
+    const auto subject = node_of(record.id.node);
     if (!subject || *subject == observer) continue;
-    ++others;
-    const auto* held = seen.find(*subject);
-    if (held != nullptr && held->known && held->state == known.state && held->mode == known.mode &&
-        held->document == document_version_in(known))
+    ++other_members;
+    const auto* entry = observer_view.find(*subject);
+    if (entry != nullptr && entry->is_known && entry->state == record.state && entry->mode == record.mode &&
+        entry->registration_version == registration_version_of(record))
       continue;
-    return break_rule(
-        9,
-        truth_[observer].name + " has changed its mind about " + truth_[*subject].name + " without an event",
-        now);
+    return report_violation(9,
+                            truth_[observer].name + " changed its view of " + truth_[*subject].name +
+                                " without reporting a membership event",
+                            now);
   }
-  if (others != seen.known)
-    break_rule(9, truth_[observer].name + " has forgotten somebody without an event", now);
+  if (other_members != observer_view.known_count)
+    report_violation(9, truth_[observer].name + " removed a member without reporting a membership event",
+                     now);
 }
 
-std::uint32_t invariant_checker::batches_max() const {
-  std::uint32_t most = 0;
+std::uint32_t invariant_checker::max_death_batches() const {
+  std::uint32_t max_count = 0;
   for (std::size_t node = 0; node < views_.size(); ++node)
-    if (truth_[node].running && !truth_[node].anomalous) most = std::max(most, views_[node].batches);
-  return most;
+    if (truth_[node].running && !truth_[node].anomalous)
+      max_count = std::max(max_count, views_[node].batch_count);
+  return max_count;
 }
 
-double invariant_checker::batches_mean() const {
+double invariant_checker::mean_death_batches() const {
   double sum = 0, count = 0;
-  for (std::size_t node = 0; node < std::min<std::size_t>(views_.size(), watched_max_); ++node)
-    if (truth_[node].running && !truth_[node].anomalous) sum += views_[node].batches, ++count;
+  for (std::size_t node = 0; node < std::min<std::size_t>(views_.size(), max_tracked_views_); ++node)
+    if (truth_[node].running && !truth_[node].anomalous) sum += views_[node].batch_count, ++count;
   return count > 0 ? sum / count : 0;
 }
 

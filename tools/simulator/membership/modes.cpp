@@ -4,13 +4,13 @@ namespace troupe::simulator {
 
 namespace {
 
-const option_names& names() {
-  static const auto all = [] {
-    option_names into;
-    into.add(membership::options::list(), [](void* o) { return o; });
-    return into;
+const option_names& membership_option_names() {
+  static const auto names = [] {
+    option_names registry;
+    registry.add(membership::options::list(), [](void* object) { return object; });
+    return registry;
   }();
-  return all;
+  return names;
 }
 
 }  // namespace
@@ -23,16 +23,16 @@ std::optional<membership_mode> find_mode(const std::string& name) {
   return std::nullopt;
 }
 
-result<void> read_setting_of_ours(std::string_view name, std::string_view value, settings& into) {
-  if (auto done = names().read(name, value, into); !done) return done;
-  membership::options trial;
-  return names().apply(into, &trial);
+result<void> read_membership_setting(std::string_view name, std::string_view value, settings& overrides) {
+  if (auto status = membership_option_names().read(name, value, overrides); !status) return status;
+  membership::options scratch;
+  return membership_option_names().apply(overrides, &scratch);
 }
 
-result<membership::options> with_settings(membership::options of, const settings& changed) {
-  if (const auto done = names().apply(changed, &of); !done) return done.error();
-  if (const auto sound = of.validate(); !sound) return sound.error();
-  return of;
+result<membership::options> with_settings(membership::options base, const settings& overrides) {
+  if (const auto status = membership_option_names().apply(overrides, &base); !status) return status.error();
+  if (const auto validation = base.validate(); !validation) return validation.error();
+  return base;
 }
 
 }  // namespace troupe::simulator

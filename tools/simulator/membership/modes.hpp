@@ -1,8 +1,9 @@
-// The columns of the table: the same code as SWIM was published, as memberlist runs it, and as we do.
+// The protocol variants (modes) that the membership simulator compares: SWIM as published, the behavior of
+// HashiCorp's memberlist, and Troupe's defaults.
 //
-// Like is compared with like: one network, one seed, one set of faults; only what the core may do differs,
-// and whether a process that wakes up reads what waits in its socket before it looks at its timers, as ours
-// does.
+// All modes run the same state machine with the same network, random seed and faults. They differ only in
+// their options and in what a process does first when it resumes from a pause: read its socket, as Troupe
+// does, or fire its timers.
 #pragma once
 
 #include <optional>
@@ -15,22 +16,23 @@
 
 namespace troupe::simulator {
 
-/// What a process does first when it goes on after a pause.
+/// The first action of a process that resumes from a pause.
 enum class after_pause : std::uint8_t { reads_first, timers_first };
 
 struct membership_mode {
   std::string name;
-  membership::options settings;
+  membership::options options;
   simulator::after_pause after_pause = after_pause::reads_first;
 };
 
-/// "troupe", "memberlist", "swim"; nothing for another name.
+/// Returns the protocol variant called "troupe", "memberlist" or "swim", or nullopt for any other name.
 std::optional<membership_mode> find_mode(const std::string& name);
 
-/// Adds an option that is to differ. Errors: invalid_argument, for a name that is none, and for a value out
-/// of its bounds.
-result<void> read_setting_of_ours(std::string_view name, std::string_view value, settings& into);
-/// Errors: invalid_argument, the same, and where they do not fit together.
-result<membership::options> with_settings(membership::options of, const settings& changed);
+/// Parses an override of a membership option and adds it to `overrides`. Returns `invalid_argument` if the
+/// name is unknown or the value is out of range.
+result<void> read_membership_setting(std::string_view name, std::string_view value, settings& overrides);
+/// Returns `base` with `overrides` applied. Returns `invalid_argument` if an override is invalid or the
+/// resulting options are inconsistent.
+result<membership::options> with_settings(membership::options base, const settings& overrides);
 
 }  // namespace troupe::simulator

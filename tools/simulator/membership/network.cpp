@@ -7,173 +7,185 @@ namespace troupe::simulator {
 
 namespace {
 
-/// Linux's first retransmission timeout, and how often it is doubled before we call the stream broken.
-constexpr duration retransmission = 200ms;
-constexpr int retransmissions_max = 5;
+/// Linux's minimum retransmission timeout, and the number of retransmissions after which a stream counts as
+/// broken.
+constexpr duration retransmission_timeout = 200ms;
+constexpr int max_retransmissions = 5;
 
-double both(double one, double other) { return 1 - (1 - one) * (1 - other); }
+// Returns the probability that at least one of two independent losses occurs.
+double combine_loss(double first, double second) { return 1 - (1 - first) * (1 - second); }
 
 }  // namespace
 
-network::network(const network_conditions& always, std::uint64_t seed) : always_(always), random_(seed) {
+network::network(const network_conditions& conditions, std::uint64_t seed)
+    : conditions_(conditions), random_(seed) {
   set_faults({});
 }
 
 void network::grow(std::size_t nodes) {
-  if (nodes <= nodes_) return;
-  nodes_ = nodes;
-  if (uneven_ || !cuts_.empty() || !losses_.empty()) set_faults(std::vector(active_faults_));
+  if (nodes <= node_count_) return;
+  node_count_ = nodes;
+  if (has_node_faults_ || !cuts_.empty() || !losses_.empty()) set_faults(std::vector(active_faults_));
 }
 
-void network::set_faults(std::span<const fault> all) {
-  active_faults_.assign(all.begin(), all.end());
+void network::set_faults(std::span<const fault> faults) {
+  active_faults_.assign(faults.begin(), faults.end());
   cuts_.clear();
   losses_.clear();
-  base_ = always_.loss;
-  uneven_ = false;
-  out_.assign(nodes_, 0);
-  in_.assign(nodes_, 0);
-  out_by_.assign(nodes_, duration{0});
-  in_by_.assign(nodes_, duration{0});
-  for (const auto& each : active_faults_) {
-    if (each.kind == fault_kind::cut)
-      cuts_.push_back(border_of(each));
-    else if (each.kind == fault_kind::loss && !each.peers.empty())
-      losses_.push_back(border_of(each));
+  base_loss_ = conditions_.loss;
+  has_node_faults_ = false;
+  outgoing_loss_.assign(node_count_, 0);
+  incoming_loss_.assign(node_count_, 0);
+  outgoing_delay_.assign(node_count_, duration{0});
+  incoming_delay_.assign(node_count_, duration{0});
+  for (const auto& spec : active_faults_) {
+    if (spec.kind == fault_kind::cut)
+      cuts_.push_back(links_of(spec));
+    else if (spec.kind == fault_kind::loss && !spec.peers.empty())
+      losses_.push_back(links_of(spec));
     else
-      fold(each);
+      fold_fault(spec);
   }
-  find_isolated();
-  disturbed_ = base_ > 0 || always_.late > 0 || !active_faults_.empty();
+  update_isolated();
+  disturbed_ = base_loss_ > 0 || conditions_.reordered > 0 || !active_faults_.empty();
 }
 
-network::border network::border_of(const fault& what) const {
-  border made;
-  const auto set_of = [&](const std::vector<std::uint32_t>& from) {
-    std::vector<std::uint8_t> into(nodes_, 0);
-    for (const auto node : from)
-      if (node < nodes_) into[node] = 1;
-    return into;
+network::link_set network::links_of(const fault& spec) const {
+  link_set links;
+  const auto to_flags = [&](const std::vector<std::uint32_t>& indices) {
+    std::vector<std::uint8_t> flags(node_count_, 0);
+    for (const auto node : indices)
+      if (node < node_count_) flags[node] = 1;
+    return flags;
   };
-  made.near = set_of(what.nodes);
-  if (!what.peers.empty()) made.far = set_of(what.peers);
-  made.way = what.way;
-  made.amount = what.amount;
-  return made;
+  links.nodes = to_flags(spec.nodes);
+  if (!spec.peers.empty()) links.peers = to_flags(spec.peers);
+  links.direction = spec.direction;
+  links.loss_rate = spec.rate;
+  return links;
 }
 
-void network::fold(const fault& what) {
-  if (what.kind == fault_kind::loss && what.nodes.empty()) {
-    base_ = both(base_, what.amount);
+void network::fold_fault(const fault& spec) {
+  if (spec.kind == fault_kind::loss && spec.nodes.empty()) {
+    base_loss_ = combine_loss(base_loss_, spec.rate);
     return;
   }
-  uneven_ = true;
-  const auto each = [&](std::uint32_t node) {
-    if (node >= nodes_) return;
-    if (what.way != direction::in) {
-      if (what.kind == fault_kind::loss) out_[node] = both(out_[node], what.amount);
-      if (what.kind == fault_kind::delay) out_by_[node] += what.by;
+  has_node_faults_ = true;
+  const auto apply_to_node = [&](std::uint32_t node) {
+    if (node >= node_count_) return;
+    if (spec.direction != fault_direction::in) {
+      if (spec.kind == fault_kind::loss) outgoing_loss_[node] = combine_loss(outgoing_loss_[node], spec.rate);
+      if (spec.kind == fault_kind::delay) outgoing_delay_[node] += spec.delay;
     }
-    if (what.way != direction::out) {
-      if (what.kind == fault_kind::loss) in_[node] = both(in_[node], what.amount);
-      if (what.kind == fault_kind::delay) in_by_[node] += what.by;
+    if (spec.direction != fault_direction::out) {
+      if (spec.kind == fault_kind::loss) incoming_loss_[node] = combine_loss(incoming_loss_[node], spec.rate);
+      if (spec.kind == fault_kind::delay) incoming_delay_[node] += spec.delay;
     }
   };
-  for (const auto node : what.nodes) each(node);
-  if (what.nodes.empty())
-    for (std::uint32_t node = 0; node < nodes_; ++node) each(node);
+  for (const auto node : spec.nodes) apply_to_node(node);
+  if (spec.nodes.empty())
+    for (std::uint32_t node = 0; node < node_count_; ++node) apply_to_node(node);
 }
 
-bool network::border::crossed(std::uint32_t from, std::uint32_t to) const {
-  const auto is_near = [&](std::uint32_t node) { return node < near.size() && near[node] != 0; };
-  const auto is_far = [&](std::uint32_t node) {
-    return far.empty() ? !is_near(node) : node < far.size() && far[node] != 0;
+bool network::link_set::contains(std::uint32_t from, std::uint32_t to) const {
+  const auto is_node = [&](std::uint32_t node) { return node < nodes.size() && nodes[node] != 0; };
+  const auto is_peer = [&](std::uint32_t node) {
+    return peers.empty() ? !is_node(node) : node < peers.size() && peers[node] != 0;
   };
-  return (way != direction::in && is_near(from) && is_far(to)) ||
-         (way != direction::out && is_far(from) && is_near(to));
+  return (direction != fault_direction::in && is_node(from) && is_peer(to)) ||
+         (direction != fault_direction::out && is_peer(from) && is_node(to));
 }
 
-bool network::cut(std::uint32_t from, std::uint32_t to) const {
-  return std::any_of(cuts_.begin(), cuts_.end(), [&](const border& each) { return each.crossed(from, to); });
+bool network::is_cut(std::uint32_t from, std::uint32_t to) const {
+  return std::any_of(cuts_.begin(), cuts_.end(),
+                     [&](const link_set& links) { return links.contains(from, to); });
 }
 
-bool network::isolated(std::uint32_t node) const { return node < isolated_.size() && isolated_[node] != 0; }
+bool network::is_isolated(std::uint32_t node) const {
+  return node < isolated_.size() && isolated_[node] != 0;
+}
 
-/// Cuts along whole borders: a node is alone when no other is on its side of all of them.
-void network::find_isolated() {
-  isolated_.assign(nodes_, 0);
-  for (std::uint32_t node = 0; node < nodes_; ++node)
-    if (in_[node] >= 1) isolated_[node] = 1;
+/// Recomputes `isolated_`. A node is isolated if it loses all incoming packets, or if the active two-way
+/// partitions together separate it from every other node.
+void network::update_isolated() {
+  isolated_.assign(node_count_, 0);
+  for (std::uint32_t node = 0; node < node_count_; ++node)
+    if (incoming_loss_[node] >= 1) isolated_[node] = 1;
   if (cuts_.empty()) return;
   std::map<std::vector<std::uint8_t>, std::vector<std::uint32_t>> sides;
-  for (std::uint32_t node = 0; node < nodes_; ++node) {
+  for (std::uint32_t node = 0; node < node_count_; ++node) {
     std::vector<std::uint8_t> side;
-    for (const auto& each : cuts_)
-      if (each.far.empty() && each.way == direction::both) side.push_back(each.near[node]);
+    for (const auto& links : cuts_)
+      if (links.peers.empty() && links.direction == fault_direction::both) side.push_back(links.nodes[node]);
     sides[std::move(side)].push_back(node);
   }
   for (const auto& [side, nodes] : sides)
-    if (nodes.size() == 1 && nodes_ > 1) isolated_[nodes.front()] = 1;
+    if (nodes.size() == 1 && node_count_ > 1) isolated_[nodes.front()] = 1;
 }
 
-double network::loss(std::uint32_t from, std::uint32_t to) const {
-  double share = base_;
-  if (uneven_) share = both(both(share, out_[from]), in_[to]);
-  for (const auto& each : losses_)
-    if (each.crossed(from, to)) share = both(share, each.amount);
-  return share;
+double network::loss_rate_between(std::uint32_t from, std::uint32_t to) const {
+  double loss_rate = base_loss_;
+  if (has_node_faults_)
+    loss_rate = combine_loss(combine_loss(loss_rate, outgoing_loss_[from]), incoming_loss_[to]);
+  for (const auto& links : losses_)
+    if (links.contains(from, to)) loss_rate = combine_loss(loss_rate, links.loss_rate);
+  return loss_rate;
 }
 
-network::passage network::carry(std::uint32_t from, std::uint32_t to) {
-  if (!cuts_.empty() && cut(from, to)) {
-    ++counted_.cut;
+network::delivery network::route_packet(std::uint32_t from, std::uint32_t to) {
+  if (!cuts_.empty() && is_cut(from, to)) {
+    ++stats_.cut;
     return {};
   }
   if (disturbed_) {
-    const double share = loss(from, to);
-    if (share > 0 && random_.uniform() < share) {
-      ++counted_.lost;
+    const double loss_rate = loss_rate_between(from, to);
+    if (loss_rate > 0 && random_.uniform() < loss_rate) {
+      ++stats_.lost;
       return {};
     }
   }
-  const auto delay = [&] {
-    auto takes = always_.delay_min +
-                 from_seconds(to_seconds(always_.delay_max - always_.delay_min) * random_.uniform());
-    if (always_.late > 0 && random_.uniform() < always_.late) {
-      ++counted_.late;
-      takes += from_seconds(to_seconds(always_.late_by) * random_.uniform());
+  const auto sample_delay = [&] {
+    auto latency =
+        conditions_.min_delay +
+        from_seconds(to_seconds(conditions_.max_delay - conditions_.min_delay) * random_.uniform());
+    if (conditions_.reordered > 0 && random_.uniform() < conditions_.reordered) {
+      ++stats_.reordered;
+      latency += from_seconds(to_seconds(conditions_.reorder_delay) * random_.uniform());
     }
-    return uneven_ ? takes + out_by_[from] + in_by_[to] : takes;
+    return has_node_faults_ ? latency + outgoing_delay_[from] + incoming_delay_[to] : latency;
   };
-  passage granted{.carried = true, .twice = false, .takes = delay(), .again = duration{0}};
-  if (always_.duplicated > 0 && random_.uniform() < always_.duplicated) {
-    ++counted_.duplicated;
-    granted.twice = true;
-    granted.again = delay();
+  delivery packet{
+      .is_delivered = true, .is_duplicated = false, .delay = sample_delay(), .duplicate_delay = duration{0}};
+  if (conditions_.duplicated > 0 && random_.uniform() < conditions_.duplicated) {
+    ++stats_.duplicated;
+    packet.is_duplicated = true;
+    packet.duplicate_delay = sample_delay();
   }
-  return granted;
+  return packet;
 }
 
-std::optional<duration> network::stream(std::uint32_t from, std::uint32_t to) {
-  if (cut(from, to) || cut(to, from)) {
-    ++counted_.streams_broken;
+std::optional<duration> network::stream_delay(std::uint32_t from, std::uint32_t to) {
+  if (is_cut(from, to) || is_cut(to, from)) {
+    ++stats_.streams_broken;
     return std::nullopt;
   }
-  auto takes =
-      always_.delay_min + from_seconds(to_seconds(always_.delay_max - always_.delay_min) * random_.uniform());
-  if (uneven_) takes += out_by_[from] + in_by_[to];
-  if (!disturbed_) return takes;
-  const double share = both(loss(from, to), loss(to, from) / 4);  // lost acknowledgements are cumulative
-  auto wait = retransmission;
-  for (int tries = 0; share > 0 && random_.uniform() < share; ++tries) {
-    if (tries == retransmissions_max) {
-      ++counted_.streams_broken;
+  auto latency = conditions_.min_delay +
+                 from_seconds(to_seconds(conditions_.max_delay - conditions_.min_delay) * random_.uniform());
+  if (has_node_faults_) latency += outgoing_delay_[from] + incoming_delay_[to];
+  if (!disturbed_) return latency;
+  // Loss in the reverse direction counts only a quarter, because it affects only TCP acknowledgments, and a
+  // later acknowledgment replaces a lost one.
+  const double loss_rate = combine_loss(loss_rate_between(from, to), loss_rate_between(to, from) / 4);
+  auto backoff = retransmission_timeout;
+  for (int retransmissions = 0; loss_rate > 0 && random_.uniform() < loss_rate; ++retransmissions) {
+    if (retransmissions == max_retransmissions) {
+      ++stats_.streams_broken;
       return std::nullopt;
     }
-    takes += wait;
-    wait *= 2;
+    latency += backoff;
+    backoff *= 2;
   }
-  return takes;
+  return latency;
 }
 
 }  // namespace troupe::simulator

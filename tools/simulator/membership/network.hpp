@@ -1,9 +1,10 @@
-// The network between simulated nodes: what becomes of a packet, or of the bytes of a stream.
+// The network model of the membership simulator. It decides whether a packet or a stream message is
+// delivered, and with what delay.
 //
-// Faults are laid over the network conditions, any number at a time. A fault that names peers as well is
-// looked at for every packet; one that names only nodes, or none, is folded into a number a node, so that it
-// costs nothing. Streams are TCP's: loss costs them time, by doubling timeouts, and breaks them when it goes
-// on.
+// Any number of faults can be active on top of the normal network conditions. Faults that cut links, or that
+// cause loss to specific peers, are evaluated for every packet. All other faults are folded into per-node
+// loss rates and delays, so they add no cost per packet. Streams behave like TCP: packet loss delays them
+// through retransmissions with exponential backoff, and persistent loss breaks them.
 #pragma once
 
 #include <cstdint>
@@ -19,64 +20,67 @@ namespace troupe::simulator {
 
 class network {
  public:
-  network(const network_conditions& always, std::uint64_t seed);
+  network(const network_conditions& conditions, std::uint64_t seed);
 
-  /// There are as many nodes now.
+  /// Increases the number of nodes to `nodes`.
   void grow(std::size_t nodes);
-  /// From now on these faults are in effect, beside the network conditions. Kinds: loss, delay, cut.
-  void set_faults(std::span<const fault> all);
+  /// Replaces the active faults, which add to the network's baseline loss and delay. REQUIRES: each fault is
+  /// of kind `loss`, `delay` or `cut`.
+  void set_faults(std::span<const fault> faults);
 
-  struct passage {
-    bool carried = false;
-    bool twice = false;
-    duration takes{0};
-    duration again{0};  // the second one's
+  struct delivery {
+    bool is_delivered = false;
+    bool is_duplicated = false;
+    duration delay{0};
+    duration duplicate_delay{0};  // only set if `is_duplicated`
   };
-  passage carry(std::uint32_t from, std::uint32_t to);
-  /// How long one message of a stream takes beside its bytes; nothing when the stream breaks.
-  std::optional<duration> stream(std::uint32_t from, std::uint32_t to);
+  delivery route_packet(std::uint32_t from, std::uint32_t to);
+  /// Returns the latency of one TCP message, excluding transmission time, or nullopt if the connection
+  /// breaks.
+  std::optional<duration> stream_delay(std::uint32_t from, std::uint32_t to);
 
-  bool cut(std::uint32_t from, std::uint32_t to) const;
-  /// True when this node hears nobody.
-  bool isolated(std::uint32_t node) const;
-  /// True when packets may get lost at all.
-  bool disturbed() const { return disturbed_; }
-  /// One way, at most, without a fault's delay.
-  duration delay_max() const {
-    return always_.delay_max + (always_.late > 0 ? always_.late_by : duration{0});
+  bool is_cut(std::uint32_t from, std::uint32_t to) const;
+  /// Returns true if the node cannot receive packets from any other node.
+  bool is_isolated(std::uint32_t node) const;
+  /// Returns true if any fault is active, or if the network loses or reorders packets even without faults.
+  bool is_disturbed() const { return disturbed_; }
+  /// Returns the maximum one-way delay, excluding delay faults.
+  duration max_delay() const {
+    return conditions_.max_delay + (conditions_.reordered > 0 ? conditions_.reorder_delay : duration{0});
   }
 
-  /// What really happened to packets.
+  /// Counts of the faults that actually occurred.
   struct counters {
-    std::uint64_t lost = 0, cut = 0, late = 0, duplicated = 0, streams_broken = 0;
+    std::uint64_t lost = 0, cut = 0, reordered = 0, duplicated = 0, streams_broken = 0;
   };
-  const counters& counted() const { return counted_; }
+  const counters& stats() const { return stats_; }
 
  private:
-  /// Between two sets of nodes.
-  struct border {
-    std::vector<std::uint8_t> near, far;  // by node; empty `far`: everybody who is not near
-    direction way = direction::both;
-    double amount = 1;
-    bool crossed(std::uint32_t from, std::uint32_t to) const;
+  /// The links between two sets of nodes that a fault affects.
+  struct link_set {
+    std::vector<std::uint8_t> nodes, peers;  // flags indexed by node; an empty `peers` means all other nodes
+    fault_direction direction = fault_direction::both;
+    double loss_rate = 1;
+    bool contains(std::uint32_t from, std::uint32_t to) const;
   };
 
-  double loss(std::uint32_t from, std::uint32_t to) const;
-  border border_of(const fault& what) const;
-  void fold(const fault& what);
-  void find_isolated();
+  double loss_rate_between(std::uint32_t from, std::uint32_t to) const;
+  link_set links_of(const fault& spec) const;
+  void fold_fault(const fault& spec);
+  void update_isolated();
 
-  network_conditions always_;
+  network_conditions conditions_;
   random_source random_;
-  std::size_t nodes_ = 0;
+  std::size_t node_count_ = 0;
   std::vector<fault> active_faults_;
-  std::vector<border> cuts_, losses_;
-  double base_ = 0;
-  std::vector<double> out_, in_;          // share lost of what a node sends, and of what it is sent
-  std::vector<duration> out_by_, in_by_;  // later
+  std::vector<link_set> cuts_, losses_;
+  double base_loss_ = 0;
+  /// Loss rates of outgoing and incoming packets, indexed by node.
+  std::vector<double> outgoing_loss_, incoming_loss_;
+  std::vector<duration> outgoing_delay_, incoming_delay_;  // per-node additional delays
   std::vector<std::uint8_t> isolated_;
-  bool disturbed_ = false, uneven_ = false;
-  counters counted_;
+  bool disturbed_ = false, has_node_faults_ = false;
+  counters stats_;
 };
 
 }  // namespace troupe::simulator

@@ -1,4 +1,5 @@
-// Schedules of faults drawn by a seed, and what is left of one that broke a rule.
+// Randomized fault injection for the membership simulator: generates a fault schedule from a seed, and
+// minimizes a schedule that violates an invariant.
 #pragma once
 
 #include <cstdint>
@@ -8,13 +9,14 @@
 
 namespace troupe::simulator {
 
-/// 5 to 64 nodes, 3 to 24 faults of all kinds over one to five minutes, then calm.
-cluster_scenario draw_schedule(std::uint64_t seed);
+/// Returns a scenario with 5 to 64 nodes and 3 to 24 faults of any kind. The faults occur within one to five
+/// minutes and are followed by a fault-free period.
+cluster_scenario random_schedule(std::uint64_t seed);
 
-/// Makes a scenario that fails smaller as long as it still does: fewer faults, fewer nodes, calmer network
-/// conditions, shorter (Zeller and Hildebrandt's delta debugging, over the list of faults). Calls `fails` at
-/// most `runs_max` times; the result has failed.
+/// Minimizes a failing scenario by removing faults and nodes, relaxing the network conditions and shortening
+/// durations, as long as `fails` still returns true. Faults are removed by delta debugging (Zeller and
+/// Hildebrandt). Calls `fails` at most `max_runs` times.
 cluster_scenario shrink(cluster_scenario failing, const std::function<bool(const cluster_scenario&)>& fails,
-                        int runs_max = 300);
+                        int max_runs = 300);
 
 }  // namespace troupe::simulator

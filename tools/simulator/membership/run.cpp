@@ -11,11 +11,11 @@ namespace troupe::simulator {
 
 namespace {
 
-constexpr duration step = 50ms;
-/// What a fault's end stirs up is measured for so long at least.
-constexpr duration afterwards = 10s;
+constexpr duration convergence_poll_interval = 50ms;
+/// The minimum time to keep measuring after the last fault, so that the recovery traffic is included.
+constexpr duration min_recovery_window = 10s;
 
-bool befalls_packets(fault_kind kind) {
+bool is_network_fault(fault_kind kind) {
   return kind == fault_kind::loss || kind == fault_kind::delay || kind == fault_kind::cut;
 }
 
@@ -47,358 +47,376 @@ const char* fault_name(fault_kind kind) {
   return "";
 }
 
-/// A scenario on its way through a cluster.
-class performance {
+/// Applies a scenario's faults to a simulated cluster and collects the results.
+class scenario_runner {
  public:
-  performance(const cluster_scenario& what, const membership_mode& mode, std::uint64_t seed)
-      : what_(what),
+  scenario_runner(const cluster_scenario& config, const membership_mode& mode, std::uint64_t seed)
+      : config_(config),
         random_(mix(seed + 77)),
-        all_(options_for(what, mode, seed)),
-        meter_(what, all_),
-        begun_(all_.now()) {}
+        cluster_(options_for(config, mode, seed)),
+        meter_(config, cluster_),
+        start_time_(cluster_.now()) {}
 
   cluster_outcome run() {
-    begin();
-    plan();
-    while (!all_.seen_by_all().broken() && !steps_.empty()) {
-      advance_to(steps_.next());
-      perform(steps_.pop().what);
+    start_cluster();
+    schedule_faults();
+    while (!cluster_.checker().first_violation() && !events_.empty()) {
+      advance_to(events_.next_time());
+      dispatch(events_.pop().payload);
     }
-    calm_ = std::max(calm_, begun_);
-    converge();
-    advance_to(std::max({all_.now(), begun_ + what_.lasts, calm_ + afterwards}));
-    if (strict_) all_.compare_all();
-    return conclude();
+    last_fault_end_ = std::max(last_fault_end_, start_time_);
+    await_convergence();
+    advance_to(std::max(
+        {cluster_.now(), start_time_ + config_.run_duration, last_fault_end_ + min_recovery_window}));
+    if (verifies_views_) cluster_.verify_views();
+    return collect_outcome();
   }
 
  private:
-  enum class act : std::uint8_t { turn, strike, end, come_back, go, check_crash };
+  enum class action_type : std::uint8_t { trigger, inject, end_fault, restart, leave, check_crash };
   struct run_event {
-    act what = act::turn;
-    std::uint32_t fault = 0;
+    action_type type = action_type::trigger;
+    std::uint32_t fault_index = 0;
     std::uint32_t node = 0;
     time_point since{};
   };
 
-  static cluster_options options_for(const cluster_scenario& what, const membership_mode& mode,
+  static cluster_options options_for(const cluster_scenario& config, const membership_mode& mode,
                                      std::uint64_t seed) {
-    cluster_options how{
-        .mode = mode, .conditions = what.conditions, .skew = what.skew, .services = what.services};
-    if (mode.name == "troupe") how.mode.settings = with_settings(how.mode.settings, what.settings).value();
-    how.mode.settings.max_members = std::max<std::size_t>(how.mode.settings.max_members, what.nodes + 16);
-    how.watched_max =
-        std::max<std::size_t>(what.nodes <= 2100 ? what.nodes : 64, churns(what) ? 1'000'000 : 0);
-    how.tolerant = mode.name != "troupe";
-    how.seed = seed;
-    return how;
+    cluster_options options{
+        .mode = mode, .network = config.network, .skew = config.skew, .services = config.services};
+    if (mode.name == "troupe")
+      options.mode.options = with_settings(options.mode.options, config.settings).value();
+    options.mode.options.max_members =
+        std::max<std::size_t>(options.mode.options.max_members, config.nodes + 16);
+    options.max_tracked_views =
+        std::max<std::size_t>(config.nodes <= 2100 ? config.nodes : 64, has_churn(config) ? 1'000'000 : 0);
+    options.ignore_violations = mode.name != "troupe";
+    options.seed = seed;
+    return options;
   }
-  static bool churns(const cluster_scenario& what) {
-    return what.nodes <= 512 && std::any_of(what.faults.begin(), what.faults.end(),
-                                            [](const fault& each) { return each.kind == fault_kind::join; });
+  static bool has_churn(const cluster_scenario& config) {
+    return config.nodes <= 512 &&
+           std::any_of(config.faults.begin(), config.faults.end(),
+                       [](const fault& spec) { return spec.kind == fault_kind::join; });
   }
 
-  // --- The beginning -----------------------------------------------------------------------------------
+  // --- Startup -----------------------------------------------------------------------------------------
 
-  void begin() {
-    strict_ = what_.settings.contains("event_interval") && what_.settings.at("event_interval") == 0;
-    if (what_.begins == beginning::together) {
-      all_.start_together(what_.nodes);
-      all_.run(1s);
-      begun_ = all_.now();
+  void start_cluster() {
+    verifies_views_ =
+        config_.settings.contains("event_interval") && config_.settings.at("event_interval") == 0;
+    if (config_.start == start_mode::together) {
+      cluster_.start_together(config_.nodes);
+      cluster_.run(1s);
+      start_time_ = cluster_.now();
       return meter_.begin();
     }
-    std::vector<std::pair<duration, std::uint32_t>> order;
-    for (std::uint32_t node = 0; node < what_.nodes; ++node) {
-      all_.add();
-      order.emplace_back(from_seconds(to_seconds(what_.start_within) * random_.uniform()), node);
+    std::vector<std::pair<duration, std::uint32_t>> start_times;
+    for (std::uint32_t node = 0; node < config_.nodes; ++node) {
+      cluster_.add_node();
+      start_times.emplace_back(from_seconds(to_seconds(config_.start_window) * random_.uniform()), node);
     }
-    order.front().first = duration{0};
-    std::sort(order.begin(), order.end());
-    for (const auto& [at, node] : order) {
-      all_.run_to(begun_ + at);
-      all_.start(node, {0});
+    start_times.front().first = duration{0};
+    std::sort(start_times.begin(), start_times.end());
+    for (const auto& [offset, node] : start_times) {
+      cluster_.run_to(start_time_ + offset);
+      cluster_.start(node, {0});
     }
-    const auto formed = all_.run_until(
-        std::max(what_.lasts, what_.settle), [&] { return all_.agree(); }, step);
-    if (formed)
-      meter_.formed();
-    else if (what_.settle > duration{0})
-      all_.seen_by_all().expect_agreement(all_.now() - begun_, all_.now());
-    meter_.started();
-    begun_ = all_.now();
+    const auto formation_time = cluster_.run_until(
+        std::max(config_.run_duration, config_.settle), [&] { return cluster_.has_converged(); },
+        convergence_poll_interval);
+    if (formation_time)
+      meter_.on_formed();
+    else if (config_.settle > duration{0})
+      cluster_.checker().expect_convergence(cluster_.now() - start_time_, cluster_.now());
+    meter_.on_started();
+    start_time_ = cluster_.now();
     meter_.begin();
   }
 
-  void plan() {
-    for (std::uint32_t k = 0; k < what_.faults.size(); ++k) {
-      const auto& each = what_.faults[k];
-      steps_.push(begun_ + each.at, {act::turn, k, 0, {}});
+  void schedule_faults() {
+    for (std::uint32_t k = 0; k < config_.faults.size(); ++k) {
+      const auto& spec = config_.faults[k];
+      events_.push(start_time_ + spec.at, {action_type::trigger, k, 0, {}});
     }
   }
 
   // --- Faults ------------------------------------------------------------------------------------------
 
-  bool sound(std::uint32_t node) const {
-    return all_.running(node) && !all_.paused(node) && !befallen_.contains(node);
+  bool is_eligible(std::uint32_t node) const {
+    return cluster_.is_running(node) && !cluster_.is_unresponsive(node) && !selected_nodes_.contains(node);
   }
 
-  std::vector<std::uint32_t> draw(const fault& what) {
-    if (!what.nodes.empty()) return what.nodes;
-    auto wanted = what.share > 0 ? static_cast<std::uint32_t>(std::lround(
-                                       what.share * static_cast<double>(all_.running_nodes().size())))
-                                 : what.count;
-    if (wanted == 0 && !befalls_packets(what.kind)) wanted = 1;
-    std::vector<std::uint32_t> drawn;
-    for (const auto node : all_.running_nodes())
-      if (sound(node)) drawn.push_back(node);
-    random_.sample(drawn, wanted);
-    return drawn;
+  std::vector<std::uint32_t> select_nodes(const fault& spec) {
+    if (!spec.nodes.empty()) return spec.nodes;
+    auto target_count =
+        spec.share > 0 ? static_cast<std::uint32_t>(
+                             std::lround(spec.share * static_cast<double>(cluster_.running_nodes().size())))
+                       : spec.count;
+    if (target_count == 0 && !is_network_fault(spec.kind)) target_count = 1;
+    std::vector<std::uint32_t> candidates;
+    for (const auto node : cluster_.running_nodes())
+      if (is_eligible(node)) candidates.push_back(node);
+    random_.sample(candidates, target_count);
+    return candidates;
   }
 
-  std::vector<std::uint32_t> some_seeds(std::uint32_t except) {
+  std::vector<std::uint32_t> pick_seeds(std::uint32_t except) {
     std::vector<std::uint32_t> seeds;
-    for (const auto node : all_.running_nodes())
+    for (const auto node : cluster_.running_nodes())
       if (node != except) seeds.push_back(node);
-    // Three, if there are as many: where all acquaintances are gone or moved, a seed is the only way.
+    // Use up to three seed nodes. If all peers that a node knew have stopped or changed their IP address, it
+    // can only rejoin through a seed node.
     random_.sample(seeds, 3);
     return seeds;
   }
 
-  time_point end_of_run() const { return begun_ + what_.lasts; }
+  time_point end_of_run() const { return start_time_ + config_.run_duration; }
 
-  void turn(const run_event& now) {
-    const auto& it = what_.faults[now.fault];
-    const auto at = all_.now();
-    if (it.every > duration{0}) {
-      const auto until = it.until > duration{0} ? begun_ + it.until : end_of_run();
-      if (at + it.every < until) steps_.push(at + it.every, {act::turn, now.fault, 0, {}});
+  void trigger_fault(const run_event& event) {
+    const auto& spec = config_.faults[event.fault_index];
+    const auto now = cluster_.now();
+    if (spec.interval > duration{0}) {
+      const auto until = spec.until > duration{0} ? start_time_ + spec.until : end_of_run();
+      if (now + spec.interval < until)
+        events_.push(now + spec.interval, {action_type::trigger, event.fault_index, 0, {}});
     }
-    if (befalls_packets(it.kind)) return begin_fault(now.fault);
-    for (const auto node :
-         it.kind == fault_kind::join ? std::vector<std::uint32_t>(std::max(it.count, 1u)) : draw(it)) {
-      const auto later = from_seconds(to_seconds(it.spread) * random_.uniform());
-      if (it.kind != fault_kind::join) befallen_.insert(node);
-      if (later > duration{0})
-        steps_.push(at + later, {act::strike, now.fault, node, {}});
+    if (is_network_fault(spec.kind)) return begin_fault(event.fault_index);
+    for (const auto node : spec.kind == fault_kind::join
+                               ? std::vector<std::uint32_t>(std::max(spec.count, 1u))
+                               : select_nodes(spec)) {
+      const auto offset = from_seconds(to_seconds(spec.spread) * random_.uniform());
+      if (spec.kind != fault_kind::join) selected_nodes_.insert(node);
+      if (offset > duration{0})
+        events_.push(now + offset, {action_type::inject, event.fault_index, node, {}});
       else
-        strike(now.fault, node);
+        inject_fault(event.fault_index, node);
     }
   }
 
-  void begin_fault(std::uint32_t which) {
-    auto it = what_.faults[which];
-    it.nodes = draw(it);
-    if (it.kind == fault_kind::cut && it.nodes.empty()) return;
-    const bool few = it.nodes.size() * 2 < all_.size();
-    for (const auto node : it.nodes) {
-      if (few) all_.seen_by_all().anomalous(node);
-      if (few) meter_.suffers(node);
+  void begin_fault(std::uint32_t fault_index) {
+    auto spec = config_.faults[fault_index];
+    spec.nodes = select_nodes(spec);
+    if (spec.kind == fault_kind::cut && spec.nodes.empty()) return;
+    const bool is_minority = spec.nodes.size() * 2 < cluster_.size();
+    for (const auto node : spec.nodes) {
+      if (is_minority) cluster_.checker().mark_anomalous(node);
+      if (is_minority) meter_.on_node_impaired(node);
     }
-    ++fired_[fault_name(it.kind)];
-    const auto ends = it.lasts > duration{0} ? all_.now() + it.lasts : end_of_run();
-    active_.emplace_back(which, it);
-    steps_.push(ends, {act::end, which, 0, {}});
+    ++fired_faults_[fault_name(spec.kind)];
+    const auto end_time =
+        spec.fault_duration > duration{0} ? cluster_.now() + spec.fault_duration : end_of_run();
+    active_faults_.emplace_back(fault_index, spec);
+    events_.push(end_time, {action_type::end_fault, fault_index, 0, {}});
     apply_faults();
   }
 
-  void end_fault(std::uint32_t which) {
-    const auto found =
-        std::find_if(active_.begin(), active_.end(), [&](const auto& each) { return each.first == which; });
-    if (found != active_.end()) active_.erase(found);
+  void end_fault(std::uint32_t fault_index) {
+    const auto found = std::find_if(active_faults_.begin(), active_faults_.end(),
+                                    [&](const auto& active) { return active.first == fault_index; });
+    if (found != active_faults_.end()) active_faults_.erase(found);
     apply_faults();
-    calm_ = std::max(calm_, all_.now());
+    last_fault_end_ = std::max(last_fault_end_, cluster_.now());
   }
 
   void apply_faults() {
-    std::vector<fault> all;
-    for (const auto& [which, each] : active_) all.push_back(each);
-    all_.set_faults(all);
-    meter_.set_active_faults(all.size());
+    std::vector<fault> faults;
+    for (const auto& [fault_index, spec] : active_faults_) faults.push_back(spec);
+    cluster_.set_faults(faults);
+    meter_.set_active_faults(faults.size());
   }
 
-  std::uint32_t running() const { return all_.seen_by_all().running(); }
+  std::uint32_t running_count() const { return cluster_.checker().running_count(); }
 
-  void strike(std::uint32_t which, std::uint32_t node) {
-    const auto& it = what_.faults[which];
-    if (it.kind == fault_kind::join) return join(which);
-    if (node >= all_.size()) return;
-    befallen_.erase(node);
-    const bool there = all_.running(node) && !all_.paused(node);
-    // A paused process can still be killed.
-    if (!there && !(all_.running(node) && (it.kind == fault_kind::crash || it.kind == fault_kind::restart)))
+  void inject_fault(std::uint32_t fault_index, std::uint32_t node) {
+    const auto& spec = config_.faults[fault_index];
+    if (spec.kind == fault_kind::join) return join_new_node(fault_index);
+    if (node >= cluster_.size()) return;
+    selected_nodes_.erase(node);
+    const bool is_responsive = cluster_.is_running(node) && !cluster_.is_unresponsive(node);
+    // Skip a node that is stopped or unresponsive, except that an unresponsive process can still be killed.
+    if (!is_responsive &&
+        !(cluster_.is_running(node) && (spec.kind == fault_kind::crash || spec.kind == fault_kind::restart)))
       return;
-    if (it.kind == fault_kind::leave || it.kind == fault_kind::crash)
-      if (running() <= 2) return;
-    ++fired_[fault_name(it.kind)];
-    calm_ = std::max(calm_, all_.now());
-    switch (it.kind) {
+    if (spec.kind == fault_kind::leave || spec.kind == fault_kind::crash)
+      if (running_count() <= 2) return;
+    ++fired_faults_[fault_name(spec.kind)];
+    last_fault_end_ = std::max(last_fault_end_, cluster_.now());
+    switch (spec.kind) {
       case fault_kind::pause:
       case fault_kind::block:
-        all_.seen_by_all().anomalous(node);
-        if (it.kind == fault_kind::pause)
-          all_.pause(node, it.lasts);
+        cluster_.checker().mark_anomalous(node);
+        if (spec.kind == fault_kind::pause)
+          cluster_.pause(node, spec.fault_duration);
         else
-          all_.block(node, it.lasts);
-        calm_ = std::max(calm_, all_.now() + it.lasts);
-        steps_.push(all_.now() + it.lasts, {act::end, which, node, all_.now()});
+          cluster_.block(node, spec.fault_duration);
+        last_fault_end_ = std::max(last_fault_end_, cluster_.now() + spec.fault_duration);
+        events_.push(cluster_.now() + spec.fault_duration,
+                     {action_type::end_fault, fault_index, node, cluster_.now()});
         return;
       case fault_kind::crash:
-        all_.crash(node);
-        return steps_.push(all_.now() + detection_bound(), {act::check_crash, which, node, all_.now()});
+        cluster_.crash(node);
+        return events_.push(cluster_.now() + detection_bound(),
+                            {action_type::check_crash, fault_index, node, cluster_.now()});
       case fault_kind::restart:
-        all_.crash(node);
-        return steps_.push(all_.now() + it.gone, {act::come_back, which, node, {}});
+        cluster_.crash(node);
+        return events_.push(cluster_.now() + spec.downtime, {action_type::restart, fault_index, node, {}});
       case fault_kind::leave:
-        return all_.leave(node, it.gone);
+        return cluster_.leave(node, spec.downtime);
       case fault_kind::publish:
-        return all_.publish(node, what_.services);
+        return cluster_.publish(node, config_.services);
       case fault_kind::drain:
-        return all_.set_mode(node, membership::mode::draining);
+        return cluster_.set_mode(node, membership::mode::draining);
       default:
         return;
     }
   }
 
-  void join(std::uint32_t which) {
-    const auto& it = what_.faults[which];
-    const auto node = all_.add();
-    all_.start(node, some_seeds(node));
-    ++fired_["join"];
-    calm_ = std::max(calm_, all_.now());
-    if (it.lasts > duration{0}) steps_.push(all_.now() + it.lasts, {act::go, which, node, {}});
+  void join_new_node(std::uint32_t fault_index) {
+    const auto& spec = config_.faults[fault_index];
+    const auto node = cluster_.add_node();
+    cluster_.start(node, pick_seeds(node));
+    ++fired_faults_["join"];
+    last_fault_end_ = std::max(last_fault_end_, cluster_.now());
+    if (spec.fault_duration > duration{0})
+      events_.push(cluster_.now() + spec.fault_duration, {action_type::leave, fault_index, node, {}});
   }
 
-  duration detection_bound() const { return bound_of(running()); }
+  duration detection_bound() const { return detection_bound_for(running_count()); }
 
-  duration bound_of(std::size_t live) const {
-    const auto bounds = membership::bounds_of(all_.how().mode.settings, live);
-    const auto& timing = all_.how().mode.settings;
-    return from_seconds((to_seconds(bounds.longest) + 20 * to_seconds(timing.probe_interval)) *
-                        (1 + what_.skew)) +
+  duration detection_bound_for(std::size_t live) const {
+    const auto bounds = membership::suspicion_bounds_for(cluster_.options().mode.options, live);
+    const auto& timing = cluster_.options().mode.options;
+    return from_seconds((to_seconds(bounds.max_timeout) + 20 * to_seconds(timing.probe_interval)) *
+                        (1 + config_.skew)) +
            timing.death_batch_window + 10s;
   }
 
-  void check_crash(const run_event& now) {
-    const bool came_back = all_.running(now.node);
-    if (came_back || last_start_ > now.since || !all_.calm_since(now.since)) return;
-    // Where most are gone the others doubt themselves first, and then call the roll.
-    const bool few_are_left = 2 * running() <= what_.nodes;
-    if (few_are_left && all_.now() - now.since < 2 * bound_of(what_.nodes))
-      return steps_.push(now.since + 2 * bound_of(what_.nodes), now);
-    all_.seen_by_all().expect_known(now.node, all_.now() - now.since, all_.now());
+  void check_crash(const run_event& event) {
+    const bool has_restarted = cluster_.is_running(event.node);
+    if (has_restarted || last_restart_ > event.since || !cluster_.is_calm_since(event.since)) return;
+    // If at least half of the nodes are gone, each survivor must first rule out that it is itself cut off
+    // from the network. Allow twice the normal detection time in that case.
+    const bool lost_majority = 2 * running_count() <= config_.nodes;
+    if (lost_majority && cluster_.now() - event.since < 2 * detection_bound_for(config_.nodes))
+      return events_.push(event.since + 2 * detection_bound_for(config_.nodes), event);
+    cluster_.checker().expect_crash_detected(event.node, cluster_.now() - event.since, cluster_.now());
   }
 
-  void perform(const run_event& now) {
-    switch (now.what) {
-      case act::turn:
-        return turn(now);
-      case act::strike:
-        return strike(now.fault, now.node);
-      case act::end:
-        if (befalls_packets(what_.faults[now.fault].kind)) end_fault(now.fault);
+  void dispatch(const run_event& event) {
+    switch (event.type) {
+      case action_type::trigger:
+        return trigger_fault(event);
+      case action_type::inject:
+        return inject_fault(event.fault_index, event.node);
+      case action_type::end_fault:
+        if (is_network_fault(config_.faults[event.fault_index].kind)) end_fault(event.fault_index);
         return;
-      case act::come_back: {
-        if (all_.running(now.node)) return;
-        last_start_ = all_.now();
-        const auto& it = what_.faults[now.fault];
-        all_.start(now.node, some_seeds(now.node), it.disk, it.address);
-        calm_ = std::max(calm_, all_.now());
+      case action_type::restart: {
+        if (cluster_.is_running(event.node)) return;
+        last_restart_ = cluster_.now();
+        const auto& spec = config_.faults[event.fault_index];
+        cluster_.start(event.node, pick_seeds(event.node), spec.disk, spec.address);
+        last_fault_end_ = std::max(last_fault_end_, cluster_.now());
         return;
       }
-      case act::go:
-        if (all_.running(now.node) && running() > 2) all_.leave(now.node, what_.faults[now.fault].gone);
-        calm_ = std::max(calm_, all_.now());
+      case action_type::leave:
+        if (cluster_.is_running(event.node) && running_count() > 2)
+          cluster_.leave(event.node, config_.faults[event.fault_index].downtime);
+        last_fault_end_ = std::max(last_fault_end_, cluster_.now());
         return;
-      case act::check_crash:
-        return check_crash(now);
+      case action_type::check_crash:
+        return check_crash(event);
     }
   }
 
   // --- Time --------------------------------------------------------------------------------------------
 
   void advance_to(time_point until) {
-    while (meter_.next_sample() <= until && !all_.seen_by_all().broken()) {
-      all_.run_to(meter_.next_sample());
+    while (meter_.next_sample() <= until && !cluster_.checker().first_violation()) {
+      cluster_.run_to(meter_.next_sample());
       meter_.sample();
-      if (strict_ && meter_.seconds() % 5 == 0) all_.compare_all();
+      if (verifies_views_ && meter_.sample_count() % 5 == 0) cluster_.verify_views();
     }
-    all_.run_to(until);
+    cluster_.run_to(until);
   }
 
-  /// From the end of the last fault: views are to agree again.
-  void converge() {
-    const auto since = std::max(calm_, meter_.measured_from());
-    if (all_.now() < since) advance_to(since);
-    const auto limit = std::max(end_of_run(), all_.now()) + what_.settle;
-    while (!all_.seen_by_all().broken() && !all_.agree() && all_.now() < limit)
-      advance_to(std::min(all_.now() + step, limit));
-    if (all_.agree()) {
-      if (calm_ > begun_) meter_.converged(since);
-    } else if (what_.settle > duration{0}) {
-      all_.seen_by_all().expect_agreement(what_.settle, all_.now());
+  /// Waits for the last fault to end, then runs until all member lists are correct or the time limit passes.
+  void await_convergence() {
+    const auto since = std::max(last_fault_end_, meter_.measured_from());
+    if (cluster_.now() < since) advance_to(since);
+    const auto limit = std::max(end_of_run(), cluster_.now()) + config_.settle;
+    while (!cluster_.checker().first_violation() && !cluster_.has_converged() && cluster_.now() < limit)
+      advance_to(std::min(cluster_.now() + convergence_poll_interval, limit));
+    if (cluster_.has_converged()) {
+      if (last_fault_end_ > start_time_) meter_.on_converged(since);
+    } else if (config_.settle > duration{0}) {
+      cluster_.checker().expect_convergence(config_.settle, cluster_.now());
     }
-    if (strict_) advance_to(all_.now() + 5s);
+    if (verifies_views_) advance_to(cluster_.now() + 5s);
   }
 
-  // --- What it came to ---------------------------------------------------------------------------------
+  // --- Results -----------------------------------------------------------------------------------------
 
-  cluster_outcome conclude() {
-    auto came = meter_.conclude(calm_);
-    count_fired();
-    came.broken = all_.seen_by_all().broken();
-    came.fired = std::move(fired_);
-    came.trace = all_.trace();
-    return came;
+  cluster_outcome collect_outcome() {
+    auto run_outcome = meter_.finish(last_fault_end_);
+    count_fired_faults();
+    run_outcome.first_violation = cluster_.checker().first_violation();
+    run_outcome.fired_faults = std::move(fired_faults_);
+    run_outcome.trace_hash = cluster_.trace_hash();
+    return run_outcome;
   }
 
-  void count_fired() {
-    const auto& network = all_.network_counters();
-    const auto& counted = all_.counted();
-    const auto put = [&](const char* name, std::uint64_t count) {
-      if (count > 0) fired_[name] = count;
+  void count_fired_faults() {
+    const auto& network = cluster_.network_counters();
+    const auto& stats = cluster_.stats();
+    const auto record_count = [&](const char* name, std::uint64_t count) {
+      if (count > 0) fired_faults_[name] = count;
     };
-    put("packets lost", network.lost);
-    put("packets cut", network.cut);
-    put("packets late", network.late);
-    put("packets duplicated", network.duplicated);
-    put("packets replayed", counted.replays);
-    put("streams broken", network.streams_broken);
-    put("sockets full", counted.socket_overflows);
-    put("disks lost", counted.lost_disks);
+    record_count("packets lost", network.lost);
+    record_count("packets cut", network.cut);
+    record_count("packets late", network.reordered);
+    record_count("packets duplicated", network.duplicated);
+    record_count("packets replayed", stats.replays);
+    record_count("streams broken", network.streams_broken);
+    record_count("sockets full", stats.socket_overflows);
+    record_count("disks lost", stats.lost_disks);
   }
 
-  const cluster_scenario& what_;
+  const cluster_scenario& config_;
   random_source random_;
-  cluster all_;
+  cluster cluster_;
   run_meter meter_;
-  time_point begun_;
-  time_point calm_{};  // when the last fault ended
-  time_point last_start_{};
-  bool strict_ = false;
-  event_queue<run_event> steps_;
-  std::vector<std::pair<std::uint32_t, fault>> active_;
-  std::set<std::uint32_t> befallen_;  // drawn, and not struck yet
-  std::map<std::string, std::uint64_t> fired_;
+  time_point start_time_;
+  time_point last_fault_end_{};  // when the last fault ended
+  time_point last_restart_{};
+  bool verifies_views_ = false;
+  event_queue<run_event> events_;
+  std::vector<std::pair<std::uint32_t, fault>> active_faults_;
+  std::set<std::uint32_t> selected_nodes_;  // nodes selected for a fault that has not been applied yet
+  std::map<std::string, std::uint64_t> fired_faults_;
 };
 
 }  // namespace
 
-cluster_outcome run_scenario(const cluster_scenario& what, const membership_mode& mode, std::uint64_t seed) {
-  return performance(what, mode, seed).run();
+cluster_outcome run_scenario(const cluster_scenario& config, const membership_mode& mode,
+                             std::uint64_t seed) {
+  return scenario_runner(config, mode, seed).run();
 }
 
 void add_quantiles(const std::map<std::string, std::vector<double>>& samples,
-                   std::map<std::string, double>& figures) {
+                   std::map<std::string, double>& metrics) {
   for (const auto& [name, values] : samples) {
     auto sorted = values;
     std::sort(sorted.begin(), sorted.end());
-    const auto at = [&](double share) {
+    const auto quantile = [&](double share) {
       const auto rank = static_cast<std::size_t>(std::ceil(share * static_cast<double>(sorted.size())));
       return sorted[std::clamp<std::size_t>(rank, 1, sorted.size()) - 1];
     };
-    figures[name + "_p50"] = at(.5);
-    figures[name + "_p99"] = at(.99);
-    figures[name + "_max"] = sorted.back();
+    metrics[name + "_p50"] = quantile(.5);
+    metrics[name + "_p99"] = quantile(.99);
+    metrics[name + "_max"] = sorted.back();
   }
 }
 

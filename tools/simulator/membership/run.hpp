@@ -1,4 +1,5 @@
-// One run: a scenario's cell, in one mode, with one seed, in virtual time; and the figures that it came to.
+// Runs one membership scenario with one protocol variant and one random seed in virtual time, and returns its
+// metrics.
 #pragma once
 
 #include <cstdint>
@@ -13,30 +14,30 @@
 
 namespace troupe::simulator {
 
-/// One second of a run.
-struct second {
+/// The measurements for one second of a run.
+struct second_sample {
   double bytes_per_node = 0;
-  double disagreements = 0;    // pairs
-  double false_positives = 0;  // so far
+  double disagreements = 0;    // wrong entries in all nodes' member lists
+  double false_positives = 0;  // healthy nodes declared dead so far
 };
 
 struct cluster_outcome {
-  /// By the names that scenario files give them; what was not measured is
-  /// not there.
-  std::map<std::string, double> figures;
-  /// What quantiles are of: over all the runs of a cell.
+  /// Metrics keyed by the names used in scenario files. Metrics that were not measured are absent.
+  std::map<std::string, double> metrics;
+  /// Raw samples by name. The samples from all seeds of a scenario variant are pooled to compute quantiles.
   std::map<std::string, std::vector<double>> samples;
-  std::vector<second> over_time;
-  std::optional<violation> broken;
-  std::map<std::string, std::uint64_t> fired;  // faults that really happened, by name
-  std::uint64_t trace = 0;
+  std::vector<second_sample> time_series;
+  std::optional<violation> first_violation;
+  std::map<std::string, std::uint64_t> fired_faults;  // how often each kind of fault actually occurred
+  std::uint64_t trace_hash = 0;
 };
 
-/// `settings` of the scenario count for the mode "troupe" alone.
-cluster_outcome run_scenario(const cluster_scenario& what, const membership_mode& mode, std::uint64_t seed);
+/// Simulates the scenario once with the protocol variant `mode`. The option overrides in `config.settings`
+/// apply only if `mode` is "troupe".
+cluster_outcome run_scenario(const cluster_scenario& config, const membership_mode& mode, std::uint64_t seed);
 
-/// "gone_all_s" of samples into "gone_all_s_p50", "_p99" and "_max".
+/// For each sample set NAME, adds NAME_p50, NAME_p99 and NAME_max to `metrics`.
 void add_quantiles(const std::map<std::string, std::vector<double>>& samples,
-                   std::map<std::string, double>& figures);
+                   std::map<std::string, double>& metrics);
 
 }  // namespace troupe::simulator

@@ -7,199 +7,206 @@ namespace troupe::simulator {
 
 namespace {
 
-constexpr duration agreement_sampled = 5s;
-/// A node is degraded once so many of those who are well say so.
-constexpr double most_observers = .9;
+constexpr duration agreement_sample_interval = 5s;
+/// A faulty node counts as detected once this fraction of the healthy nodes considers it degraded or dead.
+constexpr double min_detecting_fraction = .9;
 
 }  // namespace
 
-run_meter::run_meter(const cluster_scenario& what, cluster& all)
-    : what_(what), all_(all), begun_(all.now()) {}
+run_meter::run_meter(const cluster_scenario& config, cluster& simulated_cluster)
+    : config_(config), cluster_(simulated_cluster), start_time_(simulated_cluster.now()) {}
 
-bool run_meter::wants(const char* figure) const {
-  return std::find(what_.figures.begin(), what_.figures.end(), figure) != what_.figures.end();
+bool run_meter::is_requested(const char* metric) const {
+  return std::find(config_.metrics.begin(), config_.metrics.end(), metric) != config_.metrics.end();
 }
 
-std::uint32_t run_meter::running() const { return all_.seen_by_all().running(); }
+std::uint32_t run_meter::running_count() const { return cluster_.checker().running_count(); }
 
 std::uint64_t run_meter::total_bytes() const {
-  return all_.counted().packet_bytes + all_.counted().stream_bytes;
+  return cluster_.stats().packet_bytes + cluster_.stats().stream_bytes;
 }
 
-// --- The beginning ---------------------------------------------------------------------------------------
+// --- Startup ---------------------------------------------------------------------------------------------
 
-void run_meter::formed() { figures_["formed_s"] = to_seconds(all_.now() - begun_); }
+void run_meter::on_formed() { metrics_["formed_s"] = to_seconds(cluster_.now() - start_time_); }
 
-void run_meter::started() {
-  figures_["first_cpu_ms"] = to_millis(all_.cpu_of_first());
-  figures_["first_kb"] = static_cast<double>(all_.sent_by(0)) / 1000;
-  figures_["formed_kb_per_node"] = static_cast<double>(total_bytes()) / 1000 / what_.nodes;
+void run_meter::on_started() {
+  metrics_["first_cpu_ms"] = to_millis(cluster_.first_node_cpu());
+  metrics_["first_kb"] = static_cast<double>(cluster_.bytes_sent_by(0)) / 1000;
+  metrics_["formed_kb_per_node"] = static_cast<double>(total_bytes()) / 1000 / config_.nodes;
 }
 
 void run_meter::begin() {
-  begun_ = all_.now();
-  at_mark_ = all_.counted();
-  second_mark_ = total_bytes();
-  next_second_ = begun_ + 1s;
-  next_agreement_ = begun_ + agreement_sampled;
-  measured_from_ = what_.faults.empty() ? begun_ : begun_ + what_.faults.front().at;
-  for (const auto& each : what_.faults) measured_from_ = std::min(measured_from_, begun_ + each.at);
-  if (wants("cpu_us_per_node_s")) all_.record(what_.nodes / 2);
+  start_time_ = cluster_.now();
+  initial_stats_ = cluster_.stats();
+  last_total_bytes_ = total_bytes();
+  next_sample_ = start_time_ + 1s;
+  next_agreement_sample_ = start_time_ + agreement_sample_interval;
+  measured_from_ = config_.faults.empty() ? start_time_ : start_time_ + config_.faults.front().at;
+  for (const auto& spec : config_.faults) measured_from_ = std::min(measured_from_, start_time_ + spec.at);
+  if (is_requested("cpu_us_per_node_s")) cluster_.record_calls(config_.nodes / 2);
 }
 
-// --- While it runs ---------------------------------------------------------------------------------------
+// --- Sampling --------------------------------------------------------------------------------------------
 
-void run_meter::suffers(std::uint32_t node) { suffering_.try_emplace(node, all_.now()); }
+void run_meter::on_node_impaired(std::uint32_t node) { impaired_since_.try_emplace(node, cluster_.now()); }
 
-void run_meter::converged(time_point since) {
-  samples_["converged_s"].push_back(to_seconds(all_.now() - since));
+void run_meter::on_converged(time_point since) {
+  samples_["converged_s"].push_back(to_seconds(cluster_.now() - since));
 }
 
 void run_meter::sample() {
-  next_second_ += 1s;
+  next_sample_ += 1s;
   const auto bytes = total_bytes();
-  const auto& seen = all_.seen_by_all();
-  over_time_.push_back({static_cast<double>(bytes - second_mark_) / std::max(1u, running()),
-                        static_cast<double>(seen.disagreements()),
-                        static_cast<double>(seen.counted().false_positives)});
-  second_mark_ = bytes;
-  if (!suffering_.empty() && wants("degraded_s_p50")) sample_degraded();
-  if (wants("views_agree_percent") && all_.now() >= next_agreement_) sample_agreement();
-  if (wants("members_peak_ratio") && running() > 0) sample_state();
+  const auto& checker = cluster_.checker();
+  time_series_.push_back({static_cast<double>(bytes - last_total_bytes_) / std::max(1u, running_count()),
+                          static_cast<double>(checker.disagreements()),
+                          static_cast<double>(checker.stats().false_positives)});
+  last_total_bytes_ = bytes;
+  if (!impaired_since_.empty() && is_requested("degraded_s_p50")) sample_degraded();
+  if (is_requested("views_agree_percent") && cluster_.now() >= next_agreement_sample_) sample_agreement();
+  if (is_requested("members_peak_ratio") && running_count() > 0) sample_member_count();
 }
 
 void run_meter::sample_degraded() {
-  for (auto each = suffering_.begin(); each != suffering_.end();) {
-    const auto& [node, since] = *each;
-    std::uint32_t observers = 0, say = 0;
-    for (std::uint32_t other = 0; other < all_.size(); ++other) {
-      if (!all_.seen_by_all().is_sound(other)) continue;
+  for (auto impaired = impaired_since_.begin(); impaired != impaired_since_.end();) {
+    const auto& [node, since] = *impaired;
+    std::uint32_t observers = 0, detecting = 0;
+    for (std::uint32_t other = 0; other < cluster_.size(); ++other) {
+      if (!cluster_.checker().is_healthy(other)) continue;
       ++observers;
-      const auto* held = all_.brain(other).members().find(all_.id(node));
-      say += held != nullptr && (held->degraded || !membership::is_live(held->state));
+      const auto* record = cluster_.protocol(other).members().find(cluster_.id(node));
+      detecting += record != nullptr && (record->degraded || !membership::is_live(record->state));
     }
-    if (say < most_observers * observers) {
-      ++each;
+    if (detecting < min_detecting_fraction * observers) {
+      ++impaired;
       continue;
     }
-    samples_["degraded_s"].push_back(to_seconds(all_.now() - since));
-    each = suffering_.erase(each);
+    samples_["degraded_s"].push_back(to_seconds(cluster_.now() - since));
+    impaired = impaired_since_.erase(impaired);
   }
 }
 
-/// Of those who are well, how many are of the majority's opinion about each: live or not.
+/// Measures how well the healthy nodes agree on which nodes are live. Records the percentage of their member
+/// list entries that match the majority opinion.
 void run_meter::sample_agreement() {
-  next_agreement_ += agreement_sampled;
-  if (active_faults_ == 0 || all_.now() < measured_from_ + 30s) return;
-  const auto& seen = all_.seen_by_all();
-  double agree = 0, pairs = 0;
-  for (std::uint32_t subject = 0; subject < all_.size(); ++subject) {
+  next_agreement_sample_ += agreement_sample_interval;
+  if (active_faults_ == 0 || cluster_.now() < measured_from_ + 30s) return;
+  const auto& checker = cluster_.checker();
+  double agreeing = 0, pairs = 0;
+  for (std::uint32_t subject = 0; subject < cluster_.size(); ++subject) {
     double live = 0, observers = 0;
-    for (std::uint32_t other = 0; other < all_.size(); ++other) {
-      if (other == subject || !seen.is_sound(other)) continue;
-      const auto held = seen.seen(other, subject);
+    for (std::uint32_t other = 0; other < cluster_.size(); ++other) {
+      if (other == subject || !checker.is_healthy(other)) continue;
+      const auto observed = checker.observed_state(other, subject);
       ++observers;
-      live += held && membership::is_live(*held);
+      live += observed && membership::is_live(*observed);
     }
-    agree += std::max(live, observers - live);
+    agreeing += std::max(live, observers - live);
     pairs += observers;
   }
-  agreed_.push_back(pairs > 0 ? 100 * agree / pairs : 100);
+  agreement_percents_.push_back(pairs > 0 ? 100 * agreeing / pairs : 100);
 }
 
-void run_meter::sample_state() {
-  std::size_t most = 0;
-  for (const auto node : all_.running_nodes()) most = std::max(most, all_.brain(node).members().size());
-  peaks_.push_back(static_cast<double>(most));
+void run_meter::sample_member_count() {
+  std::size_t max_members = 0;
+  for (const auto node : cluster_.running_nodes())
+    max_members = std::max(max_members, cluster_.protocol(node).members().size());
+  peak_member_counts_.push_back(static_cast<double>(max_members));
 }
 
-// --- Figures ---------------------------------------------------------------------------------------------
+// --- Final metrics ---------------------------------------------------------------------------------------
 
-void run_meter::add_news() {
-  const auto& seen = all_.seen_by_all();
+void run_meter::add_propagation_metrics() {
+  const auto& checker = cluster_.checker();
   static constexpr const char* kinds[] = {"gone", "present", "document"};
-  std::map<std::uint32_t, std::size_t> youngest;
-  for (std::size_t k = 0; k < seen.news().size(); ++k) youngest[seen.news()[k].subject] = k;
-  for (std::size_t k = 0; k < seen.news().size(); ++k) {
-    const auto& item = seen.news()[k];
-    if (item.happened < measured_from_) continue;
-    const std::string kind = kinds[static_cast<std::size_t>(item.what)];
-    // What was overtaken by younger news has no end.
-    if (item.all == never && youngest[item.subject] != k) continue;
-    const auto add = [&](const char* name, time_point at) {
-      samples_[kind + name].push_back(to_seconds((at == never ? all_.now() : at) - item.happened));
+  std::map<std::uint32_t, std::size_t> latest_change;
+  for (std::size_t k = 0; k < checker.propagations().size(); ++k)
+    latest_change[checker.propagations()[k].subject] = k;
+  for (std::size_t k = 0; k < checker.propagations().size(); ++k) {
+    const auto& change = checker.propagations()[k];
+    if (change.started_at < measured_from_) continue;
+    const std::string kind = kinds[static_cast<std::size_t>(change.type)];
+    // Skip a change that was superseded before it reached all nodes.
+    if (change.all_known == never && latest_change[change.subject] != k) continue;
+    const auto add_sample = [&](const char* name, time_point known_at) {
+      samples_[kind + name].push_back(
+          to_seconds((known_at == never ? cluster_.now() : known_at) - change.started_at));
     };
-    add("_first_s", item.first);
-    add("_most_s", item.most);
-    add("_all_s", item.all);
-    if (item.all == never) ++figures_[kind + "_unknown"];
+    add_sample("_first_s", change.first_known);
+    add_sample("_most_s", change.most_known);
+    add_sample("_all_s", change.all_known);
+    if (change.all_known == never) ++metrics_[kind + "_unknown"];
   }
 }
 
-void run_meter::add_traffic(time_point calm) {
-  const double seconds = to_seconds(all_.now() - begun_);
-  const auto& counted = all_.counted();
-  const double nodes = std::max(1u, running());
-  const auto per_node = [&](std::uint64_t now, std::uint64_t before) {
-    return static_cast<double>(now - before) / seconds / nodes;
+void run_meter::add_traffic_metrics(time_point last_fault_end) {
+  const double seconds = to_seconds(cluster_.now() - start_time_);
+  const auto& stats = cluster_.stats();
+  const double nodes = std::max(1u, running_count());
+  const auto per_node = [&](std::uint64_t current, std::uint64_t initial) {
+    return static_cast<double>(current - initial) / seconds / nodes;
   };
   if (seconds <= 0) return;
-  figures_["packets_per_node_s"] = per_node(counted.packets, at_mark_.packets);
-  figures_["packet_bytes_per_node_s"] = per_node(counted.packet_bytes, at_mark_.packet_bytes);
-  figures_["bytes_per_node_s"] =
-      per_node(counted.packet_bytes + counted.stream_bytes, at_mark_.packet_bytes + at_mark_.stream_bytes);
-  const auto index = [&](time_point at) {
-    return static_cast<std::size_t>(std::max<std::int64_t>(0, (at - begun_) / 1s));
+  metrics_["packets_per_node_s"] = per_node(stats.packets, initial_stats_.packets);
+  metrics_["packet_bytes_per_node_s"] = per_node(stats.packet_bytes, initial_stats_.packet_bytes);
+  metrics_["bytes_per_node_s"] = per_node(stats.packet_bytes + stats.stream_bytes,
+                                          initial_stats_.packet_bytes + initial_stats_.stream_bytes);
+  const auto second_index = [&](time_point time) {
+    return static_cast<std::size_t>(std::max<std::int64_t>(0, (time - start_time_) / 1s));
   };
   constexpr std::size_t window = 5;
-  const auto fault = std::min(index(measured_from_), over_time_.size());
+  const auto first_fault_second = std::min(second_index(measured_from_), time_series_.size());
   const auto mean = [&](std::size_t from, std::size_t to) {
     double sum = 0;
-    for (auto k = from; k < to; ++k) sum += over_time_[k].bytes_per_node;
+    for (auto k = from; k < to; ++k) sum += time_series_[k].bytes_per_node;
     return to > from ? sum / static_cast<double>(to - from) : 0;
   };
-  if (fault < window) return;
-  const double base = mean(0, fault);
-  double most = 0;
-  for (auto k = index(std::max(calm, measured_from_)); k + window <= over_time_.size(); ++k)
-    most = std::max(most, mean(k, k + window));
-  if (base > 0 && most > 0) figures_["traffic_ratio"] = most / base;
+  if (first_fault_second < window) return;
+  const double baseline = mean(0, first_fault_second);
+  double peak = 0;
+  for (auto k = second_index(std::max(last_fault_end, measured_from_)); k + window <= time_series_.size();
+       ++k)
+    peak = std::max(peak, mean(k, k + window));
+  if (baseline > 0 && peak > 0) metrics_["traffic_ratio"] = peak / baseline;
 }
 
-cluster_outcome run_meter::conclude(time_point calm) {
-  const auto& seen = all_.seen_by_all();
-  const auto& counted = seen.counted();
-  figures_["false_positives"] = static_cast<double>(counted.false_positives);
-  figures_["false_positives_healthy"] = static_cast<double>(counted.false_positives_at_healthy);
-  figures_["false_deaths"] = static_cast<double>(counted.false_deaths);
-  figures_["false_suspicions"] = static_cast<double>(counted.false_suspicions);
-  figures_["suspicions"] = static_cast<double>(counted.suspicions_by_hand);
-  figures_["batches_max"] = seen.batches_max();
-  figures_["batches_mean"] = seen.batches_mean();
-  figures_["virtual_s"] = to_seconds(all_.now() - begun_);
-  if (!agreed_.empty()) {
+cluster_outcome run_meter::finish(time_point last_fault_end) {
+  const auto& checker = cluster_.checker();
+  const auto& stats = checker.stats();
+  metrics_["false_positives"] = static_cast<double>(stats.false_positives);
+  metrics_["false_positives_healthy"] = static_cast<double>(stats.false_positives_at_healthy);
+  metrics_["false_deaths"] = static_cast<double>(stats.false_deaths);
+  metrics_["false_suspicions"] = static_cast<double>(stats.false_suspicions);
+  metrics_["suspicions"] = static_cast<double>(stats.own_suspicions);
+  metrics_["batches_max"] = checker.max_death_batches();
+  metrics_["batches_mean"] = checker.mean_death_batches();
+  metrics_["virtual_s"] = to_seconds(cluster_.now() - start_time_);
+  if (!agreement_percents_.empty()) {
     double sum = 0;
-    for (const double each : agreed_) sum += each;
-    figures_["views_agree_percent"] = sum / static_cast<double>(agreed_.size());
+    for (const double percent : agreement_percents_) sum += percent;
+    metrics_["views_agree_percent"] = sum / static_cast<double>(agreement_percents_.size());
   }
-  if (peaks_.size() >= 10) {
-    const auto half = peaks_.begin() + static_cast<std::ptrdiff_t>(peaks_.size() / 2);
-    figures_["members_peak_ratio"] =
-        *std::max_element(half, peaks_.end()) / std::max(1., *std::max_element(peaks_.begin(), half));
-    figures_["members_peak"] = *std::max_element(peaks_.begin(), peaks_.end());
+  if (peak_member_counts_.size() >= 10) {
+    const auto half =
+        peak_member_counts_.begin() + static_cast<std::ptrdiff_t>(peak_member_counts_.size() / 2);
+    metrics_["members_peak_ratio"] = *std::max_element(half, peak_member_counts_.end()) /
+                                     std::max(1., *std::max_element(peak_member_counts_.begin(), half));
+    metrics_["members_peak"] = *std::max_element(peak_member_counts_.begin(), peak_member_counts_.end());
   }
-  if (!suffering_.empty() && wants("degraded_s_p50"))
-    for (const auto& [node, since] : suffering_)
-      samples_["degraded_s"].push_back(to_seconds(all_.now() - since));
-  if (wants("cpu_us_per_node_s"))
-    figures_["cpu_us_per_node_s"] = all_.cost_of_recorded(3) * 1e6 / to_seconds(all_.now() - begun_);
-  add_news();
-  add_traffic(calm);
-  cluster_outcome came;
-  came.figures = std::move(figures_);
-  came.samples = std::move(samples_);
-  came.over_time = std::move(over_time_);
-  return came;
+  if (!impaired_since_.empty() && is_requested("degraded_s_p50"))
+    for (const auto& [node, since] : impaired_since_)
+      samples_["degraded_s"].push_back(to_seconds(cluster_.now() - since));
+  if (is_requested("cpu_us_per_node_s"))
+    metrics_["cpu_us_per_node_s"] =
+        cluster_.time_recorded_calls(3) * 1e6 / to_seconds(cluster_.now() - start_time_);
+  add_propagation_metrics();
+  add_traffic_metrics(last_fault_end);
+  cluster_outcome run_outcome;
+  run_outcome.metrics = std::move(metrics_);
+  run_outcome.samples = std::move(samples_);
+  run_outcome.time_series = std::move(time_series_);
+  return run_outcome;
 }
 
 }  // namespace troupe::simulator

@@ -1,6 +1,6 @@
-// What is measured in a run: the cluster looked at once a second, and the figures at the end, by the names
-// that scenario files give them. It only looks on, and has one core's calls recorded if their cost is a
-// figure.
+// Collects the metrics of one membership run. The meter samples the cluster once per second and computes the
+// final metrics under the names used in scenario files. It never influences the run. If the scenario reports
+// CPU cost, the meter also records the calls to one node's state machine, to time them afterward.
 #pragma once
 
 #include <cstddef>
@@ -17,54 +17,57 @@ namespace troupe::simulator {
 
 class run_meter {
  public:
-  /// REQUIRES: both outlive it.
-  run_meter(const cluster_scenario& what, cluster& all);
+  /// REQUIRES: `config` and `simulated_cluster` outlive the meter.
+  run_meter(const cluster_scenario& config, cluster& simulated_cluster);
 
-  /// Nodes that started one by one all agree.
-  void formed();
-  /// They all run, whether they agree or not: what that has cost so far.
-  void started();
-  /// From now on the scenario's times count.
+  /// Records how long the cluster took to form. Call it when the separately started nodes all know each
+  /// other.
+  void on_formed();
+  /// Records the CPU time and traffic of startup, whether or not the cluster has converged.
+  void on_started();
+  /// Starts measuring. The times in the scenario are relative to this moment.
   void begin();
-  /// When the first fault comes; what happened before has no part in the news.
+  /// Returns the time of the first fault. The propagation metrics ignore membership changes before that time.
   time_point measured_from() const { return measured_from_; }
 
-  /// So many faults befall packets from now on.
+  /// Sets the number of network faults that are currently active.
   void set_active_faults(std::size_t active) { active_faults_ = active; }
-  /// From now on this node loses packets, and is to be known as degraded.
-  void suffers(std::uint32_t node);
-  time_point next_sample() const { return next_second_; }
-  /// REQUIRES: it is the time for the next sample.
+  /// Starts timing how long the other nodes take to mark `node` as degraded or dead.
+  void on_node_impaired(std::uint32_t node);
+  time_point next_sample() const { return next_sample_; }
+  /// Takes the once-per-second measurements of the cluster. REQUIRES: the current time is `next_sample()`.
   void sample();
-  std::size_t seconds() const { return over_time_.size(); }
-  /// All views agree, for the first time since then.
-  void converged(time_point since);
+  std::size_t sample_count() const { return time_series_.size(); }
+  /// Records that all member lists are now correct, and how long after `since` that happened.
+  void on_converged(time_point since);
 
-  /// Figures, samples and seconds; once. `calm` is when the last fault ended.
-  cluster_outcome conclude(time_point calm);
+  /// Returns the metrics, the samples and the time series. Call it at most once.
+  cluster_outcome finish(time_point last_fault_end);
 
  private:
-  bool wants(const char* figure) const;
-  std::uint32_t running() const;
+  bool is_requested(const char* metric) const;
+  std::uint32_t running_count() const;
   std::uint64_t total_bytes() const;
   void sample_degraded();
   void sample_agreement();
-  void sample_state();
-  void add_news();
-  void add_traffic(time_point calm);
+  void sample_member_count();
+  void add_propagation_metrics();
+  void add_traffic_metrics(time_point last_fault_end);
 
-  const cluster_scenario& what_;
-  cluster& all_;
-  time_point begun_;
+  const cluster_scenario& config_;
+  cluster& cluster_;
+  time_point start_time_;
   time_point measured_from_{};
   std::size_t active_faults_ = 0;
-  std::map<std::uint32_t, time_point> suffering_;  // since when, until it is known to be degraded
-  cluster::counters at_mark_;
-  std::uint64_t second_mark_ = 0;
-  time_point next_second_{}, next_agreement_{};
-  std::vector<second> over_time_;
-  std::vector<double> agreed_, peaks_;
-  std::map<std::string, double> figures_;
+  /// For each faulty node that the others have not yet marked as degraded (losing packets), the time at which
+  /// its fault began.
+  std::map<std::uint32_t, time_point> impaired_since_;
+  cluster::counters initial_stats_;
+  std::uint64_t last_total_bytes_ = 0;
+  time_point next_sample_{}, next_agreement_sample_{};
+  std::vector<second_sample> time_series_;
+  std::vector<double> agreement_percents_, peak_member_counts_;
+  std::map<std::string, double> metrics_;
   std::map<std::string, std::vector<double>> samples_;
 };
 

@@ -13,143 +13,148 @@ namespace troupe::simulator {
 
 namespace {
 
-/// A cluster of so many takes up to a gigabyte; of 10,000 it is 11.
-constexpr std::uint32_t nodes_beside_others = 4000;
+/// Clusters with more nodes than this are simulated one at a time, to limit memory use. A cluster of this
+/// size needs up to 1 GB, and one of 10,000 nodes needs 11 GB.
+constexpr std::uint32_t max_parallel_nodes = 4000;
 
-struct job {
+struct trial_job {
   std::size_t cell = 0, mode = 0, seed = 0;
 };
 
-std::string told(const violation& what) {
-  return "rule " + std::to_string(what.invariant) + " at " +
-         format_duration(what.at.time_since_epoch() - 1h) + ": " + what.text;
+std::string describe_violation(const violation& failure) {
+  return "invariant " + std::to_string(failure.invariant) + " violated at " +
+         format_duration(failure.at.time_since_epoch() - 1h) + ": " + failure.text;
 }
 
-void settle(mode_result& into, std::vector<cluster_outcome>& outcomes,
-            const std::vector<std::uint64_t>& seeds) {
+void aggregate_outcomes(mode_result& aggregate, std::vector<cluster_outcome>& outcomes,
+                        const std::vector<std::uint64_t>& seeds) {
   std::map<std::string, std::vector<double>> samples;
   for (std::size_t k = 0; k < outcomes.size(); ++k) {
-    auto& each = outcomes[k];
-    for (const auto& [name, value] : each.figures) into.by_seed[name].push_back(value);
-    for (const auto& [name, values] : each.samples)
+    auto& run_outcome = outcomes[k];
+    for (const auto& [name, value] : run_outcome.metrics) aggregate.by_seed[name].push_back(value);
+    for (const auto& [name, values] : run_outcome.samples)
       samples[name].insert(samples[name].end(), values.begin(), values.end());
-    for (const auto& [name, count] : each.fired) into.fired[name] += count;
-    if (each.broken && !into.broken) {
-      into.broken = each.broken;
-      into.broken_seed = seeds[k];
+    for (const auto& [name, count] : run_outcome.fired_faults) aggregate.fired_faults[name] += count;
+    if (run_outcome.first_violation && !aggregate.first_violation) {
+      aggregate.first_violation = run_outcome.first_violation;
+      aggregate.violation_seed = seeds[k];
     }
   }
-  for (const auto& [name, values] : into.by_seed) into.figures[name] = median(values);
-  add_quantiles(samples, into.figures);
-  into.over_time = std::move(outcomes.front().over_time);
+  for (const auto& [name, values] : aggregate.by_seed) aggregate.metrics[name] = median(values);
+  add_quantiles(samples, aggregate.metrics);
+  aggregate.time_series = std::move(outcomes.front().time_series);
 }
 
 }  // namespace
 
-std::optional<double> trial_result::figure(const std::string& who, const std::string& name) const {
-  if (who == "published") {
-    for (const auto& each : what.published)
-      if (each.figure == name) return each.value;
+std::optional<double> trial_result::find_metric(const std::string& subject, const std::string& name) const {
+  if (subject == "published") {
+    for (const auto& published : config.published)
+      if (published.metric == name) return published.value;
     return std::nullopt;
   }
-  for (const auto& each : modes) {
-    const auto found = each.figures.find(name);
-    if (each.mode == who && found != each.figures.end()) return found->second;
+  for (const auto& mode : modes) {
+    const auto found = mode.metrics.find(name);
+    if (mode.mode == subject && found != mode.metrics.end()) return found->second;
   }
   return std::nullopt;
 }
 
-std::vector<trial_result> hold_trials(std::vector<cluster_scenario> cells, const trial_options& how) {
+std::vector<trial_result> run_trials(std::vector<cluster_scenario> cells, const trial_options& options) {
   std::vector<trial_result> results;
-  std::vector<job> jobs;
+  std::vector<trial_job> jobs;
   std::vector<std::vector<std::vector<cluster_outcome>>> outcomes;
   std::vector<std::vector<std::uint64_t>> seeds;
-  for (auto& each : cells) {
-    for (const auto& [name, value] : how.settings) each.settings[name] = value;
-    trial_result cell{std::move(each), {}};
-    seeds.push_back(cell.what.seed > 0 ? std::vector{cell.what.seed} : how.seeds);
-    auto& of_cell = outcomes.emplace_back();
-    for (const auto& mode : cell.what.modes) {
-      const bool wanted =
-          how.modes.empty() || std::find(how.modes.begin(), how.modes.end(), mode) != how.modes.end();
-      if (!wanted || !cell.what.shown_by.empty()) continue;
+  for (auto& config : cells) {
+    for (const auto& [name, value] : options.settings) config.settings[name] = value;
+    trial_result cell{std::move(config), {}};
+    seeds.push_back(cell.config.seed > 0 ? std::vector{cell.config.seed} : options.seeds);
+    auto& cell_outcomes = outcomes.emplace_back();
+    for (const auto& mode : cell.config.modes) {
+      const bool is_selected = options.modes.empty() || std::find(options.modes.begin(), options.modes.end(),
+                                                                  mode) != options.modes.end();
+      if (!is_selected || !cell.config.covered_by.empty()) continue;
       for (std::size_t k = 0; k < seeds.back().size(); ++k)
         jobs.push_back({results.size(), cell.modes.size(), k});
-      of_cell.emplace_back(seeds.back().size());
+      cell_outcomes.emplace_back(seeds.back().size());
       cell.modes.push_back({.mode = mode});
     }
     results.push_back(std::move(cell));
   }
-  // The large ones first: they take longest, and two threads end together. Before them, one at a time, those
-  // that take much memory, or whose CPU is measured.
-  const auto alone = [&](const job& it) {
-    const auto& what = results[it.cell].what;
-    return what.nodes > nodes_beside_others ||
-           std::find(what.figures.begin(), what.figures.end(), "cpu_us_per_node_s") != what.figures.end();
+  // Jobs that need a lot of memory or measure CPU time run first, one at a time. The rest run in parallel,
+  // largest first, so that the threads finish at about the same time.
+  const auto must_run_alone = [&](const trial_job& entry) {
+    const auto& config = results[entry.cell].config;
+    return config.nodes > max_parallel_nodes || std::find(config.metrics.begin(), config.metrics.end(),
+                                                          "cpu_us_per_node_s") != config.metrics.end();
   };
-  std::stable_sort(jobs.begin(), jobs.end(), [&](const job& a, const job& b) {
-    return std::pair(alone(a), results[a.cell].what.nodes) > std::pair(alone(b), results[b.cell].what.nodes);
+  std::stable_sort(jobs.begin(), jobs.end(), [&](const trial_job& a, const trial_job& b) {
+    return std::pair(must_run_alone(a), results[a.cell].config.nodes) >
+           std::pair(must_run_alone(b), results[b.cell].config.nodes);
   });
-  const auto first = std::partition_point(jobs.begin(), jobs.end(), alone);
+  const auto first_parallel = std::partition_point(jobs.begin(), jobs.end(), must_run_alone);
   progress bar(jobs.size());
-  const auto run = [&](const job& it) {
-    const auto& cell = results[it.cell];
-    const auto& mode = cell.modes[it.mode].mode;
-    outcomes[it.cell][it.mode][it.seed] = run_scenario(cell.what, *find_mode(mode), seeds[it.cell][it.seed]);
-    bar.advance(cell.what.file + " " + cell.what.cell + " " + mode);
+  const auto run_job = [&](const trial_job& entry) {
+    const auto& cell = results[entry.cell];
+    const auto& mode = cell.modes[entry.mode].mode;
+    outcomes[entry.cell][entry.mode][entry.seed] =
+        run_scenario(cell.config, *find_mode(mode), seeds[entry.cell][entry.seed]);
+    bar.advance(cell.config.file + " " + cell.config.cell + " " + mode);
   };
-  std::for_each(jobs.begin(), first, run);
-  for_each_in_parallel(static_cast<std::size_t>(jobs.end() - first), how.threads,
-                       [&](std::size_t at) { run(first[static_cast<std::ptrdiff_t>(at)]); });
+  std::for_each(jobs.begin(), first_parallel, run_job);
+  for_each_in_parallel(
+      static_cast<std::size_t>(jobs.end() - first_parallel), options.threads,
+      [&](std::size_t index) { run_job(first_parallel[static_cast<std::ptrdiff_t>(index)]); });
   for (std::size_t c = 0; c < results.size(); ++c)
     for (std::size_t m = 0; m < results[c].modes.size(); ++m)
-      settle(results[c].modes[m], outcomes[c][m], seeds[c]);
+      aggregate_outcomes(results[c].modes[m], outcomes[c][m], seeds[c]);
   return results;
 }
 
-std::string complaint(const std::vector<trial_result>& results) {
+std::string describe_first_violation(const std::vector<trial_result>& results) {
   for (const auto& cell : results)
-    for (const auto& each : cell.modes) {
-      if (!each.broken) continue;
-      auto again = cell.what;
-      again.seed = each.broken_seed;
-      return cell.what.file + " " + cell.what.cell + ", seed " + std::to_string(each.broken_seed) + ", " +
-             told(*each.broken) + "\n";
+    for (const auto& mode : cell.modes) {
+      if (!mode.first_violation) continue;
+      auto replay = cell.config;
+      replay.seed = mode.violation_seed;
+      return cell.config.file + " " + cell.config.cell + ", seed " + std::to_string(mode.violation_seed) +
+             ", " + describe_violation(*mode.first_violation) + "\n";
     }
   return {};
 }
 
-schedules_result run_schedules(std::uint64_t first, std::uint64_t count, unsigned threads) {
-  schedules_result into;
+schedules_result run_schedules(std::uint64_t first_seed, std::uint64_t count, unsigned threads) {
+  schedules_result summary;
   progress bar(count);
   std::mutex mutex;
-  std::atomic<std::uint64_t> failing{~std::uint64_t{0}};
-  std::string text;
+  std::atomic<std::uint64_t> failing_seed{~std::uint64_t{0}};
+  std::string failure_text;
   const auto mode = *find_mode("troupe");
-  for_each_in_parallel(count, threads, [&](std::size_t at) {
-    const auto seed = first + at;
-    if (seed > failing) return;
-    const auto what = draw_schedule(seed);
-    const auto came = run_scenario(what, mode, seed);
+  for_each_in_parallel(count, threads, [&](std::size_t index) {
+    const auto seed = first_seed + index;
+    if (seed > failing_seed) return;
+    const auto schedule = random_schedule(seed);
+    const auto run_outcome = run_scenario(schedule, mode, seed);
     const std::lock_guard lock(mutex);
-    ++into.runs;
-    for (const auto& [name, number] : came.fired) into.fired[name] += number;
-    if (came.broken && seed < failing) {
-      failing = seed;
-      text = "seed " + std::to_string(seed) + ", " + told(*came.broken);
+    ++summary.runs;
+    for (const auto& [name, number] : run_outcome.fired_faults) summary.fired_faults[name] += number;
+    if (run_outcome.first_violation && seed < failing_seed) {
+      failing_seed = seed;
+      failure_text = "seed " + std::to_string(seed) + ", " + describe_violation(*run_outcome.first_violation);
     }
-    bar.advance(what.title);
+    bar.advance(schedule.title);
   });
-  if (failing == ~std::uint64_t{0}) return into;
-  into.failing = shrink(draw_schedule(failing), [&](const cluster_scenario& smaller) {
-    return run_scenario(smaller, mode, failing).broken.has_value();
+  if (failing_seed == ~std::uint64_t{0}) return summary;
+  summary.failing = shrink(random_schedule(failing_seed), [&](const cluster_scenario& smaller) {
+    return run_scenario(smaller, mode, failing_seed).first_violation.has_value();
   });
-  const auto again = run_scenario(*into.failing, mode, failing);
-  into.complaint = text;
-  if (again.broken)
-    into.complaint += "\nshrunk to " + std::to_string(into.failing->nodes) + " nodes and " +
-                      std::to_string(into.failing->faults.size()) + " faults: " + told(*again.broken);
-  return into;
+  const auto minimized_outcome = run_scenario(*summary.failing, mode, failing_seed);
+  summary.failure_message = failure_text;
+  if (minimized_outcome.first_violation)
+    summary.failure_message += "\nminimized to " + std::to_string(summary.failing->nodes) + " nodes and " +
+                               std::to_string(summary.failing->faults.size()) +
+                               " faults: " + describe_violation(*minimized_outcome.first_violation);
+  return summary;
 }
 
 }  // namespace troupe::simulator

@@ -1,5 +1,5 @@
-// Scenarios times modes times seeds: medians, quantiles, the table with its thresholds, JSON, charts; and
-// many schedules of random faults in a row.
+// Runs membership scenarios with each protocol variant (mode) and random seed, aggregates the results, and
+// reports them as a table, JSON or charts. Also runs batches of random fault schedules.
 #pragma once
 
 #include <cstdint>
@@ -15,49 +15,57 @@
 namespace troupe::simulator {
 
 struct trial_options {
-  std::vector<std::string> modes;  // only these; empty: those that the scenario names
+  std::vector<std::string> modes;  // the protocol variants to run; if empty, all that a scenario lists
   std::vector<std::uint64_t> seeds{1, 2, 3};
-  std::map<std::string, double> settings;  // over the scenario's, for `ours`
+  std::map<std::string, double> settings;  // option overrides, applied on top of the scenario's
   unsigned threads = 2;
 };
 
-/// What one mode came to in one cell.
+/// The results of one protocol variant in one scenario variant, aggregated over the runs with different
+/// random seeds.
 struct mode_result {
   std::string mode;
-  std::map<std::string, double> figures;  // medians over the seeds, and quantiles over all their samples
+  /// Each metric's median over the runs (one per random seed), plus quantiles of the samples of all runs
+  /// combined.
+  std::map<std::string, double> metrics;
   std::map<std::string, std::vector<double>> by_seed;
-  std::map<std::string, std::uint64_t> fired;
-  std::vector<second> over_time;  // of the first seed
-  std::optional<violation> broken;
-  std::uint64_t broken_seed = 0;
+  std::map<std::string, std::uint64_t> fired_faults;
+  std::vector<second_sample> time_series;  // from the run with the first random seed
+  std::optional<violation> first_violation;
+  std::uint64_t violation_seed = 0;
 };
 
 struct trial_result {
-  cluster_scenario what;
+  cluster_scenario config;
   std::vector<mode_result> modes;
 
-  /// `who` may be "published". Nothing: not measured.
-  std::optional<double> figure(const std::string& who, const std::string& name) const;
+  /// Returns the metric `name` for the protocol variant `subject`, or the value from the literature if
+  /// `subject` is "published". Returns nullopt if there is no such value.
+  std::optional<double> find_metric(const std::string& subject, const std::string& name) const;
 };
 
-std::vector<trial_result> hold_trials(std::vector<cluster_scenario> cells, const trial_options& how);
-/// The first rule that was broken by our own mode, with what replays it; empty: none.
-std::string complaint(const std::vector<trial_result>& results);
+std::vector<trial_result> run_trials(std::vector<cluster_scenario> cells, const trial_options& options);
+/// Describes the first invariant violation, including the scenario and seed that reproduce it. Returns an
+/// empty string if there was none.
+std::string describe_first_violation(const std::vector<trial_result>& results);
 
-std::string table(const std::vector<trial_result>& results);
-std::string json(const std::vector<trial_result>& results, const trial_options& how);
-/// Bytes, disagreement and false positives over time for each cell; figures by x for files with a grid.
-/// Errors: unavailable.
-result<void> write_charts(const std::vector<trial_result>& results, const std::filesystem::path& folder);
+std::string format_comparison(const std::vector<trial_result>& results);
+std::string format_comparison_json(const std::vector<trial_result>& results, const trial_options& options);
+/// Writes charts for each scenario variant, which show traffic, wrong member list entries and false positives
+/// over time. If a scenario sweeps parameters, also plots each metric against the last swept parameter.
+/// Returns `unavailable` if a chart cannot be written.
+result<void> write_charts(const std::vector<trial_result>& results, const std::filesystem::path& directory);
 
 struct schedules_result {
   std::uint64_t runs = 0;
-  std::map<std::string, std::uint64_t> fired;
-  /// The first one that broke a rule, by seed, shrunk; and what it broke.
+  std::map<std::string, std::uint64_t> fired_faults;
+  /// If any fault schedule violated an invariant, the one with the lowest random seed, reduced to a minimal
+  /// scenario that still fails.
   std::optional<cluster_scenario> failing;
-  std::string complaint;
+  std::string failure_message;
 };
-/// Seeds from `first`, `count` of them; stops soon after the first that fails.
-schedules_result run_schedules(std::uint64_t first, std::uint64_t count, unsigned threads);
+/// Runs `count` random fault schedules with consecutive random seeds. Once a schedule violates an invariant,
+/// those with higher seeds are skipped.
+schedules_result run_schedules(std::uint64_t first_seed, std::uint64_t count, unsigned threads);
 
 }  // namespace troupe::simulator

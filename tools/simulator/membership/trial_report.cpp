@@ -1,4 +1,4 @@
-// What trials came to, for people and for programs.
+// Formats the results of membership simulations as a table, as JSON and as charts.
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <set>
@@ -11,212 +11,220 @@ namespace troupe::simulator {
 
 namespace {
 
-/// Results of the same file, in their order.
-std::vector<std::vector<const trial_result*>> by_file(const std::vector<trial_result>& results) {
+/// Groups consecutive results that come from the same scenario file.
+std::vector<std::vector<const trial_result*>> group_by_file(const std::vector<trial_result>& results) {
   std::vector<std::vector<const trial_result*>> files;
-  for (const auto& each : results) {
-    if (files.empty() || files.back().front()->what.file != each.what.file) files.emplace_back();
-    files.back().push_back(&each);
+  for (const auto& cell : results) {
+    if (files.empty() || files.back().front()->config.file != cell.config.file) files.emplace_back();
+    files.back().push_back(&cell);
   }
   return files;
 }
 
-std::vector<std::string> columns(const std::vector<const trial_result*>& cells) {
+std::vector<std::string> mode_names(const std::vector<const trial_result*>& cells) {
   std::vector<std::string> names;
   for (const auto* cell : cells)
-    for (const auto& each : cell->modes)
-      if (std::find(names.begin(), names.end(), each.mode) == names.end()) names.push_back(each.mode);
+    for (const auto& mode : cell->modes)
+      if (std::find(names.begin(), names.end(), mode.mode) == names.end()) names.push_back(mode.mode);
   return names;
 }
 
-/// "sum of X" is X over all cells of the file.
-constexpr std::string_view sum_of = "sum of ";
+/// A metric named "sum of X" is the sum of the metric X over all variants of a scenario.
+constexpr std::string_view sum_prefix = "sum of ";
 
-bool is_sum(const std::string& figure) { return figure.starts_with(sum_of); }
+bool is_sum(const std::string& metric) { return metric.starts_with(sum_prefix); }
 
-std::optional<double> sum(const std::vector<const trial_result*>& file, const std::string& who,
-                          const std::string& figure) {
-  double all = 0;
-  for (const auto* each : file) {
-    const auto value = each->figure(who, figure);
+std::optional<double> sum_over_cells(const std::vector<const trial_result*>& file, const std::string& subject,
+                                     const std::string& metric) {
+  double total = 0;
+  for (const auto* cell : file) {
+    const auto value = cell->find_metric(subject, metric);
     if (!value) return std::nullopt;
-    all += *value;
+    total += *value;
   }
-  return all;
+  return total;
 }
 
-std::optional<double> figure_in(const std::vector<const trial_result*>& file, const trial_result& cell,
-                                const std::string& who, const std::string& figure) {
-  if (is_sum(figure) && who != "published") return sum(file, who, figure.substr(sum_of.size()));
-  return cell.figure(who, figure);
+std::optional<double> metric_in(const std::vector<const trial_result*>& file, const trial_result& cell,
+                                const std::string& subject, const std::string& metric) {
+  if (is_sum(metric) && subject != "published")
+    return sum_over_cells(file, subject, metric.substr(sum_prefix.size()));
+  return cell.find_metric(subject, metric);
 }
 
-threshold_result judge(const std::vector<const trial_result*>& file, const trial_result& cell,
-                       const threshold& wanted) {
-  return judge(wanted, [&](const std::string& who, const std::string& figure, const std::string& where) {
-    const auto* whose = &cell;
-    for (const auto* each : file)
-      if (!where.empty() && each->what.cell == where) whose = each;
-    return figure_in(file, *whose, who, figure);
-  });
+threshold_result evaluate_threshold(const std::vector<const trial_result*>& file, const trial_result& cell,
+                                    const threshold& spec) {
+  return evaluate_threshold(
+      spec, [&](const std::string& subject, const std::string& metric, const std::string& cell_label) {
+        const auto* target_cell = &cell;
+        for (const auto* candidate : file)
+          if (!cell_label.empty() && candidate->config.cell == cell_label) target_cell = candidate;
+        return metric_in(file, *target_cell, subject, metric);
+      });
 }
 
-std::optional<double> ratio(const std::optional<double>& own, const std::optional<double>& theirs) {
-  if (!own || !theirs || *theirs == 0) return std::nullopt;
-  return *own / *theirs;
+std::optional<double> ratio(const std::optional<double>& value, const std::optional<double>& reference) {
+  if (!value || !reference || *reference == 0) return std::nullopt;
+  return *value / *reference;
 }
 
 std::string threshold_lines(const std::vector<const trial_result*>& cells) {
   std::string text;
   for (const auto* cell : cells) {
-    for (const auto& each : cell->what.thresholds) {
-      if (is_sum(each.figure) && cell != cells.front()) continue;
-      const auto came = judge(cells, *cell, each);
-      text += std::string("  ") + name_of(came.state) + ": " +
-              (cell->what.cell.empty() || is_sum(each.figure) ? "" : cell->what.cell + ": ") + came.text +
-              "\n";
+    for (const auto& spec : cell->config.thresholds) {
+      if (is_sum(spec.metric) && cell != cells.front()) continue;
+      const auto check = evaluate_threshold(cells, *cell, spec);
+      text += std::string("  ") + name_of(check.state) + ": " +
+              (cell->config.cell.empty() || is_sum(spec.metric) ? "" : cell->config.cell + ": ") +
+              check.text + "\n";
     }
-    for (const auto& each : cell->modes)
-      if (each.broken)
-        text += "  broken: " + (cell->what.cell.empty() ? "" : cell->what.cell + ": ") + "rule " +
-                std::to_string(each.broken->invariant) + " with seed " + std::to_string(each.broken_seed) +
-                ": " + each.broken->text + "\n";
+    for (const auto& mode : cell->modes)
+      if (mode.first_violation)
+        text += "  violated: " + (cell->config.cell.empty() ? "" : cell->config.cell + ": ") + "invariant " +
+                std::to_string(mode.first_violation->invariant) + " with seed " +
+                std::to_string(mode.violation_seed) + ": " + mode.first_violation->text + "\n";
   }
   return text;
 }
 
-std::string fired_in(const std::vector<const trial_result*>& cells) {
-  std::map<std::string, std::uint64_t> all;
+std::string fired_faults_line(const std::vector<const trial_result*>& cells) {
+  std::map<std::string, std::uint64_t> totals;
   for (const auto* cell : cells)
-    for (const auto& each : cell->modes)
-      if (each.mode == "troupe")
-        for (const auto& [name, count] : each.fired) all[name] += count;
+    for (const auto& mode : cell->modes)
+      if (mode.mode == "troupe")
+        for (const auto& [name, count] : mode.fired_faults) totals[name] += count;
   std::string text;
-  for (const auto& [name, count] : all)
+  for (const auto& [name, count] : totals)
     text += (text.empty() ? "" : ", ") + name + " " + std::to_string(count);
-  return text.empty() ? text : "  fired: " + text + "\n";
+  return text.empty() ? text : "  injected faults: " + text + "\n";
 }
 
-std::string sources_of(const std::vector<const trial_result*>& cells) {
-  std::set<std::string> said;
+std::string footnote_lines(const std::vector<const trial_result*>& cells) {
+  std::set<std::string> printed;
   std::string text;
   for (const auto* cell : cells) {
-    for (const auto& each : cell->what.published)
-      if (!each.source.empty() && said.insert(each.figure + each.source).second)
-        text += "  published " + each.figure + ": " + each.source + "\n";
-    if (!cell->what.remark.empty() && said.insert(cell->what.remark).second)
-      text += "  " + cell->what.remark + "\n";
+    for (const auto& published : cell->config.published)
+      if (!published.source.empty() && printed.insert(published.metric + published.source).second)
+        text += "  published " + published.metric + ": " + published.source + "\n";
+    if (!cell->config.remark.empty() && printed.insert(cell->config.remark).second)
+      text += "  " + cell->config.remark + "\n";
   }
   return text;
 }
 
-curve by_x(const std::vector<const trial_result*>& cells, const std::string& who, const std::string& figure) {
-  curve drawn{who, {}};
+curve metric_curve(const std::vector<const trial_result*>& cells, const std::string& subject,
+                   const std::string& metric) {
+  curve series{subject, {}};
   for (const auto* cell : cells)
-    if (const auto value = cell->figure(who, figure)) drawn.points.emplace_back(cell->what.x, *value);
-  std::sort(drawn.points.begin(), drawn.points.end());
-  return drawn;
+    if (const auto value = cell->find_metric(subject, metric))
+      series.points.emplace_back(cell->config.x, *value);
+  std::sort(series.points.begin(), series.points.end());
+  return series;
 }
 
-chart over_time(const trial_result& cell, const char* label, double second::*figure) {
-  chart drawn{cell.what.title, "seconds", label, scale::linear, {}};
-  for (const auto& each : cell.modes) {
-    curve one{each.mode, {}};
-    for (std::size_t k = 0; k < each.over_time.size(); ++k)
-      one.points.emplace_back(static_cast<double>(k + 1), each.over_time[k].*figure);
-    drawn.curves.push_back(std::move(one));
+chart time_series_chart(const trial_result& cell, const char* label, double second_sample::*metric) {
+  chart plot{cell.config.title, "seconds", label, scale::linear, {}};
+  for (const auto& mode : cell.modes) {
+    curve series{mode.mode, {}};
+    for (std::size_t k = 0; k < mode.time_series.size(); ++k)
+      series.points.emplace_back(static_cast<double>(k + 1), mode.time_series[k].*metric);
+    plot.curves.push_back(std::move(series));
   }
-  return drawn;
+  return plot;
 }
 
 }  // namespace
 
-std::string table(const std::vector<trial_result>& results) {
+std::string format_comparison(const std::vector<trial_result>& results) {
   std::string text;
-  for (const auto& cells : by_file(results)) {
-    const auto& first = cells.front()->what;
-    text += first.file + ": " + first.title + "\n";
-    if (!first.shown_by.empty()) {
-      text += "  shown by " + first.shown_by + "\n" + sources_of(cells) + "\n";
+  for (const auto& cells : group_by_file(results)) {
+    const auto& config = cells.front()->config;
+    text += config.file + ": " + config.title + "\n";
+    if (!config.covered_by.empty()) {
+      text += "  covered by " + config.covered_by + "\n" + footnote_lines(cells) + "\n";
       continue;
     }
-    const auto modes = columns(cells);
-    rows all{{""}};
-    all.front().insert(all.front().end(), modes.begin(), modes.end());
-    all.front().insert(all.front().end(), {"published", "troupe/published"});
+    const auto modes = mode_names(cells);
+    table_rows lines{{""}};
+    lines.front().insert(lines.front().end(), modes.begin(), modes.end());
+    lines.front().insert(lines.front().end(), {"published", "troupe/published"});
     for (const auto* cell : cells)
-      for (const auto& figure : cell->what.figures) {
-        if (is_sum(figure) && cell != cells.back()) continue;
-        const bool named = !cell->what.cell.empty() && !is_sum(figure);
-        all.push_back({(named ? cell->what.cell + ": " : "") + figure});
-        for (const auto& mode : modes) all.back().push_back(shown(figure_in(cells, *cell, mode, figure)));
-        const auto published = cell->figure("published", figure);
-        all.back().push_back(shown(published));
-        all.back().push_back(shown(ratio(figure_in(cells, *cell, "troupe", figure), published)));
+      for (const auto& metric : cell->config.metrics) {
+        if (is_sum(metric) && cell != cells.back()) continue;
+        const bool has_cell_prefix = !cell->config.cell.empty() && !is_sum(metric);
+        lines.push_back({(has_cell_prefix ? cell->config.cell + ": " : "") + metric});
+        for (const auto& mode : modes)
+          lines.back().push_back(format_number(metric_in(cells, *cell, mode, metric)));
+        const auto published = cell->find_metric("published", metric);
+        lines.back().push_back(format_number(published));
+        lines.back().push_back(format_number(ratio(metric_in(cells, *cell, "troupe", metric), published)));
       }
-    text += aligned(all) + threshold_lines(cells) + fired_in(cells) + sources_of(cells) + "\n";
+    text += format_columns(lines) + threshold_lines(cells) + fired_faults_line(cells) +
+            footnote_lines(cells) + "\n";
   }
   return text;
 }
 
-std::string json(const std::vector<trial_result>& results, const trial_options& how) {
+std::string format_comparison_json(const std::vector<trial_result>& results, const trial_options& options) {
   nlohmann::ordered_json root;
-  root["seeds"] = how.seeds;
-  root["settings"] = how.settings;
+  root["seeds"] = options.seeds;
+  root["settings"] = options.settings;
   root["cells"] = nlohmann::ordered_json::array();
-  for (const auto& file : by_file(results))
+  for (const auto& file : group_by_file(results))
     for (const auto* cell : file) {
-      nlohmann::ordered_json one;
-      one["scenario"] = cell->what.file;
-      one["title"] = cell->what.title;
-      one["cell"] = cell->what.cell;
-      if (!cell->what.shown_by.empty()) one["shown_by"] = cell->what.shown_by;
-      for (const auto& each : cell->modes) {
-        auto& into = one["modes"][each.mode];
-        into["metrics"] = each.figures;
-        into["by_seed"] = each.by_seed;
-        into["fired"] = each.fired;
-        if (each.broken)
-          into["broken"] = {
-              {"rule", each.broken->invariant}, {"seed", each.broken_seed}, {"text", each.broken->text}};
+      nlohmann::ordered_json cell_json;
+      cell_json["scenario"] = cell->config.file;
+      cell_json["title"] = cell->config.title;
+      cell_json["cell"] = cell->config.cell;
+      if (!cell->config.covered_by.empty()) cell_json["shown_by"] = cell->config.covered_by;
+      for (const auto& mode : cell->modes) {
+        auto& mode_json = cell_json["modes"][mode.mode];
+        mode_json["metrics"] = mode.metrics;
+        mode_json["by_seed"] = mode.by_seed;
+        mode_json["fired"] = mode.fired_faults;
+        if (mode.first_violation)
+          mode_json["broken"] = {{"rule", mode.first_violation->invariant},
+                                 {"seed", mode.violation_seed},
+                                 {"text", mode.first_violation->text}};
       }
-      for (const auto& each : cell->what.published)
-        one["published"][each.figure] = {{"value", each.value}, {"source", each.source}};
-      for (const auto& each : cell->what.thresholds) {
-        const auto came = judge(file, *cell, each);
-        one["thresholds"].push_back({{"threshold", came.text}, {"state", name_of(came.state)}});
+      for (const auto& published : cell->config.published)
+        cell_json["published"][published.metric] = {{"value", published.value}, {"source", published.source}};
+      for (const auto& spec : cell->config.thresholds) {
+        const auto check = evaluate_threshold(file, *cell, spec);
+        cell_json["thresholds"].push_back({{"threshold", check.text}, {"state", name_of(check.state)}});
       }
-      root["cells"].push_back(std::move(one));
+      root["cells"].push_back(std::move(cell_json));
     }
   return root.dump(2) + "\n";
 }
 
-result<void> write_charts(const std::vector<trial_result>& results, const std::filesystem::path& folder) {
-  std::error_code failed;
-  std::filesystem::create_directories(folder, failed);
-  for (const auto& cells : by_file(results)) {
-    const auto& first = cells.front()->what;
-    if (!first.shown_by.empty()) continue;
-    std::set<double> xs;
-    for (const auto* cell : cells) xs.insert(cell->what.x);
-    if (xs.size() > 1)
-      for (const auto& figure : first.figures) {
-        chart drawn{first.title, "", figure, scale::linear, {}};
-        for (const auto& mode : columns(cells)) drawn.curves.push_back(by_x(cells, mode, figure));
-        const auto file = folder / (first.file + "_" + figure + ".svg");
-        if (auto done = write_chart(drawn, file); !done) return done;
+result<void> write_charts(const std::vector<trial_result>& results, const std::filesystem::path& directory) {
+  std::error_code ignored;
+  std::filesystem::create_directories(directory, ignored);
+  for (const auto& cells : group_by_file(results)) {
+    const auto& config = cells.front()->config;
+    if (!config.covered_by.empty()) continue;
+    std::set<double> x_values;
+    for (const auto* cell : cells) x_values.insert(cell->config.x);
+    if (x_values.size() > 1)
+      for (const auto& metric : config.metrics) {
+        chart plot{config.title, "", metric, scale::linear, {}};
+        for (const auto& mode : mode_names(cells)) plot.curves.push_back(metric_curve(cells, mode, metric));
+        const auto file = directory / (config.file + "_" + metric + ".svg");
+        if (auto status = write_chart(plot, file); !status) return status;
       }
     for (const auto& cell : cells) {
       const auto number = cells.size() > 1 ? "_" + std::to_string(&cell - cells.data() + 1) : std::string();
-      const auto name = [&](const char* what) {
-        return folder / (first.file + number + "_" + what + ".svg");
+      const auto chart_path = [&](const char* suffix) {
+        return directory / (config.file + number + "_" + suffix + ".svg");
       };
       const std::pair<const char*, chart> charts[] = {
-          {"bytes", over_time(*cell, "bytes/s per node", &second::bytes_per_node)},
-          {"convergence", over_time(*cell, "pairs that disagree", &second::disagreements)},
-          {"false_positives", over_time(*cell, "false positives so far", &second::false_positives)}};
-      for (const auto& [what, drawn] : charts)
-        if (auto done = write_chart(drawn, name(what)); !done) return done;
+          {"bytes", time_series_chart(*cell, "bytes/s per node", &second_sample::bytes_per_node)},
+          {"convergence", time_series_chart(*cell, "wrong view entries", &second_sample::disagreements)},
+          {"false_positives",
+           time_series_chart(*cell, "cumulative false positives", &second_sample::false_positives)}};
+      for (const auto& [suffix, plot] : charts)
+        if (auto status = write_chart(plot, chart_path(suffix)); !status) return status;
     }
   }
   return {};

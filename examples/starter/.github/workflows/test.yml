@@ -1,4 +1,4 @@
-# Builds and tests on Debian 12. Set the repository's variable TROUPE_GIT to where you clone Troupe from.
+# Builds and tests the project on Debian 12. Set the repository variable TROUPE_GIT to Troupe's clone URL.
 name: test
 on: [push, pull_request]
 jobs:
@@ -14,7 +14,7 @@ jobs:
           TROUPE_GIT: ${{ vars.TROUPE_GIT }}
         run: |
           apt-get update && apt-get install -y git
-          git clone --depth 1 "${TROUPE_GIT:?set this variable of the repository}" /opt/troupe
+          git clone --depth 1 "${TROUPE_GIT:?set this repository variable to the clone URL of Troupe}" /opt/troupe
           . /opt/troupe/tools/lib/build.bash
           install_packages
           configure -DTROUPE_TESTS=OFF -DTROUPE_EXAMPLES=OFF

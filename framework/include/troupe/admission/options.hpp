@@ -1,5 +1,5 @@
-// The limits and switches of one service's admission pipeline. `troupe::service_config` documents each of
-// them.
+// Admission control options for one service: its limits, and switches for the stages of load shedding.
+// Applications set them through `troupe::service_config`. See framework/docs/concepts/overload-control.md.
 #pragma once
 
 #include <cstdint>
@@ -9,13 +9,20 @@
 namespace troupe::admission {
 
 struct options {
+  /// The limit on admitted requests that have not finished, including those that are queued or awaiting
+  /// something.
   std::uint32_t max_in_flight = 20'000;
+  /// The limit on requests that are waiting to start, per service instance.
   std::uint32_t max_queue_size = 10'000;
-  duration max_queue_delay{0};  // 0: no limit
+  /// Requests are rejected instead of being queued for longer than this. 0 means no limit.
+  duration max_queue_delay{0};
+  /// Under overload, rejects requests that are not expected to meet their deadline.
   bool deadline_check = true;
+  /// Under overload, rejects the requests with the lowest priority first.
   bool priority_shedding = true;
+  /// Under overload, prefers callers that send no more than their fair share of the work.
   bool fair_queuing = true;
-  /// How many requests execute in parallel. At least 1.
+  /// The number of requests that can execute in parallel. Must be at least 1.
   std::uint32_t workers = 1;
 };
 

@@ -1,7 +1,8 @@
-// What a policy is shown: the replicas that one pick may choose among, and what is expected of each.
+// The input of a load balancing policy: the replicas that one pick may choose from, with estimates for each.
 //
-// Who is unreachable, ejected, draining or was tried before is left out already, as long as anybody else is
-// there. A policy reads, and returns its preference; nothing that it calls changes anything.
+// Unreachable replicas are never candidates. Replicas that are ejected, draining or already tried by the call
+// are candidates only if no better replica remains. A policy reads the candidates and returns its choice;
+// none of these functions changes the statistics. Not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -16,62 +17,81 @@ namespace troupe::balancing {
 
 class score_cache;
 
-/// What a policy answers.
+/// The choice that a policy returns.
 struct pick_result {
-  replica_index replica = 0;  // one of the candidates
-  float runner_up_score = 0;  // the lowest S of the others, where it looked at it; else 0
+  replica_index replica = 0;  // must be one of the candidates
+  float runner_up_score = 0;  // best score of the other candidates; 0 if scores were not compared
 };
 
-/// Ascending indices, at least one. The quantities are those of replica_estimates.hpp.
+/// The replicas that a load balancing policy may choose from, as indices in ascending order. The list that a
+/// policy receives is never empty, and is valid only during that pick. The inherited `replica_estimates`
+/// functions give each replica's load and latency.
 class candidates : public replica_estimates {
  public:
-  /// All on the list, or the part of all replicas that `narrow` found. `scratch` holds scores during a draw.
-  candidates(const replica_estimates& at, const score_cache& kept, std::vector<float>& scratch);
-  candidates(const replica_estimates& at, const score_cache& kept, std::span<const replica_index> narrowed,
-             std::vector<float>& scratch)
-      : replica_estimates(at), list_(narrowed), kept_(&kept), scratch_(&scratch), whole_(false) {}
+  /// The first constructor lists all eligible replicas in `cache`, the second only those in `narrowed`.
+  /// `pick_lowest` uses `scratch` as temporary storage. `cache`, `narrowed` and `scratch` must outlive this
+  /// object.
+  candidates(const replica_estimates& estimates, const score_cache& cache, std::vector<float>& scratch);
+  candidates(const replica_estimates& estimates, const score_cache& cache,
+             std::span<const replica_index> narrowed, std::vector<float>& scratch)
+      : replica_estimates(estimates),
+        indices_(narrowed),
+        cache_(&cache),
+        scratch_(&scratch),
+        is_full_list_(false) {}
 
-  /// Some of these. REQUIRES: at least one; `some` outlives what is returned, and is ascending where
-  /// `contains` or `owner` is asked.
-  candidates subset(std::span<const replica_index> some) const { return {*this, *kept_, some, *scratch_}; }
+  /// Returns a view that contains only the candidates in `replicas`. REQUIRES: `replicas` is not empty and
+  /// outlives the view. It must be in ascending order if `contains` or `owner` will be called on the view.
+  candidates subset(std::span<const replica_index> replicas) const {
+    return {*this, *cache_, replicas, *scratch_};
+  }
 
-  std::uint32_t size() const { return static_cast<std::uint32_t>(list_.size()); }
-  bool empty() const { return list_.empty(); }
-  replica_index operator[](std::size_t n) const { return list_[n]; }
-  std::span<const replica_index>::iterator begin() const { return list_.begin(); }
-  std::span<const replica_index>::iterator end() const { return list_.end(); }
-  /// O(1) where all that may be picked are candidates, else O(log size).
+  std::uint32_t size() const { return static_cast<std::uint32_t>(indices_.size()); }
+  bool empty() const { return indices_.empty(); }
+  replica_index operator[](std::size_t n) const { return indices_[n]; }
+  std::span<const replica_index>::iterator begin() const { return indices_.begin(); }
+  std::span<const replica_index>::iterator end() const { return indices_.end(); }
+  /// Returns true if replica `i` is a candidate. O(1) if all eligible replicas are candidates, otherwise
+  /// O(log size).
   bool contains(replica_index i) const;
 
   // --- Scores ---
 
-  /// S, as old as score_cache.hpp lets it be; -1: it wants a trial, which comes before all scores.
+  /// Returns the score of replica `i` (see score.hpp), which may come from a cache. Lower is better. Returns
+  /// -1, which beats every score, if the replica is new or its ejection has just ended, so that it gets one
+  /// trial call.
   float score(replica_index i) const;
-  /// The same; min_score_index::out for who is not on the list of all that may be picked.
+  /// Returns the cached score of replica `i`, or infinity if the replica is currently not eligible. Unlike
+  /// `score`, this never computes a missing score.
   float cached_score(replica_index i) const;
-  /// The lowest S; -1: one wants a trial. O(size / 64) where all that may be picked are candidates.
+  /// Returns the lowest (best) score among the candidates. The result is -1 if a new or previously ejected
+  /// replica is due for a call that tests it. O(size / 64) if all eligible replicas are candidates, otherwise
+  /// O(size).
   float lowest_score() const;
-  /// One with a score within options::score_tolerance of the lowest, uniformly, and the best of the others.
-  /// As `lowest_score`.
+  /// Picks uniformly among the candidates whose score is within `options::score_tolerance` of the lowest, and
+  /// also reports the runner-up's score. Has the same complexity as `lowest_score`.
   pick_result pick_lowest(random_source& random) const;
 
-  // --- Keys ---
+  // --- Affinity keys ---
 
-  /// Who of them has the key, or had it if those before were not too full: R_i + 1 is at most `bound`.
-  /// Nothing when all are too full. O(1).
+  /// Returns the replica for an affinity key, by consistent hashing with bounded loads. This is the first
+  /// candidate in the key's preference order whose load, including the new request, is at most `bound`.
+  /// Returns `nullopt` if no candidate qualifies. O(1).
   std::optional<replica_index> owner(std::uint64_t key, double bound) const;
-  /// The bound where a key is a wish: hash_balance_factor times the mean.
+  /// Returns the load above which a replica's affinity keys are sent to another replica, for policies that
+  /// treat affinity only as a preference. The value is `options::hash_balance_factor` * (mean load + 1).
   double soft_load_bound() const;
-  /// The bound where the key decides: also what chance alone brings a replica to (four standard deviations of
-  /// as many independent requests). Who moves leaves behind what the owner knows of it, and two requests at
-  /// once are no reason for that.
+  /// Returns the replica load above which calls with an affinity key spill over to another replica. It is for
+  /// policies that route by key alone, and is the larger of `soft_load_bound` and m + 4 sqrt(m), where m is
+  /// the mean load + 1. The bound is high so that random variation in the load does not move a key away from
+  /// the replica that has cached its data.
   double hard_load_bound() const;
 
  private:
-  std::span<const replica_index> list_;
-  const score_cache* kept_;
+  std::span<const replica_index> indices_;
+  const score_cache* cache_;
   std::vector<float>* scratch_;
-  bool whole_;  // the list is the kept one
+  bool is_full_list_;  // true if `indices_` is the cache's list of all eligible replicas
 };
 
 }  // namespace troupe::balancing

@@ -1,4 +1,4 @@
-// Why a replica is chosen or not, as plain values: what `troupe explain SERVICE` prints.
+// A snapshot of the load balancer's view of one service, as plain values. `troupe explain SERVICE` prints it.
 #pragma once
 
 #include <cstdint>
@@ -11,33 +11,35 @@
 
 namespace troupe::balancing {
 
-/// One summand of a score: contributes value * weight.
+/// One term of a replica's score. It contributes `value * weight`.
 struct term {
-  std::string_view name;  // of static storage
+  std::string_view name;  // refers to a string with static storage duration
   double value = 0;       // in [0, 1]
   double weight = 0;
 };
 
-/// One replica as the next pick would see it.
+/// The state of one replica as the next pick would see it.
 struct candidate {
   node_id node;
   std::string name;
   std::string address;
   std::vector<term> terms;
-  double score = 0;             // the sum; lowest wins
-  std::uint32_t in_flight = 0;  // own calls only
-  double share = 0;             // of this service's picks in the last 10 s or so, in [0, 1]
-  double pick_probability = 0;  // how likely it gets the next one, in [0, 1]
-  time_point ejected_until{};   // zero: not ejected
-  /// Why it is not picked now: "ejected: 5 failures in a row"; empty if it may be.
+  double score = 0;             // the weighted sum of `terms`; lower is better
+  std::uint32_t in_flight = 0;  // calls from this node only
+  double share = 0;             // fraction of the service's picks in about the last 10 s, in [0, 1]
+  double pick_probability = 0;  // probability of getting the next call, in [0, 1]
+  time_point ejected_until{};   // zero if the replica is not ejected
+  /// The reason why the replica is currently excluded, such as "ejected: too many consecutive failures".
+  /// Empty if it can be picked.
   std::string exclusion_reason;
-  std::uint32_t weight = 0;  // as it is hosted
+  std::uint32_t weight = 0;  // the static weight that the replica's node advertises
 };
 
-/// Where a policy comes from: later ones go before earlier ones. An interface counts from the first call by
-/// it.
+/// The source of a service's load balancing policy. Later enumerators override earlier ones. `interface`
+/// means an annotation in the IDL, which takes effect with the first call through that interface.
 enum class policy_source : std::uint8_t { built_in_default, interface, options, runtime_override };
 
+/// The policy of one service and the state of each of its replicas.
 struct explanation {
   std::string service;
   std::string policy;

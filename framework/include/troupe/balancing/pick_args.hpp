@@ -1,4 +1,4 @@
-// What a pick is for, and what it came to.
+// The input and the result of a pick, which is the load balancer's choice of a replica for one attempt.
 #pragma once
 
 #include <cstdint>
@@ -10,28 +10,34 @@
 
 namespace troupe::balancing {
 
-/// What a pick is for.
+/// Describes the call for which a replica is being picked.
 struct pick_args {
-  std::uint32_t group = 0;                  // of `replica_set::group_of`
-  std::optional<std::uint64_t> key;         // affinity
-  node_id pinned_node;                      // 0: any
-  std::span<const replica_index> tried{};   // by this call
-  std::span<const replica_index> subset{};  // empty: all; else these only, ascending
+  std::uint32_t group = 0;           // selects the per-method statistics to use (`replica_set::group_of`)
+  std::optional<std::uint64_t> key;  // the call's affinity key, if it has one
+  node_id pinned_node;               // if nonzero, only this node may be picked
+  std::span<const replica_index> tried{};   // replicas that this call has already tried
+  std::span<const replica_index> subset{};  // if not empty, only these may be picked; in ascending order
+  /// Whether a replica in `tried` may be picked again as a last resort.
   enum class reuse_policy : bool { no, last_resort } reuse_tried = reuse_policy::last_resort;
 };
 
-/// What was picked.
+/// The replica that was picked, and the estimates behind that choice.
 struct picked_replica {
   replica_index replica = 0;
-  std::uint32_t generation = 0;  // of the index: an attempt outlives a replica's removal
+  /// Detects that the index `replica` has been reused for another replica, which can happen while an attempt
+  /// is in flight.
+  std::uint32_t generation = 0;
   std::uint32_t group = 0;
-  double score = 0;              // S of score.hpp, whatever the policy
-  double depth = 1;              // requests per worker with this one, >= 1: what its latency is divided by
-  std::uint32_t candidates = 0;  // among how many
-  float runner_up_score = 0;     // the lowest S of the others, where the policy looked at it; else 0
-  // With so many requests there already, another replica is the better one: it is to come back then (to
-  // bounce), and finds the news with the answer. 0: never, as of every policy that compares no scores.
+  /// The replica's score (score.hpp); lower is better; set even if the policy ignores scores.
+  double score = 0;
+  double depth = 1;  // expected requests per worker at the replica, including this one; at least 1
+  std::uint32_t candidates = 0;  // the number of replicas that the policy could choose from
+  float runner_up_score = 0;     // best score of the other candidates; 0 if scores were not compared
+  // If the replica already has this many requests, another replica is the better choice. The replica then
+  // sends the request back to the router unexecuted, with a fresh load report. 0 disables this. The value is
+  // always 0 for policies that do not compare scores.
   std::uint32_t redirect_threshold = 0;
+  /// Whether this call has tried the replica before.
   enum class attempt_history : bool { untried, tried } history = attempt_history::untried;
 };
 

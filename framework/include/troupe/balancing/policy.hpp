@@ -1,14 +1,18 @@
-// How one replica is chosen among several: one small class per policy, all over the same statistics.
+// The load balancing policy interface. A policy chooses one replica from a list of candidates, and all
+// policies read the same statistics.
 //
-// What may be picked at all (reachable, not ejected, not tried before) is settled by `replica_set::pick` for
-// every policy alike; a policy only prefers. To write your own, derive from `policy`, read what you need from
-// the candidates, and return one of them. To add one to those that are chosen by name: a pair of files named
-// after it, and a line in policies.def.
+// The router decides which replicas are eligible (reachable, not ejected, not yet tried) before it calls the
+// policy. To write a custom policy, derive from `policy` and pass an instance to `node::set_policy`. To add a
+// built-in policy, add a header and a source file named after it, and a line in policies.def. See
+// framework/docs/guides/load-balancing.md.
 //
-// Those that compare statistics agree on what statistics cannot tell: who wants a trial (a first call, or the
-// one that ends an ejection) gets it as soon as it is looked at, since no comparison would ever send it
-// there; and a suspected replica comes last. All but dynamic_score also put a replica last while its very
-// first call is in flight. The others (turns, weights, chance, keys) give a new replica its share at once.
+// The built-in policies that compare statistics share these rules:
+// - A replica that needs a trial call (its first call, or the one that ends an ejection) gets it as soon as
+//   the policy considers that replica, because it might never win a comparison.
+// - A suspected replica ranks last.
+// - Except in `dynamic_score`, a replica also ranks last while its very first call is in flight.
+//
+// The round-robin, weighted, random and hashing policies give a new replica its full share immediately.
 #pragma once
 
 #include <memory>
@@ -21,18 +25,22 @@
 
 namespace troupe::balancing {
 
+/// A policy is called and destroyed on the node's event loop thread, so it must not block.
 class policy {
  public:
   virtual ~policy() = default;
+  /// Returns the name that `troupe explain` shows.
   virtual std::string_view name() const = 0;
 
-  /// One of `among`, which is never empty. Must not allocate once the number of replicas is steady.
-  virtual pick_result pick(const candidates& among, const pick_args& what, random_source& random) = 0;
-  /// Of one that goes by turns: a copy, with which `explain` tells whose is next, and takes nobody's.
+  /// Returns one of `replicas`, which is never empty. Must not allocate once the number of replicas is
+  /// stable.
+  virtual pick_result pick(const candidates& replicas, const pick_args& args, random_source& random) = 0;
+  /// Returns a copy of this policy if `pick` changes its state (as in round robin), and null otherwise.
+  /// `troupe explain` runs the copy to predict the next pick without affecting real calls.
   virtual std::unique_ptr<policy> clone_for_explain() const { return nullptr; }
 };
 
-/// A built-in one. It serves one set of replicas.
+/// Creates a built-in policy. An instance must be used for only one service.
 std::unique_ptr<policy> make_policy(policy_kind kind);
 
 #define TROUPE_POLICY(name) std::unique_ptr<policy> make_##name();

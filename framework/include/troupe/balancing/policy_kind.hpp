@@ -1,5 +1,5 @@
-// The names of the built-in policies, apart from the policies themselves: options, the command line and the
-// schema compiler know what may be chosen without knowing how it chooses.
+// The names of the built-in load balancing policies. They are declared separately so that option parsing, the
+// CLI and the schema compiler do not depend on the implementations.
 #pragma once
 
 #include <array>
@@ -12,23 +12,24 @@
 
 namespace troupe::balancing {
 
-/// What is preferred among the candidates. policies.def lists them and says it; each one's file has its rule.
+/// Identifies a built-in policy. policies.def lists and summarizes them.
 enum class policy_kind : std::uint8_t {
 #define TROUPE_POLICY(name) name,
 #include <troupe/balancing/policies.def>
 };
 
-/// The names, in the order of the enumeration.
+/// The policy names, in enumeration order.
 inline constexpr std::array policy_names = {
 #define TROUPE_POLICY(name) option_choice{#name, policy_kind::name},
 #include <troupe/balancing/policies.def>
 };
 
-/// All of them, in the order of the enumeration.
+/// Returns all built-in policies, in enumeration order.
 std::span<const policy_kind> policy_kinds();
 
 std::string_view to_string(policy_kind value);
-/// The same names. Errors: invalid_argument listing them, and saying which one was probably meant.
+/// Parses a policy name. If the name is unknown, returns `invalid_argument` with the valid names and a
+/// spelling suggestion.
 result<policy_kind> parse_policy_kind(std::string_view text);
 
 }  // namespace troupe::balancing

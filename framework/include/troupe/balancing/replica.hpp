@@ -1,5 +1,4 @@
-// What is said of one replica of a service: its number here, what changes slowly about it, and what is held
-// against it.
+// Basic types that describe one replica of a service: its index, its static attributes and its health flags.
 #pragma once
 
 #include <cstdint>
@@ -9,31 +8,34 @@
 
 namespace troupe::balancing {
 
-/// A replica's place in everything that this module keeps; stable, and used anew after a removal.
+/// Identifies a replica within one service on one router. An index is stable while its replica exists, and
+/// may be reused after the replica is removed.
 using replica_index = std::uint32_t;
 
-/// How far away a replica is: the value of the zone term.
+/// How far a replica is from this node. It determines the locality penalty (`zone`) in the replica's
+/// load-balancing score.
 enum class distance : std::uint8_t { this_node, same_zone, same_region, remote };
 
-/// What changes slowly about a replica.
+/// The attributes of a replica that rarely change.
 struct replica_info {
   node_id node;
   std::string name;
   std::string address;
   balancing::distance distance = balancing::distance::same_zone;
-  std::uint32_t weight = 100;  // for `weighted`; >= 1
+  std::uint32_t weight = 100;  // static weight, as used by the `weighted` policy; at least 1
 };
 
-/// Reasons not to pick a replica, as bits. The first two exclude it, the others are last resorts.
+/// Bit flags that describe the state of a replica. `unreachable` and `absent` exclude it from picks.
+/// `draining`, `unresponsive`, `suspected` and `degraded` make it less preferred.
 enum class health_flag : std::uint8_t {
-  unreachable = 1,        // no link, or none that takes more
-  absent = 2,             // the index is free
-  draining = 4,           // picked when nothing else is left
-  unresponsive = 8,       // its link's keep-alive went unanswered
-  suspected = 16,         // membership doubts it: a term of the score
-  degraded = 32,          // its network or its workers are in trouble: half of that term
-  outside_aperture = 64,  // beyond this router's aperture: a reason for having no link, nothing else
-  no_load_probes = 128,   // answers no probes, so that it is sent none; nothing else
+  unreachable = 1,        // there is no connection, or it cannot accept more calls
+  absent = 2,             // no replica currently has this index
+  draining = 4,           // shutting down; picked only if no other replica is left
+  unresponsive = 8,       // a keepalive ping got no response
+  suspected = 16,         // the node is suspected of having failed; adds a score penalty
+  degraded = 32,          // packet loss or lagging workers; adds half the penalty of `suspected`
+  outside_aperture = 64,  // not among the replicas that this router connects to; for diagnostics
+  no_load_probes = 128,   // does not support load probes, so none are sent; no effect on picks
 };
 
 }  // namespace troupe::balancing

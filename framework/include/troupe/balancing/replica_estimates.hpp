@@ -1,8 +1,8 @@
-// What is expected of each replica for the methods of one group at one moment: who is there and what is known
-// of it, read as the quantities that scores and policies compare. A view: it keeps nothing.
+// A read-only view of the load balancer's estimates for each replica: load, capacity, latency, success rate
+// and score. The estimates apply to one method at one point in time. The view owns no data and is not
+// thread-safe.
 //
-// The names of the quantities (R_i, K_i, L_i, C_i, p_i) are those of score.hpp, their formulas are in
-// cost_model.hpp.
+// score.hpp gives the formulas.
 #pragma once
 
 #include <cstdint>
@@ -18,68 +18,81 @@ struct pick_baseline;
 
 class replica_estimates {
  public:
-  /// As of the last look at `method`. All must outlive it.
-  replica_estimates(const options& settings, const replica_table& everyone, const service_stats& known,
+  /// Creates a view of the statistics as they were when `method` was last refreshed. All arguments must
+  /// outlive the view.
+  replica_estimates(const options& settings, const replica_table& table, const service_stats& stats,
                     const method_stats& method)
-      : settings_(&settings), everyone_(&everyone), known_(&known), method_(&method) {}
+      : settings_(&settings), table_(&table), stats_(&stats), method_(&method) {}
 
   const options& settings() const { return *settings_; }
-  /// All replicas, whether they may be picked or not.
-  const replica_table& all_replicas() const { return *everyone_; }
+  /// Returns all replicas of the service, including those that cannot be picked.
+  const replica_table& all_replicas() const { return *table_; }
+  /// Returns the service-wide medians and means against which each replica is compared.
   const pick_baseline& baseline() const;
 
-  /// Its node, name, address, distance and weight.
+  /// Returns the replica's node, name, address, distance and weight.
   const replica_info& info(replica_index i) const;
 
-  // --- Quantities ---
+  // --- Estimates ---
 
+  /// Returns the number of calls in flight from this node to the replica.
   std::uint32_t local_in_flight(replica_index i) const;
-  /// R_i: requests there, ours (counted also for the other routers that choose as we do) and others'.
+  /// Returns the estimated number of requests from all callers that are queued or running at the replica.
+  /// Each of this router's calls counts as more than one, because other routers tend to pick the same replica
+  /// at the same time.
   double load(replica_index i) const;
-  /// K_i: how many requests it can serve at once. Lower during slow start and after an overload rejection.
+  /// Returns the number of requests that the replica can serve at once. The result is reduced during slow
+  /// start and after the replica has rejected a request because of overload.
   double capacity(replica_index i) const;
-  /// (R_i + 1) / K_i: requests there, with one more, per request it can serve at once.
+  /// Returns (load + 1) / capacity, the replica's utilization if it gets one more request.
   double utilization(replica_index i) const;
-  /// L_i in seconds: what a request takes there, failures left out.
+  /// Returns the expected latency, in seconds, of a request that does not fail.
   double latency(replica_index i) const;
-  /// C_i in seconds: what a request costs there, failures included. Unseen: at least the 75th percentile of
-  /// all.
+  /// Returns the expected time in seconds until a call succeeds, including the time lost to failures. For a
+  /// replica that has not responded yet, the result is at least the 75th percentile of all replicas.
   double cost(replica_index i) const;
-  /// What they are compared by.
+  /// Returns the scale that converts a replica's `cost()` into a multiple of the median cost of all replicas.
   cost_scale costs() const;
-  /// rho_i: its service time divided by the median of all replicas; 1 if unknown.
+  /// Returns the replica's service time divided by the median of all replicas, or 1 if it is unknown.
   double relative_service_time(replica_index i) const;
-  /// p_i: its share of successes.
+  /// Returns the replica's smoothed success rate, in [0, 1].
   double success_rate(replica_index i) const;
-  /// Requests per worker with one more, >= 1.
+  /// Returns the number of requests per worker that the replica would have if it received one more request.
+  /// The result is at least 1.
   double depth(replica_index i) const;
 
-  // --- Standing ---
+  // --- Health ---
 
-  /// True if it has not responded since it was added.
+  /// Returns true if the replica has not responded since it was added.
   bool is_unmeasured(replica_index i) const;
-  /// True if it has never responded and is executing one of our calls. A call that the replica has reported
-  /// as suspended does not count.
+  /// Returns true if the replica has never responded and is executing a call from this node. Calls whose
+  /// handler is reported to be awaiting something do not count.
   bool is_awaiting_first_response(replica_index i) const;
-  /// Nothing, or nothing good, is known of it yet.
+  /// Returns true if the replica should rank last, because its node is suspected of having failed, or because
+  /// the replica has never responded and is still executing a call from this node.
   bool is_deprioritized(replica_index i) const;
-  /// True if its first call, or the call that ends an ejection, may be sent now. If the first call fails or
-  /// is rejected, there is no second trial, and the replica is scored like the others.
+  /// Returns true if the replica is due for a trial call, which it gets regardless of its score. That is the
+  /// case if it has never been called, or if its ejection time is over. A new replica gets only one trial
+  /// call, even if that call fails.
   bool needs_trial(replica_index i) const;
-  /// True if it is silent or ejected, or if its trial call is in flight.
+  /// Returns true if the replica is ejected or unresponsive. An ejected replica stays so while the single
+  /// test call that decides whether it returns is in flight.
   bool is_ejected(replica_index i) const;
 
   // --- Score ---
 
+  /// Returns the values from which the replica's score terms are computed.
   score_inputs inputs(replica_index i) const;
+  /// Returns the unweighted terms of the replica's score.
   term_values terms(replica_index i) const;
-  /// S; -1: it wants a trial, which comes before all scores.
+  /// Computes the replica's score without using the cache. Returns -1, which beats every score, if the
+  /// replica is new or its ejection has just ended, so that it gets one trial call.
   float computed_score(replica_index i) const;
 
  private:
   const options* settings_;
-  const replica_table* everyone_;
-  const service_stats* known_;
+  const replica_table* table_;
+  const service_stats* stats_;
   const method_stats* method_;
 };
 

@@ -1,4 +1,5 @@
-// One hash for everything that must agree between nodes: rings, affinity keys, node ids. XXH3, 64 bits.
+// Stable 64-bit hashing (XXH3) for values on which all nodes must agree, such as hash rings, affinity keys
+// and node ids. Not a cryptographic hash.
 #pragma once
 
 #include <cstddef>
@@ -7,18 +8,20 @@
 
 namespace troupe {
 
-/// XXH3-64 of the bytes. The same on every machine and in every version of the library.
+/// Returns the XXH3-64 hash of the bytes. The result is the same on every machine and in every Troupe
+/// version.
 std::uint64_t hash_of(const void* data, std::size_t size, std::uint64_t seed = 0);
 
 inline std::uint64_t hash_of(std::string_view text, std::uint64_t seed = 0) {
   return hash_of(text.data(), text.size(), seed);
 }
 
-/// Not for a literal and a number: it would read the number as a size. Say std::string_view("...").
+/// Deleted because `hash_of("abc", seed)` would treat the seed as a size. Wrap the literal in
+/// `std::string_view`.
 template <std::size_t N>
-std::uint64_t hash_of(const char (&literal)[N], std::uint64_t number) = delete;
+std::uint64_t hash_of(const char (&literal)[N], std::uint64_t seed) = delete;
 
-/// A bijective mix of 64 bits (splitmix64's finaliser): integers into hashes.
+/// Hashes an integer with the splitmix64 finalizer. The mapping is bijective.
 constexpr std::uint64_t mix(std::uint64_t x) {
   x ^= x >> 30;
   x *= 0xbf58476d1ce4e5b9ULL;

@@ -1,4 +1,5 @@
-// Identities. Each is its own type, so that a call id cannot be passed where an attempt id is meant.
+// Strongly typed identifiers for nodes, calls and attempts. Each is a distinct type, so that a call id cannot
+// be passed where an attempt id is expected.
 #pragma once
 
 #include <compare>
@@ -11,7 +12,8 @@
 
 namespace troupe {
 
-/// A 64-bit identity of one kind. `Tag` only tells the kinds apart.
+/// A 64-bit identifier. `Tag` only distinguishes the types. The value 0 means "not set" and converts to
+/// false.
 template <class Tag>
 struct strong_id {
   std::uint64_t value = 0;
@@ -20,20 +22,21 @@ struct strong_id {
   friend constexpr auto operator<=>(const strong_id&, const strong_id&) = default;
 };
 
-/// A node, across its restarts: by default a hash of the cluster's and the node's name. 0 is nobody.
+/// Identifies a node across restarts. By default it is a hash of the cluster name and the node name.
 using node_id = strong_id<struct node_id_tag>;
 
-/// One life of a node: microseconds of wall clock at its start, so that a restart is higher. A higher
-/// epoch supersedes a lower one at once.
+/// Distinguishes the successive runs of a node's process. The value is the wall-clock start time in
+/// microseconds, so it increases with each restart. The cluster treats the run with the highest epoch as
+/// current.
 using epoch = strong_id<struct epoch_tag>;
 
-/// One call as its caller started it, unique within the caller's epoch; the same in every attempt.
+/// Identifies a call. It is unique within the calling process, and all attempts of the call share it.
 using call_id = strong_id<struct call_id_tag>;
 
-/// One transmission of one call to one replica, unique within the caller's epoch.
+/// Identifies one attempt to send a call to a replica. It is unique within the calling process.
 using attempt_id = strong_id<struct attempt_id_tag>;
 
-/// One life of one node.
+/// Identifies one process instance of one node in the cluster.
 struct identity {
   node_id node;
   troupe::epoch epoch;
@@ -41,23 +44,25 @@ struct identity {
   friend constexpr auto operator<=>(const identity&, const identity&) = default;
 };
 
-/// The id of the node called `name` in `cluster`. Never 0.
+/// Returns the id of the node called `name` in `cluster`. The id is never 0.
 node_id node_id_of(std::string_view cluster, std::string_view name);
 
-/// Sixteen hexadecimal digits.
+/// Formats `value` as 16 hexadecimal digits.
 std::string to_hex(std::uint64_t value);
 
-/// How people name a call, in logs, errors and on the command line: sixteen hexadecimal digits for this life
-/// of its caller, a dash, and the call's id in hexadecimal. No other call of the cluster has the same, also
-/// after a restart: "0f3c91d2a7b4e865-1000001".
+/// Returns the name under which a call appears in logs, in errors and on the command line, such as
+/// "0f3c91d2a7b4e865-1000001". It consists of `caller_tag(caller)` and the call id, both in hexadecimal, and
+/// is unique in the cluster, even across restarts.
 std::string call_name(const identity& caller, call_id call);
-/// What a call's name says. `caller` is `caller_tag` of an identity.
+/// The parts of a call name. `caller` is the `caller_tag` of the calling process.
 struct named_call {
   std::uint64_t caller = 0;
   call_id call;
 };
+/// Returns a 64-bit hash that identifies one run of the calling process. It covers the node id and the epoch,
+/// which changes with each restart.
 std::uint64_t caller_tag(const identity& caller);
-/// Nothing for a text that is no call's name.
+/// Parses the output of `call_name`. Returns `std::nullopt` if `text` is malformed.
 std::optional<named_call> parse_call_name(std::string_view text);
 
 }  // namespace troupe

@@ -1,18 +1,16 @@
-// Options that tell themselves: what is said of an option once, and what can be made of it.
+// Declarative option tables. Each configuration struct lists its options once, with the name, member, bounds
+// and description of each. Validation, the parsing of files and command lines, help text,
+// framework/docs/reference/options.md and the simulator's settings are all derived from these tables.
 //
-// Each section lists the options of its struct: name, member, bounds with their unit, one sentence. From the
-// list come the check of the bounds, with its error texts (here), files, command lines, help texts and
-// framework/docs/options.md (node), and the settings of the simulator. A value comes and goes as a text;
-// where it stood is not known here.
-//
-//   constexpr std::array all = {
-//       option_of<&options::probe_interval>("probe_interval", between(50ms, 1min), "One peer is probed per
-//       period."), option_of<&options::max_members>("max_members", between(2, 100'000), "The member
-//       limit."),
+//   constexpr std::array table = {
+//       option_of<&options::probe_interval>("probe_interval", between(50ms, 1min), "Time between probes."),
+//       option_of<&options::max_members>("max_members", between(2, 100'000), "Maximum cluster size."),
 //   };
-//   static_assert(covers_all_members<options>(all));
-//   option_list<options> options::list() { return {"membership", all}; }
+//   static_assert(covers_all_members<options>(table));
+//   option_list<options> options::list() { return {"membership", table}; }
 //   result<void> options::validate() const { return list().check(*this); }
+//
+// This header converts values to and from strings. It does not know which file or flag a value came from.
 #pragma once
 
 #include <array>
@@ -36,49 +34,53 @@
 
 namespace troupe {
 
-/// One of the values of an enumeration, or one of the texts that an option takes.
+/// One allowed value of an enum option or a string option.
 struct option_choice {
   std::string_view name;
   std::uint8_t value = 0;
 
-  constexpr option_choice(std::string_view called) : name(called) {}
+  constexpr option_choice(std::string_view choice_name) : name(choice_name) {}
   template <class Enum>
   requires std::is_enum_v<Enum>
-  constexpr option_choice(std::string_view called, Enum of)
-      : name(called), value(static_cast<std::uint8_t>(of)) {
+  constexpr option_choice(std::string_view choice_name, Enum enumerator)
+      : name(choice_name), value(static_cast<std::uint8_t>(enumerator)) {
     static_assert(sizeof(Enum) == 1);
   }
 };
 
-/// Which values an option takes: numbers as they are, times in nanoseconds, texts by their length.
+/// The values that an option accepts. `low` and `high` limit a number's value, a duration in nanoseconds, or
+/// a string's length.
 struct option_bounds {
   double low = -std::numeric_limits<double>::infinity();
   double high = std::numeric_limits<double>::infinity();
-  bool low_exclusive = false;   // `low` itself is not allowed
-  bool high_exclusive = false;  // `high` itself is not allowed
-  std::string_view unit;        // "bytes" are read with KiB, MiB and GiB, too
+  bool low_exclusive = false;   // if true, `low` itself is not allowed
+  bool high_exclusive = false;  // if true, `high` itself is not allowed
+  std::string_view unit;        // If the unit is "bytes", values may have the suffix KiB, MiB or GiB.
   std::span<const option_choice> choices;
 
-  constexpr option_bounds up_to(double most) const {
-    option_bounds with = *this;
-    with.high = most;
-    return with;
+  /// Returns a copy with an inclusive upper bound: `above(0).up_to(1)`.
+  constexpr option_bounds up_to(double bound) const {
+    option_bounds bounds = *this;
+    bounds.high = bound;
+    return bounds;
   }
+  /// Returns a copy with an exclusive upper bound.
   constexpr option_bounds below(double bound) const {
-    option_bounds with = up_to(bound);
-    with.high_exclusive = true;
-    return with;
+    option_bounds bounds = up_to(bound);
+    bounds.high_exclusive = true;
+    return bounds;
   }
-  constexpr option_bounds with_unit(std::string_view of) const {
-    option_bounds with = *this;
-    with.unit = of;
-    return with;
+  constexpr option_bounds with_unit(std::string_view unit_name) const {
+    option_bounds bounds = *this;
+    bounds.unit = unit_name;
+    return bounds;
   }
 };
 
 constexpr double to_bound(double value) { return value; }
 constexpr double to_bound(duration value) { return static_cast<double>(value.count()); }
 
+/// Factories for bounds. `at_least` and `between` are inclusive, and `above` is exclusive.
 constexpr option_bounds at_least(double low) { return {.low = low}; }
 constexpr option_bounds at_least(duration low) { return {.low = to_bound(low)}; }
 constexpr option_bounds above(double low) { return {.low = low, .low_exclusive = true}; }
@@ -90,44 +92,49 @@ constexpr option_bounds between(duration low, duration high) {
 constexpr option_bounds one_of(std::span<const option_choice> choices) { return {.choices = choices}; }
 constexpr option_bounds any_value() { return {}; }
 
-/// How a value is written. `flag`: true, false. `integer`: 12. `number`: .5. `time`: 300ms. `string_list`:
-/// a,b.
+/// The type of an option's value. Example values are `true` (flag), `12` (integer), `0.5` (number), `300ms`
+/// (time) and `a,b` (string_list).
 enum class option_kind : std::uint8_t { flag, integer, number, time, string, string_list, choice };
 
-/// Flags, counts, numbers, nanoseconds and choices are doubles; nothing: an optional member is empty.
+/// A type-erased option value. Flags, integers, numbers, durations (in nanoseconds) and choices are stored as
+/// `double`. `std::monostate` stands for an empty `std::optional`.
 using option_value = std::variant<std::monostate, double, std::string, std::vector<std::string>>;
 
-/// One option, whatever struct it is in. An `object` is that struct's, or for an option by itself the value.
+/// A type-erased description of one option. Each `object` parameter points to the struct that contains the
+/// option or, for a standalone option, to the variable itself.
 struct option {
-  std::string_view name;  // as the member's
+  std::string_view name;  // usually the name of the member
   option_bounds bounds;
   std::string_view description;
   option_kind kind = option_kind::string;
-  const void* owner_tag = nullptr;  // names the struct
+  const void* owner_tag = nullptr;  // identifies the type of the containing struct
   option_value (*read)(const void* object) = nullptr;
   void (*write)(void* object, const option_value& value) = nullptr;
 
-  /// Errors: invalid_argument, naming the option as `called`, the value and the bounds. The object is then as
-  /// it was.
-  result<void> set(void* object, std::string_view text, std::string_view called) const;
-  /// The same from a number, with times in seconds and flags as 0 and 1.
-  result<void> set_number(void* object, double number, std::string_view called) const;
-  /// Errors: as of `set`.
-  result<void> check(const void* object, std::string_view called) const;
+  /// Parses `text` and stores the value in `object`. If the value is malformed or out of bounds, leaves
+  /// `object` unchanged and returns `invalid_argument` with a message that includes `display_name`, the value
+  /// and the bounds.
+  result<void> set(void* object, std::string_view text, std::string_view display_name) const;
+  /// Like `set`, but takes a number. Durations are in seconds, and flags are 0 or 1.
+  result<void> set_number(void* object, double number, std::string_view display_name) const;
+  /// Checks the current value against the bounds. Returns the same errors as `set`.
+  result<void> check(const void* object, std::string_view display_name) const;
 
-  /// The value as a text that `set` takes, apart from digits beyond the third of a time.
+  /// Formats the current value in the syntax that `set` accepts. Durations are rounded to three significant
+  /// digits.
   std::string format_value(const void* object) const;
-  /// What may be written: "50 ms to 1 min", "above 0 and at most 1", "true or false".
+  /// Describes the allowed values, such as "50 ms to 1 min", "above 0 and at most 1" or "true or false".
   std::string describe_bounds() const;
 };
 
-/// "option NAME is VALUE: it must be MUST", for rules that span several options, too.
-error option_error(std::string_view name, std::string_view value, std::string_view must);
+/// Builds the `invalid_argument` error "option NAME is VALUE: it must be REQUIREMENT". Validation code that
+/// compares several options can use it too.
+error option_error(std::string_view name, std::string_view value, std::string_view requirement);
 
-/// A name as the lists have it: with '_' where people wrote '-'.
-std::string normalize_option_name(std::string_view written);
+/// Converts an option name to the form used in the tables, by replacing '-' with '_'.
+std::string normalize_option_name(std::string_view raw_name);
 
-/// A name with a value, as people wrote it.
+/// An unparsed option name and value, as given in a file or on the command line.
 struct option_setting {
   std::string name;
   std::string value;
@@ -136,7 +143,7 @@ struct option_setting {
 namespace detail {
 
 template <class Struct>
-inline constexpr char home_of{};
+inline constexpr char owner_tag_of{};
 
 template <class Field>
 struct optional_field : std::false_type {};
@@ -160,126 +167,132 @@ constexpr option_kind kind_of() {
   else if constexpr (std::is_same_v<Field, std::string>)
     return option_kind::string;
   else {
-    static_assert(std::is_same_v<Field, std::vector<std::string>>, "no option can be of this type");
+    static_assert(std::is_same_v<Field, std::vector<std::string>>,
+                  "unsupported option type: use bool, an enum, a number, duration, std::string, "
+                  "std::vector<std::string>, or a std::optional of one of these");
     return option_kind::string_list;
   }
 }
 
 template <class Field>
-option_value read_field(const Field& from) {
+option_value read_field(const Field& field) {
   if constexpr (optional_field<Field>::value) {
-    return from ? read_field(*from) : option_value{};
+    return field ? read_field(*field) : option_value{};
   } else if constexpr (std::is_same_v<Field, duration>) {
-    return static_cast<double>(from.count());
+    return static_cast<double>(field.count());
   } else if constexpr (std::is_arithmetic_v<Field> || std::is_enum_v<Field>) {
-    return static_cast<double>(from);
+    return static_cast<double>(field);
   } else {
-    return from;
+    return field;
   }
 }
 
 template <class Field>
-void write_field(Field& into, const option_value& value) {
+void write_field(Field& field, const option_value& value) {
   if constexpr (optional_field<Field>::value)
-    write_field(into.emplace(), value);
+    write_field(field.emplace(), value);
   else if constexpr (std::is_same_v<Field, duration>)
-    into = duration(std::llround(std::get<double>(value)));
+    field = duration(std::llround(std::get<double>(value)));
   else if constexpr (std::is_same_v<Field, bool>)
-    into = std::get<double>(value) != 0;
+    field = std::get<double>(value) != 0;
   else if constexpr (std::is_arithmetic_v<Field> || std::is_enum_v<Field>)
-    into = static_cast<Field>(std::get<double>(value));
+    field = static_cast<Field>(std::get<double>(value));
   else
-    into = std::get<Field>(value);
+    field = std::get<Field>(value);
 }
 
-/// The member at the end of a path of members.
-template <auto Member, auto... Deeper>
+/// Follows a path of member pointers from `object` and returns the innermost member.
+template <auto Member, auto... Nested>
 constexpr auto& member_at(auto& object) {
-  if constexpr (sizeof...(Deeper) == 0)
+  if constexpr (sizeof...(Nested) == 0)
     return object.*Member;
   else
-    return member_at<Deeper...>(object.*Member);
+    return member_at<Nested...>(object.*Member);
 }
 
 template <class Struct, class Member>
 Struct struct_of(Member Struct::*member);
 
-/// Whole numbers as far as their type, and a double, goes.
+/// Narrows the bounds of an integer option to the values that both `Field` and `double` represent exactly.
+/// Other bounds are returned unchanged.
 template <class Field>
-constexpr option_bounds fitting(option_bounds within) {
+constexpr option_bounds clamp_bounds(option_bounds bounds) {
   if constexpr (optional_field<Field>::value) {
-    return fitting<typename Field::value_type>(within);
+    return clamp_bounds<typename Field::value_type>(bounds);
   } else if constexpr (kind_of<Field>() == option_kind::integer) {
-    constexpr double exact = 9007199254740992;  // 2^53
-    const auto least = static_cast<double>(std::numeric_limits<Field>::min());
-    const auto most = static_cast<double>(std::numeric_limits<Field>::max());
-    if (within.low < least) within.low = least < -exact ? -exact : least;
-    if (within.high > most) within.high = most > exact ? exact : most;
-    return within;
+    constexpr double max_exact = 9007199254740992;  // 2^53
+    const auto type_min = static_cast<double>(std::numeric_limits<Field>::min());
+    const auto type_max = static_cast<double>(std::numeric_limits<Field>::max());
+    if (bounds.low < type_min) bounds.low = type_min < -max_exact ? -max_exact : type_min;
+    if (bounds.high > type_max) bounds.high = type_max > max_exact ? max_exact : type_max;
+    return bounds;
   } else {
-    return within;
+    return bounds;
   }
 }
 
 }  // namespace detail
 
-/// The option behind a member; for a member of a member, both.
-template <auto Member, auto... Deeper>
-constexpr option option_of(std::string_view name, const option_bounds& within, std::string_view sentence) {
-  using home = decltype(detail::struct_of(Member));
+/// Describes the option stored in `Member`. For a member of a nested struct, list the whole path:
+/// `option_of<&node_options::log, &log_options::level>(...)`.
+template <auto Member, auto... Nested>
+constexpr option option_of(std::string_view name, const option_bounds& bounds, std::string_view description) {
+  using owner = decltype(detail::struct_of(Member));
   using field =
-      std::remove_reference_t<decltype(detail::member_at<Member, Deeper...>(std::declval<home&>()))>;
-  option made;
-  made.name = name;
-  made.bounds = detail::fitting<field>(within);
-  made.description = sentence;
-  made.kind = detail::kind_of<field>();
-  made.owner_tag = &detail::home_of<home>;
-  made.read = [](const void* object) {
-    return detail::read_field(detail::member_at<Member, Deeper...>(*static_cast<const home*>(object)));
+      std::remove_reference_t<decltype(detail::member_at<Member, Nested...>(std::declval<owner&>()))>;
+  option spec;
+  spec.name = name;
+  spec.bounds = detail::clamp_bounds<field>(bounds);
+  spec.description = description;
+  spec.kind = detail::kind_of<field>();
+  spec.owner_tag = &detail::owner_tag_of<owner>;
+  spec.read = [](const void* object) {
+    return detail::read_field(detail::member_at<Member, Nested...>(*static_cast<const owner*>(object)));
   };
-  made.write = [](void* object, const option_value& value) {
-    detail::write_field(detail::member_at<Member, Deeper...>(*static_cast<home*>(object)), value);
+  spec.write = [](void* object, const option_value& value) {
+    detail::write_field(detail::member_at<Member, Nested...>(*static_cast<owner*>(object)), value);
   };
-  return made;
+  return spec;
 }
 
-/// A row of `option_list::internal`. It has no description because it appears in no help text.
+/// Describes an option that only tests and the simulator can set (see `option_list::internal`). It needs no
+/// help text.
 template <auto Member>
-constexpr option internal_option(std::string_view name, const option_bounds& within) {
-  return option_of<Member>(name, within, {});
+constexpr option internal_option(std::string_view name, const option_bounds& bounds) {
+  return option_of<Member>(name, bounds, {});
 }
 
-/// An option that is a variable by itself.
+/// Describes an option that is stored in a variable of its own instead of a struct member.
 template <class Value>
-constexpr option standalone_option(std::string_view name, const option_bounds& within,
-                                   std::string_view sentence) {
-  option made;
-  made.name = name;
-  made.bounds = detail::fitting<Value>(within);
-  made.description = sentence;
-  made.kind = detail::kind_of<Value>();
-  made.owner_tag = &detail::home_of<Value>;
-  made.read = [](const void* object) { return detail::read_field(*static_cast<const Value*>(object)); };
-  made.write = [](void* object, const option_value& value) {
+constexpr option standalone_option(std::string_view name, const option_bounds& bounds,
+                                   std::string_view description) {
+  option spec;
+  spec.name = name;
+  spec.bounds = detail::clamp_bounds<Value>(bounds);
+  spec.description = description;
+  spec.kind = detail::kind_of<Value>();
+  spec.owner_tag = &detail::owner_tag_of<Value>;
+  spec.read = [](const void* object) { return detail::read_field(*static_cast<const Value*>(object)); };
+  spec.write = [](void* object, const option_value& value) {
     detail::write_field(*static_cast<Value*>(object), value);
   };
-  return made;
+  return spec;
 }
 
-/// Whether a list is whole: each option is one of `Struct`, no name is there twice, and with `elsewhere`
-/// members that have lists of their own, or are no options, there are as many as the struct has members.
+/// Checks that the table `options` lists the members of `Struct`; use it in a `static_assert`. Returns true
+/// if all entries belong to `Struct`, have unique names, and cover all but `unlisted_members` of its members.
+/// Pass the number of members that are not options, or that have their own table, as `unlisted_members`.
 template <class Struct>
-constexpr bool covers_all_members(std::span<const option> all, std::size_t elsewhere = 0) {
-  for (std::size_t i = 0; i < all.size(); ++i) {
-    if (all[i].owner_tag != &detail::home_of<Struct>) return false;
+constexpr bool covers_all_members(std::span<const option> options, std::size_t unlisted_members = 0) {
+  for (std::size_t i = 0; i < options.size(); ++i) {
+    if (options[i].owner_tag != &detail::owner_tag_of<Struct>) return false;
     for (std::size_t k = 0; k < i; ++k)
-      if (all[i].name == all[k].name) return false;
+      if (options[i].name == options[k].name) return false;
   }
-  return all.size() + elsewhere == field_count<Struct>();
+  return options.size() + unlisted_members == field_count<Struct>();
 }
 
-/// The options of one struct under the name that they have for people: "balancing.outlier_detection".
+/// The options of one struct, with their section name, such as "balancing.outlier_detection".
 template <class Struct>
 struct option_list {
   std::string_view name;
@@ -288,19 +301,21 @@ struct option_list {
   /// them, and configuration files and the command line cannot set them.
   std::span<const option> internal = {};
 
-  /// The first that is out of its bounds. Errors: invalid_argument, naming option, value and bounds.
+  /// Validates all options. Returns `invalid_argument` for the first one that is out of bounds, with its
+  /// name, value and bounds.
   result<void> check(const Struct& object) const {
     for (const auto rows : {options, internal})
-      for (const auto& each : rows)
-        if (auto sound = each.check(&object, full_name(each)); !sound) return sound;
+      for (const auto& spec : rows)
+        if (auto status = spec.check(&object, full_name(spec)); !status) return status;
     return {};
   }
-  std::string full_name(const option& of) const { return std::string(name) + "." + std::string(of.name); }
-  /// By its full name; null: it is none of these.
-  const option* find(std::string_view full) const {
-    if (!full.starts_with(name) || full.substr(name.size()).substr(0, 1) != ".") return nullptr;
-    for (const auto& each : options)
-      if (each.name == full.substr(name.size() + 1)) return &each;
+  std::string full_name(const option& spec) const { return std::string(name) + "." + std::string(spec.name); }
+  /// Looks up an option by its name including the section. Returns null if this list has no such option.
+  const option* find(std::string_view qualified_name) const {
+    if (!qualified_name.starts_with(name) || qualified_name.substr(name.size()).substr(0, 1) != ".")
+      return nullptr;
+    for (const auto& spec : options)
+      if (spec.name == qualified_name.substr(name.size() + 1)) return &spec;
     return nullptr;
   }
 };

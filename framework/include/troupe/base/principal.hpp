@@ -8,12 +8,12 @@
 
 namespace troupe {
 
-/// What a certificate is given out for.
+/// The values of `principal::kind`.
 namespace principal_kind {
-inline constexpr std::string_view node = "node";      // a member, by its name
-inline constexpr std::string_view client = "client";  // a program that only calls
+inline constexpr std::string_view node = "node";      // a cluster member, identified by its node name
+inline constexpr std::string_view client = "client";  // a program that only makes calls
 inline constexpr std::string_view human_operator = "operator";
-/// A gateway's caller without credentials. It has no name, and no certificate is issued for it.
+/// An unauthenticated caller of a gateway. Such a principal has no name and never has a certificate.
 inline constexpr std::string_view anonymous = "anonymous";
 }  // namespace principal_kind
 
@@ -25,16 +25,16 @@ struct principal {
   friend bool operator==(const principal&, const principal&) = default;
 };
 
-/// "spiffe://CLUSTER/KIND/NAME", as in spiffe://shop/node/cart-1; or "anonymous".
-std::string to_string(const principal& who);
-/// Errors: invalid_argument for anything else.
+/// Returns the SPIFFE ID, "spiffe://CLUSTER/KIND/NAME", or "anonymous" for an anonymous principal.
+std::string to_string(const principal& identity);
+/// Parses the SPIFFE ID of a node, client or operator. Returns `invalid_argument` for any other string.
 result<principal> parse_principal(std::string_view uri);
 
-/// The form that rules and tokens use: "node:cart-1", "client:web" or "anonymous".
+/// Returns the form used in authorization rules and tokens: "node:cart-1", "client:web" or "anonymous".
 std::string short_name(const principal& identity);
-/// The inverse of `short_name`.
+/// Parses the output of `short_name`, such as "client:web", into a principal of `cluster`.
 principal principal_from_short_name(std::string_view cluster, std::string_view name);
-/// Whether `name` is a well-formed "client:NAME" or "operator:NAME".
+/// Returns true if `name` is a well-formed "client:NAME" or "operator:NAME".
 bool is_external_principal(std::string_view name);
 
 }  // namespace troupe

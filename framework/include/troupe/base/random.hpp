@@ -1,6 +1,8 @@
-// The random source that is handed to the cores: small, fast, seeded, the same on every machine.
+// A small, fast, seedable pseudorandom number generator. A seed produces the same sequence on every machine,
+// which makes simulations reproducible.
 //
-// xoshiro256** by Blackman and Vigna (2018), seeded through splitmix64. Not for cryptography.
+// The algorithm is xoshiro256** (Blackman and Vigna, 2018), seeded with splitmix64. It is not suitable for
+// cryptography.
 #pragma once
 
 #include <algorithm>
@@ -15,6 +17,8 @@
 
 namespace troupe {
 
+/// A seeded pseudorandom number generator that meets the requirements of `std::uniform_random_bit_generator`.
+/// Not thread-safe.
 class random_source {
  public:
   using result_type = std::uint64_t;
@@ -28,7 +32,7 @@ class random_source {
 
   constexpr result_type operator()() {
     const auto rotate = [](std::uint64_t x, int k) { return (x << k) | (x >> (64 - k)); };
-    const auto answer = rotate(state_[1] * 5, 7) * 9;
+    const auto output = rotate(state_[1] * 5, 7) * 9;
     const auto shifted = state_[1] << 17;
     state_[2] ^= state_[0];
     state_[3] ^= state_[1];
@@ -36,30 +40,33 @@ class random_source {
     state_[0] ^= state_[3];
     state_[2] ^= shifted;
     state_[3] = rotate(state_[3], 45);
-    return answer;
+    return output;
   }
 
-  /// Uniform in [0, bound). `bound` must be positive. Lemire's multiply-shift; bias below 2^-32.
+  /// Returns a uniform integer in [0, bound), using Lemire's multiply-shift method. Each value's probability
+  /// is off by less than 2^-32.
+  /// REQUIRES: `bound` > 0.
   constexpr std::uint32_t below(std::uint32_t bound) {
     return static_cast<std::uint32_t>(((*this)() >> 32) * bound >> 32);
   }
 
-  /// Uniform in [0, 1).
+  /// Returns a uniform value in [0, 1).
   constexpr double uniform() { return static_cast<double>((*this)() >> 11) * 0x1.0p-53; }
 
-  /// Uniform in [low, high).
+  /// Returns a uniform value in [low, high).
   constexpr double between(double low, double high) { return low + (high - low) * uniform(); }
 
-  /// Leaves `count` of `all`, or all if there are fewer: drawn without repetition, in random order.
+  /// Reduces `items` to a random sample of `count` elements, drawn without replacement and in random order.
+  /// If there are fewer elements, they are all kept and shuffled.
   template <class T>
-  void sample(std::vector<T>& all, std::size_t count) {
-    count = std::min(count, all.size());
-    for (std::size_t at = 0; at < count; ++at)
-      std::swap(all[at], all[at + below(static_cast<std::uint32_t>(all.size() - at))]);
-    all.erase(all.begin() + static_cast<std::ptrdiff_t>(count), all.end());
+  void sample(std::vector<T>& items, std::size_t count) {
+    count = std::min(count, items.size());
+    for (std::size_t i = 0; i < count; ++i)
+      std::swap(items[i], items[i + below(static_cast<std::uint32_t>(items.size() - i))]);
+    items.erase(items.begin() + static_cast<std::ptrdiff_t>(count), items.end());
   }
 
-  /// Exponential with the given mean.
+  /// Returns an exponentially distributed value with the given mean.
   double exponential(double mean) { return -mean * std::log1p(-uniform()); }
 
  private:

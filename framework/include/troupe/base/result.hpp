@@ -1,5 +1,9 @@
-// Errors are values. A `result<T>` holds a T or an `error`; an `error` is one of gRPC's codes with a
-// sentence that names what happened, to whom, and what to do.
+// Errors as values. A `result<T>` holds either a `T` or an `error`, like `absl::StatusOr<T>`. An `error` is a
+// gRPC status code with a message that says what failed and what to do.
+//
+//   const auto address = troupe::parse_endpoint(text);
+//   if (!address) return address.error();
+//   use(address->port);
 #pragma once
 
 #include <cstdint>
@@ -14,7 +18,7 @@
 
 namespace troupe {
 
-/// gRPC's status codes, with gRPC's numbers: they travel on the wire.
+/// Status codes. The names and numbers are those of gRPC, and the numbers are part of the wire format.
 enum class code : std::uint16_t {
   ok = 0,
   cancelled = 1,
@@ -35,28 +39,29 @@ enum class code : std::uint16_t {
   unauthenticated = 16,
 };
 
-/// "UNAVAILABLE", as gRPC prints it; "CODE_<n>" for a number that is none of them.
+/// Returns the code's gRPC name, such as "UNAVAILABLE", or "CODE_<n>" for an unknown number.
 std::string to_string(code value);
 
-/// A code from the wire: numbers outside gRPC's set become `unknown`.
+/// Converts a number received from a peer. Numbers that gRPC does not define become `code::unknown`.
 code code_from_wire(std::uint16_t number);
 
-/// What went wrong. `message` is one or more whole sentences without a trailing newline.
+/// A status code and a human-readable message. The message has no trailing newline.
 struct error {
   troupe::code code = code::unknown;
   std::string message;
 
-  /// "UNAVAILABLE: no replica of shop.Cart is known".
+  /// Returns the code and the message as one string: "UNAVAILABLE: no replica of shop.Cart is known".
   std::string describe() const;
 
   friend bool operator==(const error&, const error&) = default;
 };
 
-/// Ends the process with a message, in every build type: for states that the code around it excludes.
-[[noreturn]] void broken_invariant(const char* file, int line, const char* claim);
+/// Reports a violated invariant and aborts the process. Use it through `TROUPE_INVARIANT`, which is checked
+/// in every build type.
+[[noreturn]] void broken_invariant(const char* file, int line, const char* condition);
 
-#define TROUPE_INVARIANT(claim) \
-  (static_cast<bool>(claim) ? void(0) : ::troupe::broken_invariant(__FILE__, __LINE__, #claim))
+#define TROUPE_INVARIANT(condition) \
+  (static_cast<bool>(condition) ? void(0) : ::troupe::broken_invariant(__FILE__, __LINE__, #condition))
 
 /// Thrown when code reads the value of a failed result or call, or the error of a successful one. If a
 /// handler does not catch it, only that handler's call fails.
@@ -70,13 +75,14 @@ class bad_result_access : public std::logic_error {
   [[noreturn]] static void throw_no_error();
 };
 
-/// A T or an error. Reading the one that it does not hold throws `bad_result_access`.
+/// Holds a `T` or an `error`, and converts to true if it holds a `T`. Accessing the other alternative throws
+/// `bad_result_access`.
 template <class T>
 class [[nodiscard]] result {
  public:
   result(T value) : state_(std::in_place_index<0>, std::move(value)) {}
   result(troupe::error failure) : state_(std::in_place_index<1>, std::move(failure)) {}
-  result(troupe::code code, std::string text) : result(troupe::error{code, std::move(text)}) {}
+  result(troupe::code code, std::string message) : result(troupe::error{code, std::move(message)}) {}
 
   explicit operator bool() const { return state_.index() == 0; }
 
@@ -103,13 +109,13 @@ class [[nodiscard]] result {
   std::variant<T, troupe::error> state_;
 };
 
-/// Success without a value, or an error.
+/// The result of an operation that returns no value. A default-constructed result means success.
 template <>
 class [[nodiscard]] result<void> {
  public:
   result() = default;
   result(troupe::error failure) : failure_(std::move(failure)) {}
-  result(troupe::code code, std::string text) : failure_(troupe::error{code, std::move(text)}) {}
+  result(troupe::code code, std::string message) : failure_(troupe::error{code, std::move(message)}) {}
 
   explicit operator bool() const { return !failure_; }
   const troupe::error& error() const {

@@ -1,8 +1,8 @@
-// Time as the framework sees it: one monotonic axis, in nanoseconds, that nothing in here can read.
+// Time types: durations and monotonic time points with nanosecond resolution.
 //
-// The cores (the pure modules of framework/layers.txt) are handed `now` as an argument. The axis has no
-// `now()` of its own, so a core cannot look at a clock even by accident, and a simulator can run years in a
-// second. The shells turn the kernel's CLOCK_MONOTONIC into a `time_point` in one place (net/clock.hpp).
+// The `monotonic` clock type deliberately has no `now()`. Modules that do no I/O (see framework/layers.txt)
+// receive the current time as an argument and cannot read a clock by accident, so simulations can run them in
+// virtual time. Services read the time with `steady_now()` from <troupe/clock.hpp>.
 #pragma once
 
 #include <chrono>
@@ -14,10 +14,10 @@
 
 namespace troupe {
 
-/// Nanoseconds, signed. Covers 292 years: additions of sane timeouts cannot overflow.
+/// A signed count of nanoseconds. Its range is 292 years, so sums of realistic timeouts cannot overflow.
 using duration = std::chrono::nanoseconds;
 
-/// The tag of the monotonic axis. Deliberately without `now()`.
+/// The clock type of `time_point`.
 struct monotonic {
   using rep = std::chrono::nanoseconds::rep;
   using period = std::chrono::nanoseconds::period;
@@ -26,10 +26,10 @@ struct monotonic {
   static constexpr bool is_steady = true;
 };
 
-/// A point on the monotonic axis of one process. Comparable only within that process.
+/// A point in monotonic time. Time points of different processes are not comparable.
 using time_point = monotonic::time_point;
 
-/// "Never": later than every real point.
+/// A time point later than any other. Use it to mean "no deadline".
 inline constexpr time_point never = time_point::max();
 
 using namespace std::chrono_literals;
@@ -39,7 +39,7 @@ constexpr double to_millis(duration value) {
   return std::chrono::duration<double, std::milli>(value).count();
 }
 
-/// Whole microseconds, as durations travel; 0 for a negative one.
+/// Converts to whole microseconds, the unit of durations on the wire. Negative durations become 0.
 constexpr std::uint64_t to_micros(duration value) {
   const auto count = std::chrono::duration_cast<std::chrono::microseconds>(value).count();
   return count > 0 ? static_cast<std::uint64_t>(count) : 0;
@@ -49,11 +49,12 @@ constexpr duration from_seconds(double seconds) {
   return std::chrono::duration_cast<duration>(std::chrono::duration<double>(seconds));
 }
 
-/// Reads "250us", "300ms", "1.5s", "2m", "1h". Errors: invalid_argument naming the text, for anything
-/// else, for a negative number and for more than 24 h.
+/// Parses a duration such as "250us", "300ms", "1.5s", "2m" or "1h". Returns `invalid_argument` if `text` is
+/// malformed, negative or longer than 24 h.
 result<duration> parse_duration(std::string_view text);
 
-/// The shortest of the same forms, with at most three significant decimals: "300 ms", "4.1 s".
+/// Formats a duration for display, in a suitable unit and with at most three significant digits: "300 ms",
+/// "4.1 s".
 std::string format_duration(duration value);
 
 }  // namespace troupe

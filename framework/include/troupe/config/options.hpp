@@ -1,7 +1,9 @@
-// How a node is set up: from code, from a TOML file, from the command line, each overriding the one before.
+// Node configuration. Options can be set in code, in a TOML file and on the command line; each source
+// overrides the previous one.
 //
-// What each option is, and its bounds, stands in the lists of the sections; framework/docs/options.md has
-// them all, and says how they are written.
+//   troupe::node node({.name = "cart-1", .listen = "127.0.0.1:7001", .join = {"127.0.0.1:7000"}});
+//
+// framework/docs/reference/options.md lists all options with their defaults, bounds and syntax.
 #pragma once
 
 #include <cstddef>
@@ -20,7 +22,7 @@
 #include <troupe/membership/discovery_options.hpp>
 #include <troupe/membership/swim/options.hpp>
 #include <troupe/net/connection_limits.hpp>
-#include <troupe/net/keep_alive.hpp>
+#include <troupe/net/keepalive.hpp>
 #include <troupe/net/tls_mode.hpp>
 #include <troupe/router/core/options.hpp>
 #include <troupe/server/server_options.hpp>
@@ -29,113 +31,130 @@
 
 namespace troupe {
 
-/// Which timing membership uses. `automatic` is `local` when the node listens on a loopback address.
+/// A preset of timings for the membership protocol. `automatic` selects `local` if the node listens on a
+/// loopback address, and `lan` otherwise.
 enum class membership_profile : std::uint8_t { automatic, local, lan };
 
-/// Who the node is on its links, and who may call it. Without a certificate whoever has the cluster's key
-/// may.
+/// Authentication and authorization settings. Without a certificate, any peer that has the cluster key may
+/// call the node. See framework/docs/guides/security.md.
 struct trust_options {
-  /// A file: see security/credentials.hpp. Read again whenever it changes.
+  /// The path of the PEM file with this node's certificate. The file is reloaded when it changes.
   std::string certificate;
-  /// The file with the private key. If empty, the key is in `certificate`.
+  /// The path of the private key file. If empty, the key is read from `certificate`.
   std::string certificate_key;
-  /// The file with the trusted CA certificates. If empty, the self-signed ones in `certificate` are trusted.
+  /// The path of the file with the trusted CA certificates. If empty, the self-signed certificates in
+  /// `certificate` are trusted.
   std::string certificate_authority;
-  /// What others have to show.
+  /// Whether peers must present a certificate, may use the cluster key, or may use plaintext.
   net::tls_mode tls = net::tls_mode::strict;
-  /// The authorization rules; see security/authorization/authorization_policy.hpp.
+  /// Authorization rules: who may call which methods (`allow`), named groups of principals (`roles`), which
+  /// nodes may call on behalf of others (`impersonate`), and which nodes may serve a service (`served_by`).
   std::vector<std::string> allow;
   std::vector<std::string> roles;
   std::vector<std::string> impersonate;
   std::vector<std::string> served_by;
-  /// Whether a node without a key may listen on addresses other than loopback.
+  /// Whether a node without a cluster key may listen on addresses other than loopback.
   bool insecure = false;
-  /// Whether operators may have its calls: see framework/docs/traffic.md.
+  /// Whether operators may record the parameters and results of this node's calls with `troupe record`.
   bool allow_recording = false;
 };
 
-/// How a line of the log looks: for people, or an object of JSON a line, for those who collect them.
+/// The format of log output: human-readable text, or one JSON object per line.
 enum class log_format : std::uint8_t { text, json };
 
 struct log_options {
+  /// The lowest severity that is logged.
   std::string level = "info";
   log_format format = log_format::text;
-  /// Where lines go, in its own format; null: to stderr. It is told from any thread, and must not block.
+  /// A custom destination for log messages, which applies its own formatting. If null, messages go to stderr.
+  /// The sink is called from any thread and must not block.
   spdlog::sink_ptr sink;
 };
 
 struct node_options {
-  /// A node that restarts under its name takes its predecessor's place at once.
+  /// The node's name, unique in the cluster. If empty, a name is generated. A node that restarts under the
+  /// same name immediately replaces its previous instance.
   std::string name;
-  /// Empty: "troupe"; of an observer, the cluster of whom it asks.
+  /// The cluster name. If empty, a member uses "troupe", and a client-only node (observer) adopts the name of
+  /// the cluster that it connects to.
   std::string cluster;
+  /// The address to listen on, for both TCP and UDP. Port 0 picks a free port.
   std::string listen = "127.0.0.1:0";
+  /// The address that other nodes connect to, if it differs from `listen` (as with 0.0.0.0 or NAT).
   std::string advertise;
+  /// The addresses (HOST:PORT) of existing members (seed nodes) through which to join the cluster. If empty,
+  /// this node starts a new cluster.
   std::vector<std::string> join;
+  /// The node's zone, used to prefer nearby replicas.
   std::string zone;
-  /// See security/keyring.hpp. Empty: keys are in memory only, and a change of them is to be written where
-  /// `cluster_key` comes from.
+  /// The path of the file that stores the cluster keys. The node rewrites it when keys are rotated. If empty,
+  /// rotated keys are kept only in memory, so you must update `cluster_key` yourself before a restart.
   std::string keyring;
-  /// Neither this nor a keyring, nor one that `load_keys` finds: the node is open to everybody who
-  /// reaches it, and listens on loopback alone, unless `trust.insecure` is set.
+  /// The cluster's shared secret, used if there is no keyring file yet. Without any key, the node accepts
+  /// every peer that can reach it, so it listens only on loopback unless `trust.insecure` is set.
   std::string cluster_key;
   trust_options trust;
   membership::role role = membership::role::member;
 
+  /// The number of threads in the worker pool, which runs services and `on_pool` jobs.
   std::size_t pool_threads = 2;
+  /// The time limit for graceful shutdown; see `node::stop`.
   duration drain_timeout = std::chrono::seconds(10);
   log_options log;
+  /// Whether faults may be injected into this node. For tests and experiments only.
   bool allow_faults = false;
 
   membership_profile profile = membership_profile::automatic;
-  /// Nothing: the profile's. A file or a command line that sets some of them begins with the profile's.
+  /// Settings of the gossip protocol. If unset, the preset selected by `profile` applies, with any individual
+  /// overrides from a file or the command line.
   std::optional<membership::options> membership;
   membership::discovery_options discovery;
   server::server_options server;
   router::options routing;
   net::connection_limits connections;
   net::keepalive_options keepalive;
-  /// Where this node answers HTTP, if it does.
+  /// The HTTP gateway's settings.
   troupe::gateway::options gateway;
-  /// Options of `service_config::list` by the service's name: they go before what the program says where it
-  /// hosts.
+  /// Overrides of `service_config` options, by service name. They take precedence over the values passed to
+  /// `node::host`.
   std::map<std::string, std::vector<option_setting>, std::less<>> hosting;
-  /// See every call and every request of this node, in this order.
+  /// Interceptors for all outgoing calls and incoming requests of this node. They run in this order.
   std::vector<std::shared_ptr<interceptor>> interceptors;
-  /// What this node speaks beyond the base of the protocol: all that this release does, unless a test plays
-  /// an older one.
+  /// The optional protocol features that this node supports. Tests restrict them to emulate an older release.
   wire::feature_set features = wire::feature_set::all();
 
-  /// Those of no section.
+  /// Returns the table of the top-level options, which belong to no section.
   static option_list<node_options> list();
-  /// Errors: invalid_argument, naming the option, its value and its bounds.
+  /// Validates all options. Returns `invalid_argument` with the name, value and bounds of the first invalid
+  /// one.
   result<void> validate() const;
 };
 
-/// Membership's options as a node with these options has them.
+/// Returns the membership settings that a node with these options uses.
 membership::options effective_membership_options(const node_options& options);
-/// `how` the program hosts a service, with what the options say of it instead.
-/// REQUIRES: the options are valid.
+/// Returns `config` with the overrides for `service` from `options.hosting` applied.
+/// REQUIRES: `options` is valid.
 service_config effective_service_config(const node_options& options, std::string_view service,
-                                        service_config how);
+                                        service_config config);
 
-/// Overrides `options` by what the file says: tables of options, [node] and one for each section, and
-/// [service."NAME"]. Errors: not_found for a file that is not there; invalid_argument for one that is no
-/// TOML, or has a key or a value that means nothing, with line and column.
+/// Applies the TOML file at `path` to `options`. The file may contain the table [node], one table per
+/// section, and [service."NAME"] tables. Returns `not_found` if the file does not exist, and
+/// `invalid_argument`, with line and column, for a syntax error, an unknown key or an invalid value.
 result<void> read_options_file(const std::string& path, node_options& options);
 
-/// What a command line says.
+/// A parsed command line.
 struct command_line {
   node_options options;
-  /// What was not an option: the program's words. Of a program that declares no options of its own, what was
-  /// not an option of the node's, too.
+  /// The positional arguments. If the program declares no options of its own, unrecognized options are
+  /// included.
   std::vector<std::string> arguments;
-  /// Set when the program should print this and end: the help text.
+  /// The help text, if help was requested. The program should print it and exit.
   std::string help;
 };
-/// Precedence: `defaults`, then the file of --config, then the other options. `own`, where the program has
-/// declared options of its own, takes theirs. Errors as above.
+/// Parses a command line. The file given by --config overrides `defaults`, and the other flags override the
+/// file. If `program` is not null, its options are parsed as well. Returns the same errors as
+/// `read_options_file`.
 result<command_line> read_command_line(int argc, const char* const* argv, const node_options& defaults,
-                                       program_options* own = nullptr);
+                                       program_options* program = nullptr);
 
 }  // namespace troupe

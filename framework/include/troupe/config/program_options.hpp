@@ -1,16 +1,17 @@
-// A program's own options, beside those of every node: a line for each.
+// Application-specific options, parsed together with the options that every node has.
 //
 //   int main(int argc, char** argv) {
 //     unsigned shard = 0;
-//     std::vector<std::string> folders;
-//     troupe::program_options own("One replica of one shard.");
-//     own.add_required("shard", shard, troupe::between(0, 999), "Which part of the corpus this is.");
-//     own.add("corpus", folders, "Folders of texts.");
-//     return troupe::run(argc, argv, own, [&](troupe::node& node) { ... });
+//     std::vector<std::string> directories;
+//     troupe::program_options options("Serves one shard of the search index.");
+//     options.add_required("shard", shard, troupe::between(0, 999), "The shard to serve.");
+//     options.add("corpus", directories, "Directories with the documents to index.");
+//     return troupe::run(argc, argv, options, [&](troupe::node& node) { ... });
 //   }
 //
-// They are read before `run` calls back, from the command line (--shard 3) or from the table [program] of the
-// file of --config, checked, and listed by --help. What is neither theirs nor the node's is an error.
+// `run` reads and validates the options before it calls the setup function. Values come from the command line
+// (--shard 3) or from the [program] table of the --config file. --help lists the options, and an unknown
+// option is an error.
 #pragma once
 
 #include <string>
@@ -23,37 +24,40 @@ namespace troupe {
 
 class program_options {
  public:
-  /// `about`: what the program does, a sentence for --help.
-  explicit program_options(std::string about = {}) : about_(std::move(about)) {}
+  /// `summary` is a one-sentence description of the program for --help.
+  explicit program_options(std::string summary = {}) : description_(std::move(summary)) {}
 
-  /// `into` keeps its value unless the option is given: a number, a duration, a text, a list of texts, a
-  /// bool (--verbose, --verbose=false), or an enum with bounds of `one_of`. It, and the characters of name
-  /// and sentence, must live until `run` has called back. Names are of a-z 0-9 _, and none of a node's.
+  /// Declares an option that is stored in `target`. If the option is not given, `target` keeps its value.
+  /// `Value` may be a number, a duration, a string, a vector of strings, a bool (--verbose, --verbose=false),
+  /// or an enum with `one_of` bounds.
+  ///
+  /// `name` consists of a-z, 0-9 and _, and must differ from all node options. `target` and the strings that
+  /// `name` and `help` refer to must stay valid until `run` calls the setup function.
   template <class Value>
-  program_options& add(std::string_view name, Value& into, const option_bounds& within,
-                       std::string_view sentence) {
-    return add(standalone_option<Value>(name, within, sentence), &into, presence::optional);
+  program_options& add(std::string_view name, Value& target, const option_bounds& bounds,
+                       std::string_view help) {
+    return add(standalone_option<Value>(name, bounds, help), &target, presence::optional);
   }
   template <class Value>
-  program_options& add(std::string_view name, Value& into, std::string_view sentence) {
-    return add(name, into, any_value(), sentence);
+  program_options& add(std::string_view name, Value& target, std::string_view help) {
+    return add(name, target, any_value(), help);
   }
-  /// The same; the program does not start without it.
+  /// Like `add`, but the program does not start unless the option is given.
   template <class Value>
-  program_options& add_required(std::string_view name, Value& into, const option_bounds& within,
-                                std::string_view sentence) {
-    return add(standalone_option<Value>(name, within, sentence), &into, presence::required);
+  program_options& add_required(std::string_view name, Value& target, const option_bounds& bounds,
+                                std::string_view help) {
+    return add(standalone_option<Value>(name, bounds, help), &target, presence::required);
   }
   template <class Value>
-  program_options& add_required(std::string_view name, Value& into, std::string_view sentence) {
-    return add_required(name, into, any_value(), sentence);
+  program_options& add_required(std::string_view name, Value& target, std::string_view help) {
+    return add_required(name, target, any_value(), help);
   }
-  /// Takes what is no option, in its order. `shown`: what --help calls it, "WORD...". Without this, words are
-  /// an error.
-  program_options& add_positional(std::string_view shown, std::vector<std::string>& into,
-                                  std::string_view sentence);
+  /// Collects the positional arguments in `target`, in order. `value_name` is their placeholder in --help,
+  /// such as "FILE...". Unless this is called, positional arguments are an error.
+  program_options& add_positional(std::string_view value_name, std::vector<std::string>& target,
+                                  std::string_view help);
 
-  // For whoever reads and shows them.
+  // The remaining members are used by Troupe's command-line parser and --help output, not by applications.
 
   enum class presence : bool { optional, required };
   struct entry {
@@ -61,25 +65,26 @@ class program_options {
     void* target = nullptr;
     presence requirement = presence::optional;
   };
-  const std::string& description() const { return about_; }
+  const std::string& description() const { return description_; }
   const std::vector<entry>& entries() const { return entries_; }
-  const entry* find(std::string_view written) const;
-  /// Errors: already_exists, for a name that is a node's or there twice.
+  /// Returns the option with the given name, or null if there is none.
+  const entry* find(std::string_view raw_name) const;
+  /// Returns `already_exists` if a name is declared twice or is taken by a node option.
   result<void> check() const;
 
   struct positional_args {
     std::string_view value_name;
     std::string_view description;
-    std::vector<std::string>* target = nullptr;  // null: there are no words
+    std::vector<std::string>* target = nullptr;  // null if positional arguments are not accepted
   };
-  const positional_args& positional() const { return rest_; }
+  const positional_args& positional() const { return positional_; }
 
  private:
-  program_options& add(const option& what, void* into, presence need);
+  program_options& add(const option& spec, void* target, presence requirement);
 
-  std::string about_;
+  std::string description_;
   std::vector<entry> entries_;
-  positional_args rest_;
+  positional_args positional_;
 };
 
 }  // namespace troupe

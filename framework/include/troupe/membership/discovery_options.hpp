@@ -1,4 +1,4 @@
-// A node's role in the cluster, and how often it looks for members.
+// Service discovery settings: a node's role in the cluster, and how often it looks up its seed nodes in DNS.
 #pragma once
 
 #include <cstdint>
@@ -8,15 +8,17 @@
 
 namespace troupe::membership {
 
-/// A `member` takes part: it is probed, and others learn of it. An `observer` only asks a member for what it
-/// knows, now and then: for tools that come and go.
+/// A `member` runs the gossip protocol, so other members know about it and probe it. An `observer` only
+/// fetches the member list from a member periodically, which suits short-lived tools.
 enum class role : std::uint8_t { member, observer };
 
-/// What each option is, and its bounds, stands in `list`.
+/// The options of the `discovery` section.
 struct discovery_options {
-  /// While nobody is found by the names, it is every membership::options::join_retry_interval.
+  /// How often the DNS names of the seed nodes are resolved again, from 1 s to 1 h. Until this node has
+  /// joined, it resolves them every `membership::options::join_retry_interval` instead.
   duration resolve_interval = std::chrono::seconds(30);
 
+  /// Returns the name, bounds and description of each option.
   static option_list<discovery_options> list();
 };
 

@@ -1,4 +1,5 @@
-// What a peer may cost; each option is told in `list`.
+// Limits and settings for the connections between nodes. See the `connections` section of
+// framework/docs/reference/options.md.
 #pragma once
 
 #include <chrono>
@@ -13,23 +14,27 @@ namespace troupe::net {
 
 struct connection_limits {
   wire::frame_limits frames;
-  /// So a key or a certificate that does not count any more opens nothing for longer.
+  /// The age at which a connection is replaced by a new one, from 100 ms to 24 h. Both sides authenticate
+  /// again, which limits how long a retired key or a replaced certificate remains usable.
   duration max_connection_age = std::chrono::hours(12);
-  /// See unix_socket.hpp.
+  /// Whether nodes on the same machine connect through Unix sockets instead of TCP.
   bool unix_sockets = true;
 
-  // Internal: the members below are not options. They exist for tests and the simulator.
+  // The members below are not configurable options. They exist for tests and the simulator.
 
-  /// `send` refuses frames when this many bytes are queued on a link, until the queue drops to
-  /// `low_watermark`.
+  /// A connection becomes congested, and rejects new requests, when more than this many bytes are queued on
+  /// it. It recovers when the queue drops to `low_watermark` bytes.
   std::size_t high_watermark = 4u << 20;
   std::size_t low_watermark = 1u << 20;
-  /// When this many bytes of chunked responses and streams are queued on a link, the node stops reading from
-  /// it until half of them are sent. It does not apply to callers, which hold their own requests.
+  /// If more than this many bytes of chunked responses and streams are queued on an accepted connection, the
+  /// node stops reading from it until the queue drops to half of this limit. The limit does not apply to
+  /// outgoing connections, whose queued requests the callers keep in memory anyway.
   std::size_t chunked_high_watermark = 64u << 20;
 
+  /// Returns the name, bounds and description of each option.
   static option_list<connection_limits> list();
-  /// Errors: invalid_argument, naming the option, its value and its bounds.
+  /// Returns `invalid_argument` if an option is out of range. The error names the option, its value and its
+  /// bounds.
   result<void> validate() const;
 };
 

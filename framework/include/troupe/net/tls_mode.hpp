@@ -1,4 +1,5 @@
-// The values of the option `tls`: how a peer must authenticate.
+// The values of the option `tls`, which sets how peers must authenticate. The relaxed modes let a running
+// cluster migrate to keys or certificates.
 #pragma once
 
 #include <cstdint>
@@ -6,9 +7,13 @@
 namespace troupe::net {
 
 enum class tls_mode : std::uint8_t {
-  strict,      // like this node: with a certificate if this node has one, otherwise with the cluster's key
-  keys,        // the cluster's key is also accepted
-  permissive,  // peers without TLS are also accepted, and are connected to without it
+  /// Peers must present a certificate if this node has one, and the cluster key otherwise.
+  strict,
+  /// Peers may use the cluster key even if this node has a certificate.
+  keys,
+  /// Like the mode `keys`, accepts the cluster key in place of a certificate. Also allows plaintext
+  /// connections to and from peers without TLS.
+  permissive,
 };
 
 }  // namespace troupe::net

@@ -1,8 +1,13 @@
-// A node: one process's part of a cluster, or one of several in a process. The facade of the framework.
+// The entry point of the framework. A `node` is one participant in a cluster: it hosts services and creates
+// clients. A process usually runs one node, but may run several.
+//
+// A server:
 //
 //   int main(int argc, char** argv) {
 //     return troupe::run(argc, argv, [](troupe::node& node) { node.host<cart_service>(); });
 //   }
+//
+// A client:
 //
 //   auto node = troupe::connect("127.0.0.1:7000");
 //   auto reply = node.client<shop::Cart>().get("ann").wait();
@@ -33,52 +38,59 @@ namespace troupe {
 
 class node_impl;
 
-/// Why a node or a service could not be started: a sentence that says what to do.
+/// Thrown if a node or a service cannot be started. `what()` says what failed and what to do.
 class start_error : public std::runtime_error {
  public:
-  explicit start_error(const error& problem) : std::runtime_error(problem.message), code_(problem.code) {}
+  explicit start_error(const error& failure) : std::runtime_error(failure.message), code_(failure.code) {}
   troupe::code code() const { return code_; }
 
  private:
   troupe::code code_;
 };
 
-/// For node::host_virtual: "bank.db", "postgresql://db/bank", "memory"; see storage::open. Throws
-/// start_error. A database needs its component: link troupe::sqlite or troupe::postgres.
-inline std::shared_ptr<storage::store> open_store(std::string_view place) {
-  auto opened = storage::open(place);
+/// Opens a state store for `node::host_virtual`. `location` is a SQLite file ("bank.db"), a PostgreSQL URL
+/// ("postgresql://db/bank") or "memory". Link `troupe::sqlite` or `troupe::postgres` to use a database.
+/// Throws `start_error` on failure.
+inline std::shared_ptr<storage::store> open_store(std::string_view location) {
+  auto opened = storage::open(location);
   if (!opened) throw start_error(opened.error());
   return *opened;
 }
 
-/// The members that ask the node something (`host`, `members`, `joined`, `explain...`, `set_policy`)
-/// wait for its actors: they are refused with FAILED_PRECONDITION, or a start_error, in an
-/// actor's turn and on the event loop. No member may be called while `stop` runs; stubs may.
+/// A running node, which owns its threads, sockets and hosted services.
 ///
-/// In a child created by fork() the parent's node is inert: `stop` and the destructor do nothing, and the
-/// members above and `wait()` fail with FAILED_PRECONDITION.
+/// `host`, `host_virtual`, `members`, `joined`, `set_policy`, `explain` and `explain_call` block. If called
+/// from a handler or on the event loop, they fail with FAILED_PRECONDITION, which is returned as an error or
+/// thrown as a `start_error`. Do not call any member function while `stop` is running; stubs remain safe to
+/// use.
+///
+/// In a child created by fork(), the parent's node is unusable: `stop` and the destructor do nothing, and the
+/// functions listed above and `call::wait` fail with FAILED_PRECONDITION.
 class node {
  public:
-  /// Starts the node: it listens, and looks for its seeds in the background. Throws start_error.
+  /// Starts the node. It begins listening immediately, and joins the cluster through the addresses in
+  /// `options.join` in the background. Throws `start_error` on failure.
   explicit node(node_options options = {});
   node(node&&) noexcept;
-  /// Stops, if `stop` was not called: see there.
+  /// Calls `stop`, unless the node has already stopped.
   ~node();
 
-  /// Starts a node that joins through `seed`, HOST:PORT of any member, and waits until it has. Throws
-  /// start_error: at once with what was said where the seed refuses it or nobody is there; after 5 s where
-  /// nothing is said.
+  /// Starts a node and blocks until it has joined the cluster through `seed`, the HOST:PORT of any member.
+  /// Throws `start_error` immediately if the seed rejects the node or nothing listens at that address, and
+  /// after 5 s if there is no response.
   static node join(const std::string& seed, node_options options = {});
 
-  /// Serves `Service`, which derives from a generated base, from now on. It is constructed from `arguments`
-  /// (by copy) in its actor's own context, now and after each time its actor dies. Throws start_error where a
-  /// service of that name is hosted here already, or where its construction throws.
+  /// Starts serving `Service`, which must derive from a generated service base class. The service is
+  /// constructed on its own actor from copies of `arguments`, now and after each restart. Throws
+  /// `start_error` if this node already hosts a service with that name, or if the constructor throws.
   template <class Service, class... Arguments>
-  void host(const service_config& how, Arguments... arguments) {
-    static_assert(!std::is_base_of_v<virtual_actor, Service>, "virtual actors are hosted by host_virtual");
-    host_made(descriptor_of<Service>(), how, [packed = std::make_tuple(std::move(arguments)...)] {
+  void host(const service_config& config, Arguments... arguments) {
+    static_assert(!std::is_base_of_v<virtual_actor, Service>, "use host_virtual() to host a virtual actor");
+    host_service(descriptor_of<Service>(), config, [packed = std::make_tuple(std::move(arguments)...)] {
       return std::apply(
-          [](const auto&... each) -> std::unique_ptr<service> { return std::make_unique<Service>(each...); },
+          [](const auto&... argument) -> std::unique_ptr<service> {
+            return std::make_unique<Service>(argument...);
+          },
           packed);
     });
   }
@@ -87,117 +99,138 @@ class node {
     host<Service>(service_config{});
   }
 
-  /// Serves an interface that says $Troupe.virtualActor, once this node is ready. For each key that it owns
-  /// an `Actor` is made at the first call: of the actor_key; of a troupe::state, where the class says
-  /// `using State = bank::AccountState;`; and of `arguments`. All replicas need the same store, which many
-  /// services may share, and no other cluster. Throws start_error as `host` does.
+  /// Hosts a virtual actor service, whose interface is annotated with `$Troupe.virtualActor`. Serving starts
+  /// after `mark_ready`. Each key is owned by one node, which constructs an `Actor` on the first call for
+  /// that key. The constructor receives the `actor_key`, then a `troupe::state` if the class declares `using
+  /// State = ...;`, then `arguments`.
+  ///
+  /// All replicas must use the same store. Several services may share a store, but different clusters must
+  /// not. Throws `start_error` as `host` does.
   template <class Actor, class... Arguments>
-  void host_virtual(const service_config& how, const std::shared_ptr<storage::store>& store,
+  void host_virtual(const service_config& config, const std::shared_ptr<storage::store>& store,
                     Arguments... arguments) {
-    host_actors(Actor::descriptor(), how, store, actor_class::of<Actor>(std::move(arguments)...));
+    host_actors(Actor::descriptor(), config, store, actor_class::of<Actor>(std::move(arguments)...));
   }
   template <class Actor, class... Arguments>
   void host_virtual(const std::shared_ptr<storage::store>& store, Arguments... arguments) {
     host_virtual<Actor>(service_config{}, store, std::move(arguments)...);
   }
 
-  /// A stub for the interface. Cheap to copy; works until the node stops, and fails calls afterwards.
+  /// Returns a stub for `Interface`. Stubs are cheap to copy. After the node has stopped, their calls fail
+  /// with UNAVAILABLE.
   template <class Interface>
   troupe::client<Interface> client() const {
-    return troupe::client<Interface>(port());
+    return troupe::client<Interface>(channel());
   }
-  /// The same, for replicas that are hosted under another name than the IDL's: see service_config::name.
+  /// Returns a stub for a service that is hosted under a name other than the one in the IDL; see
+  /// `service_config::name`.
   template <class Interface>
   troupe::client<Interface> client(std::string service) const {
-    return troupe::client<Interface>(port(), std::move(service));
+    return troupe::client<Interface>(channel(), std::move(service));
   }
-  /// Calls without generated code.
-  reflection::dynamic_client dynamic_client() const { return reflection::dynamic_client(port()); }
+  /// Returns a client that makes calls without generated code.
+  reflection::dynamic_client dynamic_client() const { return reflection::dynamic_client(channel()); }
 
-  /// Tells the cluster that everything is hosted: `troupe up` waits for it. `run` does it.
+  /// Announces to the cluster that this node has started all of its services. `troupe up` waits for this.
+  /// `run` and `join` call it automatically.
   void mark_ready();
 
-  /// Everyone this node knows, itself included, as of now.
+  /// Returns a snapshot of all members known to this node, including itself. Empty after the node has
+  /// stopped.
   std::vector<membership::member> members() const;
-  /// True once a seed has answered, or when there are none.
+  /// Returns true once one of the seed nodes in `node_options::join` has responded, or if that list is empty.
   bool joined() const;
 
-  // How this node chooses among a service's replicas from now on, whatever options and IDL say.
+  // `set_policy` changes the load-balancing policy that this node uses to call a service, overriding the
+  // options and the IDL. See framework/docs/guides/load-balancing.md.
 
-  /// `weights` of the score's terms; those left out stay as they are. Errors: invalid_argument.
+  /// Selects a built-in policy. A replica's score is a weighted combination of terms, and `weights` changes
+  /// the weights of the terms that it lists. Returns `invalid_argument` if a setting is invalid.
   result<void> set_policy(std::string_view service, balancing::policy_kind kind,
                           std::vector<router::weight_setting> weights = {});
-  /// By a policy of your own. It is used, and ends, on the event loop's thread, where nothing may block.
-  result<void> set_policy(std::string_view service, std::unique_ptr<balancing::policy> own);
+  /// Installs a custom policy. It runs and is destroyed on the event loop thread, so it must not block.
+  /// Returns `invalid_argument` if `policy` is null.
+  result<void> set_policy(std::string_view service, std::unique_ptr<balancing::policy> policy);
   template <class Interface>
-  result<void> set_policy(std::unique_ptr<balancing::policy> own) {
-    return set_policy(troupe::client<Interface>::descriptor().service, std::move(own));
+  result<void> set_policy(std::unique_ptr<balancing::policy> policy) {
+    return set_policy(troupe::client<Interface>::descriptor().service, std::move(policy));
   }
 
-  /// How this node's router sees the replicas of a service: each one's terms, score, share and state.
+  /// Explains how this node balances calls to `service`. The result lists each replica's state, share of the
+  /// traffic, and load-balancing score with its components.
   result<balancing::explanation> explain(std::string_view service) const;
-  /// A recent call that this node made: who got each attempt, why, and what came of it. `name` as errors
-  /// (call_error::call_id) and handlers (context::call_id) have it. Errors: not_found where it was not kept;
-  /// invalid_argument.
+  /// Returns the record of a recent call made by this node: which replica received each attempt, why, and
+  /// with what outcome. `name` is the id from `call_error::call_id` or `context::call_id`. Returns
+  /// `not_found` if the call was not recorded, and `invalid_argument` if `name` is malformed.
   result<router::recent_call> explain_call(std::string_view name) const;
 
   const std::string& name() const;
   const std::string& cluster() const;
   const endpoint& address() const;
-  /// Where it answers HTTP (node_options::gateway); null: nowhere.
+  /// Returns the address of the HTTP gateway, or null if it is disabled.
   const endpoint* gateway_address() const;
-  /// Where it answers Cap'n Proto RPC; the same.
+  /// Returns the address of the Cap'n Proto RPC listener, or null if it is disabled.
   const endpoint* rpc_address() const;
-  /// Where it answers monitors alone (the option metrics_listen); null: nowhere.
+  /// Returns the address of the metrics and health listener (option `metrics_listen`), or null if it is
+  /// disabled.
   const endpoint* metrics_address() const;
+  /// Returns this node's id and its epoch, which changes with each restart.
   identity self() const;
-  /// Whether others have to show a key of the cluster, or a certificate, before they get anything.
+  /// Returns true if peers must present the cluster key or a certificate before this node serves them.
   bool is_encrypted() const;
-  /// What the command line held that was no option.
+  /// Returns the command-line arguments that were not node options.
   const std::vector<std::string>& arguments() const;
 
-  /// Hands its virtual actors over, takes no new requests, waits for those under way (all up to
-  /// options::drain_timeout), leaves the cluster, ends every service and every thread. Once: who calls it
-  /// besides waits for that end, and gets 0. In an actor's turn, which it would wait for, it throws
-  /// application_error. Gives the number of requests that were still under way at the limit.
-  /// It also waits for handlers and `on_thread` jobs that are running, so it does not return while one is
-  /// stuck; `run` ends the process in that case.
+  /// Shuts the node down gracefully. The node hands its virtual actors off to other nodes, stops admitting
+  /// requests and waits for those in flight, for at most `node_options::drain_timeout` in total. It then
+  /// leaves the cluster and stops all services and threads. Returns the number of requests still in flight at
+  /// the timeout.
+  ///
+  /// Calling `stop` again waits for the shutdown to finish and returns 0. Calling it from a handler or on the
+  /// event loop would deadlock, so that throws `application_error`. `stop` never returns while a handler or
+  /// an `on_thread` job is stuck on its thread; `troupe::run` exits the process in that case.
   std::size_t stop();
-  /// `what` must not block (to stop the node, have another thread call `stop`). It is told, from some thread
-  /// of the node's, when the node should end: the cluster does not take it as a member, another process has
-  /// its name, or somebody asked it to by its admin service.
-  void on_shutdown_request(const std::function<void(const std::string& why)>& what);
+  /// Sets the callback that is invoked when the node should shut down: the cluster has rejected it, another
+  /// process has taken its name, or the admin service has received a request to stop it. The callback runs on
+  /// one of the node's threads, or immediately if shutdown was already requested. It must not block, so have
+  /// another thread call `stop`.
+  void on_shutdown_request(const std::function<void(const std::string& reason)>& callback);
 
  private:
   friend class program_run;
   friend class node_test_peer;
 
-  void host_made(const interface_descriptor& interface, const service_config& how,
-                 std::function<std::unique_ptr<service>()> make);
-  void host_actors(const interface_descriptor& interface, const service_config& how,
+  void host_service(const interface_descriptor& interface, const service_config& config,
+                    std::function<std::unique_ptr<service>()> factory);
+  void host_actors(const interface_descriptor& interface, const service_config& config,
                    std::shared_ptr<storage::store> store, actor_class actors);
-  std::shared_ptr<router::channel> port() const;
+  std::shared_ptr<router::channel> channel() const;
 
   std::unique_ptr<node_impl> impl_;
 };
 
-/// A client that does not join: it sees who is there and calls them, and hosts nothing. `address` is
-/// HOST:PORT of any member; the cluster's name need not be said. Waits and throws as node::join.
+/// Starts a client-only node, which discovers and calls services but does not become a member and hosts
+/// nothing. `address` is the HOST:PORT of any member, and the cluster name may be left empty. Blocks and
+/// throws as `node::join` does.
 node connect(const std::string& address, node_options options = {});
 
-/// What a program's main is: reads the command line (--help lists the options), starts a node, lets `setup`
-/// host services, serves until SIGTERM or SIGINT, drains, and returns the exit code: 0 after a clean end, 1
-/// where starting failed or the cluster does not take the node (with one line on stderr), 2 for a command
-/// line that makes no sense. A signal before the node is ready ends the process at once, as does a second
-/// one. If shutdown has not finished within `drain_timeout` (2 s at least), the process exits with status 1.
-/// The last second of that time is reserved for leaving the cluster.
+/// Implements `main` for a server. Parses the command line (--help lists the options), starts a node, calls
+/// `setup` to host services, serves until SIGTERM or SIGINT, and shuts down gracefully. Returns the exit
+/// code:
+/// - 0 after a clean shutdown.
+/// - 1 if startup failed or the cluster rejected the node. The reason is printed to stderr.
+/// - 2 if the command line is invalid.
 ///
-/// `own` are the program's options: they have their values when `setup` is called. A program that declares
-/// none may read node::arguments; options that it does not look at are an error, too.
+/// A second signal, or a signal before the node is ready, terminates the process immediately. If shutdown
+/// takes longer than `drain_timeout` (at least 2 s), the process exits with status 1. The last second of that
+/// time is reserved for leaving the cluster.
+///
+/// `program` declares the application's own options, which are set before `setup` is called. A program that
+/// declares none may read `node::arguments` instead; if it does not, unrecognized options are an error.
 int run(int argc, char** argv, const std::function<void(node&)>& setup);
 int run(int argc, char** argv, const node_options& defaults, const std::function<void(node&)>& setup);
-int run(int argc, char** argv, program_options& own, const std::function<void(node&)>& setup);
-int run(int argc, char** argv, program_options& own, const node_options& defaults,
+int run(int argc, char** argv, program_options& program, const std::function<void(node&)>& setup);
+int run(int argc, char** argv, program_options& program, const node_options& defaults,
         const std::function<void(node&)>& setup);
 
 }  // namespace troupe

@@ -1,4 +1,11 @@
-// Calls without generated code: for tools and gateways that learn an interface while they run.
+// A client that makes calls without generated code, for tools and gateways that discover interfaces at run
+// time.
+//
+//   const auto* method = view.find("get");  // `view` is an `interface_view`
+//   capnp::MallocMessageBuilder message;
+//   auto params = message.initRoot<capnp::DynamicStruct>(method->params);
+//   params.set("user", "ann");
+//   const auto reply = node.dynamic_client().start(*method, params.asReader()).wait();
 #pragma once
 
 #include <concepts>
@@ -20,59 +27,63 @@ namespace troupe::reflection {
 
 struct method_view;
 
-/// A method as a call needs it.
+/// The information needed to address and route a call to a method.
 struct method_info {
   std::string service;
   std::string name;
   std::uint64_t interface_id = 0;
   std::uint16_t ordinal = 0;
   rpc::method_traits traits;
-  std::string policy;  // that the interface declares; empty: none
+  std::string policy;  // the load-balancing policy that the interface declares, if any
 };
 
+/// A client for methods that are known only at run time. Get one from `node::dynamic_client`. Like the
+/// methods of a generated stub, the `start` functions return an unsent call; send it with `wait`, `then` or
+/// `co_await`.
 class dynamic_client {
  public:
-  explicit dynamic_client(std::shared_ptr<router::channel> port) : port_(std::move(port)) {}
+  explicit dynamic_client(std::shared_ptr<router::channel> channel) : channel_(std::move(channel)) {}
 
-  /// A copy whose calls are authorized as `principal` instead of as this node. For gateways.
+  /// Returns a copy whose calls are authorized as `principal` instead of as this node. Intended for gateways.
   /// REQUIRES: `principal` is not empty.
   dynamic_client on_behalf_of(std::string principal) const;
 
-  /// A call with these parameters, as a generated stub would make it: with every trait that is declared, and
-  /// to the replica that the affinity key prefers.
-  call<capnp::AnyPointer> start(const method_view& called, capnp::DynamicStruct::Reader params) const;
+  /// Creates a unary call with a copy of `params`. The method's annotations and affinity key apply, as with a
+  /// generated stub.
+  call<capnp::AnyPointer> start(const method_view& method, capnp::DynamicStruct::Reader params) const;
 
-  /// The same of a method with a stream (method_view::result_item_type). If `admit` is set, it limits the
-  /// stream's memory: see router::incoming_stream::limit_memory.
-  stream_call<capnp::AnyPointer, capnp::AnyPointer> start_stream(const method_view& called,
+  /// Creates a call to a server-streaming method. If `admit` is set, it is called with the size of each
+  /// incoming item, and can fail the stream to limit memory use.
+  stream_call<capnp::AnyPointer, capnp::AnyPointer> start_stream(const method_view& method,
                                                                  capnp::DynamicStruct::Reader params,
                                                                  router::item_admission admit = {}) const;
 
-  /// Of one that takes a stream (method_view::param_item_type); `start_bidi` where it gives one as well.
-  upload_call<capnp::AnyPointer, capnp::AnyPointer> start_upload(const method_view& called,
+  /// Creates a call to a client-streaming method.
+  upload_call<capnp::AnyPointer, capnp::AnyPointer> start_upload(const method_view& method,
                                                                  capnp::DynamicStruct::Reader params) const;
+  /// Creates a call to a bidirectional streaming method.
   bidi_call<capnp::AnyPointer, capnp::AnyPointer, capnp::AnyPointer> start_bidi(
-      const method_view& called, capnp::DynamicStruct::Reader params) const;
+      const method_view& method, capnp::DynamicStruct::Reader params) const;
 
-  /// `build` gets the capnp::AnyPointer::Builder of the parameters; `affinity` is the hash of the key, if
-  /// any.
+  /// Creates a unary call without a schema. `build` fills in the parameters, and `affinity` is the hash of
+  /// the affinity key, if there is one.
   template <std::invocable<capnp::AnyPointer::Builder> Build>
-  call<capnp::AnyPointer> start(const method_info& called, std::optional<std::uint64_t> affinity,
+  call<capnp::AnyPointer> start(const method_info& method, std::optional<std::uint64_t> affinity,
                                 Build&& build) const {
-    auto made = prepare(called);
-    made->affinity = affinity;
-    build(made->params());
-    return {std::move(made), port_};
+    auto outgoing = prepare(method);
+    outgoing->affinity = affinity;
+    build(outgoing->params());
+    return {std::move(outgoing), channel_};
   }
 
  private:
-  /// With what it needs to read a stream, and to send one.
-  router::call_ptr prepare_streams(const method_view& called, capnp::DynamicStruct::Reader params) const;
-  router::call_ptr prepare(const method_info& called) const;
-  router::call_ptr prepare(const method_view& called, capnp::DynamicStruct::Reader params) const;
+  /// Creates an unsent call of a streaming method, with `params` as its parameters, and sets up its streams.
+  router::call_ptr prepare_streams(const method_view& method, capnp::DynamicStruct::Reader params) const;
+  router::call_ptr prepare(const method_info& method) const;
+  router::call_ptr prepare(const method_view& method, capnp::DynamicStruct::Reader params) const;
 
-  std::shared_ptr<router::channel> port_;
-  std::string principal_;  // empty: this node itself
+  std::shared_ptr<router::channel> channel_;
+  std::string principal_;  // if empty, calls are authorized as this node
 };
 
 }  // namespace troupe::reflection

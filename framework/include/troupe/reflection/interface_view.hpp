@@ -1,5 +1,5 @@
-// An interface as a node describes it, loaded while the program runs: its methods, with what their author
-// declared. No generated code.
+// Run-time reflection for service interfaces. An `interface_view` is loaded from a Cap'n Proto schema,
+// usually one fetched from a node, and describes the methods and their annotations without generated code.
 #pragma once
 
 #include <cstdint>
@@ -20,60 +20,67 @@
 
 namespace troupe::reflection {
 
+/// Describes one method. Its schemas are valid only as long as the `interface_view` that contains it.
 struct method_view {
   method_info info;
   capnp::StructSchema params;
   capnp::StructSchema results;
-  /// What its stream of results has; none where it has no stream.
+  /// The item type of the result stream, if the method returns one.
   std::optional<capnp::Type> result_item_type;
-  /// The same of its stream of parameters.
+  /// The item type of the parameter stream, if the method takes one.
   std::optional<capnp::Type> param_item_type;
-  /// Where that can go on behind an item: the parameter, and the field of the items that it is set to.
+  /// Set if the result stream is resumable. The pair holds a method parameter and a field of the item type.
+  /// To resume after an item, copy that field of the item into the parameter.
   std::optional<std::pair<capnp::StructSchema::Field, capnp::StructSchema::Field>> resume_fields;
-  /// The declared affinity key: the groups and structs that it is in, then itself; empty where there is none.
+  /// The path from the parameter struct to the affinity key, outermost field first. Empty if the method has
+  /// no affinity key.
   std::vector<capnp::StructSchema::Field> affinity;
 
-  /// "get (user :Text) -> (items :List(Item))".
+  /// Returns the signature in IDL syntax: "get (user :Text) -> (items :List(Item))".
   std::string signature() const;
 };
 
 class interface_view {
  public:
-  /// From the nodes that schema_nodes collected, as they came over the wire. They may be untrusted.
-  /// Errors: data_loss, if they fail the checks of schema_validation.hpp.
+  /// Loads an interface from schema nodes received over the network, which may be untrusted. Returns
+  /// `data_loss` if they fail validation.
   static result<interface_view> load(const std::string& service, std::uint64_t interface_id,
                                      capnp::List<capnp::schema::Node>::Reader nodes);
 
-  /// Of one that this program was built with.
-  static result<interface_view> load(const std::string& service, capnp::InterfaceSchema known);
+  /// Loads an interface that is compiled into this program.
+  static result<interface_view> load(const std::string& service, capnp::InterfaceSchema compiled);
 
   const std::string& service() const { return service_; }
-  /// By which callers choose a replica, where nobody says otherwise; empty where none is declared.
+  /// Returns the load-balancing policy that the interface declares, or an empty string if it declares none.
   const std::string& policy() const { return policy_; }
-  /// Inherited ones included, own ones first. They live as long as this view, moved or not.
+  /// Returns the interface's own methods, followed by the inherited ones. They stay valid as long as this
+  /// view does, even if it is moved.
   const std::vector<method_view>& methods() const { return methods_; }
+  /// Looks up a method. Returns null if there is no such method.
   const method_view* find(std::string_view name) const;
   const method_view* find(std::uint64_t interface_id, std::uint16_t ordinal) const;
-  /// It lives as long as this view, moved or not.
+  /// Returns the schema, which stays valid as long as this view does, even if it is moved.
   capnp::InterfaceSchema schema() const { return schema_; }
 
  private:
   template <class Nodes>
   static result<interface_view> load_all(const std::string& service, std::uint64_t interface_id,
                                          const Nodes& nodes);
-  void add_methods(capnp::InterfaceSchema of, std::vector<std::uint64_t>& seen);
+  void add_methods(capnp::InterfaceSchema interface, std::vector<std::uint64_t>& seen);
 
   std::string service_;
   std::string policy_;
-  std::unique_ptr<capnp::SchemaLoader> loader_;  // owns what the schemas point to
+  std::unique_ptr<capnp::SchemaLoader> loader_;  // owns the data that the schemas point to
   capnp::InterfaceSchema schema_;
   std::vector<method_view> methods_;
 };
 
-/// The hash of the affinity key, as the generated stub makes it; none where the method has no key.
-std::optional<std::uint64_t> affinity_key(const method_view& called, capnp::DynamicStruct::Reader params);
+/// Returns the hash of the affinity key in `params`, as a generated stub computes it, or `std::nullopt` if
+/// the method has no affinity key.
+std::optional<std::uint64_t> affinity_key(const method_view& method, capnp::DynamicStruct::Reader params);
 
-/// "user", "owner.id"; empty where the method has no key.
-std::string affinity_name(const method_view& called);
+/// Returns the path of the affinity key, such as "user" or "owner.id", or an empty string if the method has
+/// none.
+std::string affinity_name(const method_view& method);
 
 }  // namespace troupe::reflection

@@ -1,4 +1,4 @@
-// JSON to the parameters of a method, and its results to JSON, by the schema alone.
+// Schema-driven conversion between JSON and the parameters, results and stream items of a method.
 #pragma once
 
 #include <cstddef>
@@ -14,32 +14,37 @@
 
 namespace troupe::reflection {
 
-/// Gives the content of a file that a text names. For a person's command line: nobody else's JSON may name
-/// files.
+/// Returns the contents of a file that JSON input refers to as "@PATH". Provide one only for trusted input,
+/// such as the user's own command line.
 using file_reader = std::function<result<std::string>(const std::string& path)>;
 
-/// Fills the parameters by Cap'n Proto's JSON rules: an integer may be a text, as 64 bits are more than most
-/// programs' JSON numbers hold (this one reads both exactly); Data is a list of bytes, base64, or "@PATH"
-/// where there is a reader of files; an enum is a name, or a number; of a union one member is said. Errors:
-/// invalid_argument, naming the field and showing the parameters; `params` is half filled then.
-/// The text may be untrusted: it is rejected if it is nested deeper than 64 levels, or if its structs would
-/// take more than 8 MiB plus 16 times its size.
-result<void> fill_params(const method_view& called, std::string_view text,
+/// Parses the JSON in `text` into `params`, following Cap'n Proto's JSON mapping:
+/// - An integer may be a number or a string, because many JSON libraries cannot represent 64 bits. Both forms
+///   are read exactly.
+/// - Data is an array of bytes, a base64 string or, if `files` is set, "@PATH".
+/// - An enum is a name or a number.
+/// - A union is given as one of its members.
+///
+/// On failure, returns `invalid_argument` with the offending field and the method's parameter list, and
+/// leaves `params` partly filled. `text` may be untrusted: it is rejected if it is nested deeper than 64
+/// levels, or if its structs would take more than 8 MiB plus 16 times its size.
+result<void> fill_params(const method_view& method, std::string_view text,
                          capnp::DynamicStruct::Builder params, const file_reader& files = {});
 
-/// An item of a stream that the method takes (method_view::param_item_type), the same way.
+/// Like `fill_params`, but parses one item of a parameter stream. `type` is `method_view::param_item_type`.
 result<void> fill_item(std::string_view text, capnp::Type type, capnp::AnyPointer::Builder item,
                        const file_reader& files = {});
 
-/// By the same rules. Errors: data_loss for what JSON cannot say, and if the text would exceed 32 MiB plus 32
-/// times the size of the message.
-/// `bytes_max` also limits the memory of the conversion: the text, and 8 bytes for each element of a list
-/// that may need line breaks. It is raised to 1.5 times the size of the message, so that plain Text and Data
-/// always fit. Exceeding it is data_loss as well.
+/// Converts `results` to JSON, using the mapping described at `fill_params`. Returns `data_loss` if a value
+/// cannot be represented in JSON, or if the output would exceed 32 MiB plus 32 times the size of the message.
+///
+/// If `max_bytes` is set, also returns `data_loss` if the conversion needs more memory than that. The memory
+/// counted is the output, plus 8 bytes per element of each list that may span several lines. A limit below
+/// 1.5 times the size of the message is raised to that value, so that plain Text and Data always fit.
 result<std::string> to_json_text(capnp::DynamicStruct::Reader results,
-                                 std::optional<std::size_t> bytes_max = std::nullopt);
-/// An item of a stream, in one line.
+                                 std::optional<std::size_t> max_bytes = std::nullopt);
+/// Like `to_json_text`, but converts one stream item to a single line.
 result<std::string> to_json_line(capnp::AnyPointer::Reader item, capnp::Type type,
-                                 std::optional<std::size_t> bytes_max = std::nullopt);
+                                 std::optional<std::size_t> max_bytes = std::nullopt);
 
 }  // namespace troupe::reflection

@@ -1,4 +1,5 @@
-// Why a call failed, with everything that was tried: what the user's `reply.error()` is.
+// The error of a failed call, as returned by `reply.error()`. In addition to the status code and message, it
+// lists every attempt and reports whether the call may have been executed.
 #pragma once
 
 #include <string>
@@ -10,36 +11,36 @@
 
 namespace troupe {
 
-/// One attempt of a failed call, as a reader of a log wants it.
+/// One attempt of a failed call, formatted for logs.
 struct call_attempt {
-  std::string node;     // "cart-2"
-  std::string address;  // "127.0.0.1:7102"
-  double score = 0;     // at the pick; the lowest wins
+  std::string node;     // the node's name, such as "cart-2"
+  std::string address;  // the node's address, such as "127.0.0.1:7102"
+  double score = 0;     // the replica's load-balancing score when it was picked; lower is better
   duration elapsed{0};
-  std::string outcome;  // "refused: overloaded, not executed -> tried elsewhere"
+  std::string outcome;  // how the attempt ended, and why the call was or was not retried
 };
 
 struct call_error : error {
-  std::string target;   // "shop.Cart.checkout"
-  std::string call_id;  // its name (troupe/base/ids.hpp), for `troupe explain`; empty where it never began
+  std::string target;   // the service and method, such as "shop.Cart.checkout"
+  std::string call_id;  // the ID to pass to `troupe explain`; empty if the call never started
   duration elapsed{0};
   duration timeout{0};
   std::vector<call_attempt> attempts;
-  std::string replica_summary;  // "3 alive, 1 suspect (cart-4, silent for 4.1 s)"; empty where unknown
-  std::string hint;             // empty where there is nothing to advise
-  /// False guarantees that no handler ran for this call, so it is safe to call again whatever the method
-  /// does. True if any attempt got a response, even an error, or if its outcome is unknown, or if a stream
-  /// had started. `code` is no guide: it describes only the last attempt.
+  std::string replica_summary;  // the state of the service's replicas; may be empty
+  std::string hint;             // a suggested fix; may be empty
+  /// If false, no handler ran for this call, so it is safe to retry even if the method is not idempotent.
+  /// True if any attempt got a response (even an error) or has an unknown outcome, or if a stream had
+  /// started. Do not infer this from `code`, which describes only the last attempt.
   bool may_have_executed = true;
-  rpc::retry_advice advice = rpc::retry_advice::may_retry;  // from replicas that see everybody overloaded
+  /// Whether retrying the call is advisable. It is `do_not_retry` if the whole service is overloaded.
+  rpc::retry_advice advice = rpc::retry_advice::may_retry;
 
-  /// One attempt a line, as experience shows that people need it:
+  /// Formats the error for a log, with one line per attempt:
   ///
-  ///   shop.Cart.checkout UNAVAILABLE after 2 attempts, 158 ms of 300 ms: connection lost after sending
-  ///     1  cart-2  127.0.0.1:7102  score 0.31   38 ms  refused: overloaded -> tried elsewhere
-  ///     2  cart-1  127.0.0.1:7101  score 0.44  120 ms  connection lost after sending -> not repeated
+  ///   shop.Cart.checkout UNAVAILABLE after 2 attempts, 158 ms of 300 ms: ...
+  ///     1  cart-2  127.0.0.1:7102  score 0.31   38 ms  rejected, not executed: overloaded -> retried ...
+  ///     2  cart-1  127.0.0.1:7101  score 0.44  120 ms  no response: connection lost ... -> not retried ...
   ///     call: 0f3c91d2a7b4e865-1000001
-  ///     known: 3 alive, 1 suspect (cart-4)
   ///     hint: ...
   std::string explain() const;
 };

@@ -1,5 +1,5 @@
-// How much a call matters, and which attempt of it a request is: what decides who is turned away first when a
-// replica has more requests than it should hold.
+// Request criticality, the main input to load shedding: an overloaded replica rejects the least critical
+// requests first. See framework/docs/guides/load-shedding.md.
 //
 // Source: Beyer et al., "Site Reliability Engineering" (2016), chapter 21, "Criticality".
 #pragma once
@@ -10,23 +10,25 @@
 
 namespace troupe::rpc {
 
-/// `$Troupe.criticality` in the IDL; the numbers travel on the wire. Normal unless said or inherited.
+/// How important a call is; an overloaded replica rejects the least critical calls first. Set it with
+/// `$Troupe.criticality` or `call::criticality`. Otherwise a call inherits the criticality of the request
+/// being handled, or is `normal`. The numbers are part of the wire format.
 enum class criticality : std::uint8_t {
-  sheddable = 0,  // can be left out, or made up for later: prefetching, batches
+  sheddable = 0,  // work that can be dropped or done later, such as prefetching and batch jobs
   normal = 1,
-  critical = 2,  // somebody notices at once: a payment, a login
+  critical = 2,  // work whose failure users notice immediately, such as a payment or a login
 };
 
 inline constexpr std::size_t criticality_count = 3;
 
-/// A number from the wire; one that is none of them counts as normal.
+/// Converts a number received from a peer. Unknown numbers become `normal`.
 constexpr criticality criticality_from_wire(std::uint8_t number) {
   return number < criticality_count ? static_cast<criticality>(number) : criticality::normal;
 }
 
 std::string_view to_string(criticality value);
 
-/// Is it the call's first attempt, or one that follows (a failover, a backup, a hedge)?
+/// Distinguishes the first attempt of a call from its retries and hedges.
 enum class attempt_kind : bool { first, subsequent };
 
 }  // namespace troupe::rpc

@@ -1,5 +1,5 @@
-// What the interface's author declares about executing a method twice, or within itself, and what a replica
-// advises about that.
+// Per-method settings that control retries, hedging and call cycles, and the retry advice that replicas
+// return. See framework/docs/guides/retries.md.
 #pragma once
 
 #include <cstdint>
@@ -7,33 +7,35 @@
 
 namespace troupe::rpc {
 
-/// `$Troupe.idempotency` in the IDL; the numbers travel on the wire. The default is `none`.
+/// Whether a method may safely execute more than once (`$Troupe.idempotency`). The default is `none`. The
+/// numbers are part of the wire format.
 enum class idempotency : std::uint8_t {
-  none = 0,        // never executed twice
-  idempotent = 1,  // executing twice is as good as once
-  read_only = 2,   // changes nothing
+  none = 0,        // non-idempotent, so a call is never executed twice
+  idempotent = 1,  // executing a call twice has the same effect as executing it once
+  read_only = 2,   // has no side effects
 };
 
-/// `$Troupe.hedge` in the IDL: may a second attempt start when the first is slower than usual? Only where the
-/// method is idempotent or read-only.
+/// Whether the router may send a second attempt if the first exceeds the method's 95th percentile latency
+/// (`$Troupe.hedge`). Applies only to idempotent and read-only methods.
 enum class hedging : bool { off, on };
 
-/// `$Troupe.hedgeOnStall` in the IDL: may a second attempt start when the first has stalled? Only where the
-/// method is idempotent or read-only.
+/// Whether the router may send a second attempt if the first appears stuck, having taken several times the
+/// method's 99th percentile latency (`$Troupe.hedgeOnStall`). Applies only to idempotent and read-only
+/// methods.
 enum class stall_hedging : bool { off, on };
 
-/// `$Troupe.onCallCycle` in the IDL: what becomes of a call that comes back to a service which waits for it.
+/// How to treat a cyclic call, such as the second call to A in A -> B -> A (`$Troupe.onCallCycle`).
 enum class call_cycle : std::uint8_t {
-  admit = 0,   // let in, however full the service is
-  queue = 1,   // as any other
-  reject = 2,  // not made
+  admit = 0,   // admit the call even if the service is at its concurrency limit
+  queue = 1,   // treat the call like any other
+  reject = 2,  // fail the call with FAILED_PRECONDITION without sending it
 };
 
-/// What a replica that refuses for overload advises. `do_not_retry`: it sees that the others are no better
-/// off.
+/// Returned by a replica that rejects a request because of overload. `do_not_retry` means that the other
+/// replicas appear to be overloaded too.
 enum class retry_advice : bool { may_retry, do_not_retry };
 
-/// As the IDL spells it: "readOnly".
+/// Returns the name used in the IDL, such as "readOnly".
 std::string_view to_string(idempotency value);
 std::string_view to_string(call_cycle value);
 

@@ -1,9 +1,8 @@
-// What an interface's author declares about a method, as one value: read from the annotations in the IDL,
-// kept in generated code, copied whole into each call, and acted on by the router.
+// The per-method settings declared by IDL annotations, comparable to a method config in gRPC. Generated code
+// stores them, each call gets a copy, and the router acts on them.
 //
-// Adding a fact: an annotation in idl/troupe/annotations.capnp, a member here, an entry in the table of
-// annotation_table.cpp, and whatever acts on it. What reads schemas, generates code and shows interfaces
-// works from that table.
+// To add a trait, add an annotation to idl/troupe/annotations.capnp, a member here, and an entry to
+// annotation_table.cpp. Reflection, code generation and `troupe describe` are driven by that table.
 #pragma once
 
 #include <chrono>
@@ -18,19 +17,25 @@
 
 namespace troupe::rpc {
 
-/// What stands for the policy of a service that says $Troupe.virtualActor: a call goes to its key's owner.
+/// The load-balancing policy of `$Troupe.virtualActor` services, which routes each call to the node that owns
+/// the actor's key.
 inline constexpr std::string_view owner_policy = "owner";
 
 struct method_traits {
   rpc::idempotency idempotency = rpc::idempotency::none;
-  hedging hedge = hedging::off;                      // acted on where the idempotency allows it
-  stall_hedging hedge_on_stall = stall_hedging::on;  // the same
-  std::optional<rpc::criticality> criticality;  // none: that of the call that is being answered, or normal
+  /// Whether the router may send a second attempt if the first exceeds the method's p95 latency. Ignored for
+  /// non-idempotent methods.
+  hedging hedge = hedging::off;
+  stall_hedging hedge_on_stall = stall_hedging::on;  // ignored for non-idempotent methods
+  /// How important the call is when a server sheds load. If unset, a call made by a handler inherits the
+  /// criticality of the handler's request, and any other call is `normal`.
+  std::optional<rpc::criticality> criticality;
   rpc::call_cycle on_call_cycle = call_cycle::admit;
-  /// Between two items of a stream; 0: any time. In seconds, as each call carries it.
+  /// A duration in whole seconds. It has only 16 bits because every call holds a copy of this struct.
   using idle_duration = std::chrono::duration<std::uint16_t>;
+  /// The maximum time between two items of a stream. 0 means no limit.
   idle_duration stream_idle_timeout{0};
-  duration timeout = std::chrono::seconds(1);  // for the whole call, attempts included
+  duration timeout = std::chrono::seconds(1);  // covers the whole call, including retries
 
   constexpr rpc::criticality criticality_or_normal() const {
     return criticality.value_or(rpc::criticality::normal);
@@ -39,7 +44,7 @@ struct method_traits {
   friend bool operator==(const method_traits&, const method_traits&) = default;
 };
 
-/// Errors: invalid_argument, where two of them contradict each other.
-result<void> validate(const method_traits& declared);
+/// Checks a method's settings, and returns `invalid_argument` if two of them contradict each other.
+result<void> validate(const method_traits& traits);
 
 }  // namespace troupe::rpc

@@ -1,4 +1,6 @@
-// Where a call belongs in a trace: it travels with each request, from handler to handler.
+// Distributed tracing context (W3C Trace Context). Each request carries one, and a handler's outgoing calls
+// inherit its trace id. To continue an external trace, parse its `traceparent` header and pass the result to
+// `call::parent_trace`.
 #pragma once
 
 #include <cstdint>
@@ -11,31 +13,33 @@
 
 namespace troupe::rpc {
 
-/// W3C trace context.
+/// The fields of a W3C `traceparent` header.
 struct trace_context {
-  std::uint64_t high = 0;  // of the trace's id
+  std::uint64_t high = 0;  // upper 64 bits of the trace id
   std::uint64_t low = 0;
-  std::uint64_t span = 0;  // another one for each attempt
+  std::uint64_t span = 0;  // span id, different for each attempt
   std::uint8_t flags = 0;
 
-  /// Whether there is a trace at all.
+  /// Returns true if the trace id is set.
   explicit operator bool() const { return (high | low) != 0; }
-  /// 32 hex digits.
+  /// Returns the trace id as 32 hexadecimal digits.
   std::string id() const;
-  /// "00-<32 hex>-<16 hex>-<2 hex>", as in a `traceparent` header.
+  /// Returns the value of a `traceparent` header: "00-<32 hex>-<16 hex>-<2 hex>".
   std::string traceparent() const;
-  /// What `id` says, without a span; nothing for a text that is none.
+  /// Parses a trace id of 32 hexadecimal digits, as `id()` returns it. The span id of the result is 0.
+  /// Returns `std::nullopt` if the string is malformed.
   static std::optional<trace_context> parse_id(std::string_view id);
-  /// What `traceparent` says; nothing for a text that is none.
+  /// Parses a `traceparent` header value. Returns `std::nullopt` if it is malformed.
   static std::optional<trace_context> parse(std::string_view traceparent);
 
-  /// Whether everybody who sees a call of it remembers that: one in 64, the same ones for all, and those that
-  /// W3C's flag says it of.
+  /// Returns true if nodes record the calls of this trace. A trace is sampled if it has the W3C "sampled"
+  /// flag or if its id is a multiple of 64, so all nodes make the same decision.
   bool is_sampled() const { return *this && ((low & 63) == 0 || (flags & 1) != 0); }
 
-  /// In [0, 1), evenly: who is refused first while there are too many requests. All calls that are made for
-  /// one user's request have the same, and nobody has a low one for long: it changes every 16 s of the wall
-  /// clock. 1 without a trace.
+  /// Returns a priority that is uniformly distributed in [0, 1), or 1 if there is no trace. Under overload,
+  /// lower priorities are shed first. All calls of one trace have the same priority, so they tend to be
+  /// admitted or shed together. Priorities are reshuffled every 16 s of wall-clock time, so that no trace is
+  /// starved for long.
   double shedding_priority(std::uint64_t wall_seconds) const {
     return *this ? static_cast<double>(mix(high ^ mix(low ^ mix(wall_seconds / 16))) >> 11) * 0x1.0p-53 : 1;
   }
@@ -43,14 +47,15 @@ struct trace_context {
   friend bool operator==(const trace_context&, const trace_context&) = default;
 };
 
-/// What tracing systems add to it, as a `tracestate` header has it, is the one metadata that calls inherit.
+/// The metadata key for the W3C `tracestate` header. It is the only metadata that a handler's calls inherit.
 inline constexpr const char* trace_state_key = "tracestate";
 
-/// The span of an attempt: whoever knows who made it can name it again.
+/// Returns the span id of an attempt. Span ids are deterministic, so any node can recompute them.
 std::uint64_t span_of(attempt_id attempt, const identity& caller);
-/// That of a call with several attempts, theirs being below it.
+/// Returns the id of the span that covers a whole call. If the call has several attempts, this span is the
+/// parent of their spans.
 std::uint64_t span_of(call_id call, const identity& caller);
-/// That of an attempt's execution.
+/// Returns the id of the server-side span for the attempt whose span id is `attempt`.
 std::uint64_t server_span_of(std::uint64_t attempt);
 
 }  // namespace troupe::rpc

@@ -1,4 +1,5 @@
-// What the serving half of a node bounds; each option is told in `list`.
+// Limits and timeouts of a node's RPC server, set in the option section `server`.
+// framework/docs/reference/options.md lists their valid ranges.
 #pragma once
 
 #include <cstddef>
@@ -9,21 +10,44 @@
 namespace troupe::server {
 
 struct server_options {
+  /// The maximum number of inbound connections. Further connections are rejected.
   std::size_t max_connections = 10'000;
+  /// The maximum number of established inbound connections from one IP address.
   std::size_t max_connections_per_address = 5'000;
+  /// The maximum number of inbound connections with an incomplete handshake. Above it, the IP address with
+  /// the most such connections has its oldest one closed. Capped at a quarter of the file descriptor limit.
   std::size_t max_pending_handshakes = 2'000;
+  /// The memory limit for the admitted requests of all services, in bytes. Above it, requests are rejected.
+  /// Partially received messages have a separate limit of the same size.
   std::size_t max_request_bytes = 256u << 20;
+  /// The memory limit for unsent responses and stream items of all peers, in bytes. Above it, backpressure
+  /// applies to every peer for which more than 1 MiB is waiting to be sent.
   std::size_t max_response_bytes = 256u << 20;
+  /// The memory limit for one peer across all of its connections, in bytes. Backpressure applies while the
+  /// peer's unsent responses exceed a quarter of the limit. New requests are rejected if the peer's requests
+  /// in flight would exceed half of the limit.
   std::size_t max_peer_bytes = 224u << 20;
+  /// The maximum number of open streams across all services. Further streaming calls fail with
+  /// `RESOURCE_EXHAUSTED`.
   std::size_t max_streams = 100'000;
+  /// An inbound connection is closed if it does not complete its handshake within this time.
   duration handshake_timeout = std::chrono::seconds(5);
-  /// Callers ping every 250 ms.
+  /// An inbound connection is closed if nothing is received on it for this long. Callers ping every 250 ms,
+  /// so a healthy connection is never idle.
   duration idle_timeout = std::chrono::seconds(30);
+  /// An inbound connection is closed if it has queued output and the peer reads none of it for this long.
   duration write_timeout = std::chrono::seconds(15);
+  /// A service that has work but makes no progress for this long is reported as stuck, and its node as not
+  /// ready.
   duration stuck_timeout = std::chrono::seconds(5);
+  /// The maximum number of threads for blocking work that handlers pass to `on_thread`. The threads are
+  /// shared by all services and started on demand.
   std::size_t max_blocking_threads = 128;
+  /// The maximum number of `on_thread` jobs that wait for a thread. Further jobs fail with
+  /// `RESOURCE_EXHAUSTED`.
   std::size_t max_blocking_queue_size = 10'000;
 
+  /// Returns the name, bounds and description of each option.
   static option_list<server_options> list();
 };
 

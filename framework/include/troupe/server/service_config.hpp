@@ -1,6 +1,12 @@
-// How a service is hosted: where its turns run, and how much it admits. What each option is, and its bounds,
-// stands in `list`. What a program writes is the default: who runs the nodes may say otherwise for a service
-// by its name, as [service."shop.Cart"] hosting.max_in_flight = 64.
+// Per-service hosting options: which thread runs the handlers, how many instances there are, and how much
+// load the service admits.
+//
+// Values set in code are defaults. An operator can override them for a service by name:
+//
+//   [service."shop.Cart"]
+//   hosting.max_in_flight = 64
+//
+// framework/docs/reference/options.md lists the valid ranges.
 #pragma once
 
 #include <cstdint>
@@ -14,48 +20,59 @@
 
 namespace troupe {
 
-/// Which thread runs a service's turns.
+/// The thread on which a service's handlers run.
 enum class placement : std::uint8_t {
-  event_loop,  // the node's event loop: no hop at all, for handlers that never block
-  pool,        // CAF's scheduler: for handlers that compute
-  thread,      // a thread of its own: for handlers that block
+  event_loop,  // The node's event loop. Avoids a thread switch; handlers must never block.
+  pool,        // CAF's shared thread pool, for CPU-bound handlers.
+  thread,      // A dedicated thread for each instance, for handlers that block.
 };
 
 std::string_view to_string(placement value);
 
-/// How a service is hosted.
+/// The hosting options of one service.
 struct service_config {
   placement runs_on = placement::pool;
-  /// The limit on requests that are queued, running or suspended. Further requests fail with
-  /// RESOURCE_EXHAUSTED, unexecuted. With `priority_shedding`, normal requests may use 90% of it and
-  /// sheddable ones 70%.
+  /// The maximum number of requests that are queued, running or suspended. Further requests fail with
+  /// `RESOURCE_EXHAUSTED` without being executed. With `priority_shedding`, normal requests may use 90% of
+  /// the limit and sheddable requests 70%.
   std::uint32_t max_in_flight = admission::options{}.max_in_flight;
-  /// The limit on requests that wait to start, for each instance. Beyond it, those with the lowest priority
-  /// are rejected.
+  /// The maximum number of requests that wait to start, per instance. Above it, the requests with the lowest
+  /// priority are rejected.
   std::uint32_t max_queue_size = admission::options{}.max_queue_size;
-  /// Requests are rejected instead of waiting longer than this. With 0, they wait as long as their deadlines
-  /// allow.
+  /// Requests are rejected rather than queued for longer than this. If it is 0, only their deadlines limit
+  /// the wait.
   duration max_queue_delay{0};
-  // Switches for the stages of overload control; see framework/docs/overload.md.
+  // These three flags enable the stages of overload control, which act while the queue is congested. See
+  // framework/docs/concepts/overload-control.md.
+  /// Rejects requests that would miss their deadlines, judging by measured execution times.
   bool deadline_check = true;
+  /// Runs critical requests first, and sheds the lowest priorities first.
   bool priority_shedding = true;
+  /// While the queue is congested, prefers requests from callers that send no more than their fair share of
+  /// the work.
   bool fair_queuing = true;
-  /// Of a service without shared state, so many objects execute side by side, each one turn at a time: for
-  /// more than one core on the pool, or several that block on threads of their own. Requests go to the
-  /// idlest.
+  /// The number of service objects that run concurrently, from 1 to 256. Each has its own state, and its
+  /// handlers never run in parallel. A request goes to the instance with the fewest requests in flight. Raise
+  /// it to use several cores of the pool, or several dedicated threads, for a service that needs no shared
+  /// state.
   std::uint32_t instances = 1;
+  /// The relative weight of this replica, from 1 to 10,000, for weighted load balancing and the placement of
+  /// virtual actors.
   std::uint32_t weight = 100;
-  /// The name to serve under; empty is the IDL's. For an interface that is served in several parts, each with
-  /// its own replicas: "search.Shard.2". 1 to 128 characters of A-Z a-z 0-9 . _ -, not beginning
-  /// with . or -
+  /// The name under which the service is registered. If empty, the name from the IDL is used. Set it to serve
+  /// one interface as several services with separate replicas, such as "search.Shard.2". A name has 1 to 128
+  /// characters from `A-Z a-z 0-9 . _ -`, and must not start with `.` or `-`.
   std::string name;
-  /// Of a service of virtual actors.
+  /// The options for virtual actors. Ignored for an ordinary service.
   sharding::options actors;
 
+  /// Returns `name`, or `declared` (the name from the IDL) if `name` is empty.
   std::string name_for(std::string_view declared) const {
     return name.empty() ? std::string(declared) : name;
   }
+  /// Returns the subset of these options that configures admission control.
   admission::options admission_options() const;
+  /// Returns the name, bounds and description of each option.
   static option_list<service_config> list();
 };
 

@@ -1,4 +1,5 @@
-// Real nodes in the process of a test, and what can go wrong with them. For any test library, or none.
+// An in-process test cluster: real nodes on loopback addresses, with fault injection. It works with any test
+// framework.
 //
 //   troupe::testing::cluster shop;
 //   const auto cart = shop.host<cart_service>(3);
@@ -6,9 +7,9 @@
 //   shop.kill(1);
 //   CHECK(cart.get("ann").wait());
 //
-// Nodes have numbers, in the order in which they were added. The test calls by a node of its own, which is no
-// member, and which no fault cuts off. A `simulation` is the same in virtual time. See
-// framework/docs/testing.md.
+// Nodes are indexed from 0, in the order in which they were added. The test makes its calls through a
+// separate client node, which is not a member and is never partitioned. `simulation` offers the same
+// interface in virtual time. See framework/docs/guides/testing.md.
 #pragma once
 
 #include <cstddef>
@@ -35,166 +36,195 @@ namespace troupe::testing {
 using net::network_fault;
 class test_log;
 
-/// An argument of a service that is another one on each node.
+/// An argument that `cluster::host` computes separately for each node and passes to the service's
+/// constructor.
 template <class Value>
 struct per_node {
   Value (*get)(node&);
 };
+/// Pass this to `cluster::host` to give each replica's constructor a stub for `Interface`. The stub makes its
+/// calls from that replica's node.
 template <class Interface>
-inline constexpr per_node<client<Interface>> client_of{[](node& on) { return on.client<Interface>(); }};
-inline constexpr per_node<std::string> node_name{[](node& on) { return on.name(); }};
+inline constexpr per_node<client<Interface>> client_of{
+    [](node& host_node) { return host_node.client<Interface>(); }};
+/// Pass this to `cluster::host` to give each replica's constructor the name of its node.
+inline constexpr per_node<std::string> node_name{[](node& host_node) { return host_node.name(); }};
 
-/// All members are for the thread that made it, and not for handlers. They throw std::logic_error for a node
-/// that is not there, or not in a state for it.
+/// A cluster of nodes that run inside the test process. Use it only from the thread that created it, and
+/// never from a handler. Its functions throw `std::logic_error` if a node index is out of range or the node
+/// is in the wrong state, such as stopped or frozen.
 class cluster {
  public:
   using nodes = std::vector<std::size_t>;
 
-  /// `seed`: of `random`.
+  /// `seed` initializes the random number generator `random`.
   explicit cluster(std::uint64_t seed = 1);
   cluster(const cluster&) = delete;
-  /// Kills all nodes. Before, it writes the log to stderr where an exception is under way, or `has_failed`.
+  /// Kills all nodes. If an exception is propagating or `has_failed` returns true, first writes the cluster's
+  /// log to stderr.
   virtual ~cluster();
 
-  /// Of the nodes that are added from now on; their names, addresses, seeds and sinks are this cluster's
-  /// affair.
+  /// The options for nodes that are added from now on. The cluster sets each node's name, listen and join
+  /// addresses, and log sink itself.
   node_options options;
-  /// Such as `::testing::Test::HasFailure` of GoogleTest.
+  /// An optional hook that reports whether the test has failed, such as GoogleTest's
+  /// `::testing::Test::HasFailure`.
   std::function<bool()> has_failed;
 
   // --- Nodes -------------------------------------------------------------------------------------------
 
-  /// Starts GROUP-1, GROUP-2 and so on; 250 nodes at most. `setup` is what a program gives to troupe::run,
-  /// and is called at each restart, too. Unless there is a fault, this waits until all know of them. Throws
-  /// start_error, and what `setup` throws.
+  /// Starts `count` nodes named GROUP-1, GROUP-2 and so on, and returns their indexes. A cluster has at most
+  /// 250 nodes. `setup` hosts the services, as in `troupe::run`, and is called again on each restart. Unless
+  /// a network fault is active, waits until all nodes have discovered each other. Throws `start_error`, or
+  /// the exception that `setup` throws.
   nodes add(const std::string& group, std::size_t count, const std::function<void(node&)>& setup);
 
-  /// Adds a node for each replica: of shop.Cart, cart-1 and so on. `arguments` as of node::host, with
-  /// `client_of` and `node_name` for what a node has to give. Virtual actors are kept in `store`.
+  /// Adds one node per replica of `Service` and returns a stub for it. The nodes are named after the service,
+  /// so those of shop.Cart are cart-1, cart-2 and so on. `arguments` go to the service's constructor; use
+  /// `client_of` and `node_name` for values that depend on the node. Virtual actors keep their state in
+  /// `store`.
   template <class Service, class... Arguments>
   auto host(std::size_t replicas = 1, Arguments... arguments) {
-    add(group_for(Service::descriptor().service), replicas, [store = store, arguments...](troupe::node& on) {
-      if constexpr (std::is_base_of_v<virtual_actor, Service>)
-        on.host_virtual<Service>(store, given(arguments, on)...);
-      else
-        on.host<Service>({}, given(arguments, on)...);
-    });
+    add(default_group(Service::descriptor().service), replicas,
+        [store = store, arguments...](troupe::node& host_node) {
+          if constexpr (std::is_base_of_v<virtual_actor, Service>)
+            host_node.host_virtual<Service>(store, resolve_argument(arguments, host_node)...);
+          else
+            host_node.host<Service>({}, resolve_argument(arguments, host_node)...);
+        });
     return client<typename Service::Interface>();
   }
-  /// In memory, unless it is replaced. It outlives the nodes, and no fault touches it.
+  /// The store for virtual actors, in memory by default. It outlives the nodes and is not affected by faults.
   std::shared_ptr<storage::store> store;
 
-  /// The test's own stub.
+  /// Returns a stub that calls through the test's client node.
   template <class Interface>
   troupe::client<Interface> client() {
-    return caller().client<Interface>();
+    return client_node().client<Interface>();
   }
-  std::size_t size() const { return places_.size(); }
-  const std::string& name(std::size_t which) const;
-  bool is_running(std::size_t which) const;
-  /// One that runs, and is not frozen. It ends with that life of the node, and its stubs fail from then on.
-  node& operator[](std::size_t which);
+  /// Returns the number of nodes that have been added, including stopped ones.
+  std::size_t size() const { return slots_.size(); }
+  const std::string& name(std::size_t index) const;
+  bool is_running(std::size_t index) const;
+  /// Returns a node, which must be running and not frozen. The reference becomes invalid when the node stops,
+  /// and calls through its stubs then fail.
+  node& operator[](std::size_t index);
 
   // --- Faults ------------------------------------------------------------------------------------------
 
-  /// As by SIGKILL: its links close, what is under way gets no answer, and the others find out by themselves.
-  void kill(std::size_t which);
-  /// As by SIGTERM: see node::stop.
-  void drain(std::size_t which);
-  /// Under its name, at its address, with services that are made anew. One that runs is drained first. It
-  /// waits as `add` does.
-  void restart(std::size_t which);
-  /// As by SIGSTOP. In real time, handlers on other threads than the event loop go on until they await.
-  void freeze(std::size_t which);
-  void thaw(std::size_t which);
+  /// Stops a node abruptly, like SIGKILL. Its connections close, requests in flight get no response, and the
+  /// other nodes have to detect the failure.
+  void kill(std::size_t index);
+  /// Shuts a node down gracefully, like SIGTERM; see `node::stop`.
+  void drain(std::size_t index);
+  /// Restarts a node with the same name and address and new service objects. A running node is drained first.
+  /// Waits for discovery as `add` does.
+  void restart(std::size_t index);
+  /// Pauses a node until `thaw`, like SIGSTOP. Outside a simulation, handlers that do not run on the event
+  /// loop continue until their next `co_await`.
+  void freeze(std::size_t index);
+  void thaw(std::size_t index);
 
-  /// Of one way, in place of its fault before. It outlasts restarts.
-  void impair(std::size_t from, std::size_t to, const network_fault& how) {
-    set_fault_layer(from, to, 0, how);
+  /// Adds latency or packet loss to the traffic from node `from` to node `to`, replacing the previous fault
+  /// in that direction. The fault persists across restarts.
+  void impair(std::size_t from, std::size_t to, const network_fault& injected) {
+    set_fault_layer(from, to, 0, injected);
   }
+  /// Drops all traffic from node `from` to node `to`.
   void cut(std::size_t from, std::size_t to) { impair(from, to, {.drop_percent = 100}); }
-  /// Cuts all ways between these and those.
-  void partition(const nodes& these, const nodes& those);
-  /// Ends all of these.
+  /// Drops all traffic between the two sets of nodes, in both directions.
+  void partition(const nodes& first_side, const nodes& second_side);
+  /// Removes all faults set by `impair`, `cut` and `partition`.
   void heal();
 
   // --- Time --------------------------------------------------------------------------------------------
 
   time_point now() const;
+  /// Blocks the test for `time` while the nodes keep running.
   void wait(duration time);
-  /// Asks again and again, for at most `limit`. Gives the last answer.
+  /// Polls `condition` until it is true or `timeout` has elapsed. Returns its last value.
   template <class Condition>
-  [[nodiscard]] bool eventually(Condition is_so, duration limit = 10s) {
-    return poll([&] { return static_cast<bool>(is_so()); }, limit);
+  [[nodiscard]] bool eventually(Condition condition, duration timeout = 10s) {
+    return poll([&] { return static_cast<bool>(condition()); }, timeout);
   }
-  /// Whether those that run, and are not frozen, hold each other for ready, and nobody else for alive.
+  /// Returns true if membership has converged: every running, unfrozen node sees all such nodes as ready, and
+  /// sees the stopped and frozen nodes as gone.
   bool has_converged();
 
-  /// Runs `user(0)` to `user(users - 1)` side by side, on this thread, until all have ended or one throws.
+  /// Runs the coroutines `user(0)` to `user(users - 1)` concurrently on this thread. Returns when all have
+  /// finished, or rethrows the first exception.
   void run(std::size_t users, const std::function<task<>(std::size_t)>& user);
-  /// For those to await. Resolution 1 ms.
+  /// Suspends a coroutine started by `run`. The resolution is 1 ms.
   task<> sleep(duration time);
+  /// A seeded random number generator for the test's own use.
   random_source random;
 
-  /// The last 10,000 lines of the nodes whose names match, with what was done to them.
-  std::string log(std::string_view whose = "*") const;
-  friend std::ostream& operator<<(std::ostream& to, const cluster& of);
+  /// Returns the log lines and injected faults of the nodes whose names match the glob `name_pattern`. The
+  /// cluster keeps the last 10,000 lines.
+  std::string log(std::string_view name_pattern = "*") const;
+  friend std::ostream& operator<<(std::ostream& out, const cluster& test_cluster);
 
  protected:
-  void log_event(std::size_t which, std::string what);
-  void start(std::size_t which);
-  /// Whether it runs, is set up, and is not frozen.
-  bool is_up(std::size_t which) const;
-  /// Of the faults that a way has in several layers, the worst holds. The test's own is 0.
-  void set_fault_layer(std::size_t from, std::size_t to, std::size_t layer, const network_fault& how);
-  /// Whether nodes are being asked, for a moment: none may end meanwhile.
+  void log_event(std::size_t index, std::string message);
+  void start(std::size_t index);
+  /// Returns true if the node is running, has finished its setup and is not frozen.
+  bool is_up(std::size_t index) const;
+  /// Sets a network fault from node `from` to node `to`. Overlapping faults use different `layer` numbers, so
+  /// that each can be removed separately; `impair` uses 0. The highest delay and the highest loss among all
+  /// layers apply.
+  void set_fault_layer(std::size_t from, std::size_t to, std::size_t layer, const network_fault& injected);
+  /// Returns true while a cluster function, such as `kill` or `restart`, is accessing the nodes. Random
+  /// faults must not stop a node during that time.
   bool is_busy() const { return operations_ > 0; }
   void kill_all();
 
-  // What a simulation does otherwise.
+  // Hooks that `simulation` overrides.
 
-  virtual std::unique_ptr<node> make_node(const node_options& wanted);
+  virtual std::unique_ptr<node> make_node(const node_options& node_config);
   enum class halt_mode : std::uint8_t { running, paused, killed };
-  virtual void halt(std::size_t which, halt_mode how);
-  /// Calls `take` whenever there are turns, until it says that all is over.
-  virtual void run_turns(runtime::run_queue& turns, const std::function<bool()>& take);
+  virtual void halt(std::size_t index, halt_mode mode);
+  /// The event loop that drives the coroutines of `run`. `turns` is the queue of coroutines that are ready to
+  /// resume. Calls `run_pending` whenever that queue has work, until `run_pending` returns true.
+  virtual void run_turns(runtime::run_queue& turns, const std::function<bool()>& run_pending);
 
-  std::string subnet;  // "127.1.2."
+  std::string subnet;  // the prefix of node addresses, such as "127.1.2."
 
  private:
-  struct place {
+  struct node_slot {
     std::string name, group;
     std::function<void(node&)> setup;
     endpoint address;
     node_options options;
     std::unique_ptr<node> running;
     bool is_set_up = false, is_frozen = false;
-    std::promise<void> thawed;
-    std::map<std::pair<std::size_t, std::size_t>, network_fault> faults;  // by whence, and layer
+    std::promise<void> thaw_signal;
+    // The network faults on traffic to this node, keyed by the sender's index and a layer number. Overlapping
+    // faults use different layers, so that each can be removed separately.
+    std::map<std::pair<std::size_t, std::size_t>, network_fault> faults;
   };
   class operation;
 
-  static std::string group_for(std::string_view service);
-  static const auto& given(const auto& argument, node&) { return argument; }
+  static std::string default_group(std::string_view service);
+  static const auto& resolve_argument(const auto& argument, node&) { return argument; }
   template <class Value>
-  static Value given(const per_node<Value>& argument, node& on) {
-    return argument.get(on);
+  static Value resolve_argument(const per_node<Value>& argument, node& host_node) {
+    return argument.get(host_node);
   }
 
-  std::size_t checked(std::size_t which) const;
-  void require_running(std::size_t which) const;
-  node& caller();
-  node_options options_of(const std::string& node_called, node_options wanted) const;
+  std::size_t checked_index(std::size_t index) const;
+  void require_running(std::size_t index) const;
+  node& client_node();
+  node_options make_options(const std::string& own_name, node_options node_config) const;
   network_fault apply_faults(std::size_t from, std::size_t to);
-  bool poll(const std::function<bool()>& is_so, duration limit);
-  enum class absent : bool { ignored, noticed };
-  bool all_agree(absent those);
-  void await_welcome();
+  bool poll(const std::function<bool()>& condition, duration timeout);
+  enum class down_nodes : bool { ignored, detected };
+  bool views_agree(down_nodes requirement);
+  void wait_for_discovery();
 
-  std::shared_ptr<test_log> journal_;
-  std::deque<place> places_;
-  std::unique_ptr<node> caller_;
-  std::thread::id thread_ = std::this_thread::get_id();
+  std::shared_ptr<test_log> log_;
+  std::deque<node_slot> slots_;
+  std::unique_ptr<node> client_node_;
+  std::thread::id owner_thread_ = std::this_thread::get_id();
   int operations_ = 0;
   int exceptions_before_ = std::uncaught_exceptions();
 };

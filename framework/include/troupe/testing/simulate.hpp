@@ -1,12 +1,15 @@
-// One test under many seeds, until it fails; then with as few of its faults as that takes.
+// The driver for deterministic simulation tests. `simulate` runs a test with many seeds. When a seed fails,
+// it shrinks the fault schedule by removing the faults that are not needed to reproduce the failure.
 //
 //   CHECK(troupe::testing::simulate(10'000, [](troupe::testing::simulation& shop) {
 //     const auto cart = shop.host<cart_service>(3);
 //     shop.start_faults();
 //     shop.run(4, [&](std::size_t user) -> troupe::task<> { ... });
 //     shop.stop_faults();
-//     shop.check(cart.get("ann").wait(), "carts answer again");
+//     shop.check(cart.get("ann").wait(), "the cart service recovers");
 //   }));
+//
+// See framework/docs/guides/testing.md.
 #pragma once
 
 #include <cstdint>
@@ -18,24 +21,35 @@
 
 namespace troupe::testing {
 
+/// The outcome of `simulate` or `replay`. It converts to true if all runs passed.
 struct [[nodiscard]] simulation_result {
-  std::uint64_t seeds_run = 0;  // that were tried
-  duration simulated_time{0};   // by them
-  /// Of the run that failed, else of the last one. For `replay`: the seed, and after a colon which faults.
+  std::uint64_t seeds_run = 0;
+  duration simulated_time{0};  // total over all seeds
+  /// The random seed and faults of the failed run, or of the last run if all passed, in the form that
+  /// `replay` accepts.
   std::string plan;
+  /// The outcome and log of the run that `plan` identifies.
   run_record run;
 
   explicit operator bool() const { return !run.failure; }
-  /// What failed, when, after which faults, the end of the log, and how to see it again.
-  friend std::ostream& operator<<(std::ostream& to, const simulation_result& of);
+  /// Prints a summary. For a failure, it includes the time, the faults, the end of the log and how to
+  /// reproduce the run.
+  friend std::ostream& operator<<(std::ostream& out, const simulation_result& outcome);
 };
 
-/// Seeds from 1 on. The first one, and one that fails, is run again: a test that does not repeat itself
-/// fails. The environment goes before: TROUPE_SEEDS, how many; TROUPE_REPLAY, a plan instead of them, whose
-/// trace and log go to the file TROUPE_TRACE. Throws std::invalid_argument where these make no sense.
-simulation_result simulate(std::uint64_t seeds, const simulation::test& what);
+/// Runs `test` once for each random seed from 1 to `seeds`, stopping at the first failure. To detect
+/// nondeterminism, seed 1 and any failing seed are run twice, and the test fails if the two runs differ.
+/// These environment variables override the arguments:
+/// - TROUPE_SEEDS sets the number of seeds.
+/// - TROUPE_REPLAY reproduces a single run instead; see `replay` for the syntax.
+/// - TROUPE_TRACE names a file that receives the trace and log of that replay.
+///
+/// Throws `std::invalid_argument` if one of these variables is invalid or the number of seeds is 0.
+simulation_result simulate(std::uint64_t seeds, const simulation::test& test);
 
-/// Once, with a trace. `plan`: "417", "417:2,5", or "417:" for no faults. Throws std::invalid_argument.
-simulation_result replay(std::string_view plan, const simulation::test& what);
+/// Reproduces one run of `test`, with tracing. `plan` is a random seed ("417"), a seed with the numbers of
+/// the faults to inject ("417:2,5"), or a seed with no faults ("417:"). Throws `std::invalid_argument` if
+/// `plan` is malformed.
+simulation_result replay(std::string_view plan, const simulation::test& test);
 
 }  // namespace troupe::testing

@@ -1,6 +1,7 @@
-// A cluster in virtual time, on one thread: the same nodes, with the same handlers, on a simulated kernel.
-// Waiting costs nothing, and all that happens follows from a seed. After FoundationDB (Zhou et al., SIGMOD
-// 2021, section 4). They are made by `simulate`.
+// Deterministic simulation testing, in the style of FoundationDB (Zhou et al., SIGMOD 2021, section 4). A
+// `simulation` is a `cluster` whose real nodes and handlers run on one thread, in virtual time, on a
+// simulated kernel. Waiting takes no real time, and a seed determines everything that happens. Use `simulate`
+// to create and run simulations.
 #pragma once
 
 #include <cstddef>
@@ -21,120 +22,134 @@ namespace troupe::testing {
 class simulated_kernel;
 struct process;
 
-/// Each is of one node, and ends by itself: after `kill` and `drain` it is started again.
+/// The kinds of random fault. Each targets one node and ends automatically; after `kill` and `drain`, the
+/// node is restarted.
 enum class fault : std::uint8_t {
   kill,
   drain,
   freeze,
-  partition,      // it and some others from the rest
-  cut,            // it does not hear one other
-  lossy_network,  // to it: up to 300 ms, and 30% lost
-  slow,           // each turn takes up to 20 ms more
-  clock_skew,     // its wall clock is up to a minute wrong
+  partition,      // separates the node, and possibly some others, from the rest
+  cut,            // drops all traffic from one other node to the target node
+  lossy_network,  // adds up to 300 ms of latency and 30% loss to inbound traffic
+  slow,           // delays each job on the node by up to 20 ms
+  clock_skew,     // offsets the wall clock by up to a minute
 };
 
 struct fault_options {
   std::vector<fault> kinds = {fault::kill, fault::drain,         fault::freeze, fault::partition,
                               fault::cut,  fault::lossy_network, fault::slow,   fault::clock_skew};
-  /// Those that it may befall, each one at a time. Empty: all.
+  /// The nodes that faults may target, or all nodes if empty. A node is the target of at most one fault at a
+  /// time.
   cluster::nodes nodes;
-  /// From one fault to the next, in the mean. At least 1 ms.
+  /// The mean time between faults. Must be at least 1 ms.
   duration mean_interval = 2s;
-  /// From a thirty-second of this on; short ones are more frequent.
+  /// The maximum duration of a fault. Durations are log-uniform between 1/32 of this value and this value.
   duration max_duration = 10s;
 };
 
-/// All that a run follows from.
+/// The inputs that fully determine a run.
 struct run_plan {
   std::uint64_t seed = 1;
-  /// Which of the faults that are drawn take place, counted from 1. Nothing: all.
+  /// Selects which of the faults generated from `seed` are injected, by their 1-based sequence numbers. If
+  /// unset, all of them are injected.
   std::optional<std::set<std::size_t>> faults;
   bool is_traced = false;
 
-  /// "417", "417:2,5"
+  /// Formats the plan as "417" (a seed) or "417:2,5" (a seed and fault numbers).
   std::string to_string() const;
 };
 
+/// The outcome of one run.
 struct run_record {
-  /// The first thing that did not hold, or was thrown; nothing: it passed.
+  /// The first failed check, violated invariant or exception. Unset if the run passed.
   std::optional<std::string> failure;
-  /// Tells one problem from another: the place of a check, an invariant, or that something was thrown.
+  /// Where the run failed: the source location of a check, an invariant's description, or a marker for
+  /// exceptions. While minimizing the faults, `simulate` uses it to recognize the same failure.
   std::string failure_origin;
-  // Up to that, or to the end:
+  // The fields below describe the run up to the failure, or the whole run if there was no failure.
   std::uint64_t steps = 0;
-  duration elapsed{0};                        // simulated
-  std::map<std::size_t, std::string> faults;  // by number, a line each
-  std::string log;                            // where there is a problem, or a trace
-  std::string trace;                          // a line for all that was sent
+  duration elapsed{0};                        // in virtual time
+  std::map<std::size_t, std::string> faults;  // descriptions by fault number
+  std::string log;                            // set if the run failed or was traced
+  std::string trace;                          // one line per network write, if traced
   bool used_real_thread = false;
 };
 
+/// A test cluster in virtual time, with random fault injection, checks and invariants.
 class simulation final : public cluster {
  public:
   using test = std::function<void(simulation&)>;
-  static run_record run_once(const run_plan& plan, const test& what);
+  /// Runs `body` in a new simulation that follows `plan`. Most tests use `simulate` instead.
+  static run_record run_once(const run_plan& plan, const test& body);
 
-  /// From now on faults come at random. The test itself then leaves those nodes alone.
-  void start_faults(fault_options how = {});
-  /// No more come. Waits until the last one has ended, and the nodes have converged.
+  /// Starts injecting random faults. Until `stop_faults`, the test must not itself stop, restart or freeze
+  /// the target nodes. Throws `std::logic_error` if `config` is invalid or the cluster is empty.
+  void start_faults(fault_options config = {});
+  /// Stops injecting faults, and waits until the active ones have ended and membership has converged. The run
+  /// fails if that takes more than 5 minutes.
   void stop_faults();
-  /// Each of its turns takes so much longer, until it restarts.
-  void slow_down(std::size_t which, duration by);
-  /// Its wall clock is so much ahead, or behind. Monotonic clocks all run alike.
-  void skew_clock(std::size_t which, duration by);
+  /// Simulates a slow node by delaying each job of its event loop by `amount`, until the node restarts.
+  void slow_down(std::size_t index, duration amount);
+  /// Offsets a node's wall clock by `amount`, which may be negative. Monotonic clocks are not affected.
+  void skew_clock(std::size_t index, duration amount);
 
-  /// Unless it holds, the run fails with `what`, and this throws. Also in handlers.
-  void check(const auto& holds, const std::string& what, const char* file = __builtin_FILE(),
+  /// If `condition` is false, fails the run and throws. `description` states what should be true. Handlers
+  /// may call this too.
+  void check(const auto& condition, const std::string& description, const char* file = __builtin_FILE(),
              unsigned line = __builtin_LINE()) {
-    if (!holds) fail(what, file + (":" + std::to_string(line)));
+    if (!condition) fail(description, file + (":" + std::to_string(line)));
   }
-  /// Asked after each turn of any node, until the test returns. It reads memory, and neither calls nor waits.
-  void invariant(std::string what, std::function<bool()> holds);
+  /// Registers a condition that is checked after every job that any node runs, until the test returns.
+  /// `condition` may only read memory, and must not make calls or block.
+  void invariant(std::string description, std::function<bool()> condition);
 
-  /// For what services refer to: the nodes outlive the test's own variables, and this outlives the nodes.
+  /// Constructs an object that outlives the nodes. Use it for anything that services refer to, because the
+  /// test's local variables are destroyed before the nodes are.
   template <class Value, class... Arguments>
   Value& make_fixture(Arguments&&... arguments) {
-    const auto made = std::make_shared<Value>(std::forward<Arguments>(arguments)...);
-    kept_.push_back(made);
-    return *made;
+    const auto fixture = std::make_shared<Value>(std::forward<Arguments>(arguments)...);
+    fixtures_.push_back(fixture);
+    return *fixture;
   }
 
  private:
-  struct drawn_fault;
+  struct planned_fault;
 
-  simulation(simulated_kernel& on, const run_plan& plan);
+  simulation(simulated_kernel& kernel, const run_plan& plan);
   ~simulation() override;
 
-  std::unique_ptr<node> make_node(const node_options& wanted) override;
-  void halt(std::size_t which, halt_mode how) override;
-  void run_turns(runtime::run_queue& turns, const std::function<bool()>& take) override;
+  std::unique_ptr<node> make_node(const node_options& node_config) override;
+  void halt(std::size_t index, halt_mode mode) override;
+  void run_turns(runtime::run_queue& turns, const std::function<bool()>& run_pending) override;
 
-  process& process_of(std::size_t which) { return *processes_.at(name(which)); }
-  void ask_invariants();
-  /// The first one counts.
-  void conclude(std::optional<std::string> problem, std::string origin = {});
-  [[noreturn]] void fail(const std::string& what, std::string where);
+  process& process_of(std::size_t index) { return *processes_.at(name(index)); }
+  void check_invariants();
+  /// Records the outcome of the run. Only the first call has an effect.
+  void record_outcome(std::optional<std::string> failure, std::string origin = {});
+  [[noreturn]] void fail(const std::string& description, std::string location);
 
-  /// Or later, while the cluster is busy; never after the test has returned.
-  void after(duration wait, std::function<void()> what);
-  void plan_fault(const std::shared_ptr<const fault_options>& of);
-  drawn_fault draw(fault kind, std::size_t victim, random_source& dice);
-  std::string names_of(const nodes& some) const;
-  drawn_fault on_ways(std::size_t victim, std::string what,
-                      const std::vector<std::pair<std::size_t, std::size_t>>& ways, network_fault how);
+  /// Runs `action` after `delay`, or later if a cluster function such as `kill` is accessing the nodes at
+  /// that time (`is_busy`). The action does not run if the test function has returned by then.
+  void run_after(duration delay, std::function<void()> action);
+  void schedule_next_fault(const std::shared_ptr<const fault_options>& config);
+  planned_fault make_fault(fault kind, std::size_t victim, random_source& rng);
+  std::string join_names(const nodes& indexes) const;
+  planned_fault make_network_fault(std::size_t victim, std::string description,
+                                   const std::vector<std::pair<std::size_t, std::size_t>>& paths,
+                                   network_fault injected);
 
   simulated_kernel& kernel_;
   const run_plan& plan_;
-  std::optional<run_record> concluded_;
+  std::optional<run_record> outcome_;
   run_record record_;
   bool has_returned_ = false;
-  std::map<std::string, process*> processes_;  // the last life of each node
+  std::map<std::string, process*> processes_;  // the latest process instance of each node
   std::vector<std::pair<std::string, std::function<bool()>>> invariants_;
-  std::vector<std::shared_ptr<void>> kept_;
+  std::vector<std::shared_ptr<void>> fixtures_;
 
-  std::shared_ptr<const fault_options> disturbance_;
-  std::size_t faults_drawn_ = 0;
-  std::set<std::size_t> victims_;  // of faults under way
+  std::shared_ptr<const fault_options> fault_config_;
+  std::size_t fault_count_ = 0;
+  std::set<std::size_t> victims_;  // indices of the nodes that an injected fault currently affects
 };
 
 }  // namespace troupe::testing

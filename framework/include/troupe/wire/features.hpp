@@ -1,8 +1,8 @@
-// What a side of a link understands beyond the base of the protocol, so that two releases can talk.
+// Feature negotiation for the wire protocol, which lets different releases interoperate.
 //
-// Hello and welcome (wire/hello.hpp) name all that their sender understands. What both name is used on the
-// link, and nothing else is. `Feature` of idl/troupe/call.capnp is the specification,
-// framework/docs/wire-format.md has how to add one.
+// During the handshake, each side lists the optional features that it supports, and the connection uses those
+// that are in both lists. `Feature` in idl/troupe/call.capnp is the specification. To add a feature, see
+// framework/docs/internals/wire-format.md.
 #pragma once
 
 #include <cstdint>
@@ -12,38 +12,39 @@
 
 namespace troupe::wire {
 
-/// The numbers travel.
+/// The numeric values are part of the wire format and must not change.
 enum class feature : std::uint16_t {
-  load_queries = 0,   // asking for a load report, and telling it
-  redirects = 1,      // a request may say how many others it is willing to meet
-  sync_pings = 2,     // a stream may be opened only to prove that somebody is there
-  chunks = 3,         // a long message may come in pieces
-  streams = 4,        // a reply may open a stream of items
-  impersonation = 5,  // a gateway may call on behalf of its caller
+  load_queries = 0,   // A caller can request a load report.
+  redirects = 1,      // A busy replica can return a request unexecuted.
+  sync_pings = 2,     // A member can be pinged over a TCP connection for membership state exchange.
+  chunks = 3,         // Large messages can be sent in chunks.
+  streams = 4,        // A reply can open a stream of items.
+  impersonation = 5,  // A gateway can call on behalf of its own caller.
 };
 inline constexpr std::uint16_t feature_count = 6;
 
 std::string_view to_string(feature value);
 
+/// A set of features. `a & b` is the intersection of two sets.
 class feature_set {
  public:
   constexpr feature_set() = default;
-  constexpr feature_set(std::initializer_list<feature> all) {
-    for (const feature one : all) bits_ |= bit(one);
+  constexpr feature_set(std::initializer_list<feature> features) {
+    for (const feature value : features) bits_ |= bit(value);
   }
-  /// What this release speaks.
+  /// The features that this release supports.
   static constexpr feature_set all() {
     return {feature::load_queries, feature::redirects, feature::sync_pings,
             feature::chunks,       feature::streams,   feature::impersonation};
   }
-  /// What a side speaks that says nothing of features: this never grows.
+  /// The features assumed for a peer that sends no feature list. This set must never change.
   static constexpr feature_set baseline() {
     return {feature::load_queries, feature::redirects, feature::sync_pings};
   }
 
-  constexpr bool has(feature one) const { return (bits_ & bit(one)) != 0; }
-  constexpr feature_set with(feature one) const { return feature_set(bits_ | bit(one)); }
-  constexpr feature_set without(feature one) const { return feature_set(bits_ & ~bit(one)); }
+  constexpr bool has(feature value) const { return (bits_ & bit(value)) != 0; }
+  constexpr feature_set with(feature value) const { return feature_set(bits_ | bit(value)); }
+  constexpr feature_set without(feature value) const { return feature_set(bits_ & ~bit(value)); }
   friend constexpr feature_set operator&(feature_set a, feature_set b) {
     return feature_set(a.bits_ & b.bits_);
   }
@@ -51,12 +52,14 @@ class feature_set {
 
  private:
   explicit constexpr feature_set(std::uint64_t bits) : bits_(bits) {}
-  static constexpr std::uint64_t bit(feature one) { return std::uint64_t{1} << static_cast<unsigned>(one); }
+  static constexpr std::uint64_t bit(feature value) {
+    return std::uint64_t{1} << static_cast<unsigned>(value);
+  }
 
   std::uint64_t bits_ = 0;
 };
 
-/// "load_queries, redirects"; "none".
-std::string to_string(feature_set all);
+/// Returns a comma-separated list such as "load_queries, redirects", or "none" for the empty set.
+std::string to_string(feature_set features);
 
 }  // namespace troupe::wire

@@ -1,9 +1,9 @@
-// The outermost layer of a link: an 8-byte header and one Cap'n Proto message, again and again.
-// idl/troupe/call.capnp is the specification.
+// Message framing. A connection carries a sequence of frames, each an 8-byte header followed by one Cap'n
+// Proto message. idl/troupe/call.capnp is the specification.
 //
-// Bytes are read into reference-counted, 8-byte aligned slabs. A frame that fills most of its slab points
-// into it. A smaller frame is copied, so that keeping it does not keep the slab. A large frame gets one slab
-// of its declared size, whose pages become resident only as its bytes arrive (receive_buffer.hpp).
+// Bytes are read into reference-counted, 8-byte-aligned buffers called slabs. A frame that fills most of its
+// slab points into it. A smaller frame is copied, so that holding the frame does not pin the whole slab. A
+// large frame gets its own slab, whose pages become resident only as its bytes arrive.
 #pragma once
 
 #include <cstddef>
@@ -24,59 +24,67 @@
 
 namespace troupe::wire {
 
-/// "TRP1": the second half of every header.
+/// "TRP1". It forms the last four bytes of every frame header.
 inline constexpr std::uint32_t frame_magic = 0x54525031;
 inline constexpr std::size_t header_bytes = 8;
 
-/// What an untrusted sender may make this process do.
+/// Limits on received messages, which protect the process from untrusted senders.
 struct frame_limits {
-  /// In bytes, without the frame header.
+  /// The maximum size in bytes, excluding the frame header. The range is 1 KiB to 4 GiB.
   std::size_t max_message_size = 64u << 20;
-  /// Cap'n Proto's own default.
+  /// The maximum nesting depth of structs and lists, from 8 to 1024. The default is the same as Cap'n
+  /// Proto's.
   int max_nesting_depth = 64;
 
   /// `max_message_size` in 8-byte words, rounded down.
   constexpr std::size_t max_message_words() const { return max_message_size / sizeof(capnp::word); }
 
-  /// What each option is, and its bounds.
+  /// Returns the name, bounds and description of each option.
   static option_list<frame_limits> list();
 };
 
-/// One whole message, kept alive by its slab.
+/// One complete message. `storage` keeps `words` alive.
 struct frame {
   std::shared_ptr<const capnp::word[]> storage;
   std::span<const capnp::word> words;
 };
 
-/// Decides whether to keep a message that has arrived in part. `received` is its beginning, and `bytes` is
-/// its full size.
+/// Returns true if a partially received message should be kept. `received` is the part that has arrived, and
+/// `bytes` is the message's total size.
 using partial_message_filter = std::function<bool(std::span<const capnp::word> received, std::size_t bytes)>;
 
 class chunk_reader;
 
-/// Bytes in, frames out. One for each direction of each link.
+/// Splits the incoming bytes of one connection into frames. To use it, read into `read_buffer` and then call
+/// `commit`. Not thread-safe.
 class frame_splitter {
  public:
-  /// A stranger may say hello, and costs no more memory than that takes.
+  /// The handshake state of the peer. While the handshake is pending, frames may be no larger than its first
+  /// message (the hello), which bounds the memory that an unauthenticated peer can consume.
   enum class sender : std::uint8_t { established, handshake_pending };
-  explicit frame_splitter(const frame_limits& limits, sender who = sender::established);
+  explicit frame_splitter(const frame_limits& limits, sender initial_state = sender::established);
   ~frame_splitter();
-  /// From now on its sender is known, and speaks these features.
-  void complete_handshake(feature_set agreed);
+  /// Lifts the small frame size limit that applies during the handshake, and enables the negotiated
+  /// `features`.
+  void complete_handshake(feature_set features);
 
-  /// Where the next read may put its bytes: 4 KiB at least, but for what belongs to a chunk.
+  /// Returns the buffer for the next read. It has at least 4 KiB, except while a chunked message is being
+  /// received.
   std::span<std::byte> read_buffer();
 
-  /// `size` bytes were put there: appends the frames they complete. Errors: invalid_argument for a header
-  /// without the magic, resource_exhausted for a frame over the limit; after an error the link must close.
-  result<void> commit(std::size_t size, std::vector<frame>& out);
-  /// Bytes of frames that are not whole yet.
+  /// Records that `size` bytes were written to `read_buffer`, and appends the completed frames to `frames`.
+  /// Returns `resource_exhausted` if a frame exceeds the size limit, and `invalid_argument` for a protocol
+  /// violation. After an error, the connection must be closed.
+  result<void> commit(std::size_t size, std::vector<frame>& frames);
+  /// Returns the number of bytes buffered for incomplete frames.
   std::size_t partial_bytes() const;
-  /// See chunk_reader::filter. Must not be called between `read_buffer` and `commit`.
+  /// Discards each partially received chunked message for which `keep` returns false. Must not be called
+  /// between `read_buffer` and `commit`.
   void filter_partial_messages(const partial_message_filter& keep);
-  bool is_handshake_pending() const { return who_ == sender::handshake_pending; }
-  /// After an error: what a peer that speaks something else is told in its own language; empty: nothing.
-  std::string_view error_reply() const { return last_words_; }
+  bool is_handshake_pending() const { return sender_state_ == sender::handshake_pending; }
+  /// After an error, returns an HTTP error response to send if the peer appears to be an HTTP client.
+  /// Otherwise returns an empty string.
+  std::string_view error_reply() const { return error_reply_; }
 
  private:
   struct header {
@@ -85,47 +93,49 @@ class frame_splitter {
   };
 
   std::byte* bytes() { return reinterpret_cast<std::byte*>(slab_.get()); }
-  void make_room(std::size_t wanted);
-  // False: more bytes are needed.
-  result<bool> take_frame(const header& what, std::vector<frame>& out);
-  /// With what has come of it.
-  result<bool> take_chunk(std::vector<frame>& out);
-  void took_of_chunk(std::size_t size, std::vector<frame>& out);
-  void took_chunk_and_head(std::size_t size, std::vector<frame>& out);
+  void reallocate_slab(std::size_t min_capacity);
+  // `take_frame` and `take_chunk` return false if more bytes must be received first.
+  result<bool> take_frame(const header& frame_header, std::vector<frame>& frames);
+  /// Consumes a chunk header and as much of its payload as has arrived.
+  result<bool> take_chunk(std::vector<frame>& frames);
+  void commit_chunk_bytes(std::size_t size, std::vector<frame>& frames);
+  void commit_chunk_and_header(std::size_t size, std::vector<frame>& frames);
 
   frame_limits limits_;
-  sender who_;
+  sender sender_state_;
   std::shared_ptr<capnp::word[]> slab_;
-  std::size_t capacity_ = 0;  // bytes
-  std::size_t start_ = 0;     // first byte not yet given out
-  std::size_t fill_ = 0;      // one past the last byte read
-  std::size_t wanted_ = 0;    // bytes of the frame that is incomplete, header included; 0: unknown
-  std::unique_ptr<chunk_reader> chunks_;  // where the sender may send any
-  std::size_t chunk_left_ = 0;            // bytes of the one that is incomplete
-  bool into_chunk_ = false;               // the last space was its
-  std::string_view last_words_;
+  std::size_t capacity_ = 0;             // In bytes.
+  std::size_t start_ = 0;                // The offset of the first unconsumed byte.
+  std::size_t end_ = 0;                  // The offset after the last received byte.
+  std::size_t pending_frame_bytes_ = 0;  // The size of the incomplete frame with its header, or 0 if unknown.
+  std::unique_ptr<chunk_reader> chunks_;  // Null unless `feature::chunks` was negotiated.
+  std::size_t chunk_remaining_ = 0;       // The number of bytes still missing from the current chunk.
+  bool is_reading_chunk_ = false;         // True if the last `read_buffer` came from `chunks_`.
+  std::string_view error_reply_;
 };
 
-/// For errors about a message over the limit: "128 MiB, over the limit of 64 MiB
+/// Describes an oversized message for an error, as in "128 MiB, over the limit of 64 MiB
 /// (connections.frames.max_message_size)".
 std::string describe_oversize(std::size_t words, const frame_limits& limits);
 
-/// Size of the message as a frame without its header: what `frame_limits::max_message_size` bounds.
+/// Returns the serialized size of the message in words, excluding the frame header. This is the size that
+/// `frame_limits::max_message_size` limits.
 std::size_t message_words(capnp::MessageBuilder& message);
 
-/// Size of the message as a frame, header included.
+/// Returns the serialized size of the message in bytes, including the frame header.
 std::size_t frame_bytes(capnp::MessageBuilder& message);
 
-/// The frame's header and the message's segment table: what goes before the segments themselves.
-void append_preamble(std::vector<std::byte>& out, capnp::MessageBuilder& message);
+/// Appends the frame header and the message's segment table, but not the segments.
+void append_preamble(std::vector<std::byte>& output, capnp::MessageBuilder& message);
 
-/// Appends the message as a frame.
-void append_frame(std::vector<std::byte>& out, capnp::MessageBuilder& message);
+/// Appends the message as a complete frame.
+void append_frame(std::vector<std::byte>& output, capnp::MessageBuilder& message);
 
-/// The message as a frame of its own: what a link within the process hands over.
+/// Copies the message into a new frame, for delivery within the process.
 frame copy_to_frame(capnp::MessageBuilder& message);
 
-/// Copies of the frames that were appended there, each in its own memory. The frames must be complete.
+/// Splits bytes produced by `append_frame` into frames, and copies each into its own storage. REQUIRES:
+/// `appended` contains only complete frames. It is not validated.
 std::vector<frame> frames_in(std::span<const std::byte> appended);
 
 }  // namespace troupe::wire

@@ -1,5 +1,6 @@
-// The cost term of the score without its failures: the least L_i, the time that a request takes there with
-// its queue, in s; plus options::cost_floor, so that differences well below that count as none. O(replicas).
+// Lowest-latency policy: picks the replica with the lowest expected latency, which includes queueing but
+// ignores failures. `options::cost_floor` is added to each latency, so differences much smaller than that
+// floor count as ties. O(replicas).
 #pragma once
 
 #include <string_view>
@@ -12,10 +13,10 @@ namespace troupe::balancing {
 class by_latency final : public policy {
  public:
   std::string_view name() const override { return "by_latency"; }
-  pick_result pick(const candidates& among, const pick_args& what, random_source& random) override;
+  pick_result pick(const candidates& replicas, const pick_args& args, random_source& random) override;
 
  private:
-  std::vector<double> burdens_;  // of the candidates, in their order
+  std::vector<double> costs_;  // scratch space for `pick_min`
 };
 
 }  // namespace troupe::balancing

@@ -1,7 +1,8 @@
-// The load term of the score alone: the least (R_i + 1) / K_i, requests there per request it can serve at
-// once. O(replicas).
+// Lowest-utilization policy: picks the replica with the lowest (queued and running requests + 1) / capacity.
+// O(replicas).
 //
-// Envoy's and nginx's "least request" over all, with the load of the other callers counted.
+// This is like Envoy's and nginx's "least request" over all replicas, but it also counts the load from other
+// callers.
 #pragma once
 
 #include <string_view>
@@ -14,10 +15,10 @@ namespace troupe::balancing {
 class by_load final : public policy {
  public:
   std::string_view name() const override { return "by_load"; }
-  pick_result pick(const candidates& among, const pick_args& what, random_source& random) override;
+  pick_result pick(const candidates& replicas, const pick_args& args, random_source& random) override;
 
  private:
-  std::vector<double> burdens_;  // of the candidates, in their order
+  std::vector<double> costs_;  // scratch space for `pick_min`
 };
 
 }  // namespace troupe::balancing

@@ -1,5 +1,6 @@
-// The cost term's failures alone: the highest smoothed share of successes p_i of the method group; of those
-// within options::score_tolerance of it, the one with the least load. O(replicas).
+// Highest-success-rate policy: picks the replica with the highest smoothed success rate for the called
+// method. Among replicas within `options::score_tolerance` of the best rate, it picks the least utilized one.
+// O(replicas).
 #pragma once
 
 #include <string_view>
@@ -14,12 +15,12 @@ namespace troupe::balancing {
 class by_success_rate final : public policy {
  public:
   std::string_view name() const override { return "by_success_rate"; }
-  pick_result pick(const candidates& among, const pick_args& what, random_source& random) override;
+  pick_result pick(const candidates& replicas, const pick_args& args, random_source& random) override;
 
  private:
-  by_load among_equals_;
-  std::vector<double> failing_;  // of the candidates, in their order
-  std::vector<replica_index> equals_;
+  by_load tie_breaker_;
+  std::vector<double> failure_rates_;  // one per candidate
+  std::vector<replica_index> tied_;
 };
 
 }  // namespace troupe::balancing

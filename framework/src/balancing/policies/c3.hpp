@@ -1,7 +1,7 @@
-// C3's ranking (Suresh and others, NSDI'15, section 3.1): the least network time + service time * q^3, in s,
-// where q = 1 + R_i is the queue that a request would join. O(replicas).
+// C3 replica ranking (Suresh et al., NSDI'15, section 3.1): picks the replica with the lowest network time +
+// service time * q^3, where q is the number of requests at the replica including the new one. O(replicas).
 //
-// Without C3's rate control, which slows callers down.
+// C3's rate control, which throttles callers, is not implemented.
 #pragma once
 
 #include <string_view>
@@ -14,10 +14,10 @@ namespace troupe::balancing {
 class c3 final : public policy {
  public:
   std::string_view name() const override { return "c3"; }
-  pick_result pick(const candidates& among, const pick_args& what, random_source& random) override;
+  pick_result pick(const candidates& replicas, const pick_args& args, random_source& random) override;
 
  private:
-  std::vector<double> burdens_;  // of the candidates, in their order
+  std::vector<double> costs_;  // scratch space for `pick_min`
 };
 
 }  // namespace troupe::balancing

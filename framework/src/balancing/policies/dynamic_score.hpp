@@ -1,5 +1,7 @@
-// The lowest score, uniformly among those within options::score_tolerance of it. With a key: its owner, while
-// that is dearer by no more than the weight of the term `affinity`. O(replicas / 64).
+// Lowest-score policy: picks uniformly among the replicas whose score (see score.hpp) is within
+// `options::score_tolerance` of the lowest. A call with an affinity key goes to the replica that consistent
+// hashing assigns to that key, unless that replica's score exceeds the lowest by more than
+// `weights::affinity` plus the tolerance. A pick takes O(replicas / 64) time.
 #pragma once
 
 #include <string_view>
@@ -11,7 +13,7 @@ namespace troupe::balancing {
 class dynamic_score final : public policy {
  public:
   std::string_view name() const override { return "dynamic_score"; }
-  pick_result pick(const candidates& among, const pick_args& what, random_source& random) override;
+  pick_result pick(const candidates& replicas, const pick_args& args, random_source& random) override;
 };
 
 }  // namespace troupe::balancing

@@ -6,8 +6,8 @@ namespace troupe::balancing {
 
 std::unique_ptr<policy> make_least_loaded() { return std::make_unique<least_loaded>(); }
 
-pick_result least_loaded::pick(const candidates& among, const pick_args&, random_source& random) {
-  return {pick_p2c(among, random, [&](replica_index i) { return among.utilization(i); })};
+pick_result least_loaded::pick(const candidates& replicas, const pick_args&, random_source& random) {
+  return {pick_p2c(replicas, random, [&](replica_index i) { return replicas.utilization(i); })};
 }
 
 }  // namespace troupe::balancing

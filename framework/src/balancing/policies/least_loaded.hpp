@@ -1,5 +1,5 @@
-// Of two drawn at random, the one with the lesser (R_i + 1) / K_i, requests there per request it can serve at
-// once. O(1).
+// Power of two choices by utilization: samples two replicas and picks the one with the lower (queued and
+// running requests + 1) / capacity. O(1).
 #pragma once
 
 #include <string_view>
@@ -11,7 +11,7 @@ namespace troupe::balancing {
 class least_loaded final : public policy {
  public:
   std::string_view name() const override { return "least_loaded"; }
-  pick_result pick(const candidates& among, const pick_args& what, random_source& random) override;
+  pick_result pick(const candidates& replicas, const pick_args& args, random_source& random) override;
 };
 
 }  // namespace troupe::balancing

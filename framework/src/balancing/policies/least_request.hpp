@@ -1,6 +1,6 @@
-// Of two drawn at random, the one to which this node has fewer calls under way: what gRPC and Envoy call
-// least request. It asks nobody and believes no report, so it is a fair thing to compare others with, and one
-// to fall back on where reports mislead. O(1).
+// Least request, as in gRPC and Envoy: samples two replicas and picks the one with fewer calls in flight from
+// this node. It does not depend on load reports, which makes it a fair baseline for comparisons and a
+// fallback if reports are misleading. O(1).
 #pragma once
 
 #include <string_view>
@@ -12,7 +12,7 @@ namespace troupe::balancing {
 class least_request final : public policy {
  public:
   std::string_view name() const override { return "least_request"; }
-  pick_result pick(const candidates& among, const pick_args& what, random_source& random) override;
+  pick_result pick(const candidates& replicas, const pick_args& args, random_source& random) override;
 };
 
 }  // namespace troupe::balancing

@@ -6,23 +6,24 @@ namespace troupe::balancing {
 
 std::unique_ptr<policy> make_maglev() { return std::make_unique<maglev>(); }
 
-void maglev::build(const replica_table& everyone) {
+void maglev::rebuild_table(const replica_table& all_replicas) {
   members_.clear();
-  for (replica_index i = 0; i < everyone.size(); ++i)
-    if (!everyone.is(i, health_flag::absent)) members_.push_back({everyone.hash(i), i});
+  for (replica_index i = 0; i < all_replicas.size(); ++i)
+    if (!all_replicas.has_flag(i, health_flag::absent)) members_.push_back({all_replicas.hash(i), i});
   table_.build(members_);
-  generation_ = everyone.generation();
+  built_version_ = all_replicas.version();
 }
 
-pick_result maglev::pick(const candidates& among, const pick_args& what, random_source& random) {
-  if (!what.key) return otherwise_.pick(among, what, random);
-  if (table_.empty() || generation_ != among.all_replicas().generation()) build(among.all_replicas());
-  const double bound = among.hard_load_bound();
-  for (std::uint32_t nth = 0; nth < hash_ring::probes; ++nth) {
-    const replica_index i = table_.owner(*what.key, nth);
-    if (among.contains(i) && among.load(i) + 1 <= bound) return {i};
+pick_result maglev::pick(const candidates& replicas, const pick_args& args, random_source& random) {
+  if (!args.key) return fallback_.pick(replicas, args, random);
+  if (table_.empty() || built_version_ != replicas.all_replicas().version())
+    rebuild_table(replicas.all_replicas());
+  const double bound = replicas.hard_load_bound();
+  for (std::uint32_t rank = 0; rank < hash_ring::probes; ++rank) {
+    const replica_index i = table_.owner(*args.key, rank);
+    if (replicas.contains(i) && replicas.load(i) + 1 <= bound) return {i};
   }
-  return otherwise_.pick(among, what, random);
+  return fallback_.pick(replicas, args, random);
 }
 
 }  // namespace troupe::balancing

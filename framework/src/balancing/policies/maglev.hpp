@@ -1,9 +1,10 @@
-// The key's owner by Maglev's table (maglev_table.hpp), with bounded loads as consistent_hash. Without a key,
-// or with all owners too full: dynamic_score.
+// Maglev hashing with bounded loads: looks up the replica for the call's affinity key in a table
+// (maglev_table.hpp). Falls back to `dynamic_score` if the call has no key, or if the key's replica and all
+// its fallbacks exceed the load bound.
 //
-// The table holds every replica that there is: who is no candidate for now, or too full, is passed over key
-// by key, so that nobody else's keys move. O(1), and a millisecond or so at the first pick after a replica
-// has come or gone.
+// The table contains all replicas. One that is overloaded or currently not a candidate is skipped at lookup
+// time, so the keys of other replicas do not move. A pick is O(1), but the first one after a replica is added
+// or removed takes about a millisecond to rebuild the table.
 #pragma once
 
 #include <cstdint>
@@ -20,15 +21,15 @@ namespace troupe::balancing {
 class maglev final : public policy {
  public:
   std::string_view name() const override { return "maglev"; }
-  pick_result pick(const candidates& among, const pick_args& what, random_source& random) override;
+  pick_result pick(const candidates& replicas, const pick_args& args, random_source& random) override;
 
  private:
-  void build(const replica_table& everyone);
+  void rebuild_table(const replica_table& all_replicas);
 
-  dynamic_score otherwise_;
+  dynamic_score fallback_;
   maglev_table table_;
   std::vector<maglev_table::member> members_;
-  std::uint64_t generation_ = 0;  // of the replicas that the table was built of
+  std::uint64_t built_version_ = 0;  // the `replica_table::version` from which `table_` was built
 };
 
 }  // namespace troupe::balancing

@@ -10,8 +10,8 @@ namespace {
 
 constexpr std::uint32_t free_slot = ~std::uint32_t{0};
 
-/// Uniform in [0, bound), from the upper half of a hash.
-constexpr std::uint32_t scaled(std::uint64_t hash, std::uint32_t bound) {
+/// Maps the upper 32 bits of `hash` uniformly to [0, bound).
+constexpr std::uint32_t reduce_hash(std::uint64_t hash, std::uint32_t bound) {
   return static_cast<std::uint32_t>((hash >> 32) * bound >> 32);
 }
 
@@ -25,9 +25,10 @@ void maglev_table::build(std::span<member> members) {
     return a.hash != b.hash ? a.hash < b.hash : a.replica < b.replica;
   });
   permutations_.clear();
-  for (const member& each : members)
-    permutations_.push_back({scaled(mix(each.hash + 1), slots), 1 + scaled(mix(each.hash + 2), slots - 1)});
-  for (std::uint32_t taken = 0;;) {
+  for (const member& entry : members)
+    permutations_.push_back(
+        {reduce_hash(mix(entry.hash + 1), slots), 1 + reduce_hash(mix(entry.hash + 2), slots - 1)});
+  for (std::uint32_t filled_slots = 0;;) {
     for (std::size_t m = 0; m < members.size(); ++m) {
       auto& [next, skip] = permutations_[m];
       const auto advance = [&next = next, skip = skip] {
@@ -36,13 +37,13 @@ void maglev_table::build(std::span<member> members) {
       while (owners_[next] != free_slot) advance();
       owners_[next] = members[m].replica;
       advance();
-      if (++taken == slots) return;
+      if (++filled_slots == slots) return;
     }
   }
 }
 
-std::uint32_t maglev_table::owner(std::uint64_t key, std::uint32_t nth) const {
-  return owners_[scaled(mix(mix(key) + nth * 0x9e3779b97f4a7c15ULL), slots)];
+std::uint32_t maglev_table::owner(std::uint64_t key, std::uint32_t rank) const {
+  return owners_[reduce_hash(mix(mix(key) + rank * 0x9e3779b97f4a7c15ULL), slots)];
 }
 
 }  // namespace troupe::balancing

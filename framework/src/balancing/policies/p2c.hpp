@@ -1,7 +1,8 @@
-// For policies that look at one quantity of two candidates: the lower of two drawn at random wins.
+// Power of two choices (P2C): a helper for policies that sample two candidates at random and pick the cheaper
+// one. This balances almost as well as picking the best of all, without sending every caller to the same
+// replica.
 //
-// Source: Mitzenmacher, The power of two choices in randomized load balancing, 2001. Near the best of all,
-// without the herd that runs to the best.
+// Source: Mitzenmacher, "The Power of Two Choices in Randomized Load Balancing" (2001).
 #pragma once
 
 #include <cstdint>
@@ -11,22 +12,24 @@
 
 namespace troupe::balancing {
 
-/// Of two drawn at random, who wants a trial; else the one that is not doubtful; else the one with the lesser
-/// `burden(replica)`. O(1).
-template <class Burden>
-replica_index pick_p2c(const candidates& among, random_source& random, Burden burden) {
-  const std::uint32_t count = among.size();
-  if (count == 1) return among[0];
+/// Samples two distinct candidates and returns the one with the lower `cost_of(replica)`. Regardless of cost,
+/// a new or previously ejected replica that is due for a trial call wins, and a deprioritized replica loses.
+/// O(1).
+template <class CostFunction>
+replica_index pick_p2c(const candidates& replicas, random_source& random, CostFunction cost_of) {
+  const std::uint32_t count = replicas.size();
+  if (count == 1) return replicas[0];
   const std::uint32_t first = random.below(count);
   const std::uint32_t second = random.below(count - 1);
-  const replica_index a = among[first];
-  const replica_index b = among[second + (second >= first ? 1 : 0)];
-  if (among.needs_trial(a)) return a;
-  if (among.needs_trial(b)) return b;
-  const bool doubt = among.is_deprioritized(a);
-  if (doubt != among.is_deprioritized(b)) return doubt ? b : a;
-  // A branch that is guessed: as a conditional move, all that follows the pick would wait for both burdens.
-  const bool first_wins = burden(a) <= burden(b);
+  const replica_index a = replicas[first];
+  const replica_index b = replicas[second + (second >= first ? 1 : 0)];
+  if (replicas.needs_trial(a)) return a;
+  if (replicas.needs_trial(b)) return b;
+  const bool first_is_deprioritized = replicas.is_deprioritized(a);
+  if (first_is_deprioritized != replicas.is_deprioritized(b)) return first_is_deprioritized ? b : a;
+  // The probability hint is deliberately false. It makes the compiler emit a branch, which the CPU can
+  // speculate past, instead of a conditional move, which would have to wait for both costs.
+  const bool first_wins = cost_of(a) <= cost_of(b);
   return __builtin_expect_with_probability(first_wins, 1, .995) ? a : b;
 }
 

@@ -1,8 +1,9 @@
-// Of two drawn at random, the one with the lesser L_i, in s: Finagle's and Linkerd's rule, peak EWMA of the
-// round trip * (pending + 1), where service time, queue and path are told apart and others' requests count.
-// O(1).
+// Peak EWMA: samples two replicas and picks the one with the lower expected latency. O(1).
 //
-// As there, a failure has no price of its own: ejection is what keeps calls from who fails fast.
+// Finagle and Linkerd compare (peak EWMA of the round-trip time) * (pending requests + 1). This version
+// estimates service time, queueing and network latency separately, and also counts other callers' requests.
+// As in the original, failures add no cost, so only outlier detection keeps calls away from a replica that
+// fails fast.
 #pragma once
 
 #include <string_view>
@@ -14,7 +15,7 @@ namespace troupe::balancing {
 class peak_ewma final : public policy {
  public:
   std::string_view name() const override { return "peak_ewma"; }
-  pick_result pick(const candidates& among, const pick_args& what, random_source& random) override;
+  pick_result pick(const candidates& replicas, const pick_args& args, random_source& random) override;
 };
 
 }  // namespace troupe::balancing

@@ -1,6 +1,8 @@
-// Prequal's hot-cold lexicographic rule (Wydrowski and others, NSDI'24, section 4): in a pool of 16 drawn at
-// random, as large as Prequal's pool of probes, those with more requests in flight than the pool's quantile Q
-// are hot; of the cold, the one with the least expected latency. Q = 2^-0.25, the paper's. O(16).
+// The Prequal policy (the "hot-cold lexicographic rule" in Wydrowski et al., NSDI'24, section 4).
+//
+// It samples 16 replicas, the size of Prequal's probe pool, and discards those whose load is above the
+// sample's 84th percentile (2^-0.25, the paper's value). Of the remaining "cold" replicas, it picks the one
+// with the lowest expected latency. O(1).
 #pragma once
 
 #include <array>
@@ -16,12 +18,12 @@ namespace troupe::balancing {
 class prequal final : public policy {
  public:
   std::string_view name() const override { return "prequal"; }
-  pick_result pick(const candidates& among, const pick_args& what, random_source& random) override;
+  pick_result pick(const candidates& replicas, const pick_args& args, random_source& random) override;
 
  private:
-  static constexpr std::uint32_t pool_max = 16;
-  by_latency among_cold_;
-  std::array<replica_index, pool_max> pool_;
+  static constexpr std::uint32_t max_pool_size = 16;
+  by_latency cold_policy_;
+  std::array<replica_index, max_pool_size> pool_;
 };
 
 }  // namespace troupe::balancing

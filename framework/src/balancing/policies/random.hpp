@@ -1,4 +1,4 @@
-// Uniformly. O(1).
+// Random policy: picks a candidate uniformly at random. O(1).
 #pragma once
 
 #include <string_view>
@@ -10,7 +10,7 @@ namespace troupe::balancing {
 class uniform_random final : public policy {
  public:
   std::string_view name() const override { return "random"; }
-  pick_result pick(const candidates& among, const pick_args& what, random_source& random) override;
+  pick_result pick(const candidates& replicas, const pick_args& args, random_source& random) override;
 };
 
 }  // namespace troupe::balancing

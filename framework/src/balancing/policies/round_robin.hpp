@@ -1,4 +1,4 @@
-// Each in turn, in the order of their indices. O(log replicas).
+// Round robin: picks the candidates in turn, in the order of their indices. O(log replicas).
 #pragma once
 
 #include <string_view>
@@ -10,7 +10,7 @@ namespace troupe::balancing {
 class round_robin final : public policy {
  public:
   std::string_view name() const override { return "round_robin"; }
-  pick_result pick(const candidates& among, const pick_args& what, random_source& random) override;
+  pick_result pick(const candidates& replicas, const pick_args& args, random_source& random) override;
   std::unique_ptr<policy> clone_for_explain() const override { return std::make_unique<round_robin>(*this); }
 
  private:

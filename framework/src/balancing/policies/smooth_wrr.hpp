@@ -1,4 +1,5 @@
-// For policies that share picks out in proportion to weights: nginx's smooth weighted round robin.
+// Smooth weighted round robin, as in nginx: a helper for policies that distribute picks in proportion to
+// weights.
 #pragma once
 
 #include <vector>
@@ -9,18 +10,18 @@
 
 namespace troupe::balancing {
 
-/// Interleaved smoothly, without bursts: each earns its weight at every pick, who has most is picked and pays
-/// the sum of the weights.
+/// Interleaves picks evenly instead of in bursts. On each pick, every candidate earns its weight as credit.
+/// The candidate with the most credit is picked, and the sum of all weights is subtracted from its credit.
 class smooth_wrr {
  public:
-  /// `weight(replica)` is > 0. O(candidates).
-  template <class Weight>
-  replica_index take(const candidates& among, Weight weight) {
-    if (credit_.size() < among.all_replicas().size()) credit_.resize(among.all_replicas().size());
+  /// Returns the next replica. `weight_for(replica)` must be positive. O(candidates).
+  template <class WeightFunction>
+  replica_index pick(const candidates& replicas, WeightFunction weight_for) {
+    if (credit_.size() < replicas.all_replicas().size()) credit_.resize(replicas.all_replicas().size());
     double total = 0;
-    replica_index best = among[0];
-    for (const replica_index i : among) {
-      const double earned = weight(i);
+    replica_index best = replicas[0];
+    for (const replica_index i : replicas) {
+      const double earned = weight_for(i);
       credit_[i] += earned;
       total += earned;
       if (credit_[i] > credit_[best]) best = i;
@@ -30,7 +31,7 @@ class smooth_wrr {
   }
 
  private:
-  std::vector<double> credit_;  // by replica
+  std::vector<double> credit_;  // indexed by replica
 };
 
 }  // namespace troupe::balancing

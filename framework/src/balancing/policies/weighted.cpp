@@ -4,8 +4,8 @@ namespace troupe::balancing {
 
 std::unique_ptr<policy> make_weighted() { return std::make_unique<weighted>(); }
 
-pick_result weighted::pick(const candidates& among, const pick_args&, random_source&) {
-  return {turns_.take(among, [&](replica_index i) { return among.info(i).weight; })};
+pick_result weighted::pick(const candidates& replicas, const pick_args&, random_source&) {
+  return {scheduler_.pick(replicas, [&](replica_index i) { return replicas.info(i).weight; })};
 }
 
 }  // namespace troupe::balancing

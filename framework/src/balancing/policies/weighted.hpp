@@ -1,4 +1,5 @@
-// In proportion to the weight that each node states for the service (replica_info::weight). O(replicas).
+// Weighted round robin with the static weight that each node advertises for the service
+// (`replica_info::weight`). O(replicas).
 #pragma once
 
 #include <string_view>
@@ -12,11 +13,11 @@ namespace troupe::balancing {
 class weighted final : public policy {
  public:
   std::string_view name() const override { return "weighted"; }
-  pick_result pick(const candidates& among, const pick_args& what, random_source& random) override;
+  pick_result pick(const candidates& replicas, const pick_args& args, random_source& random) override;
   std::unique_ptr<policy> clone_for_explain() const override { return std::make_unique<weighted>(*this); }
 
  private:
-  smooth_wrr turns_;
+  smooth_wrr scheduler_;
 };
 
 }  // namespace troupe::balancing

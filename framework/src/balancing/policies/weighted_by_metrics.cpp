@@ -4,11 +4,11 @@ namespace troupe::balancing {
 
 std::unique_ptr<policy> make_weighted_by_metrics() { return std::make_unique<weighted_by_metrics>(); }
 
-pick_result weighted_by_metrics::pick(const candidates& among, const pick_args&, random_source&) {
+pick_result weighted_by_metrics::pick(const candidates& replicas, const pick_args&, random_source&) {
   const auto weight = [&](replica_index i) {
-    return among.capacity(i) * among.success_rate(i) / among.relative_service_time(i);
+    return replicas.capacity(i) * replicas.success_rate(i) / replicas.relative_service_time(i);
   };
-  return {turns_.take(among, weight)};
+  return {scheduler_.pick(replicas, weight)};
 }
 
 }  // namespace troupe::balancing

@@ -1,8 +1,8 @@
-// In proportion to K_i * p_i / rho_i: how many it serves at once, how many of them succeed, and how fast it
-// is compared with its peers. O(replicas).
+// Weighted round robin with measured weights. A replica's weight is its capacity times its success rate,
+// divided by its service time relative to the median. O(replicas).
 //
-// gRPC's weighted_round_robin weighs by rate / utilisation (proposal A58), which feeds on itself; nothing
-// here depends on how much a replica was given.
+// Unlike the weights of gRPC's weighted_round_robin (request rate / utilization, gRFC A58), these weights do
+// not depend on how much traffic a replica has received, so they cannot create a feedback loop.
 #pragma once
 
 #include <string_view>
@@ -16,13 +16,13 @@ namespace troupe::balancing {
 class weighted_by_metrics final : public policy {
  public:
   std::string_view name() const override { return "weighted_by_metrics"; }
-  pick_result pick(const candidates& among, const pick_args& what, random_source& random) override;
+  pick_result pick(const candidates& replicas, const pick_args& args, random_source& random) override;
   std::unique_ptr<policy> clone_for_explain() const override {
     return std::make_unique<weighted_by_metrics>(*this);
   }
 
  private:
-  smooth_wrr turns_;
+  smooth_wrr scheduler_;
 };
 
 }  // namespace troupe::balancing

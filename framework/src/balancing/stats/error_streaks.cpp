@@ -21,8 +21,8 @@ void error_streaks::record(replica_index replica, const response& latest) {
     current = {.last_success = latest.received};
     return;
   }
-  // Errors that are slower than successes arrive last. Without this check they would form a streak whenever
-  // traffic pauses.
+  // Ignore an error whose request was sent before the last success arrived. If errors are slower than
+  // successes, they arrive last and would otherwise look like a streak whenever traffic pauses.
   if (latest.sent < current.last_success) return;
   if (current.length == 0) {
     current.first_sequence = sequence_;

@@ -10,75 +10,84 @@ namespace troupe::balancing {
 
 namespace {
 
-constexpr double baseline_max_age = .01;    // s
-constexpr double baseline_path_decay = .5;  // s
-constexpr double scale_fading = 2;          // s
-constexpr double followers = .5;  // how much of what others have in flight is taken to follow our choices
-constexpr double news_remembered = 1.5;  // times the median age of what the replicas last told
-constexpr double hot_waiting = 1;        // requests waiting per worker, beyond the one it serves
+constexpr double max_age_seconds = .01;
+constexpr double fleet_network_decay_seconds = .5;
+constexpr double call_weight_decay_seconds = 2;
+// Routers tend to prefer the same replica. This is the fraction of other routers' calls that is assumed to go
+// to the replica that this router picks.
+constexpr double correlated_fraction = .5;
+// The time constant with which per-replica statistics decay is at least this factor times the median age of
+// the replicas' load reports.
+constexpr double report_age_factor = 1.5;
+constexpr double hot_queue_length = 1;  // A replica is hot if more requests than this are waiting per worker.
 
 }  // namespace
 
-void fleet_baseline::learn_path(double left, double seconds) {
-  ++path_samples_;
-  const double part =
-      std::max(1 - std::exp(-(seconds - path_counted_) / baseline_path_decay), 1 / path_samples_);
-  path_counted_ = seconds;
-  path_ += (left - path_) * part;
+void fleet_baseline::record_network_latency(double sample, double now_seconds) {
+  ++network_samples_;
+  const double sample_weight = std::max(
+      1 - std::exp(-(now_seconds - network_sampled_at_) / fleet_network_decay_seconds), 1 / network_samples_);
+  network_sampled_at_ = now_seconds;
+  network_latency_ += (sample - network_latency_) * sample_weight;
 }
 
-void fleet_baseline::learn_there(double there, double under_way) {
-  constexpr double kept = 1 - 1 / 200.;  // answers
-  there_ = there_ * kept + there;
-  under_way_ = under_way_ * kept + under_way;
+void fleet_baseline::record_arrivals(double arrived, double in_flight) {
+  constexpr double decay = 1 - 1 / 200.;  // averages over about 200 responses
+  arrived_sum_ = arrived_sum_ * decay + arrived;
+  in_flight_sum_ = in_flight_sum_ * decay + in_flight;
 }
 
-void fleet_baseline::refresh(std::span<const replica_stats> all, double decay, double seconds,
-                             std::vector<double>& scratch) {
-  if (refreshed_ >= 0 && seconds - refreshed_ < baseline_max_age) return;
-  refreshed_ = seconds;
-  double own = 0;
-  double total = 0;
-  double hot = 0;
+void fleet_baseline::refresh(std::span<const replica_stats> replicas, double min_decay_time,
+                             double now_seconds, std::vector<double>& scratch) {
+  if (refreshed_at_ >= 0 && now_seconds - refreshed_at_ < max_age_seconds) return;
+  refreshed_at_ = now_seconds;
+  double local_load = 0;
+  double total_load = 0;
+  double hot_count = 0;
   double suspended = 0;
-  double heard_of = 0;
+  double reporting_count = 0;
   scratch.clear();
-  for (const replica_stats& it : all) {
-    if (it.reported < 0) continue;
-    scratch.push_back(it.others);
-    const double ours = it.own_at_work();
-    own += ours;
-    suspended += it.own - ours;
-    total += ours + it.others;
-    hot += ours + it.others > (1 + hot_waiting) * it.workers;
-    ++heard_of;
+  for (const replica_stats& replica : replicas) {
+    if (replica.reported_at < 0) continue;
+    scratch.push_back(replica.other_load);
+    const double active = replica.local_active();
+    local_load += active;
+    suspended += replica.local_in_flight - active;
+    total_load += active + replica.other_load;
+    hot_count += active + replica.other_load > (1 + hot_queue_length) * replica.workers;
+    ++reporting_count;
   }
-  own_suspended_ = suspended;
-  others_median_ = quartile(scratch, 2, others_median_);
+  local_suspended_ = suspended;
+  median_other_load_ = quartile(scratch, 2, median_other_load_);
   scratch.clear();
-  for (const replica_stats& it : all)
-    if (it.service > 0) scratch.push_back(it.service);
-  service_ = quartile(scratch, 2, service_);
+  for (const replica_stats& replica : replicas)
+    if (replica.service_time > 0) scratch.push_back(replica.service_time);
+  median_service_time_ = quartile(scratch, 2, median_service_time_);
   scratch.clear();
-  for (const replica_stats& it : all)
-    if (it.reported >= 0) scratch.push_back(seconds - it.reported);
-  memory_ = std::max(decay, news_remembered * quartile(scratch, 2, 0));
+  for (const replica_stats& replica : replicas)
+    if (replica.reported_at >= 0) scratch.push_back(now_seconds - replica.reported_at);
+  decay_time_ = std::max(min_decay_time, report_age_factor * quartile(scratch, 2, 0));
   scratch.clear();
-  for (const replica_stats& it : all)
-    if (!it.is_unseen()) scratch.push_back(std::max(expected_path(it, path_, seconds, memory_), 0.));
-  path_least_ = quartile(scratch, 1, 0);
-  others_mean_ = heard_of > 0 ? (total - own) / heard_of : 0;
-  hot_ = heard_of > 0 ? hot / heard_of : 0;
-  const double own_there_now = own * own_there();
-  if (own >= 1) learn_scale(own_there_now, total - own + own_there_now, seconds);
+  for (const replica_stats& replica : replicas)
+    if (!replica.is_unmeasured())
+      scratch.push_back(
+          std::max(expected_network_latency(replica, network_latency_, now_seconds, decay_time_), 0.));
+  base_network_latency_ = quartile(scratch, 1, 0);
+  mean_other_load_ = reporting_count > 0 ? (total_load - local_load) / reporting_count : 0;
+  hot_fraction_ = reporting_count > 0 ? hot_count / reporting_count : 0;
+  const double local_arrived = local_load * arrived_fraction();
+  if (local_load >= 1)
+    update_local_call_weight(local_arrived, total_load - local_load + local_arrived, now_seconds);
 }
 
-// How many of the others' calls follow ours, the reports tell.
-void fleet_baseline::learn_scale(double own, double all, double seconds) {
-  const double sample = 1 + followers * (std::clamp(all / own, 1., 100.) - 1);
-  const double kept = std::exp(-(seconds - scaled_at_) / scale_fading);
-  own_scale_ = own_scale_ * kept + sample * (1 - kept);
-  scaled_at_ = seconds;
+// Updates how many requests each of this router's calls counts as. A call counts as more than one because
+// other routers tend to pick the same replica. The ratio of the total load to this router's own load shows
+// how many calls they send for each call from this router.
+void fleet_baseline::update_local_call_weight(double local_load, double total_load, double now_seconds) {
+  const double sample = 1 + correlated_fraction * (std::clamp(total_load / local_load, 1., 100.) - 1);
+  const double decay = std::exp(-(now_seconds - weight_updated_at_) / call_weight_decay_seconds);
+  local_call_weight_ = local_call_weight_ * decay + sample * (1 - decay);
+  weight_updated_at_ = now_seconds;
 }
 
 }  // namespace troupe::balancing

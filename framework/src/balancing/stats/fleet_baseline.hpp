@@ -1,7 +1,8 @@
-// What is usual among the replicas of one service, whatever the method: the medians that a replica's own
-// evidence fades toward, and how far the calls of the other routers follow ours.
+// Statistics over all replicas of one service, independent of the method. They include the medians toward
+// which stale per-replica statistics decay. They also include an estimate of herding: how many calls other
+// routers send to a replica at the same time as this router picks it.
 //
-// Cost: a pass over all replicas at every refresh, O(1) in between.
+// Recomputing the statistics is O(replicas), and everything else is O(1).
 #pragma once
 
 #include <algorithm>
@@ -13,72 +14,86 @@
 
 namespace troupe::balancing {
 
-/// Times are seconds since the evidence began.
+/// Statistics over all replicas of one service. Times are in seconds on the clock of
+/// `service_stats::seconds_at`. In member names, "local" refers to calls from this router.
 class fleet_baseline {
  public:
-  /// A call of ours to any of them began; `count` of them ended.
-  void began() { ++own_total_; }
-  void ended(std::uint32_t count = 1) { own_total_ -= count; }
-  /// What one answer's report left unexplained of its round trip.
-  void learn_path(double left, double seconds);
-  /// Of so many calls of ours under way to a replica, so many were there.
-  void learn_there(double there, double under_way);
+  /// These two functions count this router's calls in flight, summed over all replicas.
+  void on_attempt_start() { ++local_in_flight_; }
+  void on_attempt_end(std::uint32_t count = 1) { local_in_flight_ -= count; }
+  /// Adds a network latency sample, in seconds: a call's round-trip time minus the time that the replica
+  /// reports having spent on the call.
+  void record_network_latency(double sample, double now_seconds);
+  /// Records how many of this router's calls to a replica had reached it. `in_flight` is the number of calls
+  /// in flight, and `arrived` is how many of them the replica reported having. The rest were in transit on
+  /// the network.
+  void record_arrivals(double arrived, double in_flight);
 
-  /// The medians are of other replicas than there are now.
-  void forget() { refreshed_ = -1; }
-  /// Anew when they are older than 10 ms. `decay`: options::latency_decay, s. `scratch` is overwritten.
-  void refresh(std::span<const replica_stats> all, double decay, double seconds,
+  /// Forces the next `refresh` to recompute. Call it when a replica is added or removed.
+  void invalidate() { refreshed_at_ = -1; }
+  /// Recomputes the medians over all `replicas` if they are older than 10 ms. `min_decay_time` is the value
+  /// of `options::latency_decay`, in seconds. `scratch` is working memory and is overwritten.
+  void refresh(std::span<const replica_stats> replicas, double min_decay_time, double now_seconds,
                std::vector<double>& scratch);
 
-  /// Of a round trip: neither wait nor service; signed.
-  double path() const { return path_; }
-  /// The median of the smoothed service times; 0 when none is known.
-  double service() const { return service_; }
-  /// Others' load as reported: its median.
-  double others_median() const { return others_median_; }
-  /// Of R_i, among so many replicas.
-  double load_mean(std::size_t replicas) const {
-    return replicas > 0 ? others_mean_ + own_mean(replicas) * own_there() * own_scale_ : 0;
+  /// Returns the mean network latency in seconds, estimated as a call's round-trip time minus the queueing
+  /// and service time that the replica reports. The estimate may be negative.
+  double network_latency() const { return network_latency_; }
+  /// Returns the median of the replicas' smoothed service times, or 0 if none is known.
+  double median_service_time() const { return median_service_time_; }
+  /// Returns the median of the load that the replicas report from other callers.
+  double median_other_load() const { return median_other_load_; }
+  /// Returns the estimated mean number of requests that are queued or running at a replica.
+  double mean_load(std::size_t replica_count) const {
+    return replica_count > 0
+               ? mean_other_load_ + mean_local_active(replica_count) * arrived_fraction() * local_call_weight_
+               : 0;
   }
-  /// Calls of ours to one of so many that are on the way there or back: the mean.
-  double on_the_way(std::size_t replicas) const {
-    return replicas > 0 ? own_mean(replicas) * (1 - own_there()) : 0;
+  /// Returns the mean number of this router's calls per replica whose request or response is in transit on
+  /// the network.
+  double mean_in_transit(std::size_t replica_count) const {
+    return replica_count > 0 ? mean_local_active(replica_count) * (1 - arrived_fraction()) : 0;
   }
-  /// How long what is known of a replica lasts, s: who calls seldom would else have forgotten each before its
-  /// next turn.
-  double memory() const { return memory_; }
-  /// The way that every call has: the lower quartile of the replicas' paths, s.
-  double path_least() const { return path_least_; }
-  /// What one call of ours counts for, >= 1: other routers choose as this one does, so it foretells some of
-  /// theirs.
-  double own_scale() const { return own_scale_; }
-  /// Share of the replicas that have more than one request waiting per worker.
-  double hot() const { return hot_; }
+  /// Returns the time constant, in seconds, with which per-replica statistics decay. It grows if calls are
+  /// rare; otherwise the router would forget each replica before calling it again.
+  double decay_time() const { return decay_time_; }
+  /// Returns the network latency that all calls share: the lower quartile over the replicas, in seconds.
+  double base_network_latency() const { return base_network_latency_; }
+  /// Returns how many requests each of this router's calls counts as in a replica's load, at least 1. Other
+  /// routers tend to pick the same replica at the same time, and their calls do not show until the next load
+  /// report.
+  double local_call_weight() const { return local_call_weight_; }
+  /// Returns the fraction of replicas that have more than one request waiting per worker.
+  double hot_fraction() const { return hot_fraction_; }
 
  private:
-  void learn_scale(double own, double all, double seconds);
-  /// Calls of ours that want a worker, to one of so many.
-  double own_mean(std::size_t replicas) const {
-    return std::max(0., own_total_ - own_suspended_) / static_cast<double>(replicas);
+  void update_local_call_weight(double local_load, double total_load, double now_seconds);
+  /// Returns the mean number of this router's calls in flight per replica, excluding those whose handler is
+  /// suspended in an await.
+  double mean_local_active(std::size_t replica_count) const {
+    return std::max(0., local_in_flight_ - local_suspended_) / static_cast<double>(replica_count);
   }
-  /// The share of our calls under way that are at their replica.
-  double own_there() const { return there_ / under_way_; }
+  /// Returns the fraction of this router's calls in flight that are at their replica rather than on the
+  /// network.
+  double arrived_fraction() const { return arrived_sum_ / in_flight_sum_; }
 
-  std::uint32_t own_total_ = 0;
-  double own_suspended_ = 0;  // of these, as of the refresh
-  double path_ = 0;
-  double path_samples_ = 0;
-  double path_counted_ = 0;
-  double service_ = 0;
-  double there_ = 10, under_way_ = 10;  // calls, fading with every answer
-  double memory_ = 1;
-  double path_least_ = 0;
-  double others_median_ = 0;
-  double others_mean_ = 0;
-  double own_scale_ = 1;
-  double scaled_at_ = 0;
-  double hot_ = 0;
-  double refreshed_ = -1;
+  std::uint32_t local_in_flight_ = 0;
+  /// The number of this router's calls whose handler was suspended in an await, as of the last `refresh`.
+  double local_suspended_ = 0;
+  double network_latency_ = 0;
+  double network_samples_ = 0;
+  double network_sampled_at_ = 0;
+  double median_service_time_ = 0;
+  /// Decaying sums of this router's calls that had arrived at their replica, and of all its calls in flight.
+  double arrived_sum_ = 10, in_flight_sum_ = 10;
+  double decay_time_ = 1;
+  double base_network_latency_ = 0;
+  double median_other_load_ = 0;
+  double mean_other_load_ = 0;
+  double local_call_weight_ = 1;
+  double weight_updated_at_ = 0;
+  double hot_fraction_ = 0;
+  double refreshed_at_ = -1;
 };
 
 }  // namespace troupe::balancing

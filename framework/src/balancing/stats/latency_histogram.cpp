@@ -27,15 +27,15 @@ double latency_histogram::lower_edge(std::size_t bucket) {
 }
 
 void latency_histogram::record(duration sample, time_point now) {
-  if (now - halved_ >= half_life) fade(now);
+  if (now - halved_at_ >= half_life) decay(now);
   counts_[bucket_of(sample)] += 1;
   total_ += 1;
 }
 
-void latency_histogram::fade(time_point now) {
-  const auto halvings = (now - halved_) / half_life;
+void latency_histogram::decay(time_point now) {
+  const auto halvings = (now - halved_at_) / half_life;
   if (halvings <= 0) return;
-  halved_ += halvings * half_life;
+  halved_at_ += halvings * half_life;
   if (total_ == 0) return;
   const auto factor =
       static_cast<float>(std::ldexp(1., -static_cast<int>(std::min<std::int64_t>(halvings, 64))));
@@ -48,22 +48,22 @@ void latency_histogram::fade(time_point now) {
 
 duration latency_histogram::quantile(double q) const {
   if (total_ <= 0) return duration{0};
-  const double wanted = q * total_;
-  double below = 0;
-  std::size_t last = 0;
+  const double target_rank = q * total_;
+  double cumulative = 0;
+  std::size_t last_nonempty = 0;
   for (std::size_t i = 0; i < buckets; ++i) {
-    const auto here = static_cast<double>(counts_[i]);
-    if (here <= 0) continue;
-    last = i;
-    if (below + here >= wanted) {
-      const double inside = std::clamp((wanted - below) / here, 0., 1.);
+    const auto bucket_count = static_cast<double>(counts_[i]);
+    if (bucket_count <= 0) continue;
+    last_nonempty = i;
+    if (cumulative + bucket_count >= target_rank) {
+      const double fraction = std::clamp((target_rank - cumulative) / bucket_count, 0., 1.);
       const double low = lower_edge(i);
       const double high = lower_edge(i + 1);
-      return duration{static_cast<duration::rep>(low + inside * (high - low))};
+      return duration{static_cast<duration::rep>(low + fraction * (high - low))};
     }
-    below += here;
+    cumulative += bucket_count;
   }
-  return duration{static_cast<duration::rep>(lower_edge(last + 1))};
+  return duration{static_cast<duration::rep>(lower_edge(last_nonempty + 1))};
 }
 
 }  // namespace troupe::balancing

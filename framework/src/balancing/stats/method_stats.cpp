@@ -9,149 +9,170 @@ namespace troupe::balancing {
 
 namespace {
 
-constexpr double report_spans = 8;  // others' load is half forgotten after about so many latencies,
-constexpr double report_fading_min = .001, report_fading_max = 10;  // s, within these bounds
-constexpr double service_unknown = 1e-3;                            // s, until the first answer
-constexpr std::uint32_t success_memory = 20;                        // calls in the mean latency of successes
-/// Added to the expected latency before a response counts as slow. A busy machine is late by about this much.
+// The time constant with which a replica's reported load becomes stale, as a multiple of the median time that
+// a request spends at the server. The result is clamped to the bounds below.
+constexpr double report_decay_latencies = 8;
+constexpr double min_report_decay_seconds = .001, max_report_decay_seconds = 10;
+constexpr double default_service_time = 1e-3;  // seconds; used until the first response
+constexpr std::uint32_t success_window = 20;   // calls over which the latency of successes is averaged
+/// Added to the expected latency when deciding whether a response is slow, because a busy machine can delay
+/// any response by about this much.
 constexpr duration slow_floor = 4ms;
-constexpr double weight_min = 1e-3;
-constexpr double method_fading = 10;  // s
+constexpr double min_group_weight = 1e-3;
+constexpr double weight_decay_seconds = 10;
 
 }  // namespace
 
 method_stats::method_stats(const options& settings, std::uint64_t salt)
-    : settings_(&settings), ejection_(settings.outlier_detection, salt) {}
+    : settings_(&settings), outliers_(settings.outlier_detection, salt) {}
 
 void method_stats::reset(replica_index replica, bool present) {
   if (replica >= counts_.size()) {
     counts_.resize(replica + 1);
-    awaited_.resize(replica + 1);
+    suspend_times_.resize(replica + 1);
   }
   counts_[replica] = {};
-  awaited_[replica] = {};
-  errors_.reset(replica);
-  ejection_.reset(replica, present);
+  suspend_times_[replica] = {};
+  error_streaks_.reset(replica);
+  outliers_.reset(replica, present);
 }
 
-void method_stats::count(replica_index replica, outcome_counts::end how, double seconds) {
-  counts_[replica].count(how, seconds);
+void method_stats::record_outcome(replica_index replica, outcome_counts::outcome_kind kind,
+                                  double now_seconds) {
+  counts_[replica].record(kind, now_seconds);
 }
 
-void method_stats::learn(const timing& of, time_point now, double seconds) {
-  // The quantiles set the hedging delay and the price of a failure. Fast errors must not shorten either.
-  if (!of.is_error) {
-    successes_ = std::min(successes_ + 1, success_memory);
-    at_.success_latency +=
-        (std::max(to_seconds(of.trip) - of.awaited, 0.) - at_.success_latency) / successes_;
-    round_trip_.record(of.trip, now);
-  } else if (successes_ > 0) {
-    round_trip_.record(std::max(of.trip, from_seconds(at_.success_latency + awaited_usual_.value())), now);
+void method_stats::record_timing(const timing& sample, time_point now, double now_seconds) {
+  // The round-trip percentiles determine the hedging delay and the time that the load balancer charges for a
+  // failure. To keep fast errors from lowering the percentiles, record an error as taking at least as long as
+  // a typical success.
+  if (!sample.is_error) {
+    success_samples_ = std::min(success_samples_ + 1, success_window);
+    baseline_.success_latency +=
+        (std::max(to_seconds(sample.round_trip) - sample.suspend_time, 0.) - baseline_.success_latency) /
+        success_samples_;
+    round_trip_.record(sample.round_trip, now);
+  } else if (success_samples_ > 0) {
+    round_trip_.record(
+        std::max(sample.round_trip, from_seconds(baseline_.success_latency + median_suspend_time_.value())),
+        now);
   }
-  const double kept = std::exp(-(seconds - weighed_) / method_fading);
-  weighed_ = seconds;
-  served_ = served_ * kept + of.served;
-  usually_served_ = usually_served_ * kept + of.usually;
-  if (!measured_) forget();
+  const double decay = std::exp(-(now_seconds - sums_updated_at_) / weight_decay_seconds);
+  sums_updated_at_ = now_seconds;
+  group_service_sum_ = group_service_sum_ * decay + sample.service_time;
+  replica_service_sum_ = replica_service_sum_ * decay + sample.replica_service_time;
+  if (!measured_) invalidate();
 }
 
-void method_stats::learn_awaited(replica_index replica, double awaited, double seconds) {
-  constexpr double least = 1e-4;  // s; below it is the machine
-  if (!awaits_ && awaited < least) return;
-  awaits_ = true;
-  awaited_[replica].note(awaited, awaited_best_, at_.memory, seconds);
-  if (!awaited_[replica].is_outlier(long_await_share_)) awaited_usual_.add(awaited);
+void method_stats::record_suspend_time(replica_index replica, double suspend_time, double now_seconds) {
+  constexpr double min_suspend_time = 1e-4;  // seconds; shorter suspensions are scheduling noise
+  if (!has_suspended_ && suspend_time < min_suspend_time) return;
+  has_suspended_ = true;
+  suspend_times_[replica].record(suspend_time, min_suspend_time_, baseline_.decay_time, now_seconds);
+  if (!suspend_times_[replica].is_outlier(long_suspend_share_)) median_suspend_time_.add(suspend_time);
 }
 
 bool method_stats::record_response(replica_index replica, const error_streaks::response& response) {
-  errors_.record(replica, response);
-  // Errors can overtake successes, so the streak must last as long as a slow success takes.
-  return errors_.is_outlier(replica) && response.received - errors_.streak_start(replica) >= to_seconds(p99_);
+  error_streaks_.record(replica, response);
+  // Errors can return faster than successes for requests that were sent at the same time. Report a streak of
+  // errors only once it has lasted for the p99 latency, by which time such successes would have arrived.
+  return error_streaks_.is_outlier(replica) &&
+         response.received - error_streaks_.streak_start(replica) >= to_seconds(p99_);
 }
 
-bool method_stats::is_slow(double trip, double depth, double usual_path) const {
-  double expected = at_.service * (depth - 1) + at_.base + std::max(usual_path, 0.);
-  // If most replicas return errors at once, the median service time is that of an error.
-  expected = std::max(expected, errors_upper_ * at_.success_latency);
-  return measured_ && trip > settings_->outlier_detection.slow_factor * (expected + to_seconds(slow_floor));
+bool method_stats::is_slow(double round_trip, double depth, double network_latency) const {
+  double expected = baseline_.median_service_time * (depth - 1) + baseline_.group_service_time +
+                    std::max(network_latency, 0.);
+  // Raise the expected latency toward that of a successful call. If most replicas return errors immediately,
+  // the median service time is that of an error, which would make every success look slow.
+  expected = std::max(expected, p75_error_share_ * baseline_.success_latency);
+  return measured_ &&
+         round_trip > settings_->outlier_detection.slow_factor * (expected + to_seconds(slow_floor));
 }
 
-void method_stats::refresh(const fleet_baseline& of, double trust, std::span<const replica_stats> all,
-                           double seconds, std::vector<double>& scratch) {
-  refreshed_ = at_.refreshed = at_.seconds = seconds;
-  at_.path = of.path();
+void method_stats::refresh(const fleet_baseline& fleet, double predictability,
+                           std::span<const replica_stats> replicas, double now_seconds,
+                           std::vector<double>& scratch) {
+  refreshed_at_ = baseline_.refreshed_at = baseline_.now_seconds = now_seconds;
+  baseline_.network_latency = fleet.network_latency();
   p50_ = round_trip_.quantile(.5);
   p95_ = round_trip_.quantile(.95);
   p99_ = round_trip_.quantile(.99);
-  measured_ = usually_served_ > 0;
-  at_.service = of.service() > 0 ? of.service() : service_unknown;
-  at_.weight = measured_ ? std::max(served_ / usually_served_, weight_min) : 1;
-  at_.base = at_.service * at_.weight;
-  refresh_awaited();
-  const double median_trip = std::max(to_seconds(p50_), at_.base);
-  const double median_there = std::max(median_trip - std::max(at_.path, 0.), at_.base);
-  at_.penalty = std::max(to_seconds(p99_), 10 * median_trip);
-  at_.report_fading = 1 / std::clamp(report_spans * median_there, report_fading_min, report_fading_max);
-  at_.others_median = of.others_median();
-  at_.own_scale = of.own_scale();
-  at_.news_kept = std::exp(-std::max(at_.path, 0.) / median_there);
-  at_.memory = of.memory();
-  at_.path_least = of.path_least();
-  at_.trust = trust;
-  at_.hot = of.hot();
+  measured_ = replica_service_sum_ > 0;
+  baseline_.median_service_time =
+      fleet.median_service_time() > 0 ? fleet.median_service_time() : default_service_time;
+  baseline_.group_weight =
+      measured_ ? std::max(group_service_sum_ / replica_service_sum_, min_group_weight) : 1;
+  baseline_.group_service_time = baseline_.median_service_time * baseline_.group_weight;
+  refresh_suspend_times();
+  const double median_round_trip = std::max(to_seconds(p50_), baseline_.group_service_time);
+  const double median_server_time =
+      std::max(median_round_trip - std::max(baseline_.network_latency, 0.), baseline_.group_service_time);
+  baseline_.failure_penalty = std::max(to_seconds(p99_), 10 * median_round_trip);
+  baseline_.report_decay_rate = 1 / std::clamp(report_decay_latencies * median_server_time,
+                                               min_report_decay_seconds, max_report_decay_seconds);
+  baseline_.median_other_load = fleet.median_other_load();
+  baseline_.local_call_weight = fleet.local_call_weight();
+  baseline_.report_freshness = std::exp(-std::max(baseline_.network_latency, 0.) / median_server_time);
+  baseline_.decay_time = fleet.decay_time();
+  baseline_.base_network_latency = fleet.base_network_latency();
+  baseline_.predictability = predictability;
+  baseline_.hot_fraction = fleet.hot_fraction();
   refresh_errors(scratch);
-  refresh_costs(all, scratch);
+  refresh_costs(replicas, scratch);
 }
 
-void method_stats::refresh_awaited() {
-  awaited_best_ = at_.awaited = awaited_usual_.value();
-  if (!awaits_) return;
+void method_stats::refresh_suspend_times() {
+  min_suspend_time_ = baseline_.median_suspend_time = median_suspend_time_.value();
+  if (!has_suspended_) return;
   double samples = 0;
   double long_samples = 0;
-  for (const suspend_time_estimator& replica : awaited_) {
+  for (const suspend_time_estimator& replica : suspend_times_) {
     samples += replica.samples;
     long_samples += replica.long_samples;
-    if (replica.samples > 0 && at_.seconds - replica.noted < at_.memory)
-      awaited_best_ = std::min(awaited_best_, replica.median.value());
+    if (replica.samples > 0 && baseline_.now_seconds - replica.sampled_at < baseline_.decay_time)
+      min_suspend_time_ = std::min(min_suspend_time_, replica.median.value());
   }
-  long_await_share_ = samples > 0 ? long_samples / samples : 0;
+  long_suspend_share_ = samples > 0 ? long_samples / samples : 0;
 }
 
-// Not the median: most replicas may run a release that fails.
+// Recomputes the rates of application errors that each replica is compared with. The normal rate is taken to
+// be the lower quartile rather than the median, because most replicas may be running a broken release.
 void method_stats::refresh_errors(std::vector<double>& scratch) {
   double errors = 0;
   double total = 1;
-  at_.errors_least = 1;
-  for (const outcome_counts& each : counts_) {
-    errors += each.errors;
-    total += each.total;
-    if (each.total > 0) at_.errors_least = std::min(at_.errors_least, each.error_share());
+  baseline_.min_error_share = 1;
+  for (const outcome_counts& outcomes : counts_) {
+    errors += outcomes.errors;
+    total += outcomes.total;
+    if (outcomes.total > 0)
+      baseline_.min_error_share = std::min(baseline_.min_error_share, outcomes.error_share());
   }
-  at_.errors = errors_upper_ = 0;
+  baseline_.p25_error_share = p75_error_share_ = 0;
   if (errors <= 0) return;
   const double prior = settings_->success_prior;
   scratch.clear();
   for (std::size_t i = 0; i < counts_.size(); ++i)
-    if (ejection_.is_present(i))
+    if (outliers_.is_present(i))
       scratch.push_back((counts_[i].errors + prior * errors / total) / (counts_[i].total + prior));
-  at_.errors = quartile(scratch, 1, 0);
-  errors_upper_ = quartile(scratch, 3, 0);
+  baseline_.p25_error_share = quartile(scratch, 1, 0);
+  p75_error_share_ = quartile(scratch, 3, 0);
 }
 
-void method_stats::refresh_costs(std::span<const replica_stats> all, std::vector<double>& scratch) {
-  double good = 1;
+void method_stats::refresh_costs(std::span<const replica_stats> replicas, std::vector<double>& scratch) {
+  double non_failures = 1;
   double total = 1;
-  for (const outcome_counts& each : counts_) {
-    good += each.good;
-    total += each.total;
+  for (const outcome_counts& outcomes : counts_) {
+    non_failures += outcomes.non_failures;
+    total += outcomes.total;
   }
-  at_.success = good / total;
+  baseline_.mean_success_rate = non_failures / total;
   scratch.clear();
-  for (replica_index i = 0; i < all.size(); ++i)
-    if (!all[i].is_unseen())
-      scratch.push_back(expected_cost(all[i], awaited(i), counts_[i], at_, *settings_));
-  at_.cost_median = std::max(quartile(scratch, 2, at_.base), 1e-9);
-  at_.cost_upper = std::max(quartile(scratch, 3, at_.base), 1e-9);
+  for (replica_index i = 0; i < replicas.size(); ++i)
+    if (!replicas[i].is_unmeasured())
+      scratch.push_back(expected_cost(replicas[i], suspend_time(i), counts_[i], baseline_, *settings_));
+  baseline_.median_cost = std::max(quartile(scratch, 2, baseline_.group_service_time), 1e-9);
+  baseline_.p75_cost = std::max(quartile(scratch, 3, baseline_.group_service_time), 1e-9);
 }
 
 }  // namespace troupe::balancing

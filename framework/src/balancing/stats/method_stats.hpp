@@ -1,9 +1,11 @@
-// What is known of the methods of one group: who fails at them, how long they take, and the moment that the
-// next pick for one of them is made at.
+// Load balancing statistics for one method group, which is normally a single RPC method: per-replica outcomes
+// and ejections, the latency distribution, and the service-wide medians that the next pick compares replicas
+// with.
 //
-// Methods differ in how much there is to serve, and one may fail where the others do not. So outcomes and
-// ejections are by replica and group, while load and speed are by replica (replica_stats.hpp); what a
-// group's requests take beside the mean request is one factor, its weight.
+// Methods differ in cost, and one method may fail while the others work. Outcomes and ejections are therefore
+// tracked per replica and method group, whereas load and speed are tracked per replica only
+// (replica_stats.hpp). A single factor, the group's weight, relates its service time to that of an average
+// request.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +16,7 @@
 #include <troupe/balancing/replica.hpp>
 
 #include "balancing/cost_model.hpp"
-#include "balancing/ejection.hpp"
+#include "balancing/outlier_detector.hpp"
 #include "balancing/stats/error_streaks.hpp"
 #include "balancing/stats/fleet_baseline.hpp"
 #include "balancing/stats/latency_histogram.hpp"
@@ -26,98 +28,116 @@
 
 namespace troupe::balancing {
 
-/// Times in double are seconds since the evidence began.
+/// The load-balancing statistics of one RPC method, or of several methods that share statistics. Times of
+/// type `double` are in seconds on the clock of `service_stats::seconds_at`.
 class method_stats {
  public:
-  /// `settings` must outlive it. `salt` spreads the ends of time outs over routers and groups.
+  /// `settings` must outlive this object. `salt` seeds the jitter of outlier ejection times, and should
+  /// differ for each `method_stats` object, including those in other routers.
   method_stats(const options& settings, std::uint64_t salt);
 
-  /// A replica without history at `replica`, or none. Grows as needed.
+  /// Clears the statistics of `replica`, and marks its index as unused if `present` is false. Grows the
+  /// per-replica tables if the index is new.
   void reset(replica_index replica, bool present);
 
-  // --- Evidence ---
+  // --- Recording ---
 
-  void count(replica_index replica, outcome_counts::end how, double seconds);
-  /// It is back from an ejection: what was known of its successes was before.
-  void forget_outcomes(replica_index replica, double seconds) { counts_[replica] = {0, 0, seconds}; }
-  /// A request took `trip` in all and `served` to serve, at a replica that takes `usually` for a mean one.
+  void record_outcome(replica_index replica, outcome_counts::outcome_kind kind, double now_seconds);
+  /// Clears the replica's counts of successes and failures, which are obsolete once the replica returns from
+  /// an ejection.
+  void clear_outcomes(replica_index replica, double now_seconds) { counts_[replica] = {0, 0, now_seconds}; }
+  /// The timing of one response. `service_time` is this request's worker time, and `replica_service_time` is
+  /// the replica's mean over all methods, both in seconds.
   struct timing {
-    duration trip;
-    double served;
-    double usually;
-    double awaited = 0;     // s of `trip` for which the handler was suspended
-    bool is_error = false;  // the response was an application error
+    duration round_trip;
+    double service_time;
+    double replica_service_time;
+    double suspend_time = 0;  // seconds of `round_trip` for which the handler was suspended
+    bool is_error = false;    // true if the response was an application error
   };
-  void learn(const timing& of, time_point now, double seconds);
-  /// A successful call spent `awaited` suspended at the replica, s.
-  void learn_awaited(replica_index replica, double awaited, double seconds);
-  /// Records a success or an application error. Returns true if the replica has returned only errors for too
-  /// long to be chance.
+  void record_timing(const timing& sample, time_point now, double now_seconds);
+  /// Records that the handler of a successful call on `replica` was suspended in `co_await` for
+  /// `suspend_time` seconds.
+  void record_suspend_time(replica_index replica, double suspend_time, double now_seconds);
+  /// Records a success or an application error. Returns true if the replica has returned improbably many
+  /// errors in a row and should be ejected.
   bool record_response(replica_index replica, const error_streaks::response& response);
-  /// Whether a round trip took many times what is usual at such a depth and over such a path.
-  bool is_slow(double trip, double depth, double usual_path) const;
-  balancing::ejection& ejection() { return ejection_; }
+  /// Returns true if `round_trip` is more than `slow_factor` times the latency expected with `depth` requests
+  /// per worker and the given network latency. Times are in seconds.
+  bool is_slow(double round_trip, double depth, double network_latency) const;
+  balancing::outlier_detector& outliers() { return outliers_; }
 
-  // --- The moment ---
+  // --- Pick baseline ---
 
-  /// Replicas have come or gone: the medians are to be refreshed at the next look.
-  void forget() { refreshed_ = -1; }
-  bool is_due(double seconds, double every) const { return refreshed_ < 0 || seconds - refreshed_ >= every; }
-  /// What is usual, as of now; `trust` of latency_predictability. A pass over all replicas; `scratch` is
-  /// overwritten.
-  void refresh(const fleet_baseline& of, double trust, std::span<const replica_stats> all, double seconds,
-               std::vector<double>& scratch);
-  /// What is taken at every look.
-  void look(double seconds, const fleet_baseline& of, std::size_t replicas) {
-    at_.seconds = seconds;
-    at_.path = of.path();
-    at_.load_mean = of.load_mean(replicas);
-    at_.on_the_way = of.on_the_way(replicas);
+  /// Makes `is_refresh_due` return true, so that the medians over all replicas are recomputed the next time
+  /// that a replica is picked. Call it after adding a replica, for example.
+  void invalidate() { refreshed_at_ = -1; }
+  bool is_refresh_due(double now_seconds, double interval) const {
+    return refreshed_at_ < 0 || now_seconds - refreshed_at_ >= interval;
+  }
+  /// Recomputes this method's medians and percentiles over all replicas, in O(replicas). `predictability`, in
+  /// [0, 1], is how well a replica's past service time predicts that of its next request. Overwrites
+  /// `scratch`.
+  void refresh(const fleet_baseline& fleet, double predictability, std::span<const replica_stats> replicas,
+               double now_seconds, std::vector<double>& scratch);
+  /// Prepares for choosing a replica, by updating the fast-changing values that replicas are compared with
+  /// (`baseline_`): the current time, the network latency and the mean load.
+  void prepare_pick(double now_seconds, const fleet_baseline& fleet, std::size_t replica_count) {
+    baseline_.now_seconds = now_seconds;
+    baseline_.network_latency = fleet.network_latency();
+    baseline_.mean_load = fleet.mean_load(replica_count);
+    baseline_.mean_in_transit = fleet.mean_in_transit(replica_count);
   }
 
-  // --- Seeing ---
+  // --- Accessors ---
 
-  /// As of the last look.
-  const pick_baseline& at() const { return at_; }
-  /// Whether the moment's `weight` and `base` are measurements.
+  /// Returns the service-wide medians and means that replicas are compared with, as of the last
+  /// `prepare_pick`.
+  const pick_baseline& baseline() const { return baseline_; }
+  /// Returns true if `group_weight` and `group_service_time` in `baseline()` are measured values rather than
+  /// defaults.
   bool is_measured() const { return measured_; }
-  const balancing::ejection& ejection() const { return ejection_; }
+  const balancing::outlier_detector& outliers() const { return outliers_; }
   const outcome_counts& counts(replica_index replica) const { return counts_[replica]; }
-  /// What a request is expected to await there, as of the last look; s. It is the same for all replicas,
-  /// except outliers (suspend_time_estimator.hpp).
-  double awaited(replica_index replica) const {
-    return awaits_ && awaited_[replica].is_outlier(long_await_share_)
-               ? expected_awaited(awaited_[replica], at_)
-               : at_.awaited;
+  /// Returns how many seconds a handler is expected to spend awaiting at the replica. This is the median of
+  /// all replicas, unless the replica's handlers await significantly longer (see suspend_time_estimator.hpp).
+  double suspend_time(replica_index replica) const {
+    return has_suspended_ && suspend_times_[replica].is_outlier(long_suspend_share_)
+               ? expected_suspend_time(suspend_times_[replica], baseline_)
+               : baseline_.median_suspend_time;
   }
-  /// Of round trips, over the last ten seconds or so; 0 when unknown.
+  /// Round-trip time percentiles over about the last 10 s. Each is 0 if unknown.
   duration p50() const { return p50_; }
   duration p95() const { return p95_; }
   duration p99() const { return p99_; }
 
  private:
-  void refresh_awaited();
+  void refresh_suspend_times();
   void refresh_errors(std::vector<double>& scratch);
-  void refresh_costs(std::span<const replica_stats> all, std::vector<double>& scratch);
+  void refresh_costs(std::span<const replica_stats> replicas, std::vector<double>& scratch);
 
   const options* settings_;
-  balancing::ejection ejection_;
-  std::vector<outcome_counts> counts_;           // by replica
-  std::vector<suspend_time_estimator> awaited_;  // by replica
-  running_median awaited_usual_;                 // over all replicas that are not outliers, s
-  double awaited_best_ = 0;                      // the lowest median of a replica, s
-  double long_await_share_ = 0;                  // of the samples of all replicas
-  error_streaks errors_;
-  double errors_upper_ = 0;      // the upper quartile of the replicas' error shares
-  std::uint32_t successes_ = 0;  // in `at_.success_latency`
-  bool awaits_ = false;          // one of them ever did
+  balancing::outlier_detector outliers_;
+  std::vector<outcome_counts> counts_;  // indexed by replica
+  /// How long handlers spend in `co_await`, indexed by replica.
+  std::vector<suspend_time_estimator> suspend_times_;
+  running_median median_suspend_time_;  // over all replicas that are not outliers, in seconds
+  /// The lowest of the replicas' median times that a handler spends in `co_await`, in seconds.
+  double min_suspend_time_ = 0;
+  /// The fraction of handler suspensions that lasted much longer than `min_suspend_time_`.
+  double long_suspend_share_ = 0;
+  error_streaks error_streaks_;
+  double p75_error_share_ = 0;
+  std::uint32_t success_samples_ = 0;  // number of samples averaged in `baseline_.success_latency`
+  bool has_suspended_ = false;         // true once a handler of this method has suspended in an await
   latency_histogram round_trip_;
-  double served_ = 0,
-         usually_served_ = 0;  // fading sums of service times: the group's, and the mean request's
-  double weighed_ = 0;         // when these were true
+  /// Decaying sums of this method's service times, and of the replicas' mean service times over all methods.
+  /// Their ratio shows how expensive this method is compared with an average request.
+  double group_service_sum_ = 0, replica_service_sum_ = 0;
+  double sums_updated_at_ = 0;
   bool measured_ = false;
-  pick_baseline at_;
-  double refreshed_ = -1;
+  pick_baseline baseline_;
+  double refreshed_at_ = -1;
   duration p50_{0}, p95_{0}, p99_{0};
 };
 

@@ -1,9 +1,10 @@
-// How often one replica succeeds at the methods of one group: fading counts of outcomes, smoothed by what is
-// usual among its peers, so that an outage of all of them singles out nobody.
+// The success rate of one replica for one method (or for several methods that share statistics). It is
+// computed from decaying outcome counts and smoothed toward the mean of all replicas, so that a service-wide
+// outage does not single out any replica.
 //
-// An answer that is an error (NOT_FOUND, FAILED_PRECONDITION, ..) is the application's business where all
-// replicas give it. Where one gives far more of them than its peers it is ill in a way of its own (a bad
-// deploy, a wrong configuration), and quick at it: what it has too many of counts as failed.
+// Application errors (NOT_FOUND, FAILED_PRECONDITION, ...) are not failures if all replicas return them. A
+// replica that returns far more of them than its peers is probably broken, for example by a bad deployment or
+// configuration, and also looks fast. Its excess errors therefore count as failures.
 #pragma once
 
 #include <cstdint>
@@ -14,24 +15,27 @@
 
 namespace troupe::balancing {
 
-/// Times are seconds since the evidence began.
+/// Decaying counts of the outcomes of one replica's calls, from which its success rate is estimated. Times
+/// are in seconds on the clock of `service_stats::seconds_at`.
 struct outcome_counts {
-  double good = 0, total = 0;
-  double counted = 0;        // when these were true
-  double failed = 0;         // when the last failure was
-  std::uint32_t streak = 0;  // failures since the last success, a success counting as minus one
-  double errors = 0;         // of the good
+  double non_failures = 0, total = 0;
+  double updated_at = 0;  // when the exponential decay was last applied to the counts
+  double last_failure_at = 0;
+  std::uint32_t failure_streak = 0;  // each failure adds one, and each success subtracts one
+  double errors = 0;                 // application errors; included in `non_failures`
 
-  enum class end : std::uint8_t { failure, success, error };
-  void count(end how, double seconds);
+  enum class outcome_kind : std::uint8_t { failure, success, error };
+  void record(outcome_kind kind, double now_seconds);
 
-  /// p_i, in [0, 1]: the share of successes, of which `settings.success_prior` are at the mean of all; less
-  /// after a surprising failure.
-  double success(const pick_baseline& at, const options& settings) const;
-  /// The share of its responses that are application errors; 0 to 1.
+  /// Returns the replica's success rate, in [0, 1]. The rate is smoothed by adding `settings.success_prior`
+  /// imaginary outcomes at the mean rate of all replicas. If failures are rare in the service, a recent
+  /// failure temporarily lowers the result further.
+  double success_rate(const pick_baseline& baseline, const options& settings) const;
+  /// Returns the share of the replica's responses that are application errors, in [0, 1].
   double error_share() const { return errors > 0 ? errors / total : 0; }
-  /// The share of its answers that are errors, beyond what its peers have and what chance explains; 0 to 1.
-  double excess_errors(const pick_baseline& at, const options& settings) const;
+  /// Returns the replica's rate of application errors minus the normal rate (the lower quartile of all
+  /// replicas) and minus two standard errors. The result is clamped to [0, 1].
+  double excess_errors(const pick_baseline& baseline, const options& settings) const;
 };
 
 }  // namespace troupe::balancing

@@ -1,39 +1,46 @@
-// What one pick needs to know of all replicas together: the yardstick that each of them is held against.
+// The reference values against which the load balancer compares each replica when it picks one: medians and
+// means over all replicas, normally for a single RPC method. Times are in seconds, and one-letter symbols
+// refer to the formulas in score.hpp.
 //
-// What changes with every call is taken at every look; the medians, which need a pass over all replicas, are
-// refreshed every 10 ms.
+// Values that change with every call are updated on each pick. The medians need a pass over all replicas, so
+// they are refreshed every 10 ms.
 #pragma once
 
 namespace troupe::balancing {
 
 struct pick_baseline {
-  // --- At every look ---
-  double seconds = 0;     // since the evidence began
-  double load_mean = 0;   // of R_i
-  double path = 0;        // of a round trip, what reports leave unexplained: the usual, s, signed
-  double on_the_way = 0;  // calls of ours to a replica that are not there: the mean
+  // --- Updated on every pick ---
+  double now_seconds = 0;      // the current time, as returned by `service_stats::seconds_at`
+  double mean_load = 0;        // mean number of requests queued or running per replica
+  double network_latency = 0;  // mean round trip minus the time reported by the replica; may be negative
+  double mean_in_transit = 0;  // this router's calls per replica that are in transit on the network
 
-  // --- At every refresh ---
-  double refreshed = 0;      // when, in the same seconds
-  double report_fading = 0;  // 1 / tau of others' load
-  double others_median = 0;
-  double own_scale = 1;  // what one call of ours there counts for, >= 1
-  double news_kept = 1;  // of what a replica tells, what is still so when a request that is sent then arrives
-  double memory = 1;     // s: what is known of a replica fades so fast
-  double service = 0;    // median over the replicas of their smoothed service time, s
-  double weight = 1;   // of the method group: its requests take so much longer to serve than the mean request
-  double base = 0;     // service * weight: what a request of the group takes to serve at a usual replica, s
-  double awaited = 0;  // what a request of the group usually awaits there beside that: the median, s
-  double success_latency = 0;  // mean round trip of a successful call without `awaited`, s; 0: unknown
-  double penalty = 0;          // P: what a failure is charged, s
-  double path_least = 0;       // the way that every call has: the lower quartile of all, s
-  double cost_median = 1;
-  double cost_upper = 1;    // 75th percentile
-  double success = 1;       // the mean of all
-  double errors = 0;        // share of errors among the answers of a replica that has few of them
-  double errors_least = 0;  // the lowest such share of any replica, however few its responses
-  double trust = 1;         // in differences of service time between the replicas, in [0, 1]
-  double hot = 0;           // share of the replicas with more than one request waiting per worker
+  // --- Updated on every refresh ---
+  double refreshed_at = 0;
+  double report_decay_rate = 0;  // how fast a replica's reported load becomes stale, per second
+  double median_other_load = 0;
+  /// How many requests each of this router's calls counts as in a replica's load. It is at least 1, because
+  /// other routers tend to pick the same replica at the same time.
+  double local_call_weight = 1;
+  double report_freshness = 1;     // weight of a new load report, reduced by network latency; in [0, 1]
+  double decay_time = 1;           // time constant, in seconds, with which per-replica statistics decay
+  double median_service_time = 0;  // median of the replicas' smoothed service times
+  double group_weight = 1;         // this method's service time divided by that of an average request
+  double group_service_time = 0;  // typical service time of this method: `median_service_time * group_weight`
+  double median_suspend_time = 0;  // median time that this method's handlers spend awaiting
+  /// The mean round-trip time of a successful call in seconds, excluding the time that its handler spent in
+  /// `co_await`. 0 if unknown.
+  double success_latency = 0;
+  double failure_penalty = 0;       // time added to a replica's cost for each failure (P in score.hpp)
+  double base_network_latency = 0;  // lower quartile of the replicas' network latencies
+  double median_cost = 1;
+  double p75_cost = 1;
+  double mean_success_rate = 1;
+  double p25_error_share = 0;  // lower quartile of the replicas' shares of application errors
+  double min_error_share = 0;  // the lowest application error rate of any replica
+  /// How well a replica's past service time predicts that of its next request, from 0 to 1.
+  double predictability = 1;
+  double hot_fraction = 0;  // fraction of replicas with more than one request waiting per worker
 };
 
 }  // namespace troupe::balancing

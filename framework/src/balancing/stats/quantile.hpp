@@ -1,4 +1,4 @@
-// The quartiles of a handful of numbers, without sorting all of them.
+// Computes a quartile by selection, without a full sort.
 #pragma once
 
 #include <algorithm>
@@ -7,13 +7,13 @@
 
 namespace troupe::balancing {
 
-/// The value at `quarters` quarters of the way through `values` in ascending order, rounded down: 2 is the
-/// median. `otherwise` where there are none. Reorders them. O(values).
-inline double quartile(std::vector<double>& values, std::size_t quarters, double otherwise) {
-  if (values.empty()) return otherwise;
-  const auto wanted = values.begin() + static_cast<std::ptrdiff_t>((values.size() - 1) * quarters / 4);
-  std::nth_element(values.begin(), wanted, values.end());
-  return *wanted;
+/// Returns quartile number `quarters` of `values` (2 is the median), rounding the position down. Returns
+/// `fallback` if `values` is empty. Reorders `values`. O(n).
+inline double quartile(std::vector<double>& values, std::size_t quarters, double fallback) {
+  if (values.empty()) return fallback;
+  const auto position = values.begin() + static_cast<std::ptrdiff_t>((values.size() - 1) * quarters / 4);
+  std::nth_element(values.begin(), position, values.end());
+  return *position;
 }
 
 }  // namespace troupe::balancing

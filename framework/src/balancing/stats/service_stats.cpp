@@ -12,22 +12,25 @@ namespace troupe::balancing {
 
 namespace {
 
-constexpr double refresh_every = .01;         // s; medians of all are this old at most,
-constexpr double refresh_per_replica = 1e-5;  // s; or older where there are thousands
-constexpr double path_fading = .5;            // s
+// The median statistics over all replicas are recomputed at this interval, or less often if there are
+// thousands of replicas.
+constexpr double min_refresh_seconds = .01;
+constexpr double refresh_seconds_per_replica = 1e-5;
+constexpr double network_decay_seconds = .5;
 
-/// Of our calls at work, those that were at the replica when it told, the answered one left out.
-double ours_there(const rpc::load_report& load, const replica_stats& of) {
-  const double there = load.yours;
-  return std::clamp(there - 1 - of.own_suspended, 0., of.own_at_work());
+/// Returns how many of this router's calls were queued or running at the replica when it sent `load`,
+/// excluding the call whose response carried the report.
+double local_calls_at_replica(const rpc::load_report& load, const replica_stats& stats) {
+  const double reported_local = load.caller_in_flight;
+  return std::clamp(reported_local - 1 - stats.local_suspended, 0., stats.local_active());
 }
 
 }  // namespace
 
 service_stats::service_stats(const options& settings, std::uint64_t salt, time_point now)
-    : settings_(&settings), salt_(salt), born_(now), methods_(groups_max) {}
+    : settings_(&settings), salt_(salt), created_at_(now), methods_(max_groups) {}
 
-// --- Who is there --------------------------------------------------------------------------------------
+// --- Replicas ---
 
 void service_stats::add(replica_index replica) {
   if (replica == replicas_.size()) {
@@ -38,219 +41,244 @@ void service_stats::add(replica_index replica) {
   replicas_[replica] = {};
   present_[replica] = true;
   ++present_count_;
-  for (const std::uint32_t group : used_) {
+  for (const std::uint32_t group : used_groups_) {
     methods_[group]->reset(replica, true);
-    methods_[group]->forget();
+    methods_[group]->invalidate();
   }
-  baseline_.forget();
+  fleet_.invalidate();
 }
 
 void service_stats::remove(replica_index replica) {
-  baseline_.ended(replicas_[replica].own);
+  fleet_.on_attempt_end(replicas_[replica].local_in_flight);
   replicas_[replica] = {};
   present_[replica] = false;
   --present_count_;
-  for (const std::uint32_t group : used_) methods_[group]->reset(replica, false);
-  baseline_.forget();
+  for (const std::uint32_t group : used_groups_) methods_[group]->reset(replica, false);
+  fleet_.invalidate();
 }
 
-method_stats& service_stats::use(std::uint32_t group) {
-  std::optional<method_stats>& it = methods_[group];
-  if (it) return *it;
-  it.emplace(*settings_, mix(salt_ + group));
-  // The last one first, so that nothing grows more than once.
-  for (auto i = static_cast<replica_index>(replicas_.size()); i-- > 0;) it->reset(i, present_[i]);
-  used_.push_back(group);
-  return *it;
+method_stats& service_stats::get_or_create_group(std::uint32_t group) {
+  std::optional<method_stats>& method = methods_[group];
+  if (method) return *method;
+  method.emplace(*settings_, mix(salt_ + group));
+  // Start with the highest index, so that the tables are resized only once.
+  for (auto i = static_cast<replica_index>(replicas_.size()); i-- > 0;) method->reset(i, present_[i]);
+  used_groups_.push_back(group);
+  return *method;
 }
 
-// --- Events --------------------------------------------------------------------------------------------
+// --- Events ---
 
-void service_stats::began(replica_index replica, std::uint32_t group, time_point now) {
-  replicas_[replica].began(seconds_at(now));
-  baseline_.began();
-  use(group).ejection().began(replica, now);
+void service_stats::on_attempt_start(replica_index replica, std::uint32_t group, time_point now) {
+  replicas_[replica].on_attempt_start(seconds_at(now));
+  fleet_.on_attempt_start();
+  get_or_create_group(group).outliers().on_attempt_start(replica, now);
 }
 
-void service_stats::ended(replica_index replica, const attempt_result& how, time_point now) {
-  replica_stats& it = replicas_[replica];
-  const double seconds = seconds_at(now);
-  method_stats& method = use(how.group);
-  it.ended();
-  baseline_.ended();
-  if (how.load != nullptr) {
-    learn_trust(it, method, how.load->spent, seconds);
-    const auto why = how.outcome == outcome::bounced      ? asked_by::bounce
-                     : how.outcome == outcome::overloaded ? asked_by::probe
-                                                          : asked_by::request;
-    take_report(it, *how.load, why, seconds);
+void service_stats::on_attempt_end(replica_index replica, const attempt_result& attempt, time_point now) {
+  replica_stats& stats = replicas_[replica];
+  const double now_seconds = seconds_at(now);
+  method_stats& method = get_or_create_group(attempt.group);
+  stats.on_attempt_end();
+  fleet_.on_attempt_end();
+  if (attempt.load != nullptr) {
+    update_predictability(stats, method, attempt.load->spent, now_seconds);
+    const auto source = attempt.outcome == outcome::redirected   ? report_source::redirect
+                        : attempt.outcome == outcome::overloaded ? report_source::probe
+                                                                 : report_source::request;
+    apply_load_report(stats, *attempt.load, source, now_seconds);
   }
-  switch (how.outcome) {
+  switch (attempt.outcome) {
     case outcome::success:
     case outcome::error:
-      return answered(replica, method, how, now);
+      return on_response(replica, method, attempt, now);
     case outcome::failure:
-      at_least(it, method, how, seconds);
-      method.count(replica, outcome_counts::end::failure, seconds);
-      method.ejection().failed(replica, how.started, now);
+      record_latency_lower_bound(stats, method, attempt, now_seconds);
+      method.record_outcome(replica, outcome_counts::outcome_kind::failure, now_seconds);
+      method.outliers().on_failure(replica, attempt.started, now);
       return;
     case outcome::overloaded:
-      // Where it says that it is full. One that is too busy for this request may be idle in a moment.
-      if (how.load == nullptr || how.load->has(rpc::load_flag::overloaded)) it.cut_capacity(seconds);
+      // Reduce the replica's assumed capacity, unless its load report shows no overload. A replica that was
+      // too busy only for this particular request may be idle a moment later.
+      if (attempt.load == nullptr || attempt.load->has(rpc::load_flag::overloaded))
+        stats.cut_capacity(now_seconds);
       break;
-    case outcome::withdrawn:
-      at_least(it, method, how, seconds);
+    case outcome::cancelled:
+      record_latency_lower_bound(stats, method, attempt, now_seconds);
       break;
     case outcome::expired:
-    case outcome::bounced:
+    case outcome::redirected:
     case outcome::lost:
       break;
   }
-  method.ejection().abandoned(replica, how.started, now);
+  method.outliers().on_inconclusive(replica, attempt.started, now);
 }
 
-void service_stats::answered(replica_index i, method_stats& of, const attempt_result& how, time_point now) {
-  replica_stats& it = replicas_[i];
-  const double seconds = seconds_at(now);
-  const bool with_error = how.outcome == outcome::error;
-  // An error that its peers do not have comes quickly, and says nothing of how quick it is at the real thing.
-  if (with_error && of.counts(i).excess_errors(of.at(), *settings_) > 0)
-    at_least(it, of, how, seconds);
+void service_stats::on_response(replica_index i, method_stats& method, const attempt_result& attempt,
+                                time_point now) {
+  replica_stats& stats = replicas_[i];
+  const double now_seconds = seconds_at(now);
+  const bool is_error = attempt.outcome == outcome::error;
+  // If this replica returns more application errors than the others, such an error is usually fast and
+  // reveals nothing about how fast the replica does real work. Use the error's latency only as a lower bound.
+  if (is_error && method.counts(i).excess_errors(method.baseline(), *settings_) > 0)
+    record_latency_lower_bound(stats, method, attempt, now_seconds);
   else
-    take_latency(i, of, how, now);
-  of.count(i, with_error ? outcome_counts::end::error : outcome_counts::end::success, seconds);
-  if (it.is_unseen()) it.warm_since = seconds;
-  it.last_answer = seconds;
-  if (of.record_response(i, {with_error, how.key, seconds_at(how.started), seconds}))
-    return of.ejection().returned_only_errors(i, how.started, now);
-  if (!of.ejection().succeeded(i, how.started, now)) return;
-  it.warm_since = seconds;
-  it.samples = 0;
-  of.forget_outcomes(i, seconds);
+    record_latency(i, method, attempt, now);
+  method.record_outcome(
+      i, is_error ? outcome_counts::outcome_kind::error : outcome_counts::outcome_kind::success, now_seconds);
+  if (stats.is_unmeasured()) stats.slow_start_at = now_seconds;
+  stats.last_response_at = now_seconds;
+  if (method.record_response(i, {is_error, attempt.key, seconds_at(attempt.started), now_seconds}))
+    return method.outliers().on_error_streak(i, attempt.started, now);
+  if (!method.outliers().on_success(i, attempt.started, now)) return;
+  stats.slow_start_at = now_seconds;
+  stats.samples = 0;
+  method.clear_outcomes(i, now_seconds);
 }
 
-void service_stats::link_broke(replica_index replica, time_point now) {
-  const double seconds = seconds_at(now);
-  for (const std::uint32_t group : used_)
-    methods_[group]->count(replica, outcome_counts::end::failure, seconds);
-  replicas_[replica].reported = -1;
+void service_stats::on_connection_lost(replica_index replica, time_point now) {
+  const double now_seconds = seconds_at(now);
+  for (const std::uint32_t group : used_groups_)
+    methods_[group]->record_outcome(replica, outcome_counts::outcome_kind::failure, now_seconds);
+  replicas_[replica].reported_at = -1;
 }
 
-void service_stats::forget_outcomes(replica_index replica) {
-  for (const std::uint32_t group : used_) methods_[group]->forget_outcomes(replica, 0);
+void service_stats::clear_outcomes(replica_index replica) {
+  for (const std::uint32_t group : used_groups_) methods_[group]->clear_outcomes(replica, 0);
 }
 
-void service_stats::probed(replica_index replica, const rpc::load_report& load, time_point now) {
-  take_report(replicas_[replica], load, asked_by::probe, seconds_at(now));
+void service_stats::on_probe_response(replica_index replica, const rpc::load_report& load, time_point now) {
+  apply_load_report(replicas_[replica], load, report_source::probe, seconds_at(now));
 }
 
-// --- What an answer tells ------------------------------------------------------------------------------
+// --- Processing responses ---
 
-// Not by the next mean that the replica tells, which holds most of the requests that this one did: by one
-// more request.
-void service_stats::learn_trust(const replica_stats& it, const method_stats& of, const rpc::time_spent& spent,
-                                double seconds) {
-  const double usually = baseline_.service();
-  if (it.service <= 0 || usually <= 0 || spent.worked <= 0s || !of.is_measured()) return;
-  const double held = (it.service / usually - 1) * service_kept(it, baseline_.memory(), seconds);
-  predictability_.learn(1 + held, to_seconds(spent.worked) / of.at().base);
+// Records how well the replica's previously reported service time predicted the execution time of the request
+// that has just finished. Testing the prediction against the replica's next reported mean would say little,
+// because successive means cover mostly the same requests.
+void service_stats::update_predictability(const replica_stats& stats, const method_stats& method,
+                                          const rpc::time_spent& spent, double now_seconds) {
+  const double fleet_median = fleet_.median_service_time();
+  if (stats.service_time <= 0 || fleet_median <= 0 || spent.executing <= 0s || !method.is_measured()) return;
+  const double predicted_diff =
+      (stats.service_time / fleet_median - 1) * service_time_decay(stats, fleet_.decay_time(), now_seconds);
+  predictability_.record(1 + predicted_diff,
+                         to_seconds(spent.executing) / method.baseline().group_service_time);
 }
 
-void service_stats::take_report(replica_stats& it, const rpc::load_report& load, asked_by why,
-                                double seconds) {
-  if (!it.take_load(load, why, seconds)) return;
-  // A new router assumes that all replicas are as large as the first one that reports. Otherwise that one
-  // would seem to have most of the capacity.
+void service_stats::apply_load_report(replica_stats& stats, const rpc::load_report& load,
+                                      report_source source, double now_seconds) {
+  if (!stats.apply_load_report(load, source, now_seconds)) return;
+  // On the service's first load report, assume that all replicas have this replica's worker count and
+  // concurrency limit. Otherwise the others would keep the default of one worker, and this replica would seem
+  // to have most of the capacity.
   if (!std::exchange(has_reports_, true))
-    for (replica_stats& other : replicas_) other.workers = it.workers, other.limit = it.limit;
-  if (why == asked_by::request && load.yours > 0 && it.own_at_work() > 0)
-    baseline_.learn_there(ours_there(load, it), it.own_at_work());
+    for (replica_stats& other : replicas_) other.workers = stats.workers, other.limit = stats.limit;
+  if (source == report_source::request && load.caller_in_flight > 0 && stats.local_active() > 0)
+    fleet_.record_arrivals(local_calls_at_replica(load, stats), stats.local_active());
   if (load.service_time <= 0s) return;
-  it.service = to_seconds(load.service_time);
-  it.service_at = it.reported - to_seconds(load.service_age);
+  stats.service_time = to_seconds(load.service_time);
+  stats.service_time_at = stats.reported_at - to_seconds(load.service_time_age);
 }
 
-void service_stats::take_latency(replica_index i, method_stats& of, const attempt_result& how,
-                                 time_point now) {
-  replica_stats& it = replicas_[i];
-  const double seconds = seconds_at(now);
-  const double awaited = how.load != nullptr ? to_seconds(how.load->spent.awaited) : 0;
-  const double trip = std::max(0., to_seconds(now - how.started) - awaited);
-  double served = trip / how.depth;
-  ++it.samples;
-  const bool is_error = how.outcome == outcome::error;
-  if (!is_error) of.learn_awaited(i, awaited, seconds);
-  if (how.load != nullptr && how.load->service_time > 0s) {
-    served = service_reported(it, how, trip, seconds);
+void service_stats::record_latency(replica_index i, method_stats& method, const attempt_result& attempt,
+                                   time_point now) {
+  replica_stats& stats = replicas_[i];
+  const double now_seconds = seconds_at(now);
+  const double suspend_time = attempt.load != nullptr ? to_seconds(attempt.load->spent.suspended) : 0;
+  const double round_trip = std::max(0., to_seconds(now - attempt.started) - suspend_time);
+  double service_time = round_trip / attempt.depth;
+  ++stats.samples;
+  const bool is_error = attempt.outcome == outcome::error;
+  if (!is_error) method.record_suspend_time(i, suspend_time, now_seconds);
+  if (attempt.load != nullptr && attempt.load->service_time > 0s) {
+    service_time = split_round_trip(stats, attempt, round_trip, now_seconds);
   } else {
-    fold_service(it, served, seconds);
+    add_service_time_sample(stats, service_time, now_seconds);
   }
-  // Time in the queue is left out: otherwise one slow request would make all those behind it count as slow.
-  const double queued = how.load != nullptr ? to_seconds(how.load->spent.waited) : 0;
-  const bool slow = of.is_slow(trip - queued, queued > 0 ? 1 : how.depth, baseline_.path());
-  of.learn({now - how.started, served, it.service, awaited, is_error}, now, seconds);
-  of.ejection().paced(i, slow ? ejection::pace::dragging : ejection::pace::usual, now);
+  // Exclude queue time. Otherwise one slow request would make all those queued after it count as slow.
+  const double queued = attempt.load != nullptr ? to_seconds(attempt.load->spent.queued) : 0;
+  const bool is_slow =
+      method.is_slow(round_trip - queued, queued > 0 ? 1 : attempt.depth, fleet_.network_latency());
+  method.record_timing({now - attempt.started, service_time, stats.service_time, suspend_time, is_error}, now,
+                       now_seconds);
+  method.outliers().on_latency(i, is_slow ? outlier_detector::speed::slow : outlier_detector::speed::normal,
+                               now);
 }
 
-// What the report leaves unexplained of the round trip is its path's. Where it does not tell of this very
-// request, the means stand in for it, and what the path leaves is the request's.
-double service_stats::service_reported(replica_stats& it, const attempt_result& how, double trip,
-                                       double seconds) {
-  const rpc::time_spent& spent = how.load->spent;
-  const bool told = spent.total() > 0s;
-  // Where the report is late, a request that took longer than it says is news, and the path has it meanwhile.
-  const bool exact = told && how.load->age == 0s;
-  const double wait = to_seconds(exact ? spent.waited : how.load->queue_delay);
-  const double left = trip - wait - to_seconds(exact ? spent.worked : how.load->service_time);
-  const double since = it.is_unseen() ? 1e9 : seconds - it.last_answer;
-  const double fresh = std::max(1 - std::exp(-since / path_fading), 1. / it.samples);
-  it.path = expected_path(it, baseline_.path(), seconds, baseline_.memory()) * (1 - fresh) + left * fresh;
-  baseline_.learn_path(left, seconds);
-  if (told) return to_seconds(spent.worked);
-  return std::clamp(trip - wait - std::max(it.path, 0.), .1 * trip, trip);
+// Splits a round trip into queue time, service time and network latency, using the response's load report.
+// Updates the network latency estimates and returns the service time, in seconds. If the report has no timing
+// for this particular request, the replica's mean values are used.
+double service_stats::split_round_trip(replica_stats& stats, const attempt_result& attempt, double round_trip,
+                                       double now_seconds) {
+  const rpc::time_spent& spent = attempt.load->spent;
+  const bool has_timing = spent.total() > 0s;
+  // The network latency is the round trip minus the queue time and the service time. If the load report is
+  // not fresh, subtract the report's mean times instead of this request's own. If the replica has slowed down
+  // since the report, the extra time counts as network latency until a fresh report arrives.
+  const bool is_exact = has_timing && attempt.load->age == 0s;
+  const double wait = to_seconds(is_exact ? spent.queued : attempt.load->queue_delay);
+  const double unexplained =
+      round_trip - wait - to_seconds(is_exact ? spent.executing : attempt.load->service_time);
+  const double elapsed = stats.is_unmeasured() ? 1e9 : now_seconds - stats.last_response_at;
+  const double sample_weight = std::max(1 - std::exp(-elapsed / network_decay_seconds), 1. / stats.samples);
+  stats.network_latency =
+      expected_network_latency(stats, fleet_.network_latency(), now_seconds, fleet_.decay_time()) *
+          (1 - sample_weight) +
+      unexplained * sample_weight;
+  fleet_.record_network_latency(unexplained, now_seconds);
+  if (has_timing) return to_seconds(spent.executing);
+  return std::clamp(round_trip - wait - std::max(stats.network_latency, 0.), .1 * round_trip, round_trip);
 }
 
-// A call that nobody waited for has told how long it takes at least, and a failure that it took so long; but
-// what the replica has told of itself since it began says more.
-void service_stats::at_least(replica_stats& it, const method_stats& of, const attempt_result& how,
-                             double seconds) {
-  if (!of.is_measured() || it.quiet_since > seconds_at(how.started)) return;
-  const pick_baseline& at = of.at();
-  const double path = std::max(expected_path(it, baseline_.path(), seconds, baseline_.memory()), 0.);
-  const double sample = (seconds - seconds_at(how.started) - path - at.awaited) / (how.depth - 1 + at.weight);
-  if (sample > expected_service(it, at, at.refreshed)) fold_service(it, sample, seconds);
+// The elapsed time of a cancelled or failed attempt is a lower bound on its latency, so it can only raise the
+// service time estimate. It is ignored if the replica has sent a load report since the attempt started,
+// because the report is more informative.
+void service_stats::record_latency_lower_bound(replica_stats& stats, const method_stats& method,
+                                               const attempt_result& attempt, double now_seconds) {
+  if (!method.is_measured() || stats.quiet_since > seconds_at(attempt.started)) return;
+  const pick_baseline& baseline = method.baseline();
+  const double network_latency = std::max(
+      expected_network_latency(stats, fleet_.network_latency(), now_seconds, fleet_.decay_time()), 0.);
+  const double sample =
+      (now_seconds - seconds_at(attempt.started) - network_latency - baseline.median_suspend_time) /
+      (attempt.depth - 1 + baseline.group_weight);
+  if (sample > expected_service_time(stats, baseline, baseline.refreshed_at))
+    add_service_time_sample(stats, sample, now_seconds);
 }
 
-void service_stats::fold_service(replica_stats& it, double sample, double seconds) {
-  const double usually = baseline_.service() > 0 ? baseline_.service() : sample;
-  it.fold_service(sample, usually, to_seconds(settings_->latency_decay), seconds);
+void service_stats::add_service_time_sample(replica_stats& stats, double sample, double now_seconds) {
+  const double fleet_median = fleet_.median_service_time() > 0 ? fleet_.median_service_time() : sample;
+  stats.add_service_time_sample(sample, fleet_median, to_seconds(settings_->latency_decay), now_seconds);
 }
 
-// --- Looks ---------------------------------------------------------------------------------------------
+// --- Picking ---
 
-const method_stats& service_stats::look(std::uint32_t group, time_point now) {
-  method_stats& it = use(group);
-  const double seconds = seconds_at(now);
-  const double stale_after = std::max(refresh_every, refresh_per_replica * static_cast<double>(size()));
-  if (it.is_due(seconds, stale_after)) {
-    baseline_.refresh(replicas_, to_seconds(settings_->latency_decay), seconds, scratch_);
-    it.refresh(baseline_, predictability_.value(), replicas_, seconds, scratch_);
+const method_stats& service_stats::prepare_pick(std::uint32_t group, time_point now) {
+  method_stats& method = get_or_create_group(group);
+  const double now_seconds = seconds_at(now);
+  const double stale_after =
+      std::max(min_refresh_seconds, refresh_seconds_per_replica * static_cast<double>(size()));
+  if (method.is_refresh_due(now_seconds, stale_after)) {
+    fleet_.refresh(replicas_, to_seconds(settings_->latency_decay), now_seconds, scratch_);
+    method.refresh(fleet_, predictability_.value(), replicas_, now_seconds, scratch_);
   }
-  it.look(seconds, baseline_, present_count_);
-  return it;
+  method.prepare_pick(now_seconds, fleet_, present_count_);
+  return method;
 }
 
-void service_stats::turn(replica_index replica, std::uint32_t group, time_point now) {
-  methods_[group]->ejection().turn(replica, now);
+void service_stats::expire_ejection(replica_index replica, std::uint32_t group, time_point now) {
+  methods_[group]->outliers().expire_ejection(replica, now);
 }
 
-time_point service_stats::next_turn(std::uint32_t group, time_point now) const {
-  return of_method(group).ejection().next_turn(now);
+time_point service_stats::next_expiry(std::uint32_t group, time_point now) const {
+  return for_group(group).outliers().next_expiry(now);
 }
 
-std::uint64_t service_stats::ejections() const {
+std::uint64_t service_stats::ejection_count() const {
   std::uint64_t sum = 0;
-  for (const auto group : used_) sum += of_method(group).ejection().ejections();
+  for (const auto group : used_groups_) sum += for_group(group).outliers().ejection_count();
   return sum;
 }
 

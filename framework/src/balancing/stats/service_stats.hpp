@@ -1,11 +1,11 @@
-// What this node knows of the replicas of one service: what each call's begin and end and each probe's
-// answer say. It knows no policy and chooses nobody.
+// All statistics that this router keeps about the replicas of one service. They are updated from the results
+// of call attempts and from load probes, and are independent of the load-balancing policy.
 //
-// Per replica: replica_stats.hpp; per method group: method_stats.hpp; of all together: fleet_baseline.hpp and
-// latency_predictability. What follows from all that for one replica at one moment: cost_model.hpp.
+// The statistics are kept per replica (replica_stats.hpp), per method (method_stats.hpp), and over all
+// replicas (fleet_baseline.hpp and `latency_predictability`). cost_model.hpp turns them into estimates.
 //
-// Cost: what an event touches is one replica's record. What needs all of them (medians) is refreshed every
-// 10 ms, by the first look after that.
+// An event updates one replica's record. Medians over all replicas are recomputed when a replica is next
+// picked, if they are at least 10 ms old.
 #pragma once
 
 #include <algorithm>
@@ -18,115 +18,132 @@
 #include <troupe/balancing/replica.hpp>
 
 #include "balancing/attempt_result.hpp"
-#include "balancing/ejection.hpp"
+#include "balancing/outlier_detector.hpp"
 #include "balancing/stats/fleet_baseline.hpp"
 #include "balancing/stats/method_stats.hpp"
 #include "balancing/stats/replica_stats.hpp"
 
 namespace troupe::balancing {
 
-/// Measures how well a replica's recorded speed predicts its next report, as a regression slope. Near 0, the
-/// differences between replicas are noise or change faster than reports arrive, and the score ignores them.
+/// Measures how well a replica's recorded service time predicts that of its next request, as a regression
+/// slope. Near 0, the differences between replicas are noise or change faster than load reports arrive, and
+/// the score ignores them.
 class latency_predictability {
  public:
-  /// Both as multiples of the usual service time: what was expected, this trust left out, and what one more
-  /// request took.
-  void learn(double held, double heard) {
-    constexpr double kept = 1 - 1 / memory;
-    const double before = std::min(held - 1, difference_max);
-    const double after = std::min(heard - 1, difference_max);
-    foretold_ = foretold_ * kept + before * after;
-    held_ = held_ * kept + before * before;
+  /// Adds one pair of service times: the one predicted from the replica's history, and the one that its next
+  /// request actually took. Both are multiples of the median of all replicas. `predicted` must not already be
+  /// scaled by `value()`.
+  void record(double predicted, double observed) {
+    constexpr double decay = 1 - 1 / window_reports;
+    const double predicted_diff = std::min(predicted - 1, max_difference);
+    const double observed_diff = std::min(observed - 1, max_difference);
+    product_sum_ = product_sum_ * decay + predicted_diff * observed_diff;
+    square_sum_ = square_sum_ * decay + predicted_diff * predicted_diff;
   }
 
-  /// In [0, 1]; 1 until there is reason to doubt.
-  double value() const { return std::clamp((foretold_ + prior) / (held_ + prior), 0., 1.); }
+  /// Returns how well the predicted service times match the observed ones, as a regression slope clamped to
+  /// [0, 1]. The initial value is 1, which means that the predictions are fully trusted.
+  double value() const { return std::clamp((product_sum_ + prior) / (square_sum_ + prior), 0., 1.); }
 
  private:
-  static constexpr double memory = 500;  // reports
-  static constexpr double prior = 1;     // squared relative differences: at first, what is heard is believed
-  static constexpr double difference_max = 4;
+  static constexpr double window_reports = 500;
+  /// Added to `product_sum_` and `square_sum_`, so that their ratio, `value()`, starts at 1.
+  static constexpr double prior = 1;
+  static constexpr double max_difference = 4;
 
-  double foretold_ = 0;  // fading sums: what is held times what is heard then,
-  double held_ = 0;      // and what is held squared
+  /// A decaying sum for the regression in `value`. Each term is (predicted - 1) * (observed - 1), where both
+  /// service times are multiples of the median of all replicas.
+  double product_sum_ = 0;
+  /// Decaying sum of the squared differences between predicted and median service time.
+  double square_sum_ = 0;
 };
 
 class service_stats {
  public:
-  static constexpr std::uint32_t groups_max = 32;
+  static constexpr std::uint32_t max_groups = 32;
 
-  /// `settings` must outlive it. `salt` spreads the ends of time outs over routers.
+  /// `settings` must outlive this object. `salt` seeds the jitter of ejection times, and should differ
+  /// between routers.
   service_stats(const options& settings, std::uint64_t salt, time_point now);
 
-  // --- Who is there ---
+  // --- Replicas ---
 
-  /// A replica without history at `replica`, which is a free index or the next.
+  /// Adds a replica without history. REQUIRES: `replica` is an unused index or equals `size()`.
   void add(replica_index replica);
   void remove(replica_index replica);
 
-  // --- Events. REQUIRES: the replica is there, and `group` below `groups_max` ---
+  // --- Events. REQUIRES: the replica is present, and `group` is less than `max_groups`. ---
 
-  void began(replica_index replica, std::uint32_t group, time_point now);
-  void ended(replica_index replica, const attempt_result& how, time_point now);
-  /// Its link broke: one failure, however many attempts were lost on it.
-  void link_broke(replica_index replica, time_point now);
-  /// Its link responds again after a silence. The calls that timed out meanwhile no longer count against it.
-  void forget_outcomes(replica_index replica);
-  /// A probe's answer.
-  void probed(replica_index replica, const rpc::load_report& load, time_point now);
+  void on_attempt_start(replica_index replica, std::uint32_t group, time_point now);
+  void on_attempt_end(replica_index replica, const attempt_result& attempt, time_point now);
+  /// Records a broken connection as one failure, regardless of how many attempts were lost with it.
+  void on_connection_lost(replica_index replica, time_point now);
+  /// Clears the replica's outcome counts when an unresponsive connection recovers, so that the calls that
+  /// timed out meanwhile no longer count against the replica.
+  void clear_outcomes(replica_index replica);
+  void on_probe_response(replica_index replica, const rpc::load_report& load, time_point now);
 
-  // --- Looks ---
+  // --- Picking ---
 
-  /// What is known for a method group, as of `now`. The first look at a group allocates.
-  const method_stats& look(std::uint32_t group, time_point now);
-  /// An ejected replica whose time is over is to be tried by one call.
-  void turn(replica_index replica, std::uint32_t group, time_point now);
+  /// Updates and returns the statistics for `group`, a group of RPC methods that are tracked together
+  /// (normally just one method). The first use of a group allocates memory.
+  const method_stats& prepare_pick(std::uint32_t group, time_point now);
+  /// If the replica was ejected as an outlier and its ejection time is over, allows one call to it. The
+  /// outcome of that call decides whether the replica gets traffic again.
+  void expire_ejection(replica_index replica, std::uint32_t group, time_point now);
 
-  // --- Seeing ---
+  // --- Accessors ---
 
   std::size_t size() const { return replicas_.size(); }
-  const replica_stats& of(replica_index replica) const { return replicas_[replica]; }
-  /// REQUIRES: it was looked at, or a call for it began.
-  const method_stats& of_method(std::uint32_t group) const { return *methods_[group]; }
-  /// Nothing when there was no call for it yet.
-  const method_stats* find_method(std::uint32_t group) const {
+  const replica_stats& for_replica(replica_index replica) const { return replicas_[replica]; }
+  /// Returns the statistics of one method group, which is normally a single RPC method. REQUIRES: a replica
+  /// has been picked, or an attempt recorded, for the group.
+  const method_stats& for_group(std::uint32_t group) const { return *methods_[group]; }
+  /// Returns the statistics of a method group (normally a single RPC method), or null if no call has used
+  /// that group yet.
+  const method_stats* find_group(std::uint32_t group) const {
     return methods_[group] ? &*methods_[group] : nullptr;
   }
-  /// The groups that there were calls for.
-  std::span<const std::uint32_t> groups() const { return used_; }
-  /// Over all method groups, since the start.
-  std::uint64_t ejections() const;
-  /// Changes with every change of anybody's ejection; by time alone, `turn` may change one at `next_turn` at
-  /// the earliest. As in ejection.hpp.
-  std::uint64_t changes(std::uint32_t group) const { return of_method(group).ejection().changes(); }
-  time_point next_turn(std::uint32_t group, time_point now) const;
-  /// Seconds since the evidence began: the unit of its times.
-  double seconds_at(time_point now) const { return to_seconds(now - born_); }
+  /// Returns the indices of the method groups that have been used. A method group is the unit for which
+  /// statistics are kept, and is normally a single RPC method.
+  std::span<const std::uint32_t> groups() const { return used_groups_; }
+  /// Returns the total number of times that a replica was ejected as an outlier, summed over all methods.
+  std::uint64_t ejection_count() const;
+  /// Returns a counter that increases whenever a replica's ejection state changes for `group`, a method group
+  /// (normally a single RPC method).
+  std::uint64_t ejection_version(std::uint32_t group) const { return for_group(group).outliers().version(); }
+  /// Returns the earliest time after `now` at which an ejection ends, or `never`.
+  time_point next_expiry(std::uint32_t group, time_point now) const;
+  /// Converts `now` to seconds since this object was created, which is the clock that all statistics use.
+  double seconds_at(time_point now) const { return to_seconds(now - created_at_); }
 
  private:
-  using asked_by = replica_stats::asked_by;
+  using report_source = replica_stats::report_source;
 
-  method_stats& use(std::uint32_t group);
-  void answered(replica_index i, method_stats& of, const attempt_result& how, time_point now);
-  void take_report(replica_stats& it, const rpc::load_report& load, asked_by why, double seconds);
-  void learn_trust(const replica_stats& it, const method_stats& of, const rpc::time_spent& spent,
-                   double seconds);
-  void take_latency(replica_index i, method_stats& of, const attempt_result& how, time_point now);
-  double service_reported(replica_stats& it, const attempt_result& how, double trip, double seconds);
-  void at_least(replica_stats& it, const method_stats& of, const attempt_result& how, double seconds);
-  void fold_service(replica_stats& it, double sample, double seconds);
+  method_stats& get_or_create_group(std::uint32_t group);
+  void on_response(replica_index i, method_stats& method, const attempt_result& attempt, time_point now);
+  void apply_load_report(replica_stats& stats, const rpc::load_report& load, report_source source,
+                         double now_seconds);
+  void update_predictability(const replica_stats& stats, const method_stats& method,
+                             const rpc::time_spent& spent, double now_seconds);
+  void record_latency(replica_index i, method_stats& method, const attempt_result& attempt, time_point now);
+  double split_round_trip(replica_stats& stats, const attempt_result& attempt, double round_trip,
+                          double now_seconds);
+  void record_latency_lower_bound(replica_stats& stats, const method_stats& method,
+                                  const attempt_result& attempt, double now_seconds);
+  void add_service_time_sample(replica_stats& stats, double sample, double now_seconds);
 
   const options* settings_;
   std::uint64_t salt_;
-  time_point born_;
+  time_point created_at_;
   std::vector<replica_stats> replicas_;
-  std::vector<bool> present_;  // by replica
+  std::vector<bool> present_;  // indexed by replica
   std::size_t present_count_ = 0;
-  std::vector<std::optional<method_stats>> methods_;  // by group
-  std::vector<std::uint32_t> used_;                   // groups
-  fleet_baseline baseline_;
+  std::vector<std::optional<method_stats>> methods_;  // indexed by `replica_set::group_of(method)`
+  std::vector<std::uint32_t> used_groups_;
+  fleet_baseline fleet_;
   latency_predictability predictability_;
-  bool has_reports_ = false;  // any replica has sent a load report
+  bool has_reports_ = false;  // true once any replica has sent a load report
   std::vector<double> scratch_;
 };
 

@@ -1,4 +1,4 @@
-// Which part of a service's picks each replica had in the last ten seconds or so: for whoever asks why.
+// Tracks each replica's share of a service's picks over about the last 10 s, for `troupe explain`.
 #pragma once
 
 #include <cmath>
@@ -9,34 +9,36 @@
 
 namespace troupe::balancing {
 
-/// Times are seconds since some beginning, the same for all.
+/// Counts how often each replica was picked recently. Times are in seconds since any fixed origin.
 class traffic_share {
  public:
-  /// No picks yet at `replica`. Grows as needed.
+  /// Clears the count of `replica`. Grows the table as needed.
   void reset(replica_index replica) {
     if (replica >= counts_.size()) counts_.resize(replica + 1);
     counts_[replica] = {};
   }
-  void picked(replica_index replica, double seconds) {
-    counts_[replica] = {recent(counts_[replica], seconds) + 1, seconds};
+  void record_pick(replica_index replica, double now_seconds) {
+    counts_[replica] = {decayed(counts_[replica], now_seconds) + 1, now_seconds};
   }
-  /// A fading count of its picks.
-  double recent(replica_index replica, double seconds) const { return recent(counts_[replica], seconds); }
-  /// Of all.
-  double recent(double seconds) const {
+  /// Returns roughly how often `replica` was picked in the last 10 s. Older picks decay exponentially.
+  double recent_picks(replica_index replica, double now_seconds) const {
+    return decayed(counts_[replica], now_seconds);
+  }
+  /// Returns the sum of `recent_picks` over all replicas.
+  double total_recent_picks(double now_seconds) const {
     double sum = 0;
-    for (const count& each : counts_) sum += recent(each, seconds);
+    for (const count& entry : counts_) sum += decayed(entry, now_seconds);
     return sum;
   }
 
  private:
   struct count {
     double picks = 0;
-    double at = 0;
+    double updated_at = 0;
   };
-  static double recent(const count& of, double seconds) {
-    constexpr double share_fading = 10;  // s
-    return of.picks * std::exp(-(seconds - of.at) / share_fading);
+  static double decayed(const count& entry, double now_seconds) {
+    constexpr double decay_seconds = 10;
+    return entry.picks * std::exp(-(now_seconds - entry.updated_at) / decay_seconds);
   }
 
   std::vector<count> counts_;

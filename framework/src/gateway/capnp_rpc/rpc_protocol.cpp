@@ -16,12 +16,13 @@ namespace troupe::gateway {
 
 namespace {
 
-/// Without a size hint, each response would take 8 KiB.
-constexpr capnp::MessageSize one_capability{4, 1};
+/// The size hint for results that hold one capability. Without a hint, each response would allocate 8 KiB.
+constexpr capnp::MessageSize capability_result_size{4, 1};
 
-/// As Cap'n Proto's clients tell errors apart: by whether and when to try again.
-kj::Exception::Type type_of(code what) {
-  switch (what) {
+/// Maps a status code to a KJ exception type, from which Cap'n Proto clients decide whether and when to
+/// retry.
+kj::Exception::Type exception_type_of(code status) {
+  switch (status) {
     case code::resource_exhausted:
       return kj::Exception::Type::OVERLOADED;
     case code::unavailable:
@@ -33,77 +34,91 @@ kj::Exception::Type type_of(code what) {
   }
 }
 
-[[noreturn]] void raise(code what, const std::string& text) {
-  kj::throwFatalException({type_of(what), __FILE__, __LINE__, kj::heapString(text.data(), text.size())});
+[[noreturn]] void throw_rpc_error(code status, const std::string& message) {
+  kj::throwFatalException(
+      {exception_type_of(status), __FILE__, __LINE__, kj::heapString(message.data(), message.size())});
 }
 
-/// The credentials that a capability was obtained with. They are checked again for each call.
+/// The credentials that a client presented when it obtained a capability. They are checked again on each
+/// call, so that a revoked token stops working.
 class rpc_caller {
  public:
-  rpc_caller(authenticator& callers, credentials presented)
-      : callers_(callers), presented_(std::move(presented)) {}
+  rpc_caller(authenticator& auth, credentials caller_credentials)
+      : authenticator_(auth), credentials_(std::move(caller_credentials)) {}
 
   rpc_caller with_token(kj::StringPtr token) const {
-    return {callers_, {.authorization = "Bearer " + std::string(token.begin(), token.size())}};
+    return {authenticator_, {.authorization = "Bearer " + std::string(token.begin(), token.size())}};
   }
-  std::size_t token_bytes() const { return presented_.authorization.size(); }
-  /// Returns the principal. Throws kj::Exception if the credentials are missing or not valid.
+  std::size_t token_bytes() const { return credentials_.authorization.size(); }
+  /// Returns the caller's principal. Throws `kj::Exception` if the credentials are missing or invalid.
   std::string authenticate() const {
-    auto principal = callers_.authenticate(presented_);
-    if (!principal) raise(principal.error().code, principal.error().describe());
+    auto principal = authenticator_.authenticate(credentials_);
+    if (!principal) throw_rpc_error(principal.error().code, principal.error().describe());
     return *std::move(principal);
   }
 
  private:
-  authenticator& callers_;
-  credentials presented_;
+  authenticator& authenticator_;
+  credentials credentials_;
 };
 
-/// What the calls of one connection share. Calls continue after their connection has closed.
+/// The state shared by all calls on one connection. It can outlive the connection, because calls can keep
+/// running after the client disconnects.
 struct rpc_peer {
   client_connection client;
   rpc_stream* stream;  // null once the connection has closed
 
-  /// Charges a new capability to the connection, which can keep it for as long as it likes.
+  /// Counts the capability `server` against the connection's memory budget until the capability is destroyed,
+  /// because the client can hold it indefinitely. Returns `server`.
   template <class Server>
   kj::Own<Server> charge(kj::Own<Server> server, const rpc_caller& caller) const {
     return stream == nullptr ? kj::mv(server) : server.attach(stream->charge_state(caller.token_bytes()));
   }
 };
 
-/// A service of the cluster, with whatever methods it has at each call.
+/// A capability that forwards calls to one service of the cluster. It looks up the service's schema on each
+/// call, so clients can also call methods that were deployed after they obtained the capability.
 class routed_service final : public capnp::Capability::Server {
  public:
   using any_context = capnp::CallContext<capnp::AnyPointer, capnp::AnyPointer>;
 
-  routed_service(std::string name, schema_cache& known, const reflection::dynamic_client& calls,
-                 inflight_tracker& unanswered, rpc_caller caller, std::shared_ptr<rpc_peer> peer)
+  routed_service(std::string name, schema_cache& schemas, const reflection::dynamic_client& calls,
+                 inflight_tracker& inflight, rpc_caller caller, std::shared_ptr<rpc_peer> peer)
       : name_(std::move(name)),
-        known_(known),
+        schemas_(schemas),
         calls_(calls),
-        unanswered_(unanswered),
+        inflight_(inflight),
         caller_(std::move(caller)),
         peer_(std::move(peer)) {}
 
   DispatchCallResult dispatchCall(std::uint64_t interface_id, std::uint16_t ordinal,
                                   any_context context) override {
-    if (const auto full = unanswered_.refusal(peer_->client.address)) raise(full->code, full->message);
-    auto answered = known_.find(name_).then([=, this](const found_interface& found) {
-      if (!found) raise(found.error().code, found.error().message);
-      const auto* const method = (*found)->find(interface_id, ordinal);
-      if (method == nullptr) raise(code::unimplemented, name_ + " has no such method");
-      return call(*method, context).attach(interface_ptr(*found));
+    if (const auto rejection = inflight_.check_call(peer_->client.address))
+      throw_rpc_error(rejection->code, rejection->message);
+    auto completion = schemas_.find(name_).then([=, this](const interface_result& interface) {
+      if (!interface) throw_rpc_error(interface.error().code, interface.error().message);
+      const auto* const method = (*interface)->find(interface_id, ordinal);
+      if (method == nullptr)
+        throw_rpc_error(
+            code::unimplemented,
+            name_ +
+                " does not have the requested method; check that the client's schema matches the service");
+      return call(*method, context).attach(interface_ptr(*interface));
     });
-    return {answered.attach(unanswered_.count(peer_->client.address), peer_->client.begin_request()), false};
+    return {completion.attach(inflight_.track_call(peer_->client.address), peer_->client.begin_request()),
+            false};
   }
 
  private:
   kj::Promise<void> call(const reflection::method_view& method, any_context context) {
     if (method.result_item_type || method.param_item_type)
-      raise(code::unimplemented, name_ + "." + method.info.name + " has a stream, which is not brought here");
+      throw_rpc_error(
+          code::unimplemented,
+          name_ + "." + method.info.name +
+              " is a streaming method, which Cap'n Proto RPC clients cannot call; use the HTTP gateway");
     const auto params = context.getParams().getAs<capnp::DynamicStruct>(method.params);
     const auto calls = calls_.on_behalf_of(caller_.authenticate());
-    // The request message is released when the call no longer needs it.
+    // Release the request message as soon as the call no longer needs it.
     auto release = kj::defer([context]() mutable { context.releaseParams(); });
     auto build = [calls, &method, params, message = std::make_shared<decltype(release)>(kj::mv(release))] {
       return calls.start(method, params);
@@ -113,83 +128,89 @@ class routed_service final : public capnp::Capability::Server {
         buffered_call::request{std::move(build), params.totalSize().wordCount * sizeof(capnp::word),
                                traits.idempotency, traits.timeout},
         peer_->client.new_reservation(), peer_->client.timer);
-    auto answered = unary->run().then([this, context](buffered_call::outcome&& response) mutable {
-      if (!response) raise(response.error().code, response.error().message);
-      if (!*response) raise(response->error().code, response->error().describe());
+    auto completion = unary->run().then([this, context](buffered_call::outcome&& response) mutable {
+      if (!response) throw_rpc_error(response.error().code, response.error().message);
+      if (!*response) throw_rpc_error(response->error().code, response->error().describe());
       if (peer_->stream == nullptr) return;
       if (const auto bytes = response->message_bytes(); !peer_->stream->charge_results(bytes))
-        raise(code::resource_exhausted,
-              buffers_full(bytes, "the call was executed, but its response was dropped").message);
+        throw_rpc_error(
+            code::resource_exhausted,
+            buffers_full_error(bytes, "the call was executed, but its response was dropped").message);
       const capnp::AnyPointer::Reader results = **response;
       context.getResults(results.targetSize()).set(results);
     });
-    return answered.attach(kj::mv(unary));
+    return completion.attach(kj::mv(unary));
   }
 
   const std::string name_;
-  schema_cache& known_;
+  schema_cache& schemas_;
   const reflection::dynamic_client& calls_;
-  inflight_tracker& unanswered_;
+  inflight_tracker& inflight_;
   const rpc_caller caller_;
   const std::shared_ptr<rpc_peer> peer_;
 };
 
-class directory final : public idl::Gateway::Server {
+// Implements `Gateway`, the bootstrap capability: authentication and service lookup.
+class gateway_server final : public idl::Gateway::Server {
  public:
-  directory(const node_interface& node, schema_cache& known, inflight_tracker& unanswered, rpc_caller caller,
-            std::shared_ptr<rpc_peer> peer)
+  gateway_server(const node_interface& node, schema_cache& schemas, inflight_tracker& inflight,
+                 rpc_caller caller, std::shared_ptr<rpc_peer> peer)
       : node_(node),
-        known_(known),
-        unanswered_(unanswered),
+        schemas_(schemas),
+        inflight_(inflight),
         caller_(std::move(caller)),
         peer_(std::move(peer)) {}
 
   kj::Promise<void> authenticate(AuthenticateContext context) override {
     auto caller = caller_.with_token(context.getParams().getToken());
     caller.authenticate();
-    context.getResults(one_capability)
-        .setGateway(peer_->charge(kj::heap<directory>(node_, known_, unanswered_, caller, peer_), caller));
+    context.getResults(capability_result_size)
+        .setGateway(
+            peer_->charge(kj::heap<gateway_server>(node_, schemas_, inflight_, caller, peer_), caller));
     return kj::READY_NOW;
   }
 
   kj::Promise<void> service(ServiceContext context) override {
     caller_.authenticate();
-    if (const auto full = unanswered_.refusal(peer_->client.address)) raise(full->code, full->message);
-    return known_.find(context.getParams().getName().cStr())
-        .then([this, context](const found_interface& found) mutable {
-          if (!found) raise(found.error().code, found.error().message);
-          context.getResults(one_capability)
-              .setService(peer_->charge(kj::heap<routed_service>((*found)->service(), known_, node_.calls,
-                                                                 unanswered_, caller_, peer_),
-                                        caller_));
+    if (const auto rejection = inflight_.check_call(peer_->client.address))
+      throw_rpc_error(rejection->code, rejection->message);
+    return schemas_.find(context.getParams().getName().cStr())
+        .then([this, context](const interface_result& interface) mutable {
+          if (!interface) throw_rpc_error(interface.error().code, interface.error().message);
+          context.getResults(capability_result_size)
+              .setService(
+                  peer_->charge(kj::heap<routed_service>((*interface)->service(), schemas_,
+                                                         node_.cluster_client, inflight_, caller_, peer_),
+                                caller_));
         })
-        .attach(unanswered_.count(peer_->client.address));
+        .attach(inflight_.track_call(peer_->client.address));
   }
 
   kj::Promise<void> names(NamesContext context) override {
     caller_.authenticate();
-    return known_.names().then([context](const std::vector<std::string>& all) mutable {
+    return schemas_.service_names().then([context](const std::vector<std::string>& service_names) mutable {
       capnp::MessageSize size{4, 0};
-      for (const auto& name : all) size.wordCount += 2 + name.size() / sizeof(capnp::word);
-      auto names = context.getResults(size).initNames(static_cast<capnp::uint>(all.size()));
-      for (capnp::uint i = 0; i < names.size(); ++i) names.set(i, all[i]);
+      for (const auto& name : service_names) size.wordCount += 2 + name.size() / sizeof(capnp::word);
+      auto names = context.getResults(size).initNames(static_cast<capnp::uint>(service_names.size()));
+      for (capnp::uint i = 0; i < names.size(); ++i) names.set(i, service_names[i]);
     });
   }
 
  private:
   const node_interface& node_;
-  schema_cache& known_;
-  inflight_tracker& unanswered_;
+  schema_cache& schemas_;
+  inflight_tracker& inflight_;
   const rpc_caller caller_;
   const std::shared_ptr<rpc_peer> peer_;
 };
 
-/// One connection, for as long as it lasts.
+/// The RPC system of one connection, together with its transport.
 struct session {
-  session(kj::Own<rpc_stream> messages, const capnp::ReaderOptions& limits, capnp::Capability::Client offered)
-      : stream(kj::mv(messages)),
+  session(kj::Own<rpc_stream> message_stream, const capnp::ReaderOptions& limits,
+          capnp::Capability::Client bootstrap)
+      : stream(kj::mv(message_stream)),
         network(*stream, capnp::rpc::twoparty::Side::SERVER, limits),
-        system(capnp::makeRpcServer(network, kj::mv(offered))) {
+        system(capnp::makeRpcServer(network, kj::mv(bootstrap))) {
     stream->set_network(network);
   }
 
@@ -202,18 +223,18 @@ struct session {
 
 kj::Promise<void> rpc_protocol::serve(kj::Own<kj::AsyncIoStream> connection, const client_connection& client,
                                       const std::string&) {
-  // The network applies this limit to responses, which the links have already bounded. The stream limits
-  // requests.
+  // Disable Cap'n Proto's own message size limit. It would apply only to responses, which were already
+  // limited when they arrived from the replica. `rpc_stream` limits the size of requests.
   capnp::ReaderOptions limits;
   limits.traversalLimitInWords = kj::maxValue;
-  auto broken = connection->whenWriteDisconnected();
+  auto write_disconnected = connection->whenWriteDisconnected();
   auto stream = kj::heap<rpc_stream>(kj::mv(connection), client, config_, state_budget_);
   const auto peer = std::make_shared<rpc_peer>(rpc_peer{client, stream.get()});
-  auto open =
-      kj::heap<session>(kj::mv(stream), limits,
-                        kj::heap<directory>(node_, known_, unanswered_, rpc_caller(callers_, {}), peer));
-  auto over = open->network.onDisconnect().exclusiveJoin(kj::mv(broken));
-  return over.attach(kj::mv(open), kj::defer([peer] { peer->stream = nullptr; }));
+  auto rpc_session = kj::heap<session>(
+      kj::mv(stream), limits,
+      kj::heap<gateway_server>(node_, schemas_, inflight_, rpc_caller(authenticator_, {}), peer));
+  auto disconnected = rpc_session->network.onDisconnect().exclusiveJoin(kj::mv(write_disconnected));
+  return disconnected.attach(kj::mv(rpc_session), kj::defer([peer] { peer->stream = nullptr; }));
 }
 
 }  // namespace troupe::gateway

@@ -1,5 +1,9 @@
-// Cap'n Proto's own RPC at one port, for its standard clients: services by name, as capabilities of their own
-// interfaces (idl/troupe/gateway.capnp).
+// The gateway's Cap'n Proto RPC endpoint, which lets standard Cap'n Proto clients call the cluster's
+// services.
+//
+// The bootstrap capability of a connection is a `Gateway` (idl/troupe/gateway.capnp). A client looks up a
+// service by name and casts the returned capability to the service's interface. The gateway forwards each
+// call on that capability to a replica.
 #pragma once
 
 #include <memory>
@@ -16,28 +20,31 @@ namespace troupe::gateway {
 
 class rpc_protocol final : public protocol {
  public:
-  /// The arguments must outlive the protocol, and the calls that continue after their connection has closed.
-  rpc_protocol(const node_interface& node, schema_cache& known, authenticator& callers, const options& config,
-               inflight_tracker& unanswered)
+  /// The arguments must outlive this object. They must also outlive all calls, which can keep running after
+  /// their connection has closed.
+  rpc_protocol(const node_interface& node, schema_cache& schemas, authenticator& auth, const options& config,
+               inflight_tracker& inflight)
       : node_(node),
-        known_(known),
-        callers_(callers),
+        schemas_(schemas),
+        authenticator_(auth),
         config_(config),
-        unanswered_(unanswered),
+        inflight_(inflight),
         state_budget_(std::make_shared<memory_budget>(config.max_buffer_bytes_per_address / 4,
                                                       config.max_buffer_bytes / 4)) {}
 
   kj::Promise<void> serve(kj::Own<kj::AsyncIoStream> connection, const client_connection& client,
-                          const std::string& certified) override;
+                          const std::string& certificate_identity) override;
   kj::Promise<void> drain() override { return kj::READY_NOW; }
 
  private:
   const node_interface& node_;
-  schema_cache& known_;
-  authenticator& callers_;
+  schema_cache& schemas_;
+  authenticator& authenticator_;
   const options& config_;
-  inflight_tracker& unanswered_;
-  const std::shared_ptr<memory_budget> state_budget_;  // see rpc_stream
+  inflight_tracker& inflight_;
+  /// Limits the memory that Cap'n Proto uses to track unfinished calls and capabilities, across all
+  /// connections. See `rpc_stream`.
+  const std::shared_ptr<memory_budget> state_budget_;
 };
 
 }  // namespace troupe::gateway

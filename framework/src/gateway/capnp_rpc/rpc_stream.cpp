@@ -13,21 +13,25 @@ namespace troupe::gateway {
 
 namespace {
 
-constexpr std::size_t output_high_water = 1u << 20;
-/// An estimate of what Cap'n Proto allocates for a question or a queued message, apart from its content.
+// Reading pauses while more than this many bytes of output are queued.
+constexpr std::size_t output_high_watermark = 1u << 20;
+/// The estimated overhead that Cap'n Proto allocates for each unfinished call or queued message.
 constexpr std::size_t bookkeeping_bytes = 1u << 10;
-/// The same for a call that is being processed.
+/// An estimate of what is allocated for a call in progress, apart from its message.
 constexpr std::size_t pending_call_bytes = 12u << 10;
-/// Cap'n Proto copies the path to a pipelined capability. The gateway's own results need a single step.
-constexpr std::size_t pipeline_steps_max = 8;
+/// The maximum length of the path of field accesses that identifies a pipelined call's target within an
+/// earlier call's results. Cap'n Proto copies this path, so it must be bounded. Gateway clients need only one
+/// step.
+constexpr std::size_t max_pipeline_steps = 8;
 
-void require_plain_call(capnp::rpc::Call::Reader call) {
-  KJ_REQUIRE(call.getSendResultsTo().isCaller(), "results can only be sent to the caller");
+void require_supported_call(capnp::rpc::Call::Reader call) {
+  KJ_REQUIRE(call.getSendResultsTo().isCaller(),
+             "unsupported 'sendResultsTo' value: results can only be sent to the caller");
   const auto capabilities = call.getParams().getCapTable().size();
-  KJ_REQUIRE(capabilities == 0, "services take no capabilities as parameters", capabilities);
+  KJ_REQUIRE(capabilities == 0, "capabilities cannot be passed as parameters", capabilities);
   if (!call.getTarget().isPromisedAnswer()) return;
   const auto steps = call.getTarget().getPromisedAnswer().getTransform().size();
-  KJ_REQUIRE(steps <= pipeline_steps_max, "the path to a pipelined capability is too long", steps);
+  KJ_REQUIRE(steps <= max_pipeline_steps, "the path to a pipelined capability is too long", steps);
 }
 
 void require_valid(capnp::MessageReader& message) {
@@ -45,10 +49,11 @@ std::size_t rpc_stream::output_bytes() const {
          writing_bytes_;
 }
 
-bool rpc_stream::charge() {
+bool rpc_stream::update_reservations() {
   const bool output_fits = output_.try_resize(output_bytes());
   const auto state_bytes = *object_bytes_ + question_bytes_;
-  // The budget would let a single reservation grow without bound, as if it were one large message.
+  // Check the per-client limit here, because `try_resize` does not always enforce it: it accepts any size as
+  // long as the other reservations use little of the memory budget.
   return state_bytes <= config_.max_buffer_bytes_per_address / 4 && state_.try_resize(state_bytes) &&
          output_fits;
 }
@@ -60,19 +65,20 @@ bool rpc_stream::charge_results(std::size_t bytes) {
 }
 
 kj::Promise<void> rpc_stream::wait_until_readable() {
-  const bool fits = charge();
-  if (fits && output_bytes() <= output_high_water) return kj::READY_NOW;
-  auto written = kj::newPromiseAndFulfiller<void>();
-  paused_reader_ = kj::mv(written.fulfiller);
-  // The write timeout ends a pause for output.
+  const bool fits = update_reservations();
+  if (fits && output_bytes() <= output_high_watermark) return kj::READY_NOW;
+  auto resume = kj::newPromiseAndFulfiller<void>();
+  paused_reader_ = kj::mv(resume.fulfiller);
+  // Reading is now paused. If output is pending, the write timeout closes a stalled connection. Otherwise
+  // nothing would end the pause, so start a timer.
   if (output_bytes() == 0)
-    written.promise =
-        written.promise.exclusiveJoin(client_.timer.afterDelay(to_kj(config_.body_timeout)).then([this] {
-          KJ_REQUIRE(charge(),
-                     "the unfinished calls of this connection exceed a quarter of "
+    resume.promise =
+        resume.promise.exclusiveJoin(client_.timer.afterDelay(to_kj(config_.body_timeout)).then([this] {
+          KJ_REQUIRE(update_reservations(),
+                     "this connection's unfinished calls use more memory than a quarter of "
                      "gateway.max_buffer_bytes_per_address");
         }));
-  return written.promise.then([this] { return wait_until_readable(); });
+  return resume.promise.then([this] { return wait_until_readable(); });
 }
 
 kj::Promise<kj::Maybe<capnp::MessageReaderAndFds>> rpc_stream::tryReadMessage(
@@ -80,32 +86,36 @@ kj::Promise<kj::Maybe<capnp::MessageReaderAndFds>> rpc_stream::tryReadMessage(
   limits.traversalLimitInWords = config_.max_body_bytes / sizeof(capnp::word);
   return kj::evalLater([this] { return wait_until_readable(); })
       .then([this, limits, scratch] { return capnp::tryReadMessage(*this, limits, scratch); })
-      .then([this](kj::Maybe<kj::Own<capnp::MessageReader>> read) -> kj::Maybe<capnp::MessageReaderAndFds> {
-        KJ_IF_MAYBE (message, read) return capnp::MessageReaderAndFds{track(kj::mv(*message)), nullptr};
+      .then([this](kj::Maybe<kj::Own<capnp::MessageReader>> maybe_message)
+                -> kj::Maybe<capnp::MessageReaderAndFds> {
+        KJ_IF_MAYBE (message, maybe_message)
+          return capnp::MessageReaderAndFds{admit_message(kj::mv(*message)), nullptr};
         return nullptr;
       });
 }
 
-kj::Promise<std::size_t> rpc_stream::tryRead(void* buffer, std::size_t least, std::size_t most) {
-  if (least <= memory_budget::small_bytes) return socket_->tryRead(buffer, least, most);
-  // The buffer is already allocated, but its pages are not resident until they are written.
+kj::Promise<std::size_t> rpc_stream::tryRead(void* buffer, std::size_t min_bytes, std::size_t max_bytes) {
+  if (min_bytes <= memory_budget::small_bytes) return socket_->tryRead(buffer, min_bytes, max_bytes);
+  // Wait until the memory budget has room for the message. Cap'n Proto has already allocated the buffer, but
+  // waiting still limits memory use, because the pages take no physical memory until they are written.
   large_message_ = client_.new_reservation();
-  return wait_for_memory(*large_message_, least, client_.timer, config_.body_timeout)
-      .then([this, buffer, least, most](bool granted) {
-        KJ_REQUIRE(
-            granted,
-            "a message did not fit into gateway.max_buffer_bytes_per_address or gateway.max_buffer_bytes",
-            least);
-        return client_.timer.timeoutAfter(to_kj(config_.body_timeout), socket_->tryRead(buffer, least, most));
+  return wait_for_memory(*large_message_, min_bytes, client_.timer, config_.body_timeout)
+      .then([this, buffer, min_bytes, max_bytes](bool granted) {
+        KJ_REQUIRE(granted,
+                   "timed out waiting for buffer space for a message; raise "
+                   "gateway.max_buffer_bytes_per_address or gateway.max_buffer_bytes",
+                   min_bytes);
+        return client_.timer.timeoutAfter(to_kj(config_.body_timeout),
+                                          socket_->tryRead(buffer, min_bytes, max_bytes));
       });
 }
 
-kj::Own<capnp::MessageReader> rpc_stream::track(kj::Own<capnp::MessageReader> message) {
+kj::Own<capnp::MessageReader> rpc_stream::admit_message(kj::Own<capnp::MessageReader> message) {
   const auto activity = client_.begin_request();
   require_valid(*message);
   const auto root = message->getRoot<capnp::rpc::Message>();
   if (root.isCall()) {
-    require_plain_call(root.getCall());
+    require_supported_call(root.getCall());
     begin_question(root.getCall().getQuestionId());
   } else if (root.isBootstrap()) {
     begin_question(root.getBootstrap().getQuestionId());
@@ -149,13 +159,14 @@ void rpc_stream::track_exception(kj::ArrayPtr<const kj::ArrayPtr<const capnp::wo
 kj::Promise<void> rpc_stream::writeMessage(kj::ArrayPtr<const int>,
                                            kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments) {
   track_exception(segments);
-  // This message stays in the network's queue until it is written.
+  // Report 0 extra bytes, because Cap'n Proto's output queue size still includes this message.
   return track_write(capnp::writeMessage(*socket_, segments), 0);
 }
 
 kj::Promise<void> rpc_stream::writeMessages(
     kj::ArrayPtr<kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>>> messages) {
-  // Cap'n Proto 1.0 writes batches, which it removes from the queue first.
+  // Cap'n Proto 1.0 removes these messages from its output queue before writing them, so count their bytes
+  // here until the write completes.
   std::size_t bytes = 0;
   for (const auto& segments : messages) {
     track_exception(segments);
@@ -164,13 +175,14 @@ kj::Promise<void> rpc_stream::writeMessages(
   return track_write(capnp::writeMessages(*socket_, messages), bytes);
 }
 
-kj::Promise<void> rpc_stream::track_write(kj::Promise<void> written, std::size_t bytes) {
+kj::Promise<void> rpc_stream::track_write(kj::Promise<void> write, std::size_t bytes) {
   writing_bytes_ = bytes;
-  return written.attach(client_.begin_request()).then([this] {
+  return write.attach(client_.begin_request()).then([this] {
     writing_bytes_ = 0;
-    // The network updates its queue after this promise has resolved.
+    // Update the memory reservations later, because Cap'n Proto reduces its output queue size only after this
+    // promise resolves.
     after_write_ = kj::evalLater([this] {
-                     (void)charge();  // the reader pauses if this does not fit
+                     (void)update_reservations();  // Ignores failure: `wait_until_readable` rechecks.
                      KJ_IF_MAYBE (reader, paused_reader_) (*reader)->fulfill();
                    }).eagerlyEvaluate(nullptr);
   });

@@ -1,13 +1,14 @@
-// The messages of one Cap'n Proto RPC connection, charged to the client's memory budget.
+// The message stream of one Cap'n Proto RPC connection, with memory limits and backpressure.
 //
-// Cap'n Proto itself bounds neither its output queue nor its table of unfinished questions. This stream stops
-// reading while too much output is queued or the budget is exhausted. It fails, which closes the connection,
-// if the budget stays exhausted or a large message does not arrive within `gateway.body_timeout`.
+// Cap'n Proto bounds neither its output queue nor its table of questions (calls for which the client has not
+// sent `Finish` yet). This stream charges both to a memory budget, and stops reading while too much output is
+// queued or the budget is exhausted. It closes the connection if the budget stays exhausted, or if a large
+// message does not arrive within `gateway.body_timeout`.
 //
-// Each message is validated on arrival (troupe/detail/wire/validation.hpp), and an invalid one closes the
-// connection. The gateway copies parameters into a request, so aliased pointers would multiply their size.
-// The connection is also closed for any protocol feature that clients do not need, because its memory would
-// not be counted.
+// Each incoming message is validated (troupe/detail/wire/validation.hpp), because the gateway copies
+// parameters into a request and aliased pointers would multiply their size. An invalid message closes the
+// connection. So does any protocol feature that the gateway's clients do not need, because the memory that it
+// uses would not be charged.
 #pragma once
 
 #include <cstddef>
@@ -26,12 +27,13 @@
 
 namespace troupe::gateway {
 
-/// For the gateway's thread only.
+/// The message stream of one Cap'n Proto RPC connection, with memory limits and backpressure. Not
+/// thread-safe: use it only on the gateway's thread.
 class rpc_stream final : public capnp::MessageStream, private kj::AsyncInputStream {
  public:
-  /// `config` must outlive the stream. Messages are charged to the client's budget, and the state of
-  /// unfinished calls to `state_budget`. The two are separate, because a call holds its state while it waits
-  /// for memory.
+  /// `config` must outlive the stream. Message buffers count against the memory budget `client.budget`, and
+  /// the bookkeeping for unfinished calls counts against `state_budget`. The budgets are separate to avoid a
+  /// deadlock: a call keeps its bookkeeping while it waits for buffer memory.
   rpc_stream(kj::Own<kj::AsyncIoStream> socket, const client_connection& client, const options& config,
              std::shared_ptr<memory_budget> state_budget)
       : socket_(kj::mv(socket)),
@@ -40,12 +42,14 @@ class rpc_stream final : public capnp::MessageStream, private kj::AsyncInputStre
         output_(client.budget, client.address),
         state_(std::move(state_budget), client.address) {}
 
-  /// Call this once, before the first read. `network` owns the output queue.
+  /// Must be called once, before the first read. The stream uses `network` to measure the output queue.
   void set_network(capnp::TwoPartyVatNetwork& network) { network_ = &network; }
-  /// Charges results that are about to be queued. Returns false if they do not fit. Large results always fit,
-  /// because their call has already reserved the memory.
+  /// Reserves memory for a response of `bytes` that is about to be queued for writing. Returns false if it
+  /// does not fit in the client's budget. Always succeeds for a large response, because its call has already
+  /// reserved the memory.
   bool charge_results(std::size_t bytes);
-  /// Charges an object of about `bytes` to the connection's state until the result is destroyed.
+  /// Counts an object of about `bytes` against the memory budget for tracking unfinished calls and
+  /// capabilities, until the returned handle is destroyed.
   std::shared_ptr<void> charge_state(std::size_t bytes);
 
   kj::Promise<kj::Maybe<capnp::MessageReaderAndFds>> tryReadMessage(
@@ -59,29 +63,34 @@ class rpc_stream final : public capnp::MessageStream, private kj::AsyncInputStre
   kj::Promise<void> end() override;
 
  private:
-  /// Cap'n Proto reads the whole content of a message with one call of this.
-  kj::Promise<std::size_t> tryRead(void* buffer, std::size_t least, std::size_t most) override;
+  /// Reads from the socket, and first waits for memory if `min_bytes` is large. Cap'n Proto reads each
+  /// message body with a single call, so `min_bytes` is the size of the body.
+  kj::Promise<std::size_t> tryRead(void* buffer, std::size_t min_bytes, std::size_t max_bytes) override;
   kj::Promise<void> wait_until_readable();
-  kj::Own<capnp::MessageReader> track(kj::Own<capnp::MessageReader> message);
-  kj::Promise<void> track_write(kj::Promise<void> written, std::size_t bytes);
+  kj::Own<capnp::MessageReader> admit_message(kj::Own<capnp::MessageReader> message);
+  kj::Promise<void> track_write(kj::Promise<void> write, std::size_t bytes);
   void begin_question(std::uint32_t id);
   void finish_question(std::uint32_t id);
-  /// Cap'n Proto keeps copies of a returned exception until its question is finished.
+  /// If the outgoing message is an exception, adds it to the connection's memory usage. Cap'n Proto keeps
+  /// copies of the exception until the client sends `Finish` for the call.
   void track_exception(kj::ArrayPtr<const kj::ArrayPtr<const capnp::word>> segments);
   std::size_t output_bytes() const;
-  /// Updates both reservations. False if one of them does not fit.
-  bool charge();
+  /// Updates `output_` and `state_` to the memory that the connection uses now. Returns false if either would
+  /// exceed its budget.
+  bool update_reservations();
 
   kj::Own<kj::AsyncIoStream> socket_;
   const client_connection client_;
   const options& config_;
   capnp::TwoPartyVatNetwork* network_ = nullptr;
   reservation output_, state_;
-  std::shared_ptr<reservation> large_message_;  // for the message being read, if it is large
-  /// The bytes that Cap'n Proto keeps for each question until the client finishes it, and their sum.
+  std::shared_ptr<reservation> large_message_;  // Set while a large message is being read.
+  /// For each call that the client has not ended with `Finish` (a "question" in Cap'n Proto), the number of
+  /// bytes that Cap'n Proto keeps, by question ID. `question_bytes_` is their sum.
   std::unordered_map<std::uint32_t, std::size_t> questions_;
   std::size_t question_bytes_ = 0;
-  /// Of the small messages and capabilities that Cap'n Proto holds. They can outlive the stream.
+  /// The total size of the small messages and capabilities that Cap'n Proto holds. The counter is shared
+  /// because those objects can outlive the stream.
   const std::shared_ptr<std::size_t> object_bytes_ = std::make_shared<std::size_t>(0);
   std::size_t writing_bytes_ = 0;
   kj::Maybe<kj::Own<kj::PromiseFulfiller<void>>> paused_reader_;

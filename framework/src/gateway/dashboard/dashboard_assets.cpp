@@ -7,7 +7,7 @@ namespace troupe::gateway {
 
 namespace {
 
-const char* type_of(std::string_view name) {
+const char* content_type_of(std::string_view name) {
   if (name.ends_with(".html")) return "text/html; charset=utf-8";
   if (name.ends_with(".css")) return "text/css; charset=utf-8";
   if (name.ends_with(".js")) return "text/javascript; charset=utf-8";
@@ -16,19 +16,22 @@ const char* type_of(std::string_view name) {
 
 }  // namespace
 
-kj::Maybe<kj::Promise<void>> show_page(kj::HttpMethod verb, std::string_view path, const responder& to) {
-  constexpr std::string_view folder = "/page/";
-  if (path == "/favicon.ico") return to.say({204, ""});  // browsers ask, and note a 404
-  if (path != "/" && !path.starts_with(folder)) return nullptr;
-  const auto name = path == "/" ? "index.html" : path.substr(folder.size());
-  if (verb != kj::HttpMethod::GET && verb != kj::HttpMethod::HEAD)
-    return to.say(refusal(405, {code::unimplemented, "the page is read by GET"}));
-  const auto all = page_files();
-  const auto found =
-      std::find_if(all.begin(), all.end(), [name](const page_file& each) { return each.name == name; });
-  if (found == all.end())
-    return to.say(refusal(error{code::not_found, "the page has no file '" + std::string(name) + "'"}));
-  return to.say({200, std::string(found->text), type_of(name)});
+kj::Maybe<kj::Promise<void>> serve_dashboard(kj::HttpMethod method, std::string_view path,
+                                             const responder& response) {
+  constexpr std::string_view prefix = "/page/";
+  if (path == "/favicon.ico") return response.send({204, ""});  // Browsers would log a 404 as an error.
+  if (path != "/" && !path.starts_with(prefix)) return nullptr;
+  const auto name = path == "/" ? "index.html" : path.substr(prefix.size());
+  if (method != kj::HttpMethod::GET && method != kj::HttpMethod::HEAD)
+    return response.send(
+        error_reply(405, {code::unimplemented, "the dashboard accepts only GET and HEAD requests"}));
+  const auto assets = page_files();
+  const auto found = std::find_if(assets.begin(), assets.end(),
+                                  [name](const page_file& asset) { return asset.name == name; });
+  if (found == assets.end())
+    return response.send(
+        error_reply(error{code::not_found, "unknown dashboard file '" + std::string(name) + "'"}));
+  return response.send({200, std::string(found->text), content_type_of(name)});
 }
 
 }  // namespace troupe::gateway

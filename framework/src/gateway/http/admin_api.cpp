@@ -21,131 +21,144 @@ namespace troupe::gateway {
 
 namespace {
 
-constexpr duration answers_within = std::chrono::seconds(1);
+constexpr duration admin_call_timeout = std::chrono::seconds(1);
 
-// What a later release adds is not told to everybody by itself.
-constexpr std::array<std::string_view, 10> questions = {"node",        "members", "services",    "explain",
-                                                        "connections", "calls",   "explainCall", "events",
-                                                        "trace",       "watch"};
-constexpr std::array<std::string_view, 3> orders = {"drain", "policy", "fault"};
+// The `troupe.Admin` methods that are available over HTTP. They are listed explicitly, so that a new method
+// is not exposed by accident.
+constexpr std::array<std::string_view, 10> read_only_methods = {
+    "node",  "members",     "services", "explain", "connections",
+    "calls", "explainCall", "events",   "trace",   "watch"};
+constexpr std::array<std::string_view, 3> command_methods = {"drain", "policy", "fault"};
 
-error no_such(const std::string& name, std::span<const std::string_view> among) {
-  std::string all;
-  for (const auto each : among) all.append(all.empty() ? "" : ", ").append(each);
-  return {code::not_found, "there is no /api/" + name + "; there are " + all};
+error unknown_endpoint_error(const std::string& name, std::span<const std::string_view> allowed_methods) {
+  std::string names;
+  for (const auto method : allowed_methods) names.append(names.empty() ? "" : ", ").append(method);
+  return {code::not_found,
+          "unknown endpoint /api/" + name + "; the endpoints for this HTTP method are " + names};
 }
 
 }  // namespace
 
-admin_api::admin_api(const node_interface& node, kj::Timer& timer, shutdown_signal& closing)
+admin_api::admin_api(const node_interface& node, kj::Timer& timer, shutdown_signal& shutdown)
     : node_(node),
       timer_(timer),
-      closing_(closing),
-      admin_(std::make_shared<reflection::interface_view>(
+      shutdown_(shutdown),
+      admin_interface_(std::make_shared<reflection::interface_view>(
           reflection::interface_view::load("troupe.Admin", capnp::Schema::from<admin::Admin>()).value())) {}
 
-kj::Maybe<kj::Promise<void>> admin_api::answer(kj::HttpMethod verb, kj::StringPtr url,
-                                               const std::string& principal, request::stream_form form,
-                                               const responder& to) {
+kj::Maybe<kj::Promise<void>> admin_api::try_handle(kj::HttpMethod verb, kj::StringPtr url,
+                                                   const std::string& principal,
+                                                   request::stream_format format, const responder& output) {
   if (!url.startsWith("/api/")) return nullptr;
-  const bool reads = verb == kj::HttpMethod::GET || verb == kj::HttpMethod::HEAD;
-  if (!reads && verb != kj::HttpMethod::POST)
-    return to.say(refusal(405, {code::unimplemented, "below /api questions go by GET, and orders by POST"}));
-  // Against cross-site request forgery: any web page can send a POST, but not with an Authorization header.
-  if (!reads && principal == principal_kind::anonymous)
-    return to.say(refusal(
+  const bool is_read = verb == kj::HttpMethod::GET || verb == kj::HttpMethod::HEAD;
+  if (!is_read && verb != kj::HttpMethod::POST)
+    return output.send(
+        error_reply(405, {code::unimplemented,
+                          "unsupported HTTP method; under /api, use GET for queries and POST for commands"}));
+  // Requiring credentials prevents cross-site request forgery: any web page can send a POST, but not with an
+  // Authorization header.
+  if (!is_read && principal == principal_kind::anonymous)
+    return output.send(error_reply(
         403, {code::permission_denied,
               "a POST to /api needs credentials; send a token from the file given by gateway.tokens"}));
-  auto asked = reads ? read(url, questions) : read(url, orders);
-  if (!asked) return to.say(refusal(asked.error()));
-  using members = std::vector<named_node>;
-  (*asked)->principal = principal;
-  return promised<members>([this](auto told) { node_.members(std::move(told)); })
-      .then([this, to, form, what = *std::move(asked)](const std::shared_ptr<members>& all) {
-        return ask(what, *all, form, to);
+  auto parsed = is_read ? parse_url(url, read_only_methods) : parse_url(url, command_methods);
+  if (!parsed) return output.send(error_reply(parsed.error()));
+  using node_list = std::vector<named_node>;
+  (*parsed)->principal = principal;
+  return from_callback<node_list>([this](auto on_done) { node_.list_members(std::move(on_done)); })
+      .then([this, output, format, query = *std::move(parsed)](const std::shared_ptr<node_list>& members) {
+        return dispatch(query, *members, format, output);
       });
 }
 
-result<admin_api::question_ptr> admin_api::read(kj::StringPtr url,
-                                                std::span<const std::string_view> among) const {
+result<admin_api::admin_request_ptr> admin_api::parse_url(
+    kj::StringPtr url, std::span<const std::string_view> allowed_methods) const {
   auto parsed = kj::Url::tryParse(url, kj::Url::HTTP_REQUEST);
-  KJ_IF_MAYBE (where, parsed) {
-    const std::string name = where->path.size() == 2 ? where->path[1].cStr() : "";
-    if (std::find(among.begin(), among.end(), name) == among.end()) return no_such(name, among);
-    auto made = std::make_shared<question>();
-    made->method = admin_->find(name);
+  KJ_IF_MAYBE (parsed_url, parsed) {
+    const std::string name = parsed_url->path.size() == 2 ? parsed_url->path[1].cStr() : "";
+    if (std::find(allowed_methods.begin(), allowed_methods.end(), name) == allowed_methods.end())
+      return unknown_endpoint_error(name, allowed_methods);
+    auto query = std::make_shared<admin_request>();
+    query->method = admin_interface_->find(name);
     std::string message = "{}";
-    for (const auto& each : where->query) {
-      if (each.name == "node") made->node = each.value.cStr();
-      if (each.name == "message") message = each.value.cStr();
+    for (const auto& parameter : parsed_url->query) {
+      if (parameter.name == "node") query->node = parameter.value.cStr();
+      if (parameter.name == "message") message = parameter.value.cStr();
     }
-    made->params = made->message.initRoot<capnp::DynamicStruct>(made->method->params);
-    if (auto filled = reflection::fill_params(*made->method, message, made->params); !filled)
+    query->params = query->message.initRoot<capnp::DynamicStruct>(query->method->params);
+    if (auto filled = reflection::fill_params(*query->method, message, query->params); !filled)
       return filled.error();
-    return made;
+    return query;
   }
-  return error{code::invalid_argument, "this is no URL"};
+  return error{code::invalid_argument, "malformed request URL; percent-encode the query parameters"};
 }
 
-kj::Promise<void> admin_api::ask(const question_ptr& what, const std::vector<named_node>& members,
-                                 request::stream_form form, const responder& to) {
-  if (what->node == "*" && !what->method->result_item_type)
-    return ask_all(what, members).then([to](const reply& said) { return to.say(said); });
-  const auto one = whom(*what, members);
-  if (!one) return to.say(refusal(one.error()));
-  if (what->method->result_item_type) return follow(what, *one, form, to);
-  return ask_one(what, *one).then([to](const reply& said) { return to.say(said); });
+kj::Promise<void> admin_api::dispatch(const admin_request_ptr& query, const std::vector<named_node>& members,
+                                      request::stream_format format, const responder& output) {
+  if (query->node == "*" && !query->method->result_item_type)
+    return call_all_nodes(query, members).then([output](const reply& response) {
+      return output.send(response);
+    });
+  const auto target = resolve_target(*query, members);
+  if (!target) return output.send(error_reply(target.error()));
+  if (query->method->result_item_type) return stream_from_node(query, *target, format, output);
+  return call_node(query, *target).then([output](const reply& response) { return output.send(response); });
 }
 
-result<node_id> admin_api::whom(const question& what, const std::vector<named_node>& members) const {
-  const auto& name = what.node.empty() ? node_.name : what.node;
+result<node_id> admin_api::resolve_target(const admin_request& query,
+                                          const std::vector<named_node>& members) const {
+  const auto& name = query.node.empty() ? node_.name : query.node;
   const auto found =
-      std::find_if(members.begin(), members.end(), [&](const auto& each) { return each.name == name; });
+      std::find_if(members.begin(), members.end(), [&](const auto& member) { return member.name == name; });
   if (found != members.end()) return found->id;
-  if (!what.node.empty()) return error{code::not_found, "no node '" + name + "' is there"};
-  if (members.empty()) return error{code::unavailable, "this gateway sees no member of its cluster"};
-  return members.front().id;  // this node only looks on
+  if (!query.node.empty())
+    return error{code::not_found, "no live node is named '" + name + "'; see /api/members"};
+  if (members.empty()) return error{code::unavailable, "this gateway knows of no live member of its cluster"};
+  return members.front().id;  // the gateway's own node is not a member, so use any member
 }
 
-kj::Promise<reply> admin_api::ask_one(const question_ptr& what, node_id whom) {
-  using response = troupe::response<capnp::AnyPointer>;
-  return promised<response>([&](auto told) {
-           node_.calls.on_behalf_of(what->principal)
-               .start(*what->method, what->params.asReader())
-               .to_node(whom)
-               .timeout(answers_within)
-               .then(std::move(told));
+kj::Promise<reply> admin_api::call_node(const admin_request_ptr& query, node_id target) {
+  using raw_response = troupe::response<capnp::AnyPointer>;
+  return from_callback<raw_response>([&](auto on_done) {
+           node_.cluster_client.on_behalf_of(query->principal)
+               .start(*query->method, query->params.asReader())
+               .to_node(target)
+               .timeout(admin_call_timeout)
+               .then(std::move(on_done));
          })
-      .then([what](const std::shared_ptr<response>& said) { return reply_of(*said, what->method->results); });
+      .then([query](const std::shared_ptr<raw_response>& response) {
+        return encode_reply(*response, query->method->results);
+      });
 }
 
-kj::Promise<reply> admin_api::ask_all(const question_ptr& what, const std::vector<named_node>& members) {
-  auto asked = kj::heapArrayBuilder<kj::Promise<std::string>>(members.size());
-  for (const auto& each : members)
-    asked.add(ask_one(what, each.id).then([name = json_string(each.name)](const reply& said) {
-      return name + ": " + (said.status == 200 ? said.body : R"({"error": )" + said.body + "}");
+kj::Promise<reply> admin_api::call_all_nodes(const admin_request_ptr& query,
+                                             const std::vector<named_node>& members) {
+  auto calls = kj::heapArrayBuilder<kj::Promise<std::string>>(members.size());
+  for (const auto& member : members)
+    calls.add(call_node(query, member.id).then([name = json_string(member.name)](const reply& response) {
+      return name + ": " + (response.status == 200 ? response.body : R"({"error": )" + response.body + "}");
     }));
-  return kj::joinPromises(asked.finish()).then([](const kj::Array<std::string>& told) {
-    std::string all;
-    for (const auto& each : told) all.append(all.empty() ? "{" : ",\n").append(each);
-    return reply{200, all.empty() ? "{}" : all + "}"};
+  return kj::joinPromises(calls.finish()).then([](const kj::Array<std::string>& entries) {
+    std::string json;
+    for (const auto& entry : entries) json.append(json.empty() ? "{" : ",\n").append(entry);
+    return reply{200, json.empty() ? "{}" : json + "}"};
   });
 }
 
-kj::Promise<void> admin_api::follow(const question_ptr& what, node_id whom, request::stream_form form,
-                                    const responder& to) {
-  auto memory = std::make_shared<stream_memory>(to.memory(), what->method->resume_fields.has_value());
-  auto started = promised<response_stream_writer::stream>([&](auto told) {
-    node_.calls.on_behalf_of(what->principal)
-        .start_stream(*what->method, what->params.asReader(), memory->admission())
-        .to_node(whom)
-        .then(std::move(told));
+kj::Promise<void> admin_api::stream_from_node(const admin_request_ptr& query, node_id target,
+                                              request::stream_format format, const responder& output) {
+  auto memory = std::make_shared<stream_memory>(output.memory(), query->method->resume_fields.has_value());
+  auto started = from_callback<response_stream_writer::stream>([&](auto on_done) {
+    node_.cluster_client.on_behalf_of(query->principal)
+        .start_stream(*query->method, query->params.asReader(), memory->admission())
+        .to_node(target)
+        .then(std::move(on_done));
   });
-  return started.then([this, what, form, to, memory = std::move(memory)](
+  return started.then([this, query, format, output, memory = std::move(memory)](
                           std::shared_ptr<response_stream_writer::stream> items) mutable {
-    return response_stream_writer::answer(to, std::move(items), std::move(memory), *what->method, form,
-                                          timer_, closing_)
-        .attach(what);
+    return response_stream_writer::respond(output, std::move(items), std::move(memory), *query->method,
+                                           format, timer_, shutdown_)
+        .attach(query);
   });
 }
 

@@ -1,11 +1,14 @@
-// What nodes tell about themselves, as JSON: the methods of troupe.Admin that only read. And orders to them,
-// by POST, for operators.
+// The HTTP admin API, which exposes methods of `troupe.Admin` as JSON under /api. Read-only methods use GET.
+// Commands use POST and require credentials.
 //
-//   GET /api/members                                       of this gateway's node, or of whoever answers
-//   GET /api/services?node=cart-1                          of that one
-//   GET /api/explain?node=*&message={"service":"a.B"}      of all that are there, by their names
-//   GET /api/watch                                         what happens to members, as it happens
-//   POST /api/drain?node=cart-1                            with Authorization: Bearer TOKEN, an operator's
+//   GET  /api/members                                    queries the gateway's own node
+//   GET  /api/services?node=cart-1                       queries the named node
+//   GET  /api/explain?node=*&message={"service":"a.B"}   queries all live nodes; keyed by node name
+//   GET  /api/watch                                      streams membership events
+//   POST /api/drain?node=cart-1                          needs an operator's bearer token
+//
+// If the gateway's node observes the cluster without being a member, a request without `node` goes to a live
+// member instead.
 #pragma once
 
 #include <memory>
@@ -29,37 +32,41 @@ namespace troupe::gateway {
 
 class admin_api {
  public:
-  /// All of them outlive it.
-  admin_api(const node_interface& node, kj::Timer& timer, shutdown_signal& closing);
+  /// The arguments must outlive this object.
+  admin_api(const node_interface& node, kj::Timer& timer, shutdown_signal& shutdown);
 
-  /// Nothing where `url` is elsewhere. The nodes authorize `principal`. `form`: of a stream.
-  kj::Maybe<kj::Promise<void>> answer(kj::HttpMethod verb, kj::StringPtr url, const std::string& principal,
-                                      request::stream_form form, const responder& to);
+  /// Handles a request under /api/, or returns null for any other URL. The node that executes the admin call
+  /// authorizes it with `principal` as the caller. `format` applies only to streaming methods.
+  kj::Maybe<kj::Promise<void>> try_handle(kj::HttpMethod verb, kj::StringPtr url,
+                                          const std::string& principal, request::stream_format format,
+                                          const responder& output);
 
  private:
-  struct question {
+  struct admin_request {
     const reflection::method_view* method = nullptr;
     std::string principal;
-    std::string node;  // its name; empty: any; "*": all
+    std::string node;  // The target: a node name, "*" for all nodes, or empty for the gateway's own node.
     capnp::MallocMessageBuilder message;
     capnp::DynamicStruct::Builder params;
   };
-  using question_ptr = std::shared_ptr<question>;
+  using admin_request_ptr = std::shared_ptr<admin_request>;
 
-  result<question_ptr> read(kj::StringPtr url, std::span<const std::string_view> among) const;
-  kj::Promise<void> ask(const question_ptr& what, const std::vector<named_node>& members,
-                        request::stream_form form, const responder& to);
-  /// Of a question to one node: which. Errors: not_found, unavailable.
-  result<node_id> whom(const question& what, const std::vector<named_node>& members) const;
-  kj::Promise<reply> ask_one(const question_ptr& what, node_id whom);
-  kj::Promise<reply> ask_all(const question_ptr& what, const std::vector<named_node>& members);
-  kj::Promise<void> follow(const question_ptr& what, node_id whom, request::stream_form form,
-                           const responder& to);
+  result<admin_request_ptr> parse_url(kj::StringPtr url,
+                                      std::span<const std::string_view> allowed_methods) const;
+  kj::Promise<void> dispatch(const admin_request_ptr& query, const std::vector<named_node>& members,
+                             request::stream_format format, const responder& output);
+  /// Returns the ID of the node that `query` is sent to. Errors: `not_found` if no live node has the
+  /// requested name; `unavailable` if the cluster has no live member.
+  result<node_id> resolve_target(const admin_request& query, const std::vector<named_node>& members) const;
+  kj::Promise<reply> call_node(const admin_request_ptr& query, node_id target);
+  kj::Promise<reply> call_all_nodes(const admin_request_ptr& query, const std::vector<named_node>& members);
+  kj::Promise<void> stream_from_node(const admin_request_ptr& query, node_id target,
+                                     request::stream_format format, const responder& output);
 
   const node_interface& node_;
   kj::Timer& timer_;
-  shutdown_signal& closing_;
-  interface_ptr admin_;
+  shutdown_signal& shutdown_;
+  interface_ptr admin_interface_;
 };
 
 }  // namespace troupe::gateway

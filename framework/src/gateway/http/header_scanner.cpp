@@ -21,15 +21,16 @@ std::optional<std::size_t> header_scanner::scan(std::string_view input) {
     } else if (head_.is_in_name) {
       add_to_name(byte);
     }
-    if (head_.bytes + head_.overhead > bytes_max_) return std::nullopt;
+    if (head_.bytes + head_.overhead > max_bytes_) return std::nullopt;
     head_.before_last = std::exchange(head_.last, byte);
   }
   return input.size();
 }
 
 void header_scanner::add_to_name(char byte) {
-  constexpr std::size_t name_max = 64;  // longer than any name in the table
-  if (byte != ':' && byte != ' ' && byte != '\t' && name_.size() < name_max) return name_.push_back(byte);
+  constexpr std::size_t max_name_length = 64;  // longer than any header name in `table_`
+  if (byte != ':' && byte != ' ' && byte != '\t' && name_.size() < max_name_length)
+    return name_.push_back(byte);
   head_.is_in_name = false;
   KJ_IF_MAYBE (id, table_.stringToId(name_.c_str())) {
     const auto bit = std::uint64_t{1} << (id->hashCode() % 64);

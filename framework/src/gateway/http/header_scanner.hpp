@@ -1,8 +1,13 @@
-// Enforces `gateway.max_header_bytes` on the bytes of a request head before KJ parses them. Sans-IO.
+// Enforces `gateway.max_header_bytes` on a request head (the request line and headers) before KJ parses it.
+// This class does no I/O.
 //
-// KJ's parser needs far more memory than the head has bytes. It keeps an entry for every line. It also joins
-// the values of a repeated header that is in its table, and keeps every intermediate copy. So a head counts
-// as its bytes, plus 32 for each line as in HTTP/2, plus all of its earlier bytes for each such repetition.
+// KJ's parser can use far more memory than the size of the head. It keeps an entry for every line. If a
+// header that is registered in the `kj::HttpHeaderTable` is repeated, it also concatenates the values and
+// keeps every intermediate copy. The scanner therefore counts toward the limit:
+//
+// - every byte of the head;
+// - 32 extra bytes per line, as in HTTP/2;
+// - for each repeated registered header, the size of the head up to that point.
 #pragma once
 
 #include <cstddef>
@@ -15,22 +20,24 @@
 
 namespace troupe::gateway {
 
-/// Not thread-safe.
+/// Enforces a size limit on an HTTP request's request line and headers before KJ parses them. Not
+/// thread-safe.
 class header_scanner {
  public:
   /// `table` must outlive the scanner.
-  header_scanner(const kj::HttpHeaderTable& table, std::size_t bytes_max)
-      : table_(table), bytes_max_(bytes_max) {}
+  header_scanner(const kj::HttpHeaderTable& table, std::size_t max_bytes)
+      : table_(table), max_bytes_(max_bytes) {}
 
-  /// Consumes `input` up to the end of the current head, and returns the number of bytes consumed. The next
-  /// call starts a new head if this one has ended. Returns nothing if the head exceeds the limit.
+  /// Scans `input` up to the blank line that ends the current request's headers, and returns the number of
+  /// bytes consumed. After that line, the next call starts on a new request. Returns `std::nullopt` if the
+  /// request line and headers exceed the limit.
   std::optional<std::size_t> scan(std::string_view input);
-  std::size_t bytes_max() const { return bytes_max_; }
+  std::size_t max_bytes() const { return max_bytes_; }
 
  private:
   struct head {
     std::size_t bytes = 0, overhead = 0;
-    std::uint64_t seen_headers = 0;  // a bit for each ID in the table
+    std::uint64_t seen_headers = 0;  // a bit set of the headers seen so far, by KJ header ID
     bool is_in_name = true;
     char last = '\n', before_last = '\n';
   };
@@ -38,9 +45,9 @@ class header_scanner {
   void add_to_name(char byte);
 
   const kj::HttpHeaderTable& table_;
-  const std::size_t bytes_max_;
+  const std::size_t max_bytes_;
   head head_;
-  std::string name_;  // of the current line's header
+  std::string name_;  // the header name on the current line
 };
 
 }  // namespace troupe::gateway

@@ -9,28 +9,29 @@ namespace troupe::gateway {
 
 namespace {
 
-constexpr const char* metrics_type = "text/plain; version=0.0.4; charset=utf-8";
+constexpr const char* metrics_content_type = "text/plain; version=0.0.4; charset=utf-8";
 
-reply health(const result<void>& found) {
-  return found ? reply{200, R"({"status":"ready"})"} : refusal(503, found.error());
+reply health_reply(const result<void>& status) {
+  return status ? reply{200, R"({"status":"ready"})"} : error_reply(503, status.error());
 }
 
 }  // namespace
 
-kj::Maybe<kj::Promise<void>> health_endpoints::answer(std::string_view path, const responder& to) {
-  if (path == "/live") return to.say({200, R"({"status":"live"})"});
-  if (closing_.has_come() && (path == "/ready" || path.starts_with("/ready/")))
-    return to.say(health(error{code::unavailable, "node " + node_.name + " is draining"}));
+kj::Maybe<kj::Promise<void>> health_endpoints::try_handle(std::string_view path, const responder& output) {
+  if (path == "/live") return output.send({200, R"({"status":"live"})"});
+  if (shutdown_.is_triggered() && (path == "/ready" || path.starts_with("/ready/")))
+    return output.send(health_reply(error{code::unavailable, "node " + node_.name + " is draining"}));
   auto query = query_node(path);
   KJ_IF_MAYBE (pending, query) {
-    // A short wait even if the loop is overdue: the whole process may just have been paused.
+    // Give the node's event loop at least 100 ms to respond, even if it already looks stuck. It may only look
+    // that way because the whole process was paused.
     const auto timeout = std::max<duration>(node_.time_until_stuck(), 100ms);
-    auto stuck = timer_.afterDelay(to_micros(timeout) * kj::MICROSECONDS).then([] {
-      return health(
+    auto stuck_reply = timer_.afterDelay(to_micros(timeout) * kj::MICROSECONDS).then([] {
+      return health_reply(
           error{code::unavailable, "this node's event loop is stuck; look for a handler that blocks it"});
     });
-    return pending->exclusiveJoin(kj::mv(stuck)).then([to](const reply& response) {
-      return to.say(response);
+    return pending->exclusiveJoin(kj::mv(stuck_reply)).then([output](const reply& response) {
+      return output.send(response);
     });
   }
   return nullptr;
@@ -47,26 +48,27 @@ kj::Maybe<kj::Promise<reply>> health_endpoints::query_node(std::string_view path
 }
 
 kj::Promise<reply> health_endpoints::check_ready() {
-  return promised<result<void>>([this](auto done) { node_.ready(std::move(done)); })
-      .then([](const std::shared_ptr<result<void>>& status) { return health(*status); });
+  return from_callback<result<void>>([this](auto on_done) { node_.check_ready(std::move(on_done)); })
+      .then([](const std::shared_ptr<result<void>>& status) { return health_reply(*status); });
 }
 
 kj::Promise<reply> health_endpoints::check_service_ready(const std::string& service) {
-  return promised<result<void>>([&](auto done) { node_.service_ready(service, std::move(done)); })
-      .then([](const std::shared_ptr<result<void>>& status) { return health(*status); });
+  return from_callback<result<void>>(
+             [&](auto on_done) { node_.check_service_ready(service, std::move(on_done)); })
+      .then([](const std::shared_ptr<result<void>>& status) { return health_reply(*status); });
 }
 
 kj::Promise<reply> health_endpoints::check_service_live(const std::string& service) {
-  return known_.names().then([service](const std::vector<std::string>& served) {
-    if (std::binary_search(served.begin(), served.end(), service)) return health({});
-    return health(error{code::unavailable, "no live node serves '" + service + "'"});
+  return schemas_.service_names().then([service](const std::vector<std::string>& service_names) {
+    if (std::binary_search(service_names.begin(), service_names.end(), service)) return health_reply({});
+    return health_reply(error{code::unavailable, "no live node serves '" + service + "'"});
   });
 }
 
 kj::Promise<reply> health_endpoints::collect_metrics() {
-  return promised<text_writer>([this](auto done) { node_.metrics(std::move(done)); })
-      .then([](const std::shared_ptr<text_writer>& write) {
-        return reply{200, (*write)(), metrics_type};
+  return from_callback<text_writer>([this](auto on_done) { node_.collect_metrics(std::move(on_done)); })
+      .then([](const std::shared_ptr<text_writer>& writer) {
+        return reply{200, (*writer)(), metrics_content_type};
       });
 }
 

@@ -1,13 +1,13 @@
-// What monitors ask a node for, whoever they are:
+// The endpoints for liveness probes, readiness probes and metrics scrapes:
 //
-//   GET /live               200 as long as the gateway answers
-//   GET /ready              200 while this node is a ready member or observer, and no service is stuck
-//   GET /live/shop.Cart     200 while a live node serves that service
-//   GET /ready/shop.Cart    200 while a live node serves that service and is not stuck in it
-//   GET /metrics            what it has counted, in Prometheus's text format
+//   GET /live               200 if the gateway responds at all
+//   GET /ready              200 if this node is a ready member or observer, and has no stuck service
+//   GET /live/shop.Cart     200 if the service has a live replica
+//   GET /ready/shop.Cart    200 if the service has a live replica that is ready and not stuck
+//   GET /metrics            this node's metrics, in the Prometheus text format
 //
-// All but the first need the node's event loop, and are 503 while that is stuck. During a drain, everything
-// under /ready is 503.
+// All endpoints except /live depend on the node's event loop, and return 503 if that loop is stuck. During a
+// drain, /ready and /ready/SERVICE return 503.
 #pragma once
 
 #include <string_view>
@@ -25,13 +25,13 @@ namespace troupe::gateway {
 
 class health_endpoints {
  public:
-  /// All arguments must outlive it.
-  health_endpoints(const node_interface& node, schema_cache& known, kj::Timer& timer,
-                   const shutdown_signal& closing)
-      : node_(node), known_(known), timer_(timer), closing_(closing) {}
+  /// The arguments must outlive this object.
+  health_endpoints(const node_interface& node, schema_cache& schemas, kj::Timer& timer,
+                   const shutdown_signal& shutdown)
+      : node_(node), schemas_(schemas), timer_(timer), shutdown_(shutdown) {}
 
-  /// Nothing where `path` is none of these.
-  kj::Maybe<kj::Promise<void>> answer(std::string_view path, const responder& to);
+  /// Handles a request for /live, /ready, /metrics or their per-service forms. Returns null for other paths.
+  kj::Maybe<kj::Promise<void>> try_handle(std::string_view path, const responder& output);
 
  private:
   kj::Maybe<kj::Promise<reply>> query_node(std::string_view path);
@@ -41,9 +41,9 @@ class health_endpoints {
   kj::Promise<reply> collect_metrics();
 
   const node_interface& node_;
-  schema_cache& known_;
+  schema_cache& schemas_;
   kj::Timer& timer_;
-  const shutdown_signal& closing_;
+  const shutdown_signal& shutdown_;
 };
 
 }  // namespace troupe::gateway

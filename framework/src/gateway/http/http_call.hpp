@@ -1,4 +1,7 @@
-// One call that came over HTTP, until its answer is written.
+// Handles one call received over HTTP, from after its headers are parsed until the response is written.
+//
+// The call looks up the service's schema, converts the JSON parameters to Cap'n Proto, and invokes the method
+// as a unary, server-streaming or client-streaming call. Bidirectional streams are not supported.
 #pragma once
 
 #include <functional>
@@ -29,64 +32,73 @@ namespace troupe::gateway {
 
 class http_call {
  public:
-  /// What all of them share; outlives them.
-  struct surroundings {
-    const options& how;
-    const reflection::dynamic_client& calls;
-    schema_cache& known;
+  /// The objects that all calls share. They must outlive every call.
+  struct dependencies {
+    const options& config;
+    const reflection::dynamic_client& cluster_client;
+    schema_cache& schemas;
     kj::Timer& timer;
-    shutdown_signal& closing;
+    shutdown_signal& shutdown;
     gateway::authenticator& authenticator;
-    inflight_tracker& unanswered;
+    inflight_tracker& inflight;
     const std::function<void(const std::string&)>& log_throttled;
   };
 
-  /// The call is made on behalf of `principal`.
-  http_call(const surroundings& in, const std::string& principal, request asked, kj::AsyncInputStream& body,
-            responder to, const client_connection& client)
-      : in_(in),
-        calls_(in.calls.on_behalf_of(principal)),
-        asked_(std::move(asked)),
+  /// `principal` is the authenticated identity of the HTTP client. The serving node uses it for
+  /// authorization.
+  http_call(const dependencies& deps, const std::string& principal, request parsed_request,
+            kj::AsyncInputStream& body, responder output, const client_connection& client)
+      : deps_(deps),
+        cluster_client_(deps.cluster_client.on_behalf_of(principal)),
+        request_(std::move(parsed_request)),
         body_(body),
-        to_(std::move(to)),
-        memory_(to_.memory()),
+        output_(std::move(output)),
+        memory_(output_.memory()),
         client_(client),
-        stream_params_(client.budget, client.address) {}
+        stream_request_memory_(client.budget, client.address) {}
 
+  /// Executes the call and writes the response. This object must outlive the promise.
   kj::Promise<void> run();
 
  private:
-  kj::Promise<void> admit(interface_ptr of);
-  kj::Promise<void> answer();
-  std::optional<reply> choose_method();
-  /// What is wrong with its type, if anything.
-  std::optional<reply> check_body() const;
+  kj::Promise<void> dispatch(interface_ptr service_interface);
+  kj::Promise<void> execute();
+  /// Looks up the requested method and sets `method_`. Returns an error response if the method does not
+  /// exist, or does not accept the request's HTTP verb or content type.
+  std::optional<reply> resolve_method();
+  /// Returns an error response if the body's content type does not suit the method.
+  std::optional<reply> check_content_type() const;
   kj::Promise<std::optional<reply>> read_body();
-  result<void> fill(capnp::DynamicStruct::Builder params) const;
-  kj::Promise<void> call(std::shared_ptr<const void> message, capnp::DynamicStruct::Reader params);
-  kj::Promise<void> respond(kj::Promise<buffered_call::outcome> outcome);
-  /// The timeout of the whole call.
+  result<void> decode_params(capnp::DynamicStruct::Builder params) const;
+  kj::Promise<void> call_unary(std::shared_ptr<const void> message, capnp::DynamicStruct::Reader params);
+  kj::Promise<void> send_response(kj::Promise<buffered_call::outcome> outcome);
+  /// Returns the timeout for the whole call. This is the Connect-Timeout-Ms header, capped at
+  /// `gateway.max_timeout`, or the method's default timeout if the header is absent.
   duration timeout() const;
-  kj::Promise<void> stream(capnp::DynamicStruct::Reader params);
-  /// The parameters' stream is the body.
-  kj::Promise<void> upload();
-  /// The bytes that the router and the serving node each keep for as long as the stream is open.
+  kj::Promise<void> call_server_stream(capnp::DynamicStruct::Reader params);
+  /// Executes a client-streaming call, forwarding the HTTP request body as the stream's items.
+  kj::Promise<void> call_client_stream();
+  /// Estimates the memory taken by a streaming call's parameters and metadata. The router and the serving
+  /// node each keep a copy of them while the stream is open. The estimate includes a fixed overhead per
+  /// stream.
   std::size_t stream_request_bytes(capnp::DynamicStruct::Reader params) const;
   template <class Call>
-  Call prepared(Call made) const;
+  Call apply_request_options(Call unsent_call) const;
 
-  const surroundings& in_;
-  const reflection::dynamic_client calls_;
-  request asked_;
+  const dependencies& deps_;
+  const reflection::dynamic_client cluster_client_;
+  request request_;
   kj::AsyncInputStream& body_;
-  responder to_;
-  const std::shared_ptr<reservation> memory_;  // for the body, then the parameters, then the response
+  responder output_;
+  /// The call's memory reservation. It covers first the HTTP body, then the decoded parameters, and finally
+  /// the response.
+  const std::shared_ptr<reservation> memory_;
   const client_connection client_;
-  reservation stream_params_;
-  std::optional<buffered_call> unary_;
+  reservation stream_request_memory_;
+  std::optional<buffered_call> unary_call_;
   interface_ptr interface_;
-  const reflection::method_view* method_ = nullptr;  // of it
-  std::string text_;                                 // the parameters
+  const reflection::method_view* method_ = nullptr;  // points into `interface_`
+  std::string params_json_;
 };
 
 }  // namespace troupe::gateway

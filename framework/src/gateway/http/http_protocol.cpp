@@ -13,33 +13,37 @@ namespace troupe::gateway {
 
 namespace {
 
-/// A body that is not sent until it is asked for (RFC 9110, 10.1.1): that is, when it is read.
-class withheld_body final : public kj::AsyncInputStream {
+/// The body of a request with "Expect: 100-continue" (RFC 9110, section 10.1.1). The first read sends the
+/// interim response that prompts the client to send the body.
+class expect_continue_body final : public kj::AsyncInputStream {
  public:
-  withheld_body(kj::AsyncInputStream& body, kj::AsyncOutputStream& to) : body_(body), to_(&to) {}
+  expect_continue_body(kj::AsyncInputStream& body, kj::AsyncOutputStream& output)
+      : body_(body), output_(&output) {}
 
   kj::Maybe<std::uint64_t> tryGetLength() override { return body_.tryGetLength(); }
-  kj::Promise<std::size_t> tryRead(void* into, std::size_t least, std::size_t most) override {
-    constexpr std::string_view go_on = "HTTP/1.1 100 Continue\r\n\r\n";
-    if (to_ == nullptr) return body_.tryRead(into, least, most);
-    return std::exchange(to_, nullptr)->write(go_on.data(), go_on.size()).then([=, this] {
-      return body_.tryRead(into, least, most);
-    });
+  kj::Promise<std::size_t> tryRead(void* buffer, std::size_t min_bytes, std::size_t max_bytes) override {
+    constexpr std::string_view continue_response = "HTTP/1.1 100 Continue\r\n\r\n";
+    if (output_ == nullptr) return body_.tryRead(buffer, min_bytes, max_bytes);
+    return std::exchange(output_, nullptr)
+        ->write(continue_response.data(), continue_response.size())
+        .then([=, this] { return body_.tryRead(buffer, min_bytes, max_bytes); });
   }
 
  private:
   kj::AsyncInputStream& body_;
-  kj::AsyncOutputStream* to_;  // null: it has been asked for
+  kj::AsyncOutputStream* output_;  // null once "100 Continue" has been sent
 };
 
-/// A connection, and what is known of the requests that come by it.
+/// One HTTP connection, which has two roles. As the stream that KJ reads from, it checks the size of each
+/// request's headers with a `header_scanner`. As KJ's request handler, it forwards each request to the
+/// `http_service` together with the client's identity.
 class http_connection final : public buffered_stream, public kj::HttpService {
  public:
-  http_connection(kj::Own<kj::AsyncIoStream> under, client_connection client, std::string certified,
-                  http_service& service, header_scanner scanner)
-      : buffered_stream(kj::mv(under)),
+  http_connection(kj::Own<kj::AsyncIoStream> inner, client_connection client,
+                  std::string certificate_principal, http_service& service, header_scanner scanner)
+      : buffered_stream(kj::mv(inner)),
         client_(std::move(client)),
-        certified_(std::move(certified)),
+        certificate_principal_(std::move(certificate_principal)),
         service_(service),
         scanner_(std::move(scanner)) {}
 
@@ -53,18 +57,19 @@ class http_connection final : public buffered_stream, public kj::HttpService {
   }
 
   kj::Promise<void> request(kj::HttpMethod verb, kj::StringPtr url, const kj::HttpHeaders& headers,
-                            kj::AsyncInputStream& body, Response& to) override {
+                            kj::AsyncInputStream& body, Response& response) override {
     body_bytes_left_ = std::numeric_limits<std::uint64_t>::max();
-    auto& read = withholds_body(headers, service_.names()) ? withheld_.emplace(body, *this) : body;
-    return service_.request(verb, url, headers, read, client_, certified_, to)
+    auto& input = expects_continue(headers, service_.names()) ? continue_body_.emplace(body, *this) : body;
+    return service_.request(verb, url, headers, input, client_, certificate_principal_, response)
         .attach(client_.begin_request())
         .then(
             [this, &body] {
-              body_bytes_left_ = body.tryGetLength().orDefault(0);  // KJ skips what has not been read
+              body_bytes_left_ = body.tryGetLength().orDefault(0);  // KJ will skip the unread remainder
               flush();
             },
             [this](kj::Exception&& failure) {
-              // KJ sends the final chunk of an abandoned response, which would make it look complete.
+              // If a chunked response was aborted, KJ would still send the final chunk, and the client would
+              // take the truncated response for a complete one.
               if (failure.getType() == kj::Exception::Type::DISCONNECTED) discard_later_writes();
               kj::throwFatalException(kj::mv(failure));
             });
@@ -80,10 +85,11 @@ class http_connection final : public buffered_stream, public kj::HttpService {
         .then([copied](std::size_t size) { return copied + size; });
   }
 
-  /// Stops at the end of the head. Otherwise KJ would buffer the next head before it has been scanned.
+  /// Reads and size-checks part of a request's headers. Returns no bytes past the end of those headers,
+  /// because KJ would otherwise buffer a pipelined request's headers before their size is checked.
   kj::Promise<std::size_t> read_head(char* buffer, std::size_t max_bytes) {
-    constexpr std::size_t read_max = 4u << 10;
-    return read_input(buffer, 1, std::min(max_bytes, read_max))
+    constexpr std::size_t max_read_bytes = 4u << 10;
+    return read_input(buffer, 1, std::min(max_bytes, max_read_bytes))
         .then([this, buffer](std::size_t size) -> kj::Promise<std::size_t> {
           const auto consumed = scanner_.scan({buffer, size});
           if (!consumed) return reject_head();
@@ -94,9 +100,9 @@ class http_connection final : public buffered_stream, public kj::HttpService {
 
   kj::Promise<std::size_t> reject_head() {
     const auto body =
-        refusal(431, {code::resource_exhausted,
-                      "the request line and headers exceed " + std::to_string(scanner_.bytes_max()) +
-                          " bytes (gateway.max_header_bytes); send fewer or shorter headers"})
+        error_reply(431, {code::resource_exhausted,
+                          "the request line and headers exceed " + std::to_string(scanner_.max_bytes()) +
+                              " bytes (gateway.max_header_bytes); send fewer or shorter headers"})
             .body;
     auto response = kj::str(
         "HTTP/1.1 431 Request Header Fields Too Large\r\nConnection: close\r\n"
@@ -109,24 +115,25 @@ class http_connection final : public buffered_stream, public kj::HttpService {
   }
 
   const client_connection client_;
-  const std::string certified_;
+  const std::string certificate_principal_;
   http_service& service_;
   header_scanner scanner_;
-  std::string read_ahead_;             // read from the socket, but not yet by KJ
-  std::uint64_t body_bytes_left_ = 0;  // these bypass the scanner
-  kj::Maybe<withheld_body> withheld_;
+  std::string read_ahead_;  // read from the socket, but not yet passed to KJ
+  // The unread bytes of the current request body, which are exempt from the header size limit.
+  std::uint64_t body_bytes_left_ = 0;
+  kj::Maybe<expect_continue_body> continue_body_;
 };
 
 kj::Own<kj::HttpService> service_of(kj::AsyncIoStream& connection) {
   return {&kj::downcast<http_connection>(connection), kj::NullDisposer::instance};
 }
 
-kj::HttpServerSettings settings_of(http_service& service, duration header_timeout) {
-  kj::HttpServerSettings made;
-  made.headerTimeout = to_micros(header_timeout) * kj::MICROSECONDS;
-  made.errorHandler = service;
-  made.callbacks = service;
-  return made;
+kj::HttpServerSettings make_server_settings(http_service& service, duration header_timeout) {
+  kj::HttpServerSettings settings;
+  settings.headerTimeout = to_micros(header_timeout) * kj::MICROSECONDS;
+  settings.errorHandler = service;
+  settings.callbacks = service;
+  return settings;
 }
 
 }  // namespace
@@ -136,17 +143,19 @@ http_protocol::http_protocol(kj::Timer& timer, const kj::HttpHeaderTable& table,
     : timer_(timer),
       scanner_(table, config.max_header_bytes),
       service_(kj::mv(service)),
-      server_(timer, table, &service_of, settings_of(*service_, config.header_timeout)) {}
+      server_(timer, table, &service_of, make_server_settings(*service_, config.header_timeout)) {}
 
 kj::Promise<void> http_protocol::serve(kj::Own<kj::AsyncIoStream> connection, const client_connection& client,
-                                       const std::string& certified) {
-  auto open = kj::heap<http_connection>(kj::mv(connection), client, certified, *service_, scanner_);
-  auto over = server_.listenHttpCleanDrain(*open).then([&last = *open](bool) { return last.flushed(); });
-  return over.attach(kj::mv(open));
+                                       const std::string& certificate_principal) {
+  auto stream =
+      kj::heap<http_connection>(kj::mv(connection), client, certificate_principal, *service_, scanner_);
+  auto served = server_.listenHttpCleanDrain(*stream).then(
+      [&drained_stream = *stream](bool) { return drained_stream.flush_and_wait(); });
+  return served.attach(kj::mv(stream));
 }
 
 kj::Promise<void> http_protocol::drain() {
-  // What the last answers wrote leaves a turn later.
+  // The last responses are still buffered at this point. The delay gives the event loop time to flush them.
   return server_.drain().then([this] { return timer_.afterDelay(kj::MILLISECONDS); });
 }
 

@@ -1,4 +1,5 @@
-// HTTP at one port.
+// Serves HTTP/1.1 on the connections of one port. It wraps `kj::HttpServer` and adds a limit on header size,
+// write coalescing and support for "Expect: 100-continue". Requests are passed to an `http_service`.
 #pragma once
 
 #include <kj/compat/http.h>
@@ -11,17 +12,17 @@ namespace troupe::gateway {
 
 class http_protocol final : public protocol {
  public:
-  /// `timer` and `table` must outlive it.
+  /// `timer` and `table` must outlive this object.
   http_protocol(kj::Timer& timer, const kj::HttpHeaderTable& table, const options& config,
                 kj::Own<http_service> service);
 
   kj::Promise<void> serve(kj::Own<kj::AsyncIoStream> connection, const client_connection& client,
-                          const std::string& certified) override;
+                          const std::string& certificate_principal) override;
   kj::Promise<void> drain() override;
 
  private:
   kj::Timer& timer_;
-  const header_scanner scanner_;  // copied for each connection
+  const header_scanner scanner_;  // a prototype, of which each connection gets its own copy
   kj::Own<http_service> service_;
   kj::HttpServer server_;
 };

@@ -17,120 +17,133 @@ namespace {
 
 std::string_view path_of(kj::StringPtr url) { return without_query({url.begin(), url.size()}); }
 
-/// Proxies and KJ resolve escapes and dot segments differently, so a path that has them could pass a proxy's
-/// allow-list and then reach another service. No path of the gateway needs either.
+/// Returns true if `path` has no percent escapes or dot segments such as "/..". Proxies and KJ normalize
+/// those differently, so such a path could pass a proxy's allowlist and then reach a different service.
 bool is_canonical(std::string_view path) {
   return path.find_first_of("%\\#") == std::string_view::npos && path.find("/.") == std::string_view::npos;
 }
 
-error error_of(const kj::Exception& failure) {
+error to_error(const kj::Exception& failure) {
   const std::string_view description = failure.getDescription().cStr();
-  // A node that stops drops its callbacks, and with them the fulfillers of their promises.
+  // A stopping node drops its pending callbacks, which breaks the promises that they would have fulfilled.
   if (description.find("PromiseFulfiller") != std::string_view::npos)
-    return {code::unavailable, "this node stopped before there was an answer"};
+    return {code::unavailable, "this node stopped before the request completed"};
   if (description.find("bad_alloc") != std::string_view::npos)
     return {code::resource_exhausted,
             "the gateway ran out of memory, and the call may have been executed; give the process more "
             "memory or lower gateway.max_buffer_bytes"};
-  return {code::internal, "the request failed at the gateway: " + wire::reason_of(failure)};
+  return {code::internal, "the request failed at the gateway: " + wire::describe_exception(failure)};
 }
 
 }  // namespace
 
-bool http_service::allows(std::string_view origin) const {
-  return std::find(in_.how.cors_origins.begin(), in_.how.cors_origins.end(), origin) !=
-         in_.how.cors_origins.end();
+bool http_service::is_allowed_origin(std::string_view origin) const {
+  return std::find(deps_.config.cors_origins.begin(), deps_.config.cors_origins.end(), origin) !=
+         deps_.config.cors_origins.end();
 }
 
-responder http_service::answering(Response& to, const kj::HttpHeaders& headers,
-                                  const client_connection& client) const {
-  const auto origin = header(headers, names_.origin);
-  return {to, table_, names_, std::string(allows(origin) ? origin : ""), client.new_reservation()};
+responder http_service::make_responder(Response& response, const kj::HttpHeaders& headers,
+                                       const client_connection& client) const {
+  const auto origin = header_value(headers, names_.origin);
+  return {response, table_, names_, std::string(is_allowed_origin(origin) ? origin : ""),
+          client.new_reservation()};
 }
 
 result<std::string> http_service::authenticate(const kj::HttpHeaders& headers, const credentials& presented) {
-  // A browser shows its certificate for any site's form.
-  if (const auto origin = header(headers, names_.origin);
-      !presented.certified.empty() && !origin.empty() && !allows(origin) &&
-      origin != "https://" + std::string(header(headers, kj::HttpHeaderId::HOST)))
+  // A browser presents its client certificate even if another site's page sent the request. Checking the
+  // origin prevents cross-site request forgery.
+  if (const auto origin = header_value(headers, names_.origin);
+      !presented.certificate_principal.empty() && !origin.empty() && !is_allowed_origin(origin) &&
+      origin != "https://" + std::string(header_value(headers, kj::HttpHeaderId::HOST)))
     return error{code::permission_denied,
-                 "pages of " + std::string(origin) + " may not call: see gateway.cors_origins"};
-  return in_.authenticator.authenticate(presented);
+                 "cross-origin requests from " + std::string(origin) +
+                     " are not allowed; to allow them, add the origin to gateway.cors_origins"};
+  return deps_.authenticator.authenticate(presented);
 }
 
-std::optional<reply> http_service::refusal_of(const kj::HttpHeaders& headers) const {
-  // Whom TLS has brought here by another name knows that.
-  if (what_ == route_set::monitoring || !in_.how.certificate.empty()) return std::nullopt;
-  const std::string host(header(headers, kj::HttpHeaderId::HOST));
-  if (is_own_host(host, in_.how.allowed_hosts)) return std::nullopt;
-  return refusal(421,
-                 {code::permission_denied, "this gateway is not called '" + host +
-                                               "': name the host in gateway.allowed_hosts if it should be"});
+std::optional<reply> http_service::check_host(const kj::HttpHeaders& headers) const {
+  // HTTPS needs no check, because the client verifies the host name against the gateway's certificate.
+  if (routes_ == route_set::monitoring || !deps_.config.certificate.empty()) return std::nullopt;
+  const std::string host(header_value(headers, kj::HttpHeaderId::HOST));
+  if (is_allowed_host(host, deps_.config.allowed_hosts)) return std::nullopt;
+  return error_reply(421, {code::permission_denied, "this gateway does not serve the host '" + host +
+                                                        "'; to allow it, add it to gateway.allowed_hosts"});
 }
 
 kj::Promise<void> http_service::request(kj::HttpMethod verb, kj::StringPtr url,
                                         const kj::HttpHeaders& headers, kj::AsyncInputStream& body,
-                                        const client_connection& client, std::string_view certified,
-                                        Response& to) {
-  auto answer = answering(to, headers, client);
-  // A proxy before this one may have believed the other length, and the rest would be somebody's next
-  // request.
+                                        const client_connection& client,
+                                        std::string_view certificate_principal, Response& response) {
+  auto output = make_responder(response, headers, client);
+  // Reject a request that has both length headers, to prevent request smuggling. If a proxy and the gateway
+  // disagreed on where the body ends, the leftover bytes would be parsed as the next request.
   if (headers.get(kj::HttpHeaderId::CONTENT_LENGTH) != nullptr &&
       headers.get(kj::HttpHeaderId::TRANSFER_ENCODING) != nullptr)
-    return answer
-        .say(refusal(
-            error{code::invalid_argument, "a request has a Content-Length or a Transfer-Encoding, not both"}))
-        .then([]() -> kj::Promise<void> { return KJ_EXCEPTION(DISCONNECTED, "a request of two lengths"); });
-  if (const auto why = refusal_of(headers)) return answer.say(*why);
-  if (verb == kj::HttpMethod::OPTIONS) return answer.allow_call();
+    return output
+        .send(error_reply(error{code::invalid_argument,
+                                "the request has both Content-Length and Transfer-Encoding; send only one"}))
+        .then([]() -> kj::Promise<void> {
+          return KJ_EXCEPTION(DISCONNECTED, "the request has conflicting length headers");
+        });
+  if (const auto rejection = check_host(headers)) return output.send(*rejection);
+  if (verb == kj::HttpMethod::OPTIONS) return output.send_preflight();
   const auto path = path_of(url);
   if (!is_canonical(path))
-    return answer.say(refusal(
-        error{code::not_found, "a path must not contain escapes or dot segments; call /SERVICE/METHOD"}));
-  // Health and the page are for everybody who comes this far.
-  if (what_ == route_set::monitoring || path != "/metrics")
-    KJ_IF_MAYBE (told, monitors_.answer(path, answer)) return kj::mv(*told);
-  if (what_ == route_set::monitoring)
-    return answer.say(refusal(error{code::not_found, "here are /metrics, /live, /ready and /ready/SERVICE"}));
-  KJ_IF_MAYBE (shown, show_page(verb, path, answer)) return kj::mv(*shown);
-  credentials presented{std::string(header(headers, names_.authorization)), std::string(certified)};
+    return output.send(error_reply(error{
+        code::not_found,
+        "a path must not contain percent escapes or dot segments such as '/..'; call /SERVICE/METHOD"}));
+  // Health checks and the dashboard's files need no credentials. Neither does /metrics on a monitoring port.
+  if (routes_ == route_set::monitoring || path != "/metrics")
+    KJ_IF_MAYBE (handled, health_.try_handle(path, output)) return kj::mv(*handled);
+  if (routes_ == route_set::monitoring)
+    return output.send(error_reply(error{
+        code::not_found, "unknown path; this port serves only /metrics, /live, /ready and /ready/SERVICE"}));
+  KJ_IF_MAYBE (handled, serve_dashboard(verb, path, output)) return kj::mv(*handled);
+  credentials presented{std::string(header_value(headers, names_.authorization)),
+                        std::string(certificate_principal)};
   const auto principal = authenticate(headers, presented);
-  if (!principal) return answer.say(refusal(principal.error()));
-  KJ_IF_MAYBE (told, monitors_.answer(path, answer)) return kj::mv(*told);
-  return serve_authenticated(verb, url, headers, body, *principal, std::move(answer), client)
-      .exclusiveJoin(in_.authenticator.fail_when_revoked(std::move(presented), *principal));
+  if (!principal) return output.send(error_reply(principal.error()));
+  KJ_IF_MAYBE (handled, health_.try_handle(path, output)) return kj::mv(*handled);
+  return serve_authenticated(verb, url, headers, body, *principal, std::move(output), client)
+      .exclusiveJoin(deps_.authenticator.fail_when_revoked(std::move(presented), *principal));
 }
 
 kj::Promise<void> http_service::serve_authenticated(kj::HttpMethod verb, kj::StringPtr url,
                                                     const kj::HttpHeaders& headers,
                                                     kj::AsyncInputStream& body, const std::string& principal,
-                                                    responder answer, const client_connection& client) {
-  KJ_IF_MAYBE (told, nodes_.answer(verb, url, principal, form_wanted(headers, names_), answer))
-    return kj::mv(*told);
+                                                    responder output, const client_connection& client) {
+  KJ_IF_MAYBE (handled,
+               admin_.try_handle(verb, url, principal, accepted_stream_format(headers, names_), output))
+    return kj::mv(*handled);
   if (path_of(url) == "/openapi.json")
-    return in_.known.all().then([answer](const std::vector<interface_ptr>& services) {
-      return answer.say({200, openapi_of(services)});
+    return deps_.schemas.find_all().then([output](const std::vector<interface_ptr>& services) {
+      return output.send({200, generate_openapi(services)});
     });
-  auto asked = read_request(verb, url, headers, names_);
-  if (const auto* const instead = std::get_if<reply>(&asked)) return answer.say(*instead);
-  if (const auto full = in_.unanswered.refusal(client.address)) return answer.say(refusal(*full));
-  auto call = kj::heap<http_call>(in_, principal, std::get<gateway::request>(std::move(asked)), body,
-                                  std::move(answer), client);
-  auto done = call->run();
-  return done.attach(kj::mv(call), in_.unanswered.count(client.address));
+  auto parsed = parse_request(verb, url, headers, names_);
+  if (const auto* const rejection = std::get_if<reply>(&parsed)) return output.send(*rejection);
+  if (const auto limit_error = deps_.inflight.check_call(client.address))
+    return output.send(error_reply(*limit_error));
+  auto call = kj::heap<http_call>(deps_, principal, std::get<gateway::request>(std::move(parsed)), body,
+                                  std::move(output), client);
+  auto finished = call->run();
+  return finished.attach(kj::mv(call), deps_.inflight.track_call(client.address));
 }
 
-kj::Promise<void> http_service::handleClientProtocolError(kj::HttpHeaders::ProtocolError what, Response& to) {
-  return responder(to, table_, names_, "", nullptr)
-      .say(refusal(what.statusCode, {code::invalid_argument, what.description.cStr()}));
+kj::Promise<void> http_service::handleClientProtocolError(kj::HttpHeaders::ProtocolError protocol_error,
+                                                          Response& response) {
+  return responder(response, table_, names_, "", nullptr)
+      .send(error_reply(protocol_error.statusCode,
+                        {code::invalid_argument, protocol_error.description.cStr()}));
 }
 
-kj::Promise<void> http_service::handleApplicationError(kj::Exception what, kj::Maybe<Response&> to) {
-  // Of an answer that has begun, or of somebody who has gone, there is nothing to say.
-  if (what.getType() == kj::Exception::Type::DISCONNECTED) return kj::READY_NOW;
-  const auto failure = error_of(what);
-  if (failure.code != code::unavailable) in_.log_throttled(printable_entry(failure.message));
-  KJ_IF_MAYBE (there, to) return responder(*there, table_, names_, "", nullptr).say(refusal(failure));
+kj::Promise<void> http_service::handleApplicationError(kj::Exception exception,
+                                                       kj::Maybe<Response&> response) {
+  // DISCONNECTED means that the client is gone or the response was aborted, so no error can be sent.
+  if (exception.getType() == kj::Exception::Type::DISCONNECTED) return kj::READY_NOW;
+  const auto failure = to_error(exception);
+  if (failure.code != code::unavailable) deps_.log_throttled(escape_log_entry(failure.message));
+  KJ_IF_MAYBE (unsent_response, response)
+    return responder(*unsent_response, table_, names_, "", nullptr).send(error_reply(failure));
   return kj::READY_NOW;
 }
 

@@ -1,5 +1,11 @@
-// What is answered at one port: calls (request.hpp), the page (dashboard_assets.hpp) with what it shows
-// (admin_api.hpp), and monitors (health_endpoints.hpp); or these alone.
+// Routes the HTTP requests of one port.
+//
+// Health checks (health_endpoints.hpp) and the dashboard's static files are served without authentication,
+// and so are metrics on a monitoring port. The service authenticates the client before it dispatches a
+// request to a service method (request.hpp), to /openapi.json, or to the admin API that the dashboard uses
+// (admin_api.hpp).
+//
+// A monitoring port serves only the health and metrics endpoints, and does not authenticate.
 #pragma once
 
 #include <optional>
@@ -20,36 +26,39 @@ class http_service final : public kj::HttpServerErrorHandler, public kj::HttpSer
  public:
   using Response = kj::HttpService::Response;
 
-  http_service(route_set what, http_call::surroundings in, health_endpoints& monitors, admin_api& nodes,
+  http_service(route_set routes, http_call::dependencies deps, health_endpoints& health, admin_api& admin,
                const kj::HttpHeaderTable& table, const header_names& names)
-      : what_(what), in_(in), monitors_(monitors), nodes_(nodes), table_(table), names_(names) {}
+      : routes_(routes), deps_(deps), health_(health), admin_(admin), table_(table), names_(names) {}
 
   const header_names& names() const { return names_; }
-  /// As of a kj::HttpService. `certified`: as protocol::serve has it.
+  /// Handles one request, like `kj::HttpService::request`. `certificate_principal` is the principal in the
+  /// client's certificate, or empty if there is none.
   kj::Promise<void> request(kj::HttpMethod verb, kj::StringPtr url, const kj::HttpHeaders& headers,
                             kj::AsyncInputStream& body, const client_connection& client,
-                            std::string_view certified, Response& to);
+                            std::string_view certificate_principal, Response& response);
 
-  kj::Promise<void> handleClientProtocolError(kj::HttpHeaders::ProtocolError what, Response& to) override;
-  kj::Promise<void> handleApplicationError(kj::Exception what, kj::Maybe<Response&> to) override;
-  /// During a drain, responses ask the client to close its connection.
-  bool shouldClose() override { return in_.closing.has_come(); }
+  kj::Promise<void> handleClientProtocolError(kj::HttpHeaders::ProtocolError protocol_error,
+                                              Response& response) override;
+  kj::Promise<void> handleApplicationError(kj::Exception exception, kj::Maybe<Response&> response) override;
+  /// Returns true during graceful shutdown, which makes KJ add "Connection: close" to responses.
+  bool shouldClose() override { return deps_.shutdown.is_triggered(); }
 
  private:
-  responder answering(Response& to, const kj::HttpHeaders& headers, const client_connection& client) const;
-  /// Why the request is not looked at, if so.
-  std::optional<reply> refusal_of(const kj::HttpHeaders& headers) const;
-  bool allows(std::string_view origin) const;
+  responder make_responder(Response& response, const kj::HttpHeaders& headers,
+                           const client_connection& client) const;
+  /// Returns an error response if the Host header is not allowed. This prevents DNS rebinding attacks.
+  std::optional<reply> check_host(const kj::HttpHeaders& headers) const;
+  bool is_allowed_origin(std::string_view origin) const;
   result<std::string> authenticate(const kj::HttpHeaders& headers, const credentials& presented);
   kj::Promise<void> serve_authenticated(kj::HttpMethod verb, kj::StringPtr url,
                                         const kj::HttpHeaders& headers, kj::AsyncInputStream& body,
-                                        const std::string& principal, responder answer,
+                                        const std::string& principal, responder output,
                                         const client_connection& client);
 
-  const route_set what_;
-  http_call::surroundings in_;
-  health_endpoints& monitors_;
-  admin_api& nodes_;
+  const route_set routes_;
+  http_call::dependencies deps_;
+  health_endpoints& health_;
+  admin_api& admin_;
   const kj::HttpHeaderTable& table_;
   const header_names& names_;
 };

@@ -15,10 +15,11 @@ namespace {
 
 using json = nlohmann::ordered_json;
 
-/// Describes types as troupe/reflection/json.hpp writes and reads them.
-class schemas {
+/// Converts Cap'n Proto types to JSON Schemas that match the gateway's JSON encoding. A struct becomes a
+/// reference to a named component.
+class schema_builder {
  public:
-  json of(capnp::Type type) {
+  json schema_of(capnp::Type type) {
     switch (type.which()) {
       case capnp::schema::Type::VOID:
         return {{"type", "null"}};
@@ -33,7 +34,7 @@ class schemas {
       case capnp::schema::Type::UINT32:
         return {{"type", "integer"}, {"minimum", 0}};
       case capnp::schema::Type::INT64:
-      case capnp::schema::Type::UINT64:  // answers have a text
+      case capnp::schema::Type::UINT64:  // a JSON string in responses; a string or a number in requests
         return {{"type", {"string", "integer"}}, {"format", "int64"}};
       case capnp::schema::Type::FLOAT32:
       case capnp::schema::Type::FLOAT64:
@@ -43,108 +44,113 @@ class schemas {
       case capnp::schema::Type::DATA:
         return {{"type", "string"}, {"contentEncoding", "base64"}};
       case capnp::schema::Type::LIST:
-        return {{"type", "array"}, {"items", of(type.asList().getElementType())}};
+        return {{"type", "array"}, {"items", schema_of(type.asList().getElementType())}};
       case capnp::schema::Type::ENUM:
-        return names_of(type.asEnum());
+        return enum_schema(type.asEnum());
       case capnp::schema::Type::STRUCT:
-        return of(type.asStruct());
+        return schema_of(type.asStruct());
       default:
         return json::object();
     }
   }
-  json of(capnp::StructSchema type) {
+  json schema_of(capnp::StructSchema type) {
     const auto id = type.getProto().getId();
-    auto known = names_.find(id);
-    if (known == names_.end()) {
-      known = names_.emplace(id, name_for(type)).first;
+    auto entry = names_.find(id);
+    if (entry == names_.end()) {
+      entry = names_.emplace(id, unique_name(type)).first;
       pending_.push_back(type);
     }
-    return {{"$ref", "#/components/schemas/" + known->second}};
+    return {{"$ref", "#/components/schemas/" + entry->second}};
   }
-  /// Uses a queue, because a chain of structs from a peer's schema can be too long for recursion.
-  json described() && {
+  /// Returns the schemas of all referenced structs. Uses a queue instead of recursion, because a peer's
+  /// schema may nest structs deeply enough to overflow the stack.
+  json build_components() && {
     json components = json::object();
     for (; !pending_.empty(); pending_.pop_front())
-      components[names_.at(pending_.front().getProto().getId())] = fields_of(pending_.front());
+      components[names_.at(pending_.front().getProto().getId())] = struct_schema(pending_.front());
     return components;
   }
 
  private:
-  static json names_of(capnp::EnumSchema type) {
+  static json enum_schema(capnp::EnumSchema type) {
     json names = json::array();
-    for (const auto each : type.getEnumerants()) names.push_back(each.getProto().getName().cStr());
+    for (const auto enumerant : type.getEnumerants()) names.push_back(enumerant.getProto().getName().cStr());
     return {{"type", "string"}, {"enum", std::move(names)}};
   }
-  json fields_of(capnp::StructSchema type) {
+  json struct_schema(capnp::StructSchema type) {
     json fields = json::object();
-    for (const auto each : type.getFields())
-      if (!each.getType().isInterface() && !each.getType().isAnyPointer())
-        fields[each.getProto().getName().cStr()] = of(each.getType());
+    for (const auto field : type.getFields())
+      if (!field.getType().isInterface() && !field.getType().isAnyPointer())
+        fields[field.getProto().getName().cStr()] = schema_of(field.getType());
     return {{"type", "object"}, {"properties", std::move(fields)}};
   }
-  /// "shop.capnp:Item" is Item, and what another one already has gets a number.
-  std::string name_for(capnp::StructSchema type) {
+  /// Returns a unique component name. For example, "shop.capnp:Item" becomes "Item", or "Item_2" if that name
+  /// is taken.
+  std::string unique_name(capnp::StructSchema type) {
     std::string name = type.getProto().getDisplayName().cStr();
     name.erase(0, name.rfind(':') + 1);
-    for (auto& each : name)
-      if (each == '$') each = '.';
-    const auto wanted = name;
+    for (auto& character : name)
+      if (character == '$') character = '.';
+    const auto base_name = name;
     while (!last_suffix_.emplace(name, 1).second)
-      name = wanted + "_" + std::to_string(++last_suffix_[wanted]);
+      name = base_name + "_" + std::to_string(++last_suffix_[base_name]);
     return name;
   }
 
   std::map<std::uint64_t, std::string> names_;
-  std::map<std::string, int> last_suffix_;   // by each name in use
-  std::deque<capnp::StructSchema> pending_;  // referenced, but not described yet
+  // For each component name in use, the last numeric suffix given to a duplicate, as in "Item_2".
+  std::map<std::string, int> last_suffix_;
+  std::deque<capnp::StructSchema> pending_;  // structs whose JSON Schema is not built yet
 };
 
-json content(const char* type, json schema) { return {{type, {{"schema", std::move(schema)}}}}; }
-
-json answers_of(const reflection::method_view& method, schemas& known) {
-  json answer = {{"description", "The results"}};
-  if (method.result_item_type) {
-    answer["description"] = "The items, one after the other";
-    answer["content"] = content("application/x-ndjson", known.of(*method.result_item_type));
-    answer["content"].update(content("text/event-stream", known.of(*method.result_item_type)));
-  } else {
-    answer["content"] = content("application/json", known.of(method.results));
-  }
-  json failure = {{"description", "Why there are none"}};
-  failure["content"] = content("application/json", {{"$ref", "#/components/schemas/Error"}});
-  return {{"200", std::move(answer)}, {"default", std::move(failure)}};
+json make_content(const char* media_type, json schema) {
+  return {{media_type, {{"schema", std::move(schema)}}}};
 }
 
-json operations_of(const reflection::method_view& method, schemas& known) {
+json describe_responses(const reflection::method_view& method, schema_builder& builder) {
+  json success = {{"description", "The results of the method"}};
+  if (method.result_item_type) {
+    success["description"] = "A stream of result items";
+    success["content"] = make_content("application/x-ndjson", builder.schema_of(*method.result_item_type));
+    success["content"].update(make_content("text/event-stream", builder.schema_of(*method.result_item_type)));
+  } else {
+    success["content"] = make_content("application/json", builder.schema_of(method.results));
+  }
+  json failure = {{"description", "The call failed"}};
+  failure["content"] = make_content("application/json", {{"$ref", "#/components/schemas/Error"}});
+  return {{"200", std::move(success)}, {"default", std::move(failure)}};
+}
+
+json describe_operations(const reflection::method_view& method, schema_builder& builder) {
   const auto id = method.info.service + "." + method.info.name;
   json tags = json::array({method.info.service});
   json post = {{"operationId", id}, {"tags", tags}};
-  post["x-ordinal"] = method.info.ordinal;  // as troupe.Admin names it
+  post["x-ordinal"] = method.info.ordinal;  // `troupe.Admin` identifies methods by ordinal
   post["x-interface-id"] = std::to_string(method.info.interface_id);
   post["requestBody"] = {{"required", true},
-                         {"content", content("application/json", known.of(method.params))}};
-  post["responses"] = answers_of(method, known);
-  json all = {{"post", std::move(post)}};
-  if (method.info.traits.idempotency != rpc::idempotency::read_only) return all;
+                         {"content", make_content("application/json", builder.schema_of(method.params))}};
+  post["responses"] = describe_responses(method, builder);
+  json operations = {{"post", std::move(post)}};
+  if (method.info.traits.idempotency != rpc::idempotency::read_only) return operations;
   json message = {{"name", "message"}, {"in", "query"}};
-  message["content"] = content("application/json", known.of(method.params));
-  all["get"] = {{"operationId", id + ".get"},
-                {"tags", std::move(tags)},
-                {"parameters", json::array({std::move(message)})}};
-  all["get"]["responses"] = all["post"]["responses"];
-  return all;
+  message["content"] = make_content("application/json", builder.schema_of(method.params));
+  operations["get"] = {{"operationId", id + ".get"},
+                       {"tags", std::move(tags)},
+                       {"parameters", json::array({std::move(message)})}};
+  operations["get"]["responses"] = operations["post"]["responses"];
+  return operations;
 }
 
 }  // namespace
 
-std::string openapi_of(const std::vector<interface_ptr>& services) {
-  schemas known;
+std::string generate_openapi(const std::vector<interface_ptr>& services) {
+  schema_builder builder;
   json paths = json::object();
   for (const auto& service : services)
     for (const auto& method : service->methods())
       if (!method.param_item_type)
-        paths["/" + service->service() + "/" + method.info.name] = operations_of(method, known);
-  json types = std::move(known).described();
+        paths["/" + service->service() + "/" + method.info.name] = describe_operations(method, builder);
+  json types = std::move(builder).build_components();
   types["Error"] = {{"type", "object"},
                     {"properties",
                      {{"code", {{"type", "string"}}},

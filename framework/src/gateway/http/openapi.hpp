@@ -1,5 +1,5 @@
-// What is served, as OpenAPI describes HTTP interfaces: for generators of clients, and for tools that show
-// one.
+// Generates an OpenAPI 3.1 document for the cluster's services, for use by client generators and API
+// browsers.
 //
 // Source: https://spec.openapis.org/oas/v3.1.0
 #pragma once
@@ -11,7 +11,8 @@
 
 namespace troupe::gateway {
 
-/// JSON. Methods that take a stream are left out: they are not called over HTTP.
-std::string openapi_of(const std::vector<interface_ptr>& services);
+/// Returns the OpenAPI document for `services` as JSON. Methods that take a stream from the client are
+/// omitted.
+std::string generate_openapi(const std::vector<interface_ptr>& services);
 
 }  // namespace troupe::gateway

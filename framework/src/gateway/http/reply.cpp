@@ -14,7 +14,7 @@ namespace troupe::gateway {
 namespace {
 
 json_object error_json(const error& failure) {
-  return json_object().add("code", connect_name(failure.code)).add("message", failure.message);
+  return json_object().add("code", connect_code_name(failure.code)).add("message", failure.message);
 }
 
 std::string attempts_detail_json(const call_error& failure) {
@@ -28,22 +28,23 @@ std::string attempts_detail_json(const call_error& failure) {
   debug.add("call", failure.call_id).add("target", failure.target).add_json("attempts", json_array(attempts));
   debug.add_json("mayHaveExecuted", failure.may_have_executed ? "true" : "false");
   if (!failure.hint.empty()) debug.add("hint", failure.hint);
-  // Connect clients decode `value` as a Protocol Buffers message. `debug` is for people.
+  // Connect clients decode `value` as a Protocol Buffers message, so it stays empty. `debug` holds the
+  // human-readable form.
   return json_object().add("type", "troupe.Attempts").add("value", "").add_json("debug", debug.text()).text();
 }
 
 }  // namespace
 
-std::string connect_name(code of) {
-  if (of == code::cancelled) return "canceled";
-  auto name = to_string(code_from_wire(static_cast<std::uint16_t>(of)));
+std::string connect_code_name(code error_code) {
+  if (error_code == code::cancelled) return "canceled";
+  auto name = to_string(code_from_wire(static_cast<std::uint16_t>(error_code)));
   std::transform(name.begin(), name.end(), name.begin(),
-                 [](unsigned char one) { return static_cast<char>(std::tolower(one)); });
+                 [](unsigned char character) { return static_cast<char>(std::tolower(character)); });
   return name;
 }
 
-unsigned status_of(code of) {
-  switch (of) {
+unsigned http_status_of(code error_code) {
+  switch (error_code) {
     case code::cancelled:
       return 499;
     case code::invalid_argument:
@@ -76,19 +77,20 @@ unsigned status_of(code of) {
   return 500;
 }
 
-reply refusal(const error& why) { return refusal(status_of(why.code), why); }
+reply error_reply(const error& failure) { return error_reply(http_status_of(failure.code), failure); }
 
-reply refusal(unsigned status, const error& why) { return {status, error_json(why).text()}; }
+reply error_reply(unsigned status, const error& failure) { return {status, error_json(failure).text()}; }
 
-reply refusal(const call_error& why) {
-  const auto details = json_array({attempts_detail_json(why)});
-  return {status_of(why.code), error_json(why).add_json("details", details).text()};
+reply error_reply(const call_error& failure) {
+  const auto details = json_array({attempts_detail_json(failure)});
+  return {http_status_of(failure.code), error_json(failure).add_json("details", details).text()};
 }
 
-reply reply_of(const response<capnp::AnyPointer>& said, capnp::StructSchema results) {
-  if (!said) return refusal(said.error());
-  auto text = reflection::to_json_text(said->getAs<capnp::DynamicStruct>(results), json_bytes_max);
-  return text ? reply{200, *std::move(text)} : refusal(text.error());
+reply encode_reply(const response<capnp::AnyPointer>& call_response, capnp::StructSchema results_schema) {
+  if (!call_response) return error_reply(call_response.error());
+  auto json =
+      reflection::to_json_text(call_response->getAs<capnp::DynamicStruct>(results_schema), max_json_bytes);
+  return json ? reply{200, *std::move(json)} : error_reply(json.error());
 }
 
 }  // namespace troupe::gateway

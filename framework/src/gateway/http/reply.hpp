@@ -1,5 +1,5 @@
-// What the gateway answers: JSON, and where there is an error, the names and statuses that the Connect
-// protocol has for it.
+// The gateway's non-streaming HTTP responses. Results and errors are encoded as JSON, and errors use the code
+// names and HTTP statuses of the Connect protocol.
 //
 // Source: "Error codes" in https://connectrpc.com/docs/protocol.
 #pragma once
@@ -16,28 +16,31 @@
 
 namespace troupe::gateway {
 
-/// The limit for the JSON of one response or stream item: enough for a 64 MiB message in base64. Conversions
-/// run one at a time, so this also bounds the JSON that is not yet charged to a client.
-inline constexpr std::size_t json_bytes_max = 96u << 20;
+/// The maximum size of the JSON for one response or stream item. It is enough for a 64 MiB message in base64.
+/// JSON counts against a client's memory budget only once it is fully encoded. The gateway encodes one
+/// message at a time, so this also limits the memory used outside the budgets.
+inline constexpr std::size_t max_json_bytes = 96u << 20;
 
 struct reply {
   unsigned status = 200;
   std::string body;
-  const char* type = "application/json";  // of static storage
+  const char* content_type = "application/json";  // must have static storage duration
 };
 
-/// "deadline_exceeded".
-std::string connect_name(code of);
-/// The status of HTTP: 400 to 599.
-unsigned status_of(code of);
+/// Returns the Connect name of an error code, such as "deadline_exceeded".
+std::string connect_code_name(code error_code);
+/// Returns the HTTP status for an error code, between 400 and 599.
+unsigned http_status_of(code error_code);
 
-/// {"code": "not_found", "message": "..."}.
-reply refusal(const error& why);
-/// The same under a status that says more than the code's own.
-reply refusal(unsigned status, const error& why);
-/// Of a call that was made by reflection: its results as JSON, or why there are none.
-reply reply_of(const response<capnp::AnyPointer>& said, capnp::StructSchema results);
-/// Of a call, with its attempts and its name as a detail.
-reply refusal(const call_error& why);
+/// Returns an error response with a body such as {"code": "not_found", "message": "..."}.
+reply error_reply(const error& failure);
+/// Returns an error response with the given HTTP `status`. Use this if HTTP has a more specific status, such
+/// as 413 or 415, than the one that the error code maps to.
+reply error_reply(unsigned status, const error& failure);
+/// Encodes the results of a dynamically typed call as JSON. Returns an error response if the call or the
+/// encoding failed.
+reply encode_reply(const response<capnp::AnyPointer>& call_response, capnp::StructSchema results_schema);
+/// Returns the error response for a failed call. Its details include the call ID and each attempt.
+reply error_reply(const call_error& failure);
 
 }  // namespace troupe::gateway

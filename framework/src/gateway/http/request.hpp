@@ -1,15 +1,17 @@
-// A call as somebody says it over HTTP, by the Connect protocol's conventions for unary JSON calls:
+// Parses an HTTP request into a call, following the Connect protocol's conventions for unary JSON calls:
 //
-//   POST /shop.Cart/get                             with Content-Type: application/json and {"user": "ann"}
-//   GET /shop.Cart/get?message=%7B%22user%22...     where the method only reads
+//   POST /shop.Cart/get                           with Content-Type: application/json and {"user": "ann"}
+//   GET /shop.Cart/get?message=%7B%22user%22...   for read-only methods
 //
-//   Connect-Timeout-Ms: 250       how long it may take in all; without it, what the interface says
-//   Troupe-Meta-Tenant: a         metadata, with the key "tenant"
-//   traceparent: 00-...           the trace that it goes on with
-//   Accept: text/event-stream     a stream comes as server-sent events, else as lines of JSON
-//   Last-Event-ID: 12             one that can be resumed goes on behind that item
+// These headers are optional:
 //
-// Source: https://connectrpc.com/docs/protocol; "Server-sent events" in the HTML standard.
+//   Connect-Timeout-Ms: 250     the timeout for the whole call; defaults to the method's timeout
+//   Troupe-Meta-Tenant: a       call metadata, here with the key "tenant"
+//   traceparent: 00-...         the W3C trace context to continue
+//   Accept: text/event-stream   streams results as server-sent events instead of NDJSON
+//   Last-Event-ID: 12           resumes a resumable stream after that item
+//
+// Sources: https://connectrpc.com/docs/protocol; "Server-sent events" in the HTML standard.
 #pragma once
 
 #include <cstdint>
@@ -29,48 +31,50 @@
 
 namespace troupe::gateway {
 
-/// The headers that are read and written, besides those that KJ knows.
+/// The IDs of the headers that the gateway reads or writes, other than those built into KJ.
 struct header_names {
   explicit header_names(kj::HttpHeaderTable::Builder& table);
 
-  kj::HttpHeaderId authorization, authenticate, timeout, traceparent, tracestate, expect, accept, last_event,
-      encoding;
-  kj::HttpHeaderId origin, allow_origin, allow_methods, allow_headers, max_age, vary, cache, policy, sniffing;
+  kj::HttpHeaderId authorization, www_authenticate, timeout, traceparent, tracestate, expect, accept,
+      last_event_id, content_encoding;
+  kj::HttpHeaderId origin, allow_origin, allow_methods, allow_headers, max_age, vary, cache_control,
+      content_security_policy, content_type_options;
 };
 
-/// Empty where it is not said.
-std::string_view header(const kj::HttpHeaders& headers, kj::HttpHeaderId which);
+/// Returns the value of a header, or an empty string if the header is absent.
+std::string_view header_value(const kj::HttpHeaders& headers, kj::HttpHeaderId id);
 
 struct request {
-  enum class verb : std::uint8_t { get, post };
-  enum class stream_form : std::uint8_t { lines, events };
-  /// `json`: the parameters. The others: items of a stream of them, and the rest is in `message`.
-  enum class body_form : std::uint8_t { json, bytes, lines };
+  enum class http_verb : std::uint8_t { get, post };
+  enum class stream_format : std::uint8_t { ndjson, sse };
+  /// The content type of the request body. With `json`, the body holds the method's parameters. With `bytes`
+  /// or `ndjson`, it holds the items of a client stream, and the other parameters are in `message`.
+  enum class body_format : std::uint8_t { json, bytes, ndjson };
 
   std::string service;
   std::string method;
-  verb by = verb::post;
-  std::string message;  // in the URL
-  body_form body = body_form::json;
-  duration timeout{0};  // none: the method's own
+  http_verb verb = http_verb::post;
+  std::string message;  // the parameters from the URL's query, as JSON
+  body_format body = body_format::json;
+  duration timeout{0};  // zero selects the method's default timeout
   router::metadata metadata;
   rpc::trace_context trace;
-  stream_form form = stream_form::lines;
-  std::string last_event;
+  stream_format response_format = stream_format::ndjson;
+  std::string last_event_id;
 };
 
-/// How a stream is answered: as lines, unless whoever asks takes events.
-request::stream_form form_wanted(const kj::HttpHeaders& headers, const header_names& names);
+/// Returns the format for a streamed response: server-sent events if the client accepts them, or else NDJSON.
+request::stream_format accepted_stream_format(const kj::HttpHeaders& headers, const header_names& names);
 
-/// Whether its sender waits to be told to go on.
-bool withholds_body(const kj::HttpHeaders& headers, const header_names& names);
+/// Returns true if the client waits for "100 Continue" before it sends the body.
+bool expects_continue(const kj::HttpHeaders& headers, const header_names& names);
 
-/// The call, or what to answer instead.
-std::variant<request, reply> read_request(kj::HttpMethod verb, kj::StringPtr url,
-                                          const kj::HttpHeaders& headers, const header_names& names);
+/// Parses the request line and headers. Returns the call, or an error response if they are invalid.
+std::variant<request, reply> parse_request(kj::HttpMethod verb, kj::StringPtr url,
+                                           const kj::HttpHeaders& headers, const header_names& names);
 
-/// Whether "localhost:8080" or "127.0.0.1", as a browser writes its Host, is a name of this gateway. A page
-/// whose own name was made to point here has another one.
-bool is_own_host(std::string_view host, const std::vector<std::string>& others);
+/// Returns true if a Host header, such as "localhost:8080", names localhost, a loopback address or one of
+/// `allowed_hosts`. In a DNS rebinding attack, the header holds the attacker's domain instead.
+bool is_allowed_host(std::string_view host, const std::vector<std::string>& allowed_hosts);
 
 }  // namespace troupe::gateway

@@ -14,86 +14,96 @@
 namespace troupe::gateway {
 
 kj::Promise<reply> request_stream_reader::run() {
-  const auto within = how_.body_timeout;
-  auto too_late = timer_.afterDelay(to_micros(within) * kj::MICROSECONDS).then([] {
+  const auto body_timeout = config_.body_timeout;
+  auto timed_out = timer_.afterDelay(to_micros(body_timeout) * kj::MICROSECONDS).then([] {
     return std::optional<std::size_t>();
   });
-  return from_.tryRead(piece_.data(), 1, piece_.size())
-      .then([](std::size_t got) { return std::optional(got); })
-      .exclusiveJoin(kj::mv(too_late))
-      .then([this, within](std::optional<std::size_t> got) -> kj::Promise<reply> {
-        if (got) return take(*got);
-        return refusal(408,
-                       {code::deadline_exceeded, "nothing more of the body has come for " +
-                                                     format_duration(within) + " (gateway.body_timeout)"});
+  return body_.tryRead(chunk_.data(), 1, chunk_.size())
+      .then([](std::size_t bytes_read) { return std::optional(bytes_read); })
+      .exclusiveJoin(kj::mv(timed_out))
+      .then([this, body_timeout](std::optional<std::size_t> bytes_read) -> kj::Promise<reply> {
+        if (bytes_read) return on_chunk(*bytes_read);
+        return error_reply(
+            408, {code::deadline_exceeded, "the request body stalled for " + format_duration(body_timeout) +
+                                               " (gateway.body_timeout)"});
       });
 }
 
-std::optional<reply> request_stream_reader::charge() {
-  // The router keeps the beginning of an upload in order to retry it.
-  const auto retained = std::min(received_, piece_.size() + streaming::stream_window::first);
+std::optional<reply> request_stream_reader::charge_buffers() {
+  // Also charge the client's memory budget for the first bytes of the upload, which the router keeps so that
+  // it can resend them on a retry.
+  const auto retained =
+      std::min(received_bytes_, chunk_.size() + streaming::stream_window::default_initial_size);
   const auto bytes = retained + lines_.capacity() + item_bytes_;
   if (memory_.try_resize(bytes)) return std::nullopt;
-  return refusal(buffers_full(bytes, "the upload was cancelled"));
+  return error_reply(buffers_full_error(bytes, "the upload was cancelled"));
 }
 
-kj::Promise<reply> request_stream_reader::take(std::size_t got) {
-  received_ += got;
-  if (auto failure = charge()) return *std::move(failure);
-  if (form_ == request::body_form::lines) {
-    lines_.erase(0, std::exchange(sent_, 0));
-    lines_.append(piece_.data(), got);
-    if (got == 0 && lines_.empty()) return finish();
-    if (got == 0) lines_ += '\n';  // the last one may lack its end
+kj::Promise<reply> request_stream_reader::on_chunk(std::size_t bytes_read) {
+  received_bytes_ += bytes_read;
+  if (auto failure = charge_buffers()) return *std::move(failure);
+  if (format_ == request::body_format::ndjson) {
+    lines_.erase(0, std::exchange(sent_bytes_, 0));
+    lines_.append(chunk_.data(), bytes_read);
+    if (bytes_read == 0 && lines_.empty()) return finish();
+    if (bytes_read == 0) lines_ += '\n';  // the last line may lack a newline
     return send_lines();
   }
-  if (got == 0) return finish();
-  const kj::ArrayPtr<const kj::byte> bytes(reinterpret_cast<const kj::byte*>(piece_.data()), got);
-  return send([bytes](capnp::AnyPointer::Builder to) { to.setAs<capnp::Data>(bytes); },
-              [this] { return run(); });
+  if (bytes_read == 0) return finish();
+  const kj::ArrayPtr<const kj::byte> bytes(reinterpret_cast<const kj::byte*>(chunk_.data()), bytes_read);
+  return send_item([bytes](capnp::AnyPointer::Builder builder) { builder.setAs<capnp::Data>(bytes); },
+                   [this] { return run(); });
 }
 
 kj::Promise<reply> request_stream_reader::send_lines() {
   std::string_view line;
   do {
-    const auto end = lines_.find('\n', sent_);
-    if (end == std::string::npos) {
-      if (lines_.size() - sent_ <= how_.max_body_bytes) return run();
-      return refusal(
-          413, {code::resource_exhausted, "a line has more than " + std::to_string(how_.max_body_bytes) +
-                                              " bytes (gateway.max_body_bytes)"});
+    const auto line_end = lines_.find('\n', sent_bytes_);
+    if (line_end == std::string::npos) {
+      if (lines_.size() - sent_bytes_ <= config_.max_body_bytes) return run();
+      return error_reply(413, {code::resource_exhausted, "a line of the request body exceeds " +
+                                                             std::to_string(config_.max_body_bytes) +
+                                                             " bytes (gateway.max_body_bytes)"});
     }
-    line = std::string_view(lines_).substr(sent_, end - sent_);
-    sent_ = end + 1;
+    line = std::string_view(lines_).substr(sent_bytes_, line_end - sent_bytes_);
+    sent_bytes_ = line_end + 1;
   } while (line.find_first_not_of(" \t\r") == std::string_view::npos);
   const auto message = std::make_shared<capnp::MallocMessageBuilder>();
   const auto item = message->getRoot<capnp::AnyPointer>();
-  if (const auto filled = reflection::fill_item(line, *what_.param_item_type, item); !filled)
-    return refusal(filled.error());
+  if (const auto filled = reflection::fill_item(line, *method_.param_item_type, item); !filled)
+    return error_reply(filled.error());
   item_bytes_ = item.targetSize().wordCount * sizeof(capnp::word);
-  if (auto failure = charge()) return *std::move(failure);
-  return send(
-      [message](capnp::AnyPointer::Builder to) { to.set(message->getRoot<capnp::AnyPointer>().asReader()); },
+  if (auto failure = charge_buffers()) return *std::move(failure);
+  return send_item(
+      [message](capnp::AnyPointer::Builder builder) {
+        builder.set(message->getRoot<capnp::AnyPointer>().asReader());
+      },
       [this] { return send_lines(); });
 }
 
-kj::Promise<reply> request_stream_reader::send(filler item, std::function<kj::Promise<reply>()> next) {
-  next_ = std::make_unique<next_item>(*to_, std::move(item));
-  auto ready = next_->going.await_ready()
-                   ? kj::Promise<void>(kj::READY_NOW)
-                   : promised<bool>([this](auto told) {
-                       next_->going.when_ready([told = std::move(told)] { told(true); });
-                     }).ignoreResult();
-  return turns_.after(kj::mv(ready)).then([this, next = std::move(next)]() -> kj::Promise<reply> {
-    // Who reads no more has answered, or failed.
-    return next_->going.await_resume() ? next() : finish();
-  });
+kj::Promise<reply> request_stream_reader::send_item(item_filler fill_item,
+                                                    std::function<kj::Promise<reply>()> continuation) {
+  pending_send_ = std::make_unique<pending_send>(*destination_, std::move(fill_item));
+  auto ready =
+      pending_send_->awaiter.await_ready()
+          ? kj::Promise<void>(kj::READY_NOW)
+          : from_callback<bool>([this](auto on_ready) {
+              pending_send_->awaiter.when_ready([on_ready = std::move(on_ready)] { on_ready(true); });
+            }).ignoreResult();
+  return yielder_.after(kj::mv(ready))
+      .then([this, continuation = std::move(continuation)]() -> kj::Promise<reply> {
+        // If the item was not accepted, the service has already responded or the call has failed.
+        return pending_send_->awaiter.await_resume() ? continuation() : finish();
+      });
 }
 
 kj::Promise<reply> request_stream_reader::finish() {
-  using response = troupe::response<capnp::AnyPointer>;
-  return promised<response>([this](auto told) { to_->finish().then(std::move(told)); })
-      .then([this](const std::shared_ptr<response>& said) { return reply_of(*said, what_.results); });
+  using raw_response = troupe::response<capnp::AnyPointer>;
+  return from_callback<raw_response>(
+             [this](auto on_done) { destination_->finish().then(std::move(on_done)); })
+      .then([this](const std::shared_ptr<raw_response>& response) {
+        return encode_reply(*response, method_.results);
+      });
 }
 
 }  // namespace troupe::gateway

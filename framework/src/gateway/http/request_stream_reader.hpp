@@ -1,8 +1,8 @@
-// A stream of parameters that comes as the body of a request: an item is read once the service has room for
-// the one before it, so a slow service slows its sender and nothing else.
+// Forwards an HTTP request body to a client-streaming call. The next item is read only after the stream has
+// accepted the previous one, so a slow service applies backpressure to this client alone.
 //
-//   application/octet-stream   of bytes (Data): an item for what comes at once
-//   application/x-ndjson       of anything: an item a line, as JSON
+//   application/octet-stream   for a stream of `Data`; each chunk read from the body is one item
+//   application/x-ndjson       for any other item type; each line of JSON is one item
 #pragma once
 
 #include <array>
@@ -24,8 +24,8 @@
 
 #include "gateway/http/reply.hpp"
 #include "gateway/http/request.hpp"
+#include "gateway/loop_yielder.hpp"
 #include "gateway/memory_budget.hpp"
-#include "gateway/turn_limit.hpp"
 
 namespace troupe::gateway {
 
@@ -33,50 +33,53 @@ class request_stream_reader {
  public:
   using stream = upload<capnp::AnyPointer, capnp::AnyPointer>;
 
-  /// What is referred to lives as long as this. REQUIRES: `to` has begun.
-  request_stream_reader(kj::AsyncInputStream& from, std::shared_ptr<stream> to,
-                        const reflection::method_view& what, request::body_form form, const options& how,
-                        kj::Timer& timer, reservation& memory)
-      : from_(from),
-        to_(std::move(to)),
-        what_(what),
-        form_(form),
-        how_(how),
+  /// The reference arguments must outlive this object. REQUIRES: `destination` was opened successfully.
+  request_stream_reader(kj::AsyncInputStream& body, std::shared_ptr<stream> destination,
+                        const reflection::method_view& method, request::body_format format,
+                        const options& config, kj::Timer& timer, reservation& memory)
+      : body_(body),
+        destination_(std::move(destination)),
+        method_(method),
+        format_(format),
+        config_(config),
         timer_(timer),
         memory_(memory) {}
 
-  /// The service's answer, or what is wrong with the body.
+  /// Forwards the rest of the body. Resolves to the service's response, or to an error response if the body
+  /// is invalid, too large or too slow.
   kj::Promise<reply> run();
 
  private:
-  using filler = std::function<void(capnp::AnyPointer::Builder)>;
-  /// What `send` gives stays where it was made.
-  struct next_item {
-    next_item(stream& to, filler how) : going(to.send(std::move(how))) {}
-    decltype(std::declval<stream&>().send(std::declval<filler>())) going;
+  using item_filler = std::function<void(capnp::AnyPointer::Builder)>;
+  /// Holds the awaiter returned by `stream::send`, which is constructed in place and never moved.
+  struct pending_send {
+    pending_send(stream& target, item_filler fill_item) : awaiter(target.send(std::move(fill_item))) {}
+    decltype(std::declval<stream&>().send(std::declval<item_filler>())) awaiter;
   };
 
-  /// Charges the buffers to the client's budget. Returns the error response if they do not fit.
-  std::optional<reply> charge();
-  kj::Promise<reply> take(std::size_t got);
+  /// Reserves memory for the upload's buffers in the client's budget. Returns an error response if they do
+  /// not fit.
+  std::optional<reply> charge_buffers();
+  /// Handles `bytes_read` new bytes in `chunk_`. Zero means that the body has ended.
+  kj::Promise<reply> on_chunk(std::size_t bytes_read);
   kj::Promise<reply> send_lines();
-  kj::Promise<reply> send(filler item, std::function<kj::Promise<reply>()> next);
+  kj::Promise<reply> send_item(item_filler fill_item, std::function<kj::Promise<reply>()> continuation);
   kj::Promise<reply> finish();
 
-  kj::AsyncInputStream& from_;
-  std::shared_ptr<stream> to_;
-  const reflection::method_view& what_;
-  request::body_form form_;
-  const options& how_;
+  kj::AsyncInputStream& body_;
+  std::shared_ptr<stream> destination_;
+  const reflection::method_view& method_;
+  request::body_format format_;
+  const options& config_;
   kj::Timer& timer_;
-  turn_limit turns_{timer_};
+  loop_yielder yielder_{timer_};
   reservation& memory_;
-  std::size_t received_ = 0;          // bytes of the body so far
-  std::size_t item_bytes_ = 0;        // of the last item
-  std::array<char, 64 << 10> piece_;  // that was read last
-  std::string lines_;                 // and not sent yet, but for the first `sent_` bytes
-  std::size_t sent_ = 0;
-  std::unique_ptr<next_item> next_;
+  std::size_t received_bytes_ = 0;
+  std::size_t item_bytes_ = 0;        // the size of the most recent item
+  std::array<char, 64 << 10> chunk_;  // the bytes of the most recent read
+  std::string lines_;                 // buffered NDJSON input
+  std::size_t sent_bytes_ = 0;        // the length of the prefix of `lines_` that has been sent
+  std::unique_ptr<pending_send> pending_send_;
 };
 
 }  // namespace troupe::gateway

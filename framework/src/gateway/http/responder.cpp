@@ -10,7 +10,7 @@ namespace troupe::gateway {
 
 namespace {
 
-constexpr std::array<std::pair<unsigned, const char*>, 19> reasons = {{
+constexpr std::array<std::pair<unsigned, const char*>, 19> reason_phrases = {{
     {200, "OK"},
     {204, "No Content"},
     {400, "Bad Request"},
@@ -32,54 +32,58 @@ constexpr std::array<std::pair<unsigned, const char*>, 19> reasons = {{
     {504, "Gateway Timeout"},
 }};
 
-kj::StringPtr reason_of(unsigned status) {
-  const auto* const found =
-      std::find_if(reasons.begin(), reasons.end(), [&](const auto& each) { return each.first == status; });
-  return found == reasons.end() ? "Error" : found->second;
+kj::StringPtr reason_phrase(unsigned status) {
+  const auto* const found = std::find_if(reason_phrases.begin(), reason_phrases.end(),
+                                         [&](const auto& entry) { return entry.first == status; });
+  return found == reason_phrases.end() ? "Error" : found->second;
 }
 
 }  // namespace
 
-kj::HttpHeaders responder::headers() const {
-  kj::HttpHeaders made(table_);
-  if (origin_.empty()) return made;
-  made.set(names_.allow_origin, kj::heapString(origin_.data(), origin_.size()));
-  made.set(names_.vary, "Origin");
-  return made;
+kj::HttpHeaders responder::cors_headers() const {
+  kj::HttpHeaders headers(table_);
+  if (origin_.empty()) return headers;
+  headers.set(names_.allow_origin, kj::heapString(origin_.data(), origin_.size()));
+  headers.set(names_.vary, "Origin");
+  return headers;
 }
 
-kj::Promise<void> responder::say(reply what) const {
-  if (const auto bytes = what.body.size(); memory_ && !memory_->try_resize(bytes))
-    what = refusal(buffers_full(bytes, "the request was executed, but its response was dropped"));
-  auto shown = headers();
-  shown.set(kj::HttpHeaderId::CONTENT_TYPE, what.type);
-  // For browsers: a page of this gateway runs its own scripts alone, and nobody else's page shows it.
-  shown.set(names_.policy, "default-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'");
-  shown.set(names_.sniffing, "nosniff");
-  if (what.status == 401) shown.set(names_.authenticate, "Bearer");
-  auto out = to_.send(what.status, reason_of(what.status), shown, what.body.size());
-  auto body = kj::heap<std::string>(std::move(what.body));
-  auto written = out->write(body->data(), body->size());
-  return written.attach(kj::mv(out), kj::mv(body), std::shared_ptr(memory_));
+kj::Promise<void> responder::send(reply content) const {
+  if (const auto bytes = content.body.size(); memory_ && !memory_->try_resize(bytes))
+    content =
+        error_reply(buffers_full_error(bytes, "the request was executed, but its response was dropped"));
+  auto headers = cors_headers();
+  headers.set(kj::HttpHeaderId::CONTENT_TYPE, content.content_type);
+  // Browsers may load only the gateway's own scripts and styles, and must not embed its pages in a frame.
+  headers.set(names_.content_security_policy,
+              "default-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'");
+  headers.set(names_.content_type_options, "nosniff");
+  if (content.status == 401) headers.set(names_.www_authenticate, "Bearer");
+  auto body_stream =
+      response_.send(content.status, reason_phrase(content.status), headers, content.body.size());
+  auto body = kj::heap<std::string>(std::move(content.body));
+  auto written = body_stream->write(body->data(), body->size());
+  return written.attach(kj::mv(body_stream), kj::mv(body), std::shared_ptr(memory_));
 }
 
-kj::Promise<void> responder::allow_call() const {
-  auto shown = headers();
-  shown.set(names_.allow_methods, "GET, POST");
-  // Those of Connect's own clients; metadata is for programs, which need not ask.
-  shown.set(
+kj::Promise<void> responder::send_preflight() const {
+  auto headers = cors_headers();
+  headers.set(names_.allow_methods, "GET, POST");
+  // Allow the headers that Connect clients send. The Troupe-Meta-* headers are left out, because they are
+  // meant for non-browser clients, which CORS does not restrict.
+  headers.set(
       names_.allow_headers,
       "Authorization, Content-Type, Connect-Protocol-Version, Connect-Timeout-Ms, traceparent, tracestate");
-  shown.set(names_.max_age, "7200");
-  to_.send(204, reason_of(204), shown, std::uint64_t{0});
+  headers.set(names_.max_age, "7200");
+  response_.send(204, reason_phrase(204), headers, std::uint64_t{0});
   return kj::READY_NOW;
 }
 
-kj::Own<kj::AsyncOutputStream> responder::open(kj::StringPtr type) const {
-  auto shown = headers();
-  shown.set(kj::HttpHeaderId::CONTENT_TYPE, type);
-  shown.set(names_.cache, "no-store");
-  return to_.send(200, reason_of(200), shown);
+kj::Own<kj::AsyncOutputStream> responder::start_stream(kj::StringPtr content_type) const {
+  auto headers = cors_headers();
+  headers.set(kj::HttpHeaderId::CONTENT_TYPE, content_type);
+  headers.set(names_.cache_control, "no-store");
+  return response_.send(200, reason_phrase(200), headers);
 }
 
 }  // namespace troupe::gateway

@@ -1,4 +1,4 @@
-// Where an answer of the gateway goes, with the headers that every one of them has.
+// Writes the response to one HTTP request, adding the CORS and security headers.
 #pragma once
 
 #include <memory>
@@ -15,24 +15,28 @@ namespace troupe::gateway {
 
 class responder {
  public:
-  /// `origin`: of the page that asks, where it may read the answer; else empty.
-  /// `memory` is charged for the response. It may be null if the response is known to be small.
-  responder(kj::HttpService::Response& to, const kj::HttpHeaderTable& table, const header_names& names,
+  /// `origin` is the request's origin if CORS allows it to read the response, and empty otherwise. The
+  /// response is charged to `memory`, which may be null if the response is known to be small.
+  responder(kj::HttpService::Response& response, const kj::HttpHeaderTable& table, const header_names& names,
             std::string origin, std::shared_ptr<reservation> memory)
-      : to_(to), table_(table), names_(names), origin_(std::move(origin)), memory_(std::move(memory)) {}
+      : response_(response),
+        table_(table),
+        names_(names),
+        origin_(std::move(origin)),
+        memory_(std::move(memory)) {}
 
   const std::shared_ptr<reservation>& memory() const { return memory_; }
-  /// Sends a complete response, or 429 if its body does not fit into the client's memory budget.
-  kj::Promise<void> say(reply what) const;
-  /// To a browser that asks first whether it may call from another site's page.
-  kj::Promise<void> allow_call() const;
-  /// An answer that comes bit by bit.
-  kj::Own<kj::AsyncOutputStream> open(kj::StringPtr type) const;
+  /// Sends a complete response, or status 429 if its body does not fit in the client's memory budget.
+  kj::Promise<void> send(reply content) const;
+  /// Responds to a CORS preflight request.
+  kj::Promise<void> send_preflight() const;
+  /// Starts a streamed response with status 200, and returns the stream for its body.
+  kj::Own<kj::AsyncOutputStream> start_stream(kj::StringPtr content_type) const;
 
  private:
-  kj::HttpHeaders headers() const;
+  kj::HttpHeaders cors_headers() const;
 
-  kj::HttpService::Response& to_;
+  kj::HttpService::Response& response_;
   const kj::HttpHeaderTable& table_;
   const header_names& names_;
   std::string origin_;

@@ -17,24 +17,25 @@ namespace troupe::gateway {
 
 namespace {
 
-// Proxies close what is silent for a minute; and only who is written to is noticed to have gone.
-constexpr auto silence_longest = 15 * kj::SECONDS;
+// How often a keepalive is written to an idle stream. Proxies typically close a connection that is idle for a
+// minute, and the gateway notices that a client has disconnected only when it writes.
+constexpr auto keepalive_interval = 15 * kj::SECONDS;
 
-enum class news : std::uint8_t { item, silence, closing };
+enum class wake_reason : std::uint8_t { item, keepalive, shutdown };
 
-/// Works in place, because `text` can be large.
+/// Adds `prefix` and `suffix` in place, because `text` can be large.
 std::string enclose(const std::string& prefix, std::string text, const char* suffix) {
   text.insert(0, prefix).append(suffix);
   return text;
 }
 
-std::string event(const std::string& name, std::string data) {
+std::string format_event(const std::string& name, std::string data) {
   return enclose("event: " + name + "\ndata: ", std::move(data), "\n\n");
 }
 
-/// Where an item stands in its stream, as the parameter that resumes it takes it; empty where a line cannot
-/// have it.
-std::string position_of(const capnp::DynamicValue::Reader& field) {
+/// Formats an item's `$Troupe.position` field as a server-sent event ID, which the client sends back to
+/// resume the stream. Returns an empty string if the value contains CR, LF or NUL, which an ID cannot hold.
+std::string format_position(const capnp::DynamicValue::Reader& field) {
   const auto text =
       field.getType() == capnp::DynamicValue::TEXT ? kj::str(field.as<capnp::Text>()) : kj::str(field);
   const std::string position(text.cStr(), text.size());
@@ -43,37 +44,38 @@ std::string position_of(const capnp::DynamicValue::Reader& field) {
 
 }  // namespace
 
-result<std::string> response_stream_writer::item_text(capnp::AnyPointer::Reader item) const {
-  auto json = reflection::to_json_line(item, *what_.result_item_type, json_bytes_max);
+result<std::string> response_stream_writer::encode_item(capnp::AnyPointer::Reader item) const {
+  auto json = reflection::to_json_line(item, *method_.result_item_type, max_json_bytes);
   if (!json) return json.error();
-  if (form_ == request::stream_form::lines) return *std::move(json) + "\n";
+  if (format_ == request::stream_format::ndjson) return *std::move(json) + "\n";
   std::string id;
-  if (what_.resume_fields) {
-    const auto fields = item.getAs<capnp::DynamicStruct>(what_.result_item_type->asStruct());
-    if (const auto position = position_of(fields.get(what_.resume_fields->second)); !position.empty())
+  if (method_.resume_fields) {
+    const auto fields = item.getAs<capnp::DynamicStruct>(method_.result_item_type->asStruct());
+    if (const auto position = format_position(fields.get(method_.resume_fields->second)); !position.empty())
       id = "id: " + position + "\n";
   }
   return enclose(id + "data: ", *std::move(json), "\n\n");
 }
 
-kj::Promise<void> response_stream_writer::answer(const responder& to, std::shared_ptr<stream> from,
-                                                 std::shared_ptr<stream_memory> memory,
-                                                 const reflection::method_view& what,
-                                                 request::stream_form form, kj::Timer& timer,
-                                                 shutdown_signal& closing) {
-  if (!*from) return to.say(refusal(from->error()));
-  const bool events = form == request::stream_form::events;
-  auto writer =
-      kj::heap<response_stream_writer>(to.open(events ? "text/event-stream" : "application/x-ndjson"),
-                                       std::move(from), what, form, timer, closing, std::move(memory));
+kj::Promise<void> response_stream_writer::respond(const responder& output, std::shared_ptr<stream> source,
+                                                  std::shared_ptr<stream_memory> memory,
+                                                  const reflection::method_view& method,
+                                                  request::stream_format format, kj::Timer& timer,
+                                                  shutdown_signal& shutdown) {
+  if (!*source) return output.send(error_reply(source->error()));
+  const bool is_sse = format == request::stream_format::sse;
+  auto writer = kj::heap<response_stream_writer>(
+      output.start_stream(is_sse ? "text/event-stream" : "application/x-ndjson"), std::move(source), method,
+      format, timer, shutdown, std::move(memory));
   auto written = kj::evalNow([&] {
                    return writer->run();
-                 }).catch_([&self = *writer](kj::Exception&& failure) -> kj::Promise<void> {
+                 }).catch_([&active_writer = *writer](kj::Exception&& failure) -> kj::Promise<void> {
     if (failure.getType() == kj::Exception::Type::DISCONNECTED) return kj::mv(failure);
-    // If a write has failed, this one fails too. The connection is closed either way.
+    // Try to send the error to the client. If the original failure came from a write, this write fails too.
+    // The connection is closed either way.
     return kj::evalNow([&] {
-             return self.fail(refusal(
-                 error{code::internal, "the stream failed at the gateway: " + wire::reason_of(failure)}));
+             return active_writer.fail(error_reply(error{
+                 code::internal, "the stream failed at the gateway: " + wire::describe_exception(failure)}));
            })
         .catch_([](kj::Exception&&) -> kj::Promise<void> {
           return KJ_EXCEPTION(DISCONNECTED, "the stream failed");
@@ -83,86 +85,92 @@ kj::Promise<void> response_stream_writer::answer(const responder& to, std::share
 }
 
 kj::Promise<void> response_stream_writer::run() {
-  if (what_.results.getFields().size() < 2) return go_on();
+  if (method_.results.getFields().size() < 2) return read_next();
   return write_encoded(head_bytes_, [this]() -> result<std::string> {
-    auto head = reflection::to_json_line(**from_, what_.results, json_bytes_max);
+    auto head = reflection::to_json_line(**source_, method_.results, max_json_bytes);
     if (!head) return head.error();
-    return form_ == request::stream_form::events ? event("head", *std::move(head)) : *std::move(head) + "\n";
+    return format_ == request::stream_format::sse ? format_event("head", *std::move(head))
+                                                  : *std::move(head) + "\n";
   });
 }
 
-kj::Promise<void> response_stream_writer::go_on() {
-  if (closing_.has_come()) return leave();
+kj::Promise<void> response_stream_writer::read_next() {
+  if (shutdown_.is_triggered()) return fail_for_shutdown();
   if (!memory_->try_resize_output(head_bytes_))
-    return fail(refusal(buffers_full(head_bytes_, "the stream was cancelled")));
-  next_ = std::make_unique<next_item>(*from_);
-  if (next_->coming.await_ready()) return write_next();
-  ready_ = promised<bool>(
-               [this](auto told) { next_->coming.when_ready([told = std::move(told)] { told(true); }); })
-               .ignoreResult()
-               .fork();
-  return wait();
+    return fail(error_reply(buffers_full_error(head_bytes_, "the stream was cancelled")));
+  pending_read_ = std::make_unique<pending_read>(*source_);
+  if (pending_read_->awaiter.await_ready()) return write_next();
+  item_ready_ = from_callback<bool>([this](auto on_ready) {
+                  pending_read_->awaiter.when_ready([on_ready = std::move(on_ready)] { on_ready(true); });
+                })
+                    .ignoreResult()
+                    .fork();
+  return wait_for_item();
 }
 
-kj::Promise<void> response_stream_writer::wait() {
-  const auto ends_as = [](news what) { return [what] { return what; }; };
-  return KJ_ASSERT_NONNULL(ready_)
+kj::Promise<void> response_stream_writer::wait_for_item() {
+  const auto resolve_to = [](wake_reason reason) { return [reason] { return reason; }; };
+  return KJ_ASSERT_NONNULL(item_ready_)
       .addBranch()
-      .then(ends_as(news::item))
-      .exclusiveJoin(timer_.afterDelay(silence_longest).then(ends_as(news::silence)))
-      .exclusiveJoin(closing_.wait().then(ends_as(news::closing)))
-      .then([this](news what) -> kj::Promise<void> {
-        if (what == news::item) return write_next();
-        if (what == news::closing) return leave();
-        return write(form_ == request::stream_form::events ? ":\n\n" : "\n").then([this] { return wait(); });
+      .then(resolve_to(wake_reason::item))
+      .exclusiveJoin(timer_.afterDelay(keepalive_interval).then(resolve_to(wake_reason::keepalive)))
+      .exclusiveJoin(shutdown_.wait().then(resolve_to(wake_reason::shutdown)))
+      .then([this](wake_reason reason) -> kj::Promise<void> {
+        if (reason == wake_reason::item) return write_next();
+        if (reason == wake_reason::shutdown) return fail_for_shutdown();
+        return write(format_ == request::stream_format::sse ? ":\n\n" : "\n").then([this] {
+          return wait_for_item();
+        });
       });
 }
 
-kj::Promise<void> response_stream_writer::leave() {
-  return fail(refusal(
+kj::Promise<void> response_stream_writer::fail_for_shutdown() {
+  return fail(error_reply(
       error{code::unavailable, "this gateway is shutting down; resume the stream at another gateway"}));
 }
 
 kj::Promise<void> response_stream_writer::write_next() {
   try {
-    const auto item = next_->coming.await_resume();
+    const auto item = pending_read_->awaiter.await_resume();
     if (item) {
-      auto written = write_encoded(item.message_bytes(), [&] { return item_text(*item); });
+      auto written = write_encoded(item.message_bytes(), [&] { return encode_item(*item); });
       if (memory_) memory_->release_item(item.message_bytes());
       return written;
     }
-  } catch (const call_failed& broke) {
-    return fail(refusal(broke.error()));
+  } catch (const call_failed& failure) {
+    return fail(error_reply(failure.error()));
   }
-  if (form_ == request::stream_form::events) return write(event("end", "{}"));
+  if (format_ == request::stream_format::sse) return write(format_event("end", "{}"));
   return kj::READY_NOW;
 }
 
 kj::Promise<void> response_stream_writer::write_encoded(std::size_t bytes,
                                                         kj::FunctionParam<result<std::string>()> encode) {
-  const auto drop = [&] { return fail(refusal(buffers_full(bytes, "the stream was cancelled"))); };
-  // The first check avoids encoding an item that cannot fit.
-  if (!memory_->try_resize_output(head_bytes_ + bytes)) return drop();
+  const auto fail_for_memory = [&] {
+    return fail(error_reply(buffers_full_error(bytes, "the stream was cancelled")));
+  };
+  // Checking the message size first avoids encoding an item that cannot fit.
+  if (!memory_->try_resize_output(head_bytes_ + bytes)) return fail_for_memory();
   os::release_free_memory_before_copying(bytes);
   auto text = encode();
-  if (!text) return fail(refusal(text.error()));
-  if (!memory_->try_resize_output(head_bytes_ + text->size())) return drop();
-  return turns_.after(write(*std::move(text))).then([this] { return go_on(); });
+  if (!text) return fail(error_reply(text.error()));
+  if (!memory_->try_resize_output(head_bytes_ + text->size())) return fail_for_memory();
+  return yielder_.after(write(*std::move(text))).then([this] { return read_next(); });
 }
 
 kj::Promise<void> response_stream_writer::fail(const reply& failure) {
-  // Frees the queued items now: the client may never read the error.
-  next_ = nullptr;
-  from_ = nullptr;
+  // Free the queued items now, because the client may never read the error.
+  pending_read_ = nullptr;
+  source_ = nullptr;
   memory_ = nullptr;
-  const bool events = form_ == request::stream_form::events;
-  return write(events ? event("error", failure.body) : "{\"error\":" + failure.body + "}\n")
+  const bool is_sse = format_ == request::stream_format::sse;
+  return write(is_sse ? format_event("error", failure.body) : "{\"error\":" + failure.body + "}\n")
       .then([]() -> kj::Promise<void> { return KJ_EXCEPTION(DISCONNECTED, "the stream ended early"); });
 }
 
 kj::Promise<void> response_stream_writer::write(std::string text) {
   auto buffer = kj::heap<std::string>(std::move(text));
-  auto written = to_->write(buffer->data(), buffer->size());
+  auto written = output_->write(buffer->data(), buffer->size());
   return written.attach(kj::mv(buffer));
 }
 

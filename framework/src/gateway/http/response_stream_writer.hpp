@@ -1,14 +1,18 @@
-// A stream of results on its way to somebody who reads HTTP: an item is written once the one before it has
-// left, so a slow reader slows the service and nothing else.
+// Writes the results of a server-streaming call as an HTTP response. The next item is taken only after the
+// previous one has been written, so a slow client applies backpressure to this stream alone.
 //
-//   lines     an item a line; {"error": {...}} and a broken connection where the stream broke
-//   events    server-sent ones: "data: ITEM", with "id: POSITION" where the stream can be resumed, so that a
-//             browser that lost its connection goes on behind the last one; then "event: end" or "event:
-//             error"
+// There are two formats:
 //
-// In both formats, a stream that ends early for any reason gets an error and no final chunk.
+// - NDJSON has one item per line. An error is a final line of the form {"error": {...}}.
+// - Server-sent events have one "data: ITEM" per item, followed by "event: end" or "event: error". If the
+//   stream is resumable, each item also has "id: POSITION", so that a browser that reconnects resumes after
+//   the last item that it received.
 //
-// Where the method's results have more than the stream, they come first: as a line, or as "event: head".
+// In both formats, a stream that ends early for any reason gets an error, and the connection is closed
+// without the final HTTP chunk.
+//
+// If the method's results have other fields in addition to the stream, those fields (the head) are sent
+// first, as a line or as "event: head".
 #pragma once
 
 #include <memory>
@@ -25,9 +29,9 @@
 
 #include "gateway/http/request.hpp"
 #include "gateway/http/responder.hpp"
+#include "gateway/loop_yielder.hpp"
 #include "gateway/shutdown_signal.hpp"
 #include "gateway/stream_memory.hpp"
-#include "gateway/turn_limit.hpp"
 
 namespace troupe::gateway {
 
@@ -35,57 +39,62 @@ class response_stream_writer {
  public:
   using stream = stream_response<capnp::AnyPointer, capnp::AnyPointer>;
 
-  /// All that is said to who asked for a stream: its items, or why it did not begin. `what` lives until then.
-  /// `from` must have been started with `memory->admission()`.
-  static kj::Promise<void> answer(const responder& to, std::shared_ptr<stream> from,
-                                  std::shared_ptr<stream_memory> memory, const reflection::method_view& what,
-                                  request::stream_form form, kj::Timer& timer, shutdown_signal& closing);
+  /// Writes the whole HTTP response for a server-streaming call: the items of `source`, or an error if the
+  /// call failed. `method` must outlive the promise.
+  /// REQUIRES: the call was started with `memory->admission()`, so that `memory` accounts for its items.
+  static kj::Promise<void> respond(const responder& output, std::shared_ptr<stream> source,
+                                   std::shared_ptr<stream_memory> memory,
+                                   const reflection::method_view& method, request::stream_format format,
+                                   kj::Timer& timer, shutdown_signal& shutdown);
 
-  /// `what` lives as long as this. REQUIRES: `from` has begun.
-  response_stream_writer(kj::Own<kj::AsyncOutputStream> to, std::shared_ptr<stream> from,
-                         const reflection::method_view& what, request::stream_form form, kj::Timer& timer,
-                         shutdown_signal& closing, std::shared_ptr<stream_memory> memory)
-      : to_(kj::mv(to)),
-        from_(std::move(from)),
-        what_(what),
-        form_(form),
+  /// `method` must outlive this object. REQUIRES: `source` was opened successfully.
+  response_stream_writer(kj::Own<kj::AsyncOutputStream> output, std::shared_ptr<stream> source,
+                         const reflection::method_view& method, request::stream_format format,
+                         kj::Timer& timer, shutdown_signal& shutdown, std::shared_ptr<stream_memory> memory)
+      : output_(kj::mv(output)),
+        source_(std::move(source)),
+        method_(method),
+        format_(format),
         timer_(timer),
-        closing_(closing),
+        shutdown_(shutdown),
         memory_(std::move(memory)) {}
 
-  /// Until the stream's end, its reader's, or the gateway's.
+  /// Writes items until the stream ends, the client disconnects or the gateway shuts down.
   kj::Promise<void> run();
 
  private:
-  /// What `next` gives stays where it was made.
-  struct next_item {
-    explicit next_item(stream& from) : coming(from.next()) {}
-    decltype(std::declval<stream&>().next()) coming;
+  /// Holds the awaiter returned by `stream::next`, which is constructed in place and never moved.
+  struct pending_read {
+    explicit pending_read(stream& items) : awaiter(items.next()) {}
+    decltype(std::declval<stream&>().next()) awaiter;
   };
 
-  kj::Promise<void> go_on();
-  kj::Promise<void> wait();
+  kj::Promise<void> read_next();
+  /// Waits for the next item, and writes keepalives while the stream is idle.
+  kj::Promise<void> wait_for_item();
   kj::Promise<void> write_next();
-  /// Writes the error, then fails with DISCONNECTED, which closes the connection without the final chunk.
+  /// Writes `failure` as the stream's last entry, then fails with DISCONNECTED. This closes the connection
+  /// without the final HTTP chunk, so that the client sees that the response is incomplete.
   kj::Promise<void> fail(const reply& failure);
-  kj::Promise<void> leave();
+  kj::Promise<void> fail_for_shutdown();
   kj::Promise<void> write(std::string text);
-  result<std::string> item_text(capnp::AnyPointer::Reader item) const;
-  /// Charges and writes the text that `encode` makes of a message of `bytes`, then continues with the next
-  /// item.
+  result<std::string> encode_item(capnp::AnyPointer::Reader item) const;
+  /// Calls `encode` to convert a message of `bytes` bytes to text, writes the text, and continues with the
+  /// next item. Fails the stream if the text does not fit in the client's memory budget.
   kj::Promise<void> write_encoded(std::size_t bytes, kj::FunctionParam<result<std::string>()> encode);
 
-  kj::Own<kj::AsyncOutputStream> to_;
-  std::shared_ptr<stream> from_;
-  const reflection::method_view& what_;
-  request::stream_form form_;
+  kj::Own<kj::AsyncOutputStream> output_;
+  std::shared_ptr<stream> source_;
+  const reflection::method_view& method_;
+  request::stream_format format_;
   kj::Timer& timer_;
-  turn_limit turns_{timer_};
-  shutdown_signal& closing_;
-  std::shared_ptr<stream_memory> memory_;                  // null after a failure
-  const std::size_t head_bytes_ = from_->message_bytes();  // held until the stream ends
-  std::unique_ptr<next_item> next_;
-  kj::Maybe<kj::ForkedPromise<void>> ready_;  // `next_` is there
+  loop_yielder yielder_{timer_};
+  shutdown_signal& shutdown_;
+  std::shared_ptr<stream_memory> memory_;  // null after a failure
+  /// The size of the method's non-stream results, which stay in memory until the stream ends.
+  const std::size_t head_bytes_ = source_->message_bytes();
+  std::unique_ptr<pending_read> pending_read_;
+  kj::Maybe<kj::ForkedPromise<void>> item_ready_;  // resolves when `pending_read_` has completed
 };
 
 }  // namespace troupe::gateway

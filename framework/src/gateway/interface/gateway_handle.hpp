@@ -17,27 +17,28 @@ class managed_node;
 namespace troupe::gateway {
 
 struct listening_port {
-  net::listening_socket on;
-  route_set what;
+  net::listening_socket socket;
+  route_set routes;
 };
 
 class gateway_handle {
  public:
   virtual ~gateway_handle() noexcept(false) {}  // KJ's destructors may throw
 
-  /// Null if no port serves these routes.
-  virtual const endpoint* address_of(route_set what) const = 0;
-  /// Rejects new calls, ends streams, and blocks until the calls in flight have completed, for at most
-  /// `limit`. Health checks, metrics and trace export keep working until `stop`. Call it at most once, before
-  /// `stop`.
-  virtual void drain(duration limit) = 0;
-  /// Closes the ports, exports the remaining spans for at most `limit`, and joins the thread. Later calls do
-  /// nothing. Neither function is thread-safe.
-  virtual void stop(duration limit) = 0;
+  /// Returns the bound address of the port that serves `routes`, or null if there is no such port.
+  virtual const endpoint* address_of(route_set routes) const = 0;
+  /// Rejects new calls, ends response streams, and blocks until the calls in flight have completed or
+  /// `timeout` has elapsed. Health checks, metrics and trace export keep working until `stop`. Call this at
+  /// most once, before `stop`. Not thread-safe.
+  virtual void drain(duration timeout) = 0;
+  /// Closes the ports, exports the remaining spans for at most `timeout`, and joins the gateway's thread.
+  /// Later calls do nothing. Not thread-safe.
+  virtual void stop(duration timeout) = 0;
 };
 
-/// Starts serving `ports`. This function is null unless the program links troupe::gateway.
-/// Throws std::runtime_error if a file is invalid, or if no thread or file descriptor is available.
+/// Starts serving `ports`. This is a weak symbol, which is null unless the program links `troupe::gateway`.
+/// Throws `std::runtime_error` if a configured file is invalid, or if no thread or file descriptor is
+/// available.
 [[gnu::weak]] std::unique_ptr<gateway_handle> start_gateway(managed_node& node,
                                                             std::vector<listening_port> ports);
 

@@ -1,4 +1,4 @@
-// What is answered at one port of a gateway.
+// Identifies the set of routes that a gateway port serves.
 #pragma once
 
 #include <cstdint>
@@ -6,9 +6,9 @@
 namespace troupe::gateway {
 
 enum class route_set : std::uint8_t {
-  calls,       // and what monitors ask, to whoever calls the gateway by its name
-  monitoring,  // that alone, to everybody
-  rpc,         // calls by Cap'n Proto RPC
+  calls,       // HTTP calls, the dashboard, the admin API, health checks and metrics
+  monitoring,  // only health checks and metrics, without authentication
+  rpc,         // calls over Cap'n Proto RPC
 };
 
 }  // namespace troupe::gateway

@@ -23,82 +23,85 @@ namespace troupe::membership {
 namespace {
 
 namespace idl = wire::idl;
-using wire::bad;
-using wire::catching_kj;
+using wire::catch_kj_errors;
 using wire::fill;
+using wire::protocol_error;
 using wire::read_name;
 using wire::size_of;
 using wire::text_of;
 using wire::view_of;
 
-constexpr std::size_t packet_bytes_limit = 64 << 10;
-constexpr int max_nesting_depth = 8;  // packet, updates, update, document, services, service, name
-/// No update is smaller on the wire, so a list that claims more of them than fit is a lie.
-constexpr std::size_t update_bytes_min = 88;
+constexpr std::size_t max_decoded_packet_bytes = 64 << 10;
+// The deepest path is packet, update list, update, registration, service list, service, name.
+constexpr int max_nesting_depth = 8;
+/// Minimum encoded sizes of list elements. A list is malformed if it claims more elements than the message
+/// can hold.
+constexpr std::size_t min_update_bytes = 88;
 constexpr std::size_t digest_bytes = 40;
 constexpr std::size_t want_bytes = 16;
 constexpr std::size_t address_bytes = 24;
 
-std::uint64_t half(const endpoint& where, std::size_t start) {
+std::uint64_t address_half(const endpoint& socket_address, std::size_t start) {
   std::uint64_t value = 0;
-  for (std::size_t i = 0; i < 8; ++i) value = value << 8 | where.address[start + i];
+  for (std::size_t i = 0; i < 8; ++i) value = value << 8 | socket_address.address[start + i];
   return value;
 }
 
 endpoint make_endpoint(std::uint64_t high, std::uint64_t low, std::uint16_t port) {
-  endpoint where;
-  where.port = port;
-  for (std::size_t i = 8; i-- > 0; high >>= 8) where.address[i] = static_cast<std::uint8_t>(high);
-  for (std::size_t i = 16; i-- > 8; low >>= 8) where.address[i] = static_cast<std::uint8_t>(low);
-  return where;
+  endpoint socket_address;
+  socket_address.port = port;
+  for (std::size_t i = 8; i-- > 0; high >>= 8) socket_address.address[i] = static_cast<std::uint8_t>(high);
+  for (std::size_t i = 16; i-- > 8; low >>= 8) socket_address.address[i] = static_cast<std::uint8_t>(low);
+  return socket_address;
 }
 
-/// With its length: a std::string given as it is would end at a zero byte, and a name that came in with one
-/// would go out as another, or as none, which others refuse.
-capnp::Text::Reader reader_of(const std::string& text) { return {text.data(), text.size()}; }
+/// Wraps `text` for Cap'n Proto with an explicit length. The implicit conversion from `std::string` stops at
+/// the first NUL byte, so a name that contains one would be forwarded truncated, or empty, which peers
+/// reject.
+capnp::Text::Reader to_text_reader(const std::string& text) { return {text.data(), text.size()}; }
 
-void write(idl::Registration::Builder to, const membership::registration& document) {
-  to.setVersion(document.version);
-  to.setZone(reader_of(document.zone));
-  auto services = to.initServices(static_cast<unsigned>(document.services.size()));
+void write(idl::Registration::Builder builder, const membership::registration& source) {
+  builder.setVersion(source.version);
+  builder.setZone(to_text_reader(source.zone));
+  auto services = builder.initServices(static_cast<unsigned>(source.services.size()));
   for (unsigned i = 0; i < services.size(); ++i) {
-    const auto& from = document.services[i];
-    services[i].setName(reader_of(from.name));
-    services[i].setInterfaceId(from.interface_id);
-    services[i].setWeight(from.weight);
-    services[i].setStuck(from.stuck);
-    services[i].setMethods(kj::arrayPtr(from.methods.bounds.data(), from.methods.bounds.size()));
+    const auto& service = source.services[i];
+    services[i].setName(to_text_reader(service.name));
+    services[i].setInterfaceId(service.interface_id);
+    services[i].setWeight(service.weight);
+    services[i].setStuck(service.stuck);
+    services[i].setMethods(kj::arrayPtr(service.methods.bounds.data(), service.methods.bounds.size()));
   }
 }
 
-void write(idl::Update::Builder to, const membership::update& what) {
-  to.setNode(what.subject.node.value);
-  to.setEpoch(what.subject.epoch.value);
-  to.setIncarnation(what.incarnation);
-  to.setState(static_cast<idl::State>(what.state));
-  to.setMode(static_cast<idl::Mode>(what.mode));
-  to.setWorkerLag(what.worker_lag);
-  to.setReporterHealth(what.reporter_health);
-  to.setPort(what.attributes->address.port);
-  to.setAddressHigh(half(what.attributes->address, 0));
-  to.setAddressLow(half(what.attributes->address, 8));
-  to.setReporter(what.reporter.value);
-  to.setRegistrationVersion(what.registration_version);
-  to.setName(reader_of(what.attributes->name));
-  if (const auto& lossy = what.attributes->lossy_peers; !lossy.empty()) {
-    auto list = to.initLossyPeers(static_cast<unsigned>(lossy.size()));
-    for (unsigned i = 0; i < list.size(); ++i) list.set(i, lossy[i].value);
+void write(idl::Update::Builder builder, const membership::update& source) {
+  builder.setNode(source.subject.node.value);
+  builder.setEpoch(source.subject.epoch.value);
+  builder.setIncarnation(source.incarnation);
+  builder.setState(static_cast<idl::State>(source.state));
+  builder.setMode(static_cast<idl::Mode>(source.mode));
+  builder.setWorkerLag(source.worker_lag);
+  builder.setReporterHealth(source.reporter_health);
+  builder.setPort(source.attributes->address.port);
+  builder.setAddressHigh(address_half(source.attributes->address, 0));
+  builder.setAddressLow(address_half(source.attributes->address, 8));
+  builder.setReporter(source.reporter.value);
+  builder.setRegistrationVersion(source.registration_version);
+  builder.setName(to_text_reader(source.attributes->name));
+  if (const auto& peers = source.attributes->lossy_peers; !peers.empty()) {
+    auto list = builder.initLossyPeers(static_cast<unsigned>(peers.size()));
+    for (unsigned i = 0; i < list.size(); ++i) list.set(i, peers[i].value);
   }
-  if (what.registration) write(to.initRegistration(), *what.registration);
+  if (source.registration) write(builder.initRegistration(), *source.registration);
 }
 
-std::size_t sum_of_bounds(const std::vector<membership::update>& updates) {
+std::size_t total_size_bound(const std::vector<membership::update>& updates) {
   std::size_t bytes = 0;
-  for (const auto& fact : updates) bytes += membership::size_bound(fact);
+  for (const auto& entry : updates) bytes += membership::size_bound(entry);
   return bytes;
 }
 
-std::vector<std::byte> bytes_of(capnp::MessageBuilder& message) {
+std::vector<std::byte> serialize(capnp::MessageBuilder& message) {
   const auto words = capnp::messageToFlatArray(message);
   const auto bytes = words.asBytes();
   std::vector<std::byte> copied(bytes.size());
@@ -106,207 +109,220 @@ std::vector<std::byte> bytes_of(capnp::MessageBuilder& message) {
   return copied;
 }
 
-/// One segment large enough for all: the bounds hold only without far pointers.
+/// Returns a size in words for the first Cap'n Proto segment, large enough to hold a whole message of `bytes`
+/// bytes. A second segment would need cross-segment (far) pointers, which `size_bound` does not account for.
 unsigned first_segment_words(std::size_t bytes) { return static_cast<unsigned>(bytes / 8 + 1); }
 
-result<membership::registration> read_registration(idl::Registration::Reader from) {
-  membership::registration document;
-  document.version = from.getVersion();
-  if (!is_zone(view_of(from.getZone()))) return bad("a zone is not of A-Z a-z 0-9 . _ - and /");
-  document.zone = text_of(from.getZone());
-  const auto services = from.getServices();
+result<membership::registration> read_registration(idl::Registration::Reader reader) {
+  membership::registration parsed;
+  parsed.version = reader.getVersion();
+  if (!is_valid_zone(view_of(reader.getZone())))
+    return protocol_error("invalid zone name; the allowed characters are A-Z a-z 0-9 . _ - and /");
+  parsed.zone = text_of(reader.getZone());
+  const auto services = reader.getServices();
   if (services.size() > membership::max_services)
-    return bad("a registration lists " + std::to_string(services.size()) + " services");
-  document.services.reserve(services.size());
+    return protocol_error("registration lists too many services (" + std::to_string(services.size()) + ")");
+  parsed.services.reserve(services.size());
   for (const auto service : services) {
-    auto name = read_name(service.getName(), service_name_bytes_max, "a service's name");
+    auto name = read_name(service.getName(), max_service_name_bytes, "the service name");
     if (!name) return name.error();
-    document.services.push_back({std::move(*name), service.getInterfaceId(), service.getWeight()});
-    document.services.back().stuck = service.getStuck();
-    for (const auto bound : service.getMethods()) document.services.back().methods.bounds.push_back(bound);
+    parsed.services.push_back({std::move(*name), service.getInterfaceId(), service.getWeight()});
+    parsed.services.back().stuck = service.getStuck();
+    for (const auto bound : service.getMethods()) parsed.services.back().methods.bounds.push_back(bound);
   }
-  if (!membership::is_within_limits(document))
-    return bad("a registration has an empty name, a weight out of bounds or methods out of order");
-  return document;
+  if (!membership::is_within_limits(parsed))
+    return protocol_error("registration has an empty name, an out-of-range weight or unsorted method ranges");
+  return parsed;
 }
 
-result<std::vector<node_id>> read_lossy(capnp::List<std::uint64_t>::Reader from) {
-  if (from.size() > membership::max_lossy_peers)
-    return bad("a node lists " + std::to_string(from.size()) + " peers that packets are lost to");
-  std::vector<node_id> all;
-  for (const auto node : from) all.push_back({node});
-  if (std::adjacent_find(all.begin(), all.end(), std::greater_equal<>{}) != all.end())
-    return bad("a list of peers that packets are lost to is out of order");
-  return all;
+result<std::vector<node_id>> read_lossy_peers(capnp::List<std::uint64_t>::Reader reader) {
+  if (reader.size() > membership::max_lossy_peers)
+    return protocol_error("membership update lists too many peers with packet loss (" +
+                          std::to_string(reader.size()) + ")");
+  std::vector<node_id> peers;
+  for (const auto node : reader) peers.push_back({node});
+  if (std::adjacent_find(peers.begin(), peers.end(), std::greater_equal<>{}) != peers.end())
+    return protocol_error("list of peers with packet loss is not in strictly ascending order");
+  return peers;
 }
 
-result<membership::update> read_update(idl::Update::Reader from) {
-  membership::update what;
-  what.subject = {{from.getNode()}, {from.getEpoch()}};
-  what.incarnation = from.getIncarnation();
-  if (from.getState() > idl::State::LEFT || from.getMode() > idl::Mode::DRAINING)
-    return bad("an update with an unknown state or mode");
-  what.state = static_cast<membership::state>(from.getState());
-  what.mode = static_cast<membership::mode>(from.getMode());
-  what.worker_lag = from.getWorkerLag();
-  what.reporter_health = from.getReporterHealth();
-  if (what.worker_lag > membership::max_worker_lag) return bad("an update with an unknown lag of workers");
-  what.reporter = {from.getReporter()};
-  what.registration_version = from.getRegistrationVersion();
-  auto name = read_name(from.getName(), node_name_bytes_max, "a node's name");
+result<membership::update> read_update(idl::Update::Reader reader) {
+  membership::update parsed;
+  parsed.subject = {{reader.getNode()}, {reader.getEpoch()}};
+  parsed.incarnation = reader.getIncarnation();
+  if (reader.getState() > idl::State::LEFT || reader.getMode() > idl::Mode::DRAINING)
+    return protocol_error("membership update has an unknown state or mode");
+  parsed.state = static_cast<membership::state>(reader.getState());
+  parsed.mode = static_cast<membership::mode>(reader.getMode());
+  parsed.worker_lag = reader.getWorkerLag();
+  parsed.reporter_health = reader.getReporterHealth();
+  if (parsed.worker_lag > membership::max_worker_lag)
+    return protocol_error("membership update has an unknown worker lag level");
+  parsed.reporter = {reader.getReporter()};
+  parsed.registration_version = reader.getRegistrationVersion();
+  auto name = read_name(reader.getName(), max_node_name_bytes, "the node name");
   if (!name) return name.error();
-  if (!what.subject.node || !what.subject.epoch || name->empty()) return bad("an update about nobody");
-  auto lossy = read_lossy(from.getLossyPeers());
-  if (!lossy) return lossy.error();
-  what.attributes = membership::make_attributes(
-      std::move(*name), make_endpoint(from.getAddressHigh(), from.getAddressLow(), from.getPort()),
-      std::move(*lossy));
-  if (!from.hasRegistration()) return what;
-  auto document = read_registration(from.getRegistration());
-  if (!document) return document.error();
-  what.registration = std::make_shared<const membership::registration>(std::move(*document));
-  return what;
+  if (!parsed.subject.node || !parsed.subject.epoch || name->empty())
+    return protocol_error("membership update lacks the node's id, epoch or name");
+  auto lossy_peers = read_lossy_peers(reader.getLossyPeers());
+  if (!lossy_peers) return lossy_peers.error();
+  parsed.attributes = membership::make_attributes(
+      std::move(*name), make_endpoint(reader.getAddressHigh(), reader.getAddressLow(), reader.getPort()),
+      std::move(*lossy_peers));
+  if (!reader.hasRegistration()) return parsed;
+  auto parsed_registration = read_registration(reader.getRegistration());
+  if (!parsed_registration) return parsed_registration.error();
+  parsed.registration = std::make_shared<const membership::registration>(std::move(*parsed_registration));
+  return parsed;
 }
 
-result<void> read_updates(capnp::List<idl::Update>::Reader from, std::size_t bytes,
-                          std::vector<membership::update>& into) {
-  if (from.size() > bytes / update_bytes_min)
-    return bad("a list claims " + std::to_string(from.size()) + " updates in " + std::to_string(bytes) +
-               " bytes");
-  into.reserve(from.size());
-  for (const auto update : from) {
-    auto what = read_update(update);
-    if (!what) return what.error();
-    into.push_back(std::move(*what));
+result<void> read_updates(capnp::List<idl::Update>::Reader reader, std::size_t bytes,
+                          std::vector<membership::update>& updates) {
+  if (reader.size() > bytes / min_update_bytes)
+    return protocol_error("list of " + std::to_string(reader.size()) +
+                          " updates cannot fit in a message of " + std::to_string(bytes) + " bytes");
+  updates.reserve(reader.size());
+  for (const auto update : reader) {
+    auto parsed = read_update(update);
+    if (!parsed) return parsed.error();
+    updates.push_back(std::move(*parsed));
   }
   return {};
 }
 
-/// Whether a message may be read any further.
-result<void> admit(std::uint16_t protocol, std::uint64_t theirs, std::uint64_t ours) {
+/// Rejects a message that uses another protocol version or belongs to another cluster.
+result<void> check_header(std::uint16_t protocol, std::uint64_t message_cluster,
+                          std::uint64_t local_cluster) {
   if (protocol != idl::GOSSIP_PROTOCOL)
-    return error{code::unimplemented, "gossip of protocol version " + std::to_string(protocol) +
-                                          "; this node speaks " + std::to_string(idl::GOSSIP_PROTOCOL)};
-  if (theirs != ours)
-    return error{code::permission_denied,
-                 "gossip of another cluster (" + to_hex(theirs) + "; this is " + to_hex(ours) + ")"};
+    return error{code::unimplemented, "unsupported gossip protocol version " + std::to_string(protocol) +
+                                          "; this node uses version " + std::to_string(idl::GOSSIP_PROTOCOL)};
+  if (message_cluster != local_cluster)
+    return error{code::permission_denied, "gossip from another cluster (cluster hash " +
+                                              to_hex(message_cluster) + ", expected " +
+                                              to_hex(local_cluster) + ")"};
   return {};
 }
 
-result<packet> read(idl::Packet::Reader from, std::size_t bytes, std::uint64_t cluster) {
-  if (auto admitted = admit(from.getProtocol(), from.getCluster(), cluster); !admitted)
-    return admitted.error();
-  if (from.getKind() > idl::PacketKind::GOSSIP) return bad("a packet of unknown kind");
-  packet what;
-  what.kind = static_cast<packet_kind>(from.getKind());
-  const auto sender = from.getFrom();
-  what.from = {{sender.getNode()}, {sender.getEpoch()}};
-  what.from_address = make_endpoint(sender.getHigh(), sender.getLow(), sender.getPort());
-  what.sequence = from.getSequence();
-  const auto target = from.getTarget();
-  what.target = {{target.getNode()}, {target.getEpoch()}};
-  what.target_address = make_endpoint(target.getHigh(), target.getLow(), target.getPort());
-  what.digest = from.getDigest();
-  if (auto fine = read_updates(from.getUpdates(), bytes, what.updates); !fine) return fine.error();
-  return what;
+result<packet> read(idl::Packet::Reader reader, std::size_t bytes, std::uint64_t cluster) {
+  if (auto status = check_header(reader.getProtocol(), reader.getCluster(), cluster); !status)
+    return status.error();
+  if (reader.getKind() > idl::PacketKind::GOSSIP) return protocol_error("unknown gossip packet kind");
+  packet parsed;
+  parsed.kind = static_cast<packet_kind>(reader.getKind());
+  const auto sender = reader.getFrom();
+  parsed.from = {{sender.getNode()}, {sender.getEpoch()}};
+  parsed.from_address = make_endpoint(sender.getHigh(), sender.getLow(), sender.getPort());
+  parsed.sequence = reader.getSequence();
+  const auto target = reader.getTarget();
+  parsed.target = {{target.getNode()}, {target.getEpoch()}};
+  parsed.target_address = make_endpoint(target.getHigh(), target.getLow(), target.getPort());
+  parsed.digest = reader.getDigest();
+  if (auto status = read_updates(reader.getUpdates(), bytes, parsed.updates); !status) return status.error();
+  return parsed;
 }
 
-void write(idl::Digest::Builder to, const membership::sync_digest& what) {
-  to.setNode(what.subject.node.value);
-  to.setEpoch(what.subject.epoch.value);
-  to.setIncarnation(what.incarnation);
-  to.setRegistrationVersion(what.version);
-  to.setState(static_cast<idl::State>(what.state));
+void write(idl::Digest::Builder builder, const membership::sync_digest& digest) {
+  builder.setNode(digest.subject.node.value);
+  builder.setEpoch(digest.subject.epoch.value);
+  builder.setIncarnation(digest.incarnation);
+  builder.setRegistrationVersion(digest.registration_version);
+  builder.setState(static_cast<idl::State>(digest.state));
 }
 
-result<membership::sync_digest> read_digest(idl::Digest::Reader from) {
-  if (from.getState() > idl::State::LEFT) return bad("a digest with an unknown state");
-  return membership::sync_digest{{{from.getNode()}, {from.getEpoch()}},
-                                 from.getIncarnation(),
-                                 from.getRegistrationVersion(),
-                                 static_cast<membership::state>(from.getState())};
+result<membership::sync_digest> read_digest(idl::Digest::Reader reader) {
+  if (reader.getState() > idl::State::LEFT) return protocol_error("digest has an unknown member state");
+  return membership::sync_digest{{{reader.getNode()}, {reader.getEpoch()}},
+                                 reader.getIncarnation(),
+                                 reader.getRegistrationVersion(),
+                                 static_cast<membership::state>(reader.getState())};
 }
 
-/// Lists of structs may claim more entries than there are bytes for.
+/// Rejects a list that claims more elements than the message can hold, which Cap'n Proto allows for lists of
+/// structs.
 template <class List>
-result<void> check_room(const List& list, std::size_t entry_bytes, std::size_t bytes) {
+result<void> check_list_size(const List& list, std::size_t entry_bytes, std::size_t bytes) {
   if (list.size() <= bytes / entry_bytes) return {};
-  return bad("a list claims " + std::to_string(list.size()) + " entries in " + std::to_string(bytes) +
-             " bytes");
+  return protocol_error("list of " + std::to_string(list.size()) + " entries cannot fit in a message of " +
+                        std::to_string(bytes) + " bytes");
 }
 
-result<void> read_digests(capnp::List<idl::Digest>::Reader from, std::size_t bytes,
-                          std::vector<membership::sync_digest>& into) {
-  if (auto fine = check_room(from, digest_bytes, bytes); !fine) return fine;
-  into.reserve(from.size());
-  for (const auto digest : from) {
-    auto what = read_digest(digest);
-    if (!what) return what.error();
-    into.push_back(*what);
+result<void> read_digests(capnp::List<idl::Digest>::Reader reader, std::size_t bytes,
+                          std::vector<membership::sync_digest>& digests) {
+  if (auto status = check_list_size(reader, digest_bytes, bytes); !status) return status;
+  digests.reserve(reader.size());
+  for (const auto digest : reader) {
+    auto parsed = read_digest(digest);
+    if (!parsed) return parsed.error();
+    digests.push_back(*parsed);
   }
   return {};
 }
 
-result<void> read_sums(idl::Sync::Reader from, sync_message& what) {
-  const auto sums = from.getSums();
-  const auto ranges = from.getSumRanges();
+result<void> read_sums(idl::Sync::Reader reader, sync_message& message) {
+  const auto sums = reader.getSums();
+  const auto ranges = reader.getSumRanges();
   if (sums.size() != ranges.size())
-    return bad(std::to_string(sums.size()) + " sums of " + std::to_string(ranges.size()) + " ranges");
-  what.sums_level = from.getSumsLevel();
-  what.sums.reserve(sums.size());
-  for (unsigned i = 0; i < sums.size(); ++i) what.sums.push_back({ranges[i], sums[i]});
+    return protocol_error("membership sync message has " + std::to_string(sums.size()) + " checksums for " +
+                          std::to_string(ranges.size()) + " ranges");
+  message.sums_level = reader.getSumsLevel();
+  message.sums.reserve(sums.size());
+  for (unsigned i = 0; i < sums.size(); ++i) message.sums.push_back({ranges[i], sums[i]});
   return {};
 }
 
-result<sync_message> read(idl::Sync::Reader from, std::size_t bytes, std::uint64_t cluster) {
-  if (auto admitted = admit(from.getProtocol(), from.getCluster(), cluster); !admitted)
-    return admitted.error();
-  if (from.getKind() > idl::SyncKind::PONG) return bad("a sync message of unknown kind");
-  sync_message what;
-  what.kind = static_cast<membership::sync_kind>(from.getKind());
-  what.from = {{from.getNode()}, {from.getEpoch()}};
-  what.target = {{from.getTargetNode()}, {from.getTargetEpoch()}};
-  what.bits = from.getBits();
-  what.members = from.getMembers();
-  what.digest = from.getDigest();
-  what.more = from.getMore();
-  if (auto fine = read_sums(from, what); !fine) return fine.error();
-  what.covered_level = from.getCoveredLevel();
-  const auto covered = from.getCovered();
-  for (const auto range : covered) what.covered.push_back(range);
-  if (auto fine = read_digests(from.getDigests(), bytes, what.digests); !fine) return fine.error();
-  if (auto fine = read_digests(from.getTombstones(), bytes, what.tombstones); !fine) return fine.error();
-  const auto wants = from.getWants();
-  if (auto fine = check_room(wants, want_bytes, bytes); !fine) return fine.error();
-  for (const auto want : wants) what.wants.push_back({{want.getNode()}, want.getRegistrationVersion()});
-  const auto others = from.getAlternatives();
-  if (auto fine = check_room(others, address_bytes, bytes); !fine) return fine.error();
-  for (const auto other : others)
-    what.others.push_back(make_endpoint(other.getHigh(), other.getLow(), other.getPort()));
-  if (auto fine = read_updates(from.getUpdates(), bytes, what.facts); !fine) return fine.error();
-  return what;
+result<sync_message> read(idl::Sync::Reader reader, std::size_t bytes, std::uint64_t cluster) {
+  if (auto status = check_header(reader.getProtocol(), reader.getCluster(), cluster); !status)
+    return status.error();
+  if (reader.getKind() > idl::SyncKind::PONG) return protocol_error("unknown membership sync message kind");
+  sync_message message;
+  message.kind = static_cast<membership::sync_kind>(reader.getKind());
+  message.from = {{reader.getNode()}, {reader.getEpoch()}};
+  message.target = {{reader.getTargetNode()}, {reader.getTargetEpoch()}};
+  message.log2_buckets = reader.getBits();
+  message.member_count = reader.getMembers();
+  message.digest = reader.getDigest();
+  message.more = reader.getMore();
+  if (auto status = read_sums(reader, message); !status) return status.error();
+  message.covered_level = reader.getCoveredLevel();
+  const auto covered = reader.getCovered();
+  for (const auto range : covered) message.covered.push_back(range);
+  if (auto status = read_digests(reader.getDigests(), bytes, message.digests); !status) return status.error();
+  if (auto status = read_digests(reader.getTombstones(), bytes, message.tombstones); !status)
+    return status.error();
+  const auto wants = reader.getWants();
+  if (auto status = check_list_size(wants, want_bytes, bytes); !status) return status.error();
+  for (const auto want : wants) message.wants.push_back({{want.getNode()}, want.getRegistrationVersion()});
+  const auto alternatives = reader.getAlternatives();
+  if (auto status = check_list_size(alternatives, address_bytes, bytes); !status) return status.error();
+  for (const auto alternative : alternatives)
+    message.alternatives.push_back(
+        make_endpoint(alternative.getHigh(), alternative.getLow(), alternative.getPort()));
+  if (auto status = read_updates(reader.getUpdates(), bytes, message.updates); !status) return status.error();
+  return message;
 }
 
-/// Copies to aligned words and reads `Struct` with limits in proportion to the bytes.
+/// Copies `bytes` to an aligned buffer and parses them as `Struct`, with a traversal limit proportional to
+/// their size. `description` names the message in errors.
 template <class Value, class Struct>
-result<Value> decode(std::span<const std::byte> bytes, std::size_t bytes_max, std::uint64_t cluster,
-                     const char* what) {
-  if (bytes.size() > bytes_max)
-    return error{code::resource_exhausted, std::string(what) + " of " + std::to_string(bytes.size()) +
-                                               " bytes exceeds " + std::to_string(bytes_max)};
+result<Value> decode(std::span<const std::byte> bytes, std::size_t max_bytes, std::uint64_t cluster,
+                     const char* description) {
+  if (bytes.size() > max_bytes)
+    return error{code::resource_exhausted, std::string(description) + " of " + std::to_string(bytes.size()) +
+                                               " bytes exceeds the limit of " + std::to_string(max_bytes)};
   if (bytes.empty() || bytes.size() % sizeof(capnp::word) != 0)
-    return bad(std::string(what) + " of " + std::to_string(bytes.size()) + " bytes is not whole words");
+    return protocol_error(std::string(description) + " of " + std::to_string(bytes.size()) +
+                          " bytes is empty or not a multiple of 8 bytes long");
   auto words = kj::heapArray<capnp::word>(bytes.size() / sizeof(capnp::word));
   std::memcpy(words.begin(), bytes.data(), bytes.size());
   capnp::ReaderOptions limits;
-  limits.traversalLimitInWords = 2 * words.size() + 64;  // an honest reading visits everything about once
+  limits.traversalLimitInWords = 2 * words.size() + 64;  // Parsing reads each word about once.
   limits.nestingLimit = max_nesting_depth;
   std::optional<result<Value>> outcome;
-  const auto read_whole = catching_kj(what, [&] {
+  const auto status = catch_kj_errors(description, [&] {
     capnp::FlatArrayMessageReader message(words, limits);
     outcome = read(message.getRoot<Struct>(), bytes.size(), cluster);
   });
-  if (!read_whole) return read_whole.error();
+  if (!status) return status.error();
   return std::move(*outcome);
 }
 
@@ -314,92 +330,92 @@ result<Value> decode(std::span<const std::byte> bytes, std::size_t bytes_max, st
 
 std::uint64_t cluster_hash(std::string_view cluster) { return hash_of(cluster); }
 
-std::vector<std::byte> encode(const packet& what, std::uint64_t cluster) {
+std::vector<std::byte> encode(const packet& source, std::uint64_t cluster) {
   capnp::MallocMessageBuilder message(
-      first_segment_words(packet_overhead_bytes + sum_of_bounds(what.updates)));
-  auto to = message.initRoot<idl::Packet>();
-  to.setProtocol(idl::GOSSIP_PROTOCOL);
-  to.setKind(static_cast<idl::PacketKind>(what.kind));
-  to.setCluster(cluster);
-  auto sender = to.getFrom();
-  sender.setNode(what.from.node.value);
-  sender.setEpoch(what.from.epoch.value);
-  sender.setHigh(half(what.from_address, 0));
-  sender.setLow(half(what.from_address, 8));
-  sender.setPort(what.from_address.port);
-  to.setSequence(what.sequence);
-  auto target = to.getTarget();
-  target.setNode(what.target.node.value);
-  target.setEpoch(what.target.epoch.value);
-  target.setHigh(half(what.target_address, 0));
-  target.setLow(half(what.target_address, 8));
-  target.setPort(what.target_address.port);
-  to.setDigest(what.digest);
-  auto updates = to.initUpdates(static_cast<unsigned>(what.updates.size()));
-  for (unsigned i = 0; i < updates.size(); ++i) write(updates[i], what.updates[i]);
-  return bytes_of(message);
+      first_segment_words(packet_overhead_bytes + total_size_bound(source.updates)));
+  auto builder = message.initRoot<idl::Packet>();
+  builder.setProtocol(idl::GOSSIP_PROTOCOL);
+  builder.setKind(static_cast<idl::PacketKind>(source.kind));
+  builder.setCluster(cluster);
+  auto sender = builder.getFrom();
+  sender.setNode(source.from.node.value);
+  sender.setEpoch(source.from.epoch.value);
+  sender.setHigh(address_half(source.from_address, 0));
+  sender.setLow(address_half(source.from_address, 8));
+  sender.setPort(source.from_address.port);
+  builder.setSequence(source.sequence);
+  auto target = builder.getTarget();
+  target.setNode(source.target.node.value);
+  target.setEpoch(source.target.epoch.value);
+  target.setHigh(address_half(source.target_address, 0));
+  target.setLow(address_half(source.target_address, 8));
+  target.setPort(source.target_address.port);
+  builder.setDigest(source.digest);
+  auto updates = builder.initUpdates(static_cast<unsigned>(source.updates.size()));
+  for (unsigned i = 0; i < updates.size(); ++i) write(updates[i], source.updates[i]);
+  return serialize(message);
 }
 
-std::vector<std::byte> encode(const sync_message& what, std::uint64_t cluster) {
-  capnp::MallocMessageBuilder message(first_segment_words(membership::size_bound(what)));
-  auto to = message.initRoot<idl::Sync>();
-  to.setProtocol(idl::GOSSIP_PROTOCOL);
-  to.setKind(static_cast<idl::SyncKind>(what.kind));
-  to.setBits(what.bits);
-  to.setSumsLevel(what.sums_level);
-  to.setCoveredLevel(what.covered_level);
-  to.setMore(what.more);
-  to.setCluster(cluster);
-  to.setNode(what.from.node.value);
-  to.setEpoch(what.from.epoch.value);
-  to.setTargetNode(what.target.node.value);
-  to.setTargetEpoch(what.target.epoch.value);
-  to.setDigest(what.digest);
-  to.setMembers(what.members);
-  // An empty list takes no word at all when it is not there.
-  const auto each = [](const auto& from, auto&& init, auto&& set) {
-    if (from.empty()) return;
-    auto list = init(static_cast<unsigned>(from.size()));
-    for (unsigned i = 0; i < list.size(); ++i) set(list, i, from[i]);
+std::vector<std::byte> encode(const sync_message& source, std::uint64_t cluster) {
+  capnp::MallocMessageBuilder message(first_segment_words(membership::size_bound(source)));
+  auto builder = message.initRoot<idl::Sync>();
+  builder.setProtocol(idl::GOSSIP_PROTOCOL);
+  builder.setKind(static_cast<idl::SyncKind>(source.kind));
+  builder.setBits(source.log2_buckets);
+  builder.setSumsLevel(source.sums_level);
+  builder.setCoveredLevel(source.covered_level);
+  builder.setMore(source.more);
+  builder.setCluster(cluster);
+  builder.setNode(source.from.node.value);
+  builder.setEpoch(source.from.epoch.value);
+  builder.setTargetNode(source.target.node.value);
+  builder.setTargetEpoch(source.target.epoch.value);
+  builder.setDigest(source.digest);
+  builder.setMembers(source.member_count);
+  // Empty lists are left unset, so that they take no space in the message.
+  const auto write_list = [](const auto& entries, auto&& init, auto&& set) {
+    if (entries.empty()) return;
+    auto list = init(static_cast<unsigned>(entries.size()));
+    for (unsigned i = 0; i < list.size(); ++i) set(list, i, entries[i]);
   };
-  const auto put = [](auto& list, unsigned i, const auto& entry) { write(list[i], entry); };
-  each(
-      what.sums, [&](unsigned n) { return to.initSums(n); },
+  const auto write_entry = [](auto& list, unsigned i, const auto& entry) { write(list[i], entry); };
+  write_list(
+      source.sums, [&](unsigned n) { return builder.initSums(n); },
       [](auto& list, unsigned i, const auto& entry) { list.set(i, entry.sum); });
-  each(
-      what.sums, [&](unsigned n) { return to.initSumRanges(n); },
+  write_list(
+      source.sums, [&](unsigned n) { return builder.initSumRanges(n); },
       [](auto& list, unsigned i, const auto& entry) { list.set(i, entry.range); });
-  each(
-      what.covered, [&](unsigned n) { return to.initCovered(n); },
+  write_list(
+      source.covered, [&](unsigned n) { return builder.initCovered(n); },
       [](auto& list, unsigned i, std::uint16_t range) { list.set(i, range); });
-  each(
-      what.digests, [&](unsigned n) { return to.initDigests(n); }, put);
-  each(
-      what.wants, [&](unsigned n) { return to.initWants(n); },
+  write_list(
+      source.digests, [&](unsigned n) { return builder.initDigests(n); }, write_entry);
+  write_list(
+      source.wants, [&](unsigned n) { return builder.initWants(n); },
       [](auto& list, unsigned i, const auto& entry) {
         list[i].setNode(entry.node.value);
         list[i].setRegistrationVersion(entry.version);
       });
-  each(
-      what.facts, [&](unsigned n) { return to.initUpdates(n); }, put);
-  each(
-      what.tombstones, [&](unsigned n) { return to.initTombstones(n); }, put);
-  each(
-      what.others, [&](unsigned n) { return to.initAlternatives(n); },
+  write_list(
+      source.updates, [&](unsigned n) { return builder.initUpdates(n); }, write_entry);
+  write_list(
+      source.tombstones, [&](unsigned n) { return builder.initTombstones(n); }, write_entry);
+  write_list(
+      source.alternatives, [&](unsigned n) { return builder.initAlternatives(n); },
       [](auto& list, unsigned i, const endpoint& entry) {
-        list[i].setHigh(half(entry, 0));
-        list[i].setLow(half(entry, 8));
+        list[i].setHigh(address_half(entry, 0));
+        list[i].setLow(address_half(entry, 8));
         list[i].setPort(entry.port);
       });
-  return bytes_of(message);
+  return serialize(message);
 }
 
 result<packet> decode_packet(std::span<const std::byte> bytes, std::uint64_t cluster) {
-  return decode<packet, idl::Packet>(bytes, packet_bytes_limit, cluster, "a gossip packet");
+  return decode<packet, idl::Packet>(bytes, max_decoded_packet_bytes, cluster, "a gossip packet");
 }
 
 result<sync_message> decode_sync(std::span<const std::byte> bytes, std::uint64_t cluster) {
-  return decode<sync_message, idl::Sync>(bytes, sync_message_bytes_max, cluster, "a sync message");
+  return decode<sync_message, idl::Sync>(bytes, max_sync_message_bytes, cluster, "a sync message");
 }
 
 }  // namespace troupe::membership

@@ -1,4 +1,4 @@
-// What a core wants done, and what it has counted.
+// The outputs of the SWIM state machine: the I/O that it asks its caller to perform, and its statistics.
 #pragma once
 
 #include <cstdint>
@@ -11,54 +11,59 @@
 
 namespace troupe::membership {
 
-/// What the core wants done. The actor performs everything and empties it before the next call.
+/// The side effects requested by `swim`. The caller must perform all of them and call `clear` before it calls
+/// `swim` again.
 struct actions {
-  struct send {
-    endpoint to;
-    packet what;
+  struct outgoing_packet {
+    endpoint destination;
+    packet payload;
   };
-  std::vector<send> packets;
-  struct stream_ping {
-    identity who;
-    endpoint at;
+  std::vector<outgoing_packet> packets;
+  struct tcp_ping {
+    identity target;
+    endpoint address;
     std::uint64_t sequence;
   };
-  std::vector<stream_ping> stream_pings;  // open a stream there, too; say `stream_answered` if it is `who`
-  std::vector<endpoint> syncs;            // open a stream there and run a sync, as sync.hpp says
-  std::vector<event> events;              // in the order in which they happened
-  std::vector<std::string> notes;         // one line each, worth a warning in the log
-  std::optional<identity> renewed;  // who this node is from now on: it has outlived a later life of its own
-  std::string end;                  // why this node must end; empty: it need not
+  /// Pings to send over TCP. If the target responds, the caller reports it with `swim::on_tcp_ping_ack`.
+  std::vector<tcp_ping> tcp_pings;
+  std::vector<endpoint> syncs;        // peers to run a push-pull sync with (see sync.hpp)
+  std::vector<event> events;          // oldest first
+  std::vector<std::string> warnings;  // single-line messages to log
+  /// Set if this node has raised its epoch, the number that distinguishes the runs of its process.
+  std::optional<identity> new_identity;
+  std::string stop_reason;  // if not empty, the node must stop for this reason
 
   void clear() {
     packets.clear();
-    stream_pings.clear();
+    tcp_pings.clear();
     syncs.clear();
     events.clear();
-    notes.clear();
-    renewed.reset();
-    end.clear();
+    warnings.clear();
+    new_identity.reset();
+    stop_reason.clear();
   }
 };
 
-/// Since the core began. The part that a line is about counts it.
+/// Cumulative statistics since the state machine was constructed.
 struct counters {
   std::uint64_t pings = 0, acks = 0, indirect = 0, suspicions = 0, refutations = 0, deaths = 0;
-  std::uint64_t dropped_members = 0;        // beyond options::max_members
-  std::uint64_t ignored_packets = 0;        // for somebody else, or without sense
-  std::uint64_t ignored_updates = 0;        // beyond their bounds
-  std::uint64_t stalls = 0;                 // this node was not running for longer than a probe may take
-  std::uint64_t syncs = 0, sync_bytes = 0;  // brought to their end; bytes told in all, at most
-  /// Sent elsewhere, being busy; ended by a bad message.
+  std::uint64_t dropped_members = 0;  // updates ignored because the member table was full
+  std::uint64_t ignored_packets = 0;  // packets that were invalid or meant for another process
+  std::uint64_t ignored_updates = 0;  // updates ignored because a field was out of bounds
+  std::uint64_t stalls = 0;           // times the process paused for longer than `max_probe_timeout`
+  /// Completed member list exchanges (syncs), and an upper bound on the bytes sent in sync responses.
+  std::uint64_t syncs = 0, sync_bytes = 0;
+  /// Full state exchanges (syncs) that this node rejected because it was busy, and those aborted by an
+  /// invalid message.
   std::uint64_t rejected_syncs = 0, malformed_syncs = 0;
-  /// Asked for; of them answered, where no packet was.
+  /// Pings sent over TCP because a UDP ping timed out, and probes that succeeded only over TCP.
   std::uint64_t tcp_fallback_pings = 0, tcp_fallback_acks = 0;
-  std::uint64_t suspicions_rate_limited = 0;  // beyond options::max_suspicions_per_reporter, without effect
-  std::uint64_t suspicions_untrusted = 0;     // of accusers beyond options::max_reporter_health_multiplier
-  std::uint64_t dropped_broadcasts = 0;       // beyond news_max in gossiper.cpp
-  std::uint64_t dropped_indirect_pings = 0;   // pings in others' places, beyond what may be open
-  std::uint64_t isolations = 0;               // times this node took itself for isolated
-  std::uint64_t deferred_deaths = 0;          // due while it could not trust itself
+  std::uint64_t suspicions_rate_limited = 0;  // suspicions dropped by `max_suspicions_per_reporter`
+  std::uint64_t suspicions_untrusted = 0;  // confirmations of a suspicion whose reporter was itself unhealthy
+  std::uint64_t dropped_broadcasts = 0;    // updates evicted from the full broadcast queue
+  std::uint64_t dropped_indirect_pings = 0;  // ping requests dropped because too many were in flight
+  std::uint64_t isolations = 0;              // times this node concluded that its own network was down
+  std::uint64_t deferred_deaths = 0;         // times a suspicion expired with too little evidence of death
 };
 
 }  // namespace troupe::membership

@@ -8,19 +8,21 @@ namespace troupe::membership {
 
 namespace {
 
-/// Entries that do not fit are passed over, but not without end.
-constexpr int passed_over_max = 64;
+/// The search for updates to put in a packet stops after it has skipped this many queued updates as too large
+/// or redundant.
+constexpr int max_skipped = 64;
 
-/// Tellings of the most urgent news that go before the first one of this.
-constexpr int handicap_of(urgency how_urgent) {
-  switch (how_urgent) {
-    case urgency::refutation:
-    case urgency::failure:
+/// Returns how many times a newly queued update is treated as having been sent already. The least-sent
+/// updates are gossiped first, so a higher number delays the update.
+constexpr int transmit_penalty(broadcast_priority priority) {
+  switch (priority) {
+    case broadcast_priority::refutation:
+    case broadcast_priority::failure:
       return 0;
-    case urgency::join:
-    case urgency::registration:
+    case broadcast_priority::join:
+    case broadcast_priority::registration:
       return 1;
-    case urgency::load:
+    case broadcast_priority::load:
       return 3;
   }
   return 0;
@@ -28,78 +30,86 @@ constexpr int handicap_of(urgency how_urgent) {
 
 }  // namespace
 
-void dissemination::announce(update what, urgency how_urgent, int budget) {
-  if (what.registration && size_bound(what) > update_bytes_max_) what.registration.reset();
-  const node_id subject = what.subject.node;
+void dissemination::enqueue(update payload, broadcast_priority priority, int transmit_limit) {
+  if (payload.registration && size_bound(payload) > max_update_bytes_) payload.registration.reset();
+  const node_id subject = payload.subject.node;
   if (const auto found = entries_.find(subject); found != entries_.end()) {
-    how_urgent = std::min(how_urgent, found->second.position.how_urgent);
-    // The replaced one may have carried a document that has not reached everybody.
-    auto& before = found->second.what;
-    if (!what.registration && before.registration && before.subject == what.subject &&
-        what.state == state::alive && before.registration_version == what.registration_version)
-      what.registration = std::move(before.registration);
+    priority = std::min(priority, found->second.position.priority);
+    // Carry over the service list (registration) from the replaced update, because it may not have reached
+    // all members yet.
+    auto& previous = found->second.payload;
+    if (!payload.registration && previous.registration && previous.subject == payload.subject &&
+        payload.state == state::alive && previous.registration_version == payload.registration_version)
+      payload.registration = std::move(previous.registration);
   }
-  forget(subject);
-  const rank position{handicap_of(how_urgent), how_urgent, next_age_--, subject};
-  const auto bytes = size_bound(what);
+  remove(subject);
+  const rank position{transmit_penalty(priority), priority, next_age_--, subject};
+  const auto bytes = size_bound(payload);
   order_.insert(position);
   bytes_ += bytes;
-  entries_.emplace(subject, entry{std::move(what), bytes, budget, budget, position});
-  if (entries_.size() <= entries_max_) return;
+  entries_.emplace(subject, entry{std::move(payload), bytes, transmit_limit, transmit_limit, position});
+  if (entries_.size() <= max_entries_) return;
   ++dropped_;
-  forget(std::prev(order_.end())->subject);
+  remove(std::prev(order_.end())->subject);
 }
 
-void dissemination::take(std::size_t bytes, node_id receiver, std::vector<update>& into) {
-  const auto already = into.size();
-  const auto has = [&](node_id subject) {
-    return std::any_of(into.begin(), into.begin() + static_cast<std::ptrdiff_t>(already),
-                       [&](const update& known) { return known.subject.node == subject; });
+void dissemination::append_pending(std::size_t available_bytes, node_id receiver,
+                                   std::vector<update>& updates) {
+  const auto initial_size = updates.size();
+  const auto is_included = [&](node_id subject) {
+    return std::any_of(updates.begin(), updates.begin() + static_cast<std::ptrdiff_t>(initial_size),
+                       [&](const update& included) { return included.subject.node == subject; });
   };
-  const auto smallest_bytes = size_bound(update{});  // with less room than this, nothing more can fit
+  const auto smallest_bytes = size_bound(update{});  // the size of an empty update
   std::vector<node_id> taken;
-  int passed_over = 0;
+  int skipped = 0;
   for (const auto& position : order_) {
-    if (bytes < smallest_bytes || passed_over > passed_over_max) break;
+    if (available_bytes < smallest_bytes || skipped > max_skipped) break;
     const auto& candidate = entries_.at(position.subject);
-    const bool known_better = position.subject == receiver && candidate.what.state == state::alive;
-    if (candidate.bytes > bytes || known_better || has(position.subject)) {
-      ++passed_over;
+    const bool is_redundant = position.subject == receiver && candidate.payload.state == state::alive;
+    if (candidate.bytes > available_bytes || is_redundant || is_included(position.subject)) {
+      ++skipped;
       continue;
     }
-    bytes -= candidate.bytes;
-    into.push_back(candidate.what);
+    available_bytes -= candidate.bytes;
+    updates.push_back(candidate.payload);
     taken.push_back(position.subject);
   }
   for (const auto subject : taken) {
-    auto& told = entries_.at(subject);
-    order_.erase(told.position);
-    ++told.position.turn;
-    if (--told.left > 0) {
-      order_.insert(told.position);
+    auto& sent = entries_.at(subject);
+    order_.erase(sent.position);
+    ++sent.position.transmit_count;
+    if (--sent.transmits_left > 0) {
+      order_.insert(sent.position);
       continue;
     }
-    // A suspicion is not settled, and in no digest.
-    if (told.what.state != state::suspect) spent_.push_front({std::move(told.what), told.budget});
-    if (spent_.size() > spent_max) spent_.pop_back();
-    bytes_ -= told.bytes;
+    // The update has reached its retransmit limit. Keep it so that it can be sent again to peers whose member
+    // list hash differs from this node's. Suspicions are not kept, because they do not affect that hash.
+    if (sent.payload.state != state::suspect)
+      retired_.push_front({std::move(sent.payload), sent.transmit_limit});
+    if (retired_.size() > max_retired) retired_.pop_back();
+    bytes_ -= sent.bytes;
     entries_.erase(subject);
   }
 }
 
-void dissemination::retell(std::size_t bytes, node_id receiver, std::vector<update>& into) {
-  for (auto& each : spent_) {
-    const auto takes = size_bound(each.what);
-    if (each.left <= 0 || takes > bytes || each.what.subject.node == receiver) continue;
-    bytes -= takes;
-    --each.left;
-    into.push_back(each.what);
+void dissemination::append_retired(std::size_t available_bytes, node_id receiver,
+                                   std::vector<update>& updates) {
+  for (auto& retired : retired_) {
+    const auto update_bytes = size_bound(retired.payload);
+    if (retired.transmits_left <= 0 || update_bytes > available_bytes ||
+        retired.payload.subject.node == receiver)
+      continue;
+    available_bytes -= update_bytes;
+    --retired.transmits_left;
+    updates.push_back(retired.payload);
   }
-  std::erase_if(spent_, [](const spent& each) { return each.left <= 0; });
+  std::erase_if(retired_, [](const retired_entry& retired) { return retired.transmits_left <= 0; });
 }
 
-void dissemination::forget(node_id subject) {
-  std::erase_if(spent_, [&](const spent& each) { return each.what.subject.node == subject; });
+void dissemination::remove(node_id subject) {
+  std::erase_if(retired_,
+                [&](const retired_entry& retired) { return retired.payload.subject.node == subject; });
   const auto found = entries_.find(subject);
   if (found == entries_.end()) return;
   order_.erase(found->second.position);
@@ -111,7 +121,7 @@ void dissemination::clear() {
   entries_.clear();
   bytes_ = 0;
   order_.clear();
-  spent_.clear();
+  retired_.clear();
 }
 
 }  // namespace troupe::membership

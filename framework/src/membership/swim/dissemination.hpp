@@ -1,10 +1,14 @@
-// The news that is still to be told: a priority queue of updates, each with a number of tellings left.
+// The gossip broadcast queue: a priority queue of membership updates, each with a retransmit limit. It
+// corresponds to `TransmitLimitedQueue` in HashiCorp's memberlist.
 //
-// Every packet has room for a few updates. Those told least go first, so that news spreads before it is
-// repeated, the more urgent with a start of a few tellings; among equals the newest. So a storm of suspicions
-// and refutations delays a document, and does not shut it out. After its budget an update is dropped: by then
-// everybody has it with high probability (SWIM, section 4.1). One update a subject: a newer one replaces the
-// older. The last that were dropped are kept for whoever turns out not to be everybody.
+// A packet holds only a few updates. The updates that have been sent least often go first, so that new
+// information spreads before old information is repeated. Lower-priority updates start out as if they had
+// already been sent a few times. A burst of suspicions and refutations therefore delays a change to a node's
+// list of services, but cannot starve it. Ties go to the higher priority, then to the newer update.
+//
+// The queue holds one update per member; a newer update replaces the older one. An update is retired when it
+// reaches its retransmit limit, by which time all members have it with high probability (SWIM, section 4.1).
+// The most recently retired updates are kept for peers that turn out to have missed them.
 #pragma once
 
 #include <compare>
@@ -19,69 +23,75 @@
 
 namespace troupe::membership {
 
-/// What goes first. A wrong accusation must be undone before it does harm, a death known before a join.
-enum class urgency : std::uint8_t { refutation, failure, join, registration, load };
+/// Broadcast priorities, highest first. A false suspicion must be refuted before it expires, and a failure
+/// matters more than a join.
+enum class broadcast_priority : std::uint8_t { refutation, failure, join, registration, load };
 
 class dissemination {
  public:
-  /// Updates larger than `update_bytes_max` lose their document: receivers fetch it by stream. Beyond
-  /// `entries_max` subjects the last in the order is dropped.
-  dissemination(std::size_t update_bytes_max, std::size_t entries_max)
-      : update_bytes_max_(update_bytes_max), entries_max_(entries_max) {}
+  /// Creates an empty queue of updates to gossip. An update larger than `max_update_bytes` is queued without
+  /// the member's service list, which receivers then fetch in a state exchange over TCP (sync). If the queue
+  /// exceeds `max_entries`, the entry that would be sent last is dropped.
+  dissemination(std::size_t max_update_bytes, std::size_t max_entries)
+      : max_update_bytes_(max_update_bytes), max_entries_(max_entries) {}
 
-  /// To be told `budget` times. Replaces what is queued about the subject; of the two urgencies the higher
-  /// stays, since the old news has not gone out whole.
-  void announce(update what, urgency how_urgent, int budget);
+  /// Queues `payload` to be sent `transmit_limit` times, replacing any update about the same member. The
+  /// entry keeps the higher of the two priorities, because the replaced update has not finished spreading.
+  void enqueue(update payload, broadcast_priority priority, int transmit_limit);
 
-  /// Appends to `into` what fits in `bytes` (by `size_bound`), and counts it as told once. Leaves out
-  /// subjects that `into` already has, and what `receiver` knows better: that it is alive.
-  void take(std::size_t bytes, node_id receiver, std::vector<update>& into);
+  /// Appends as many queued updates to `updates` as fit in `available_bytes` (measured by `size_bound`), and
+  /// counts one transmission for each. Skips an update if `updates` already has one about the same member, or
+  /// if it only tells `receiver` that `receiver` is alive.
+  void append_pending(std::size_t available_bytes, node_id receiver, std::vector<update>& updates);
 
-  /// For a receiver whose view differs: what was told often enough and may not have reached it, the latest
-  /// first, each up to its budget once more.
-  void retell(std::size_t bytes, node_id receiver, std::vector<update>& into);
+  /// Appends updates that recently reached their retransmit limit ("retired"), newest first. Use it for a
+  /// receiver whose member list hash differs from ours, because it may have missed them. Each such update can
+  /// be sent up to its retransmit limit again.
+  void append_retired(std::size_t available_bytes, node_id receiver, std::vector<update>& updates);
 
-  void forget(node_id subject);
+  void remove(node_id subject);
   void clear();
   bool contains(node_id subject) const { return entries_.contains(subject); }
   bool empty() const { return entries_.empty(); }
-  /// Some of it was told less than `turn` times, those counted that more urgent news is ahead.
-  bool has_turn_before(int turn) const { return !order_.empty() && order_.begin()->turn < turn; }
-  /// Of all of it, by `size_bound`.
+  /// Returns true if some queued update has been sent fewer than `count` times. A low-priority update counts
+  /// as having been sent a few times from the start.
+  bool has_count_below(int count) const { return !order_.empty() && order_.begin()->transmit_count < count; }
+  /// An upper bound on the total encoded size of the queued updates, in bytes (the sum of their
+  /// `size_bound`).
   std::size_t bytes() const { return bytes_; }
   std::size_t size() const { return entries_.size(); }
   std::uint64_t dropped() const { return dropped_; }
 
  private:
   struct rank {
-    int turn;  // tellings, and those that the more urgent are ahead
-    urgency how_urgent;
-    std::uint64_t age;  // lower is newer
+    int transmit_count;  // times sent; starts above 0 for a low-priority update, so that it is sent later
+    broadcast_priority priority;
+    std::uint64_t age;  // a sequence number that counts down, so newer updates sort first
     node_id subject;
     friend auto operator<=>(const rank&, const rank&) = default;
   };
   struct entry {
-    update what;
+    update payload;
     std::size_t bytes;
-    int budget;
-    int left;
+    int transmit_limit;
+    int transmits_left;
     rank position;
   };
 
-  static constexpr std::size_t spent_max = 16;
+  static constexpr std::size_t max_retired = 16;
 
-  std::size_t update_bytes_max_;
-  std::size_t entries_max_;
+  std::size_t max_update_bytes_;
+  std::size_t max_entries_;
   std::size_t bytes_ = 0;
   std::uint64_t dropped_ = 0;
 
   std::map<node_id, entry> entries_;
   std::set<rank> order_;
-  struct spent {
-    update what;
-    int left;
+  struct retired_entry {
+    update payload;
+    int transmits_left;
   };
-  std::deque<spent> spent_;  // the latest first; nobody who is in `entries_`
+  std::deque<retired_entry> retired_;  // updates no longer queued in `entries_`, newest first
   std::uint64_t next_age_ = ~std::uint64_t{0};
 };
 

@@ -6,40 +6,40 @@
 
 namespace troupe::membership {
 
-void event_batch::note(event what, pressing how, const options& settings) {
-  waiting_.push_back(std::move(what));
-  if (how == pressing::yes)
+void event_batch::add(event new_event, release_mode release_timing, const options& settings) {
+  pending_.push_back(std::move(new_event));
+  if (release_timing == release_mode::immediate)
     alarms_.set(alarm::release, time_point::min());
   else if (!alarms_.is_set(alarm::release))
-    alarms_.set(alarm::release, released_ + settings.event_interval);
+    alarms_.set(alarm::release, last_release_ + settings.event_interval);
 }
 
-bool event_batch::holds_only_deaths() const {
-  return std::all_of(waiting_.begin(), waiting_.end(),
-                     [](const event& one) { return one.kind == event_kind::died; });
+bool event_batch::has_only_deaths() const {
+  return std::all_of(pending_.begin(), pending_.end(),
+                     [](const event& pending) { return pending.kind == event_kind::died; });
 }
 
-void event_batch::release(const options& settings, const open_suspicions& doubts, time_point now,
-                          std::vector<event>& into) {
-  if (waiting_.empty() || !alarms_.due(alarm::release, now)) return;
-  if (settings.event_interval > 0s && doubts.has_shared() && holds_only_deaths()) {
-    if (deaths_until_ == never) deaths_until_ = now + settings.death_batch_window;
-    alarms_.set(alarm::release, std::min(now + settings.event_interval, deaths_until_));
-    if (now < deaths_until_) return;
+void event_batch::release(const options& settings, const open_suspicions& suspicions, time_point now,
+                          std::vector<event>& events) {
+  if (pending_.empty() || !alarms_.is_due(alarm::release, now)) return;
+  if (settings.event_interval > 0s && suspicions.has_confirmed() && has_only_deaths()) {
+    if (death_batch_deadline_ == never) death_batch_deadline_ = now + settings.death_batch_window;
+    alarms_.set(alarm::release, std::min(now + settings.event_interval, death_batch_deadline_));
+    if (now < death_batch_deadline_) return;
   }
-  release_all(now, into);
+  release_all(now, events);
 }
 
-void event_batch::release_all(time_point now, std::vector<event>& into) {
-  if (waiting_.empty()) return;
-  deaths_until_ = never;
+void event_batch::release_all(time_point now, std::vector<event>& events) {
+  if (pending_.empty()) return;
+  death_batch_deadline_ = never;
   alarms_.clear(alarm::release);
-  released_ = now;
-  if (into.empty())
-    into.swap(waiting_);
+  last_release_ = now;
+  if (events.empty())
+    events.swap(pending_);
   else
-    std::move(waiting_.begin(), waiting_.end(), std::back_inserter(into));
-  waiting_.clear();
+    std::move(pending_.begin(), pending_.end(), std::back_inserter(events));
+  pending_.clear();
 }
 
 }  // namespace troupe::membership

@@ -1,9 +1,9 @@
-// What happened and has not been handed out yet, and when it is.
+// Event coalescing: batches membership events so that the router handles fewer, larger changes.
 //
-// Who is there, and what it serves, leaves at once: whoever sees a member may call it, and the router must
-// not be the last to know. Bad news leaves together: the first at once, what follows within
-// options::event_interval in one batch. Deaths alone wait, for at most options::death_batch_window, while
-// others are about to follow: ten crashes are one change to the router or two, not ten.
+// `joined` and `changed` events are delivered immediately, because code that sees a member may call it, and
+// the router must already know about that member. Other events are delivered at most once per
+// `options::event_interval`. A batch that contains only deaths waits up to `options::death_batch_window`
+// while further deaths are likely, so that ten simultaneous crashes reach the router as one or two changes.
 #pragma once
 
 #include <cstdint>
@@ -18,30 +18,34 @@
 
 namespace troupe::membership {
 
-enum class pressing : bool { no, yes };
+enum class release_mode : bool { batched, immediate };
 
 class event_batch {
  public:
-  /// What happens first leaves at once.
-  event_batch(const options& settings, time_point now) : released_(now - settings.event_interval) {}
+  /// Creates an empty batch. The first event added is delivered without waiting for `event_interval`.
+  event_batch(const options& settings, time_point now) : last_release_(now - settings.event_interval) {}
 
-  /// One that is pressing leaves, with all that waits, as soon as `release` is called.
-  void note(event what, pressing how, const options& settings);
-  /// Moves to `into` what is due. Deaths wait while some of `doubts` are shared.
-  void release(const options& settings, const open_suspicions& doubts, time_point now,
-               std::vector<event>& into);
-  /// All of it: at the end nothing is held back.
-  void release_all(time_point now, std::vector<event>& into);
+  /// Queues an event. If `release_timing` is `immediate`, the next call to `release` delivers all queued
+  /// events without further delay.
+  void add(event new_event, release_mode release_timing, const options& settings);
+  /// Moves the pending events to `events` if they are due. If all of them are deaths and a further death is
+  /// likely, because a peer has confirmed the suspicion of another member, waits up to `death_batch_window`
+  /// to report the deaths together.
+  void release(const options& settings, const open_suspicions& suspicions, time_point now,
+               std::vector<event>& events);
+  /// Appends all pending events to `events`, whether or not they are due.
+  void release_all(time_point now, std::vector<event>& events);
   time_point next_deadline() const { return alarms_.next(); }
 
  private:
   enum class alarm : std::uint8_t { release, count };
 
-  bool holds_only_deaths() const;
+  bool has_only_deaths() const;
 
-  std::vector<event> waiting_;
-  time_point released_;
-  time_point deaths_until_ = never;  // how long deaths wait for others
+  std::vector<event> pending_;
+  time_point last_release_;
+  /// The latest time to release a batch of only death events; `never` if no such batch is waiting.
+  time_point death_batch_deadline_ = never;
   deadline_set<alarm> alarms_;
 };
 

@@ -5,18 +5,19 @@
 
 namespace troupe::membership {
 
-void event_history::note(const membership::event& what, std::string accuser, time_point now) {
-  const auto services = what.subject.registration.services.size();
-  past_event fresh{++last_, now, what.kind, what.subject, services, std::move(accuser)};
-  fresh.subject.registration.services.clear();
-  if (kept_.size() == events_max) kept_.pop_front();
-  kept_.push_back(std::move(fresh));
+void event_history::record(const membership::event& new_event, std::string reporter_name, time_point now) {
+  const auto service_count = new_event.subject.registration.services.size();
+  past_event entry{++last_number_,    now,           new_event.kind,
+                   new_event.subject, service_count, std::move(reporter_name)};
+  entry.subject.registration.services.clear();
+  if (events_.size() == max_events) events_.pop_front();
+  events_.push_back(std::move(entry));
 }
 
-std::vector<past_event> event_history::after(std::uint64_t number) const {
-  const auto first = std::find_if(kept_.begin(), kept_.end(),
-                                  [number](const past_event& one) { return one.number > number; });
-  return {first, kept_.end()};
+std::vector<past_event> event_history::events_after(std::uint64_t number) const {
+  const auto first = std::find_if(events_.begin(), events_.end(),
+                                  [number](const past_event& entry) { return entry.number > number; });
+  return {first, events_.end()};
 }
 
 }  // namespace troupe::membership

@@ -1,4 +1,5 @@
-// The last events of membership at one node: who, what, when. For people who watch, or who come too late.
+// A bounded log of the most recent membership events on this node. Operators use it to follow changes, or to
+// review them afterwards.
 #pragma once
 
 #include <cstddef>
@@ -13,26 +14,26 @@
 namespace troupe::membership {
 
 struct past_event {
-  std::uint64_t number = 0;  // from 1 on, without gaps, since this node's start
-  time_point at{};
+  std::uint64_t number = 0;  // consecutive, starting at 1 when the node starts
+  time_point time{};
   membership::event_kind kind{};
-  membership::member subject;  // as it was after the event, without the services of its document
-  std::size_t services = 0;    // how many they were
-  std::string accuser;         // the name of who says so, of suspected and died; empty when it is not known
+  membership::member subject;     // the member after the event, without its list of services
+  std::size_t service_count = 0;  // how many services the member hosted
+  std::string reporter_name;      // who reported a `suspected` or `died` event; empty if unknown
 };
 
 class event_history {
  public:
-  static constexpr std::size_t events_max = 256;  // the oldest are forgotten, as the numbers show
+  static constexpr std::size_t max_events = 256;  // older events are dropped
 
-  void note(const membership::event& what, std::string accuser, time_point now);
-  /// Those with a higher number than `number`, oldest first.
-  std::vector<past_event> after(std::uint64_t number) const;
-  std::uint64_t last() const { return last_; }
+  void record(const membership::event& new_event, std::string reporter_name, time_point now);
+  /// Returns the retained events whose number is greater than `number`, oldest first.
+  std::vector<past_event> events_after(std::uint64_t number) const;
+  std::uint64_t last_number() const { return last_number_; }
 
  private:
-  std::deque<past_event> kept_;
-  std::uint64_t last_ = 0;
+  std::deque<past_event> events_;
+  std::uint64_t last_number_ = 0;
 };
 
 }  // namespace troupe::membership

@@ -8,178 +8,215 @@ namespace troupe::membership {
 
 namespace {
 
-/// A node that has reached nobody for so long is not certain of anything.
-constexpr int certain_for_periods = 3;
+/// A member that did not answer when this node pinged all members is assumed to be down only while this node
+/// can reach others. The finding is discarded if none of this node's probes has succeeded for this many probe
+/// intervals.
+constexpr int verification_lifetime_periods = 3;
 
 }  // namespace
 
-trust failure_detector::trust_of(const accusation& by, const options& settings) {
-  return by.health <= settings.max_reporter_health_multiplier ? trust::full : trust::doubtful;
+reporter_trust failure_detector::trust_of(const suspicion_report& report, const options& settings) {
+  return report.reporter_health <= settings.max_reporter_health_multiplier ? reporter_trust::trusted
+                                                                           : reporter_trust::untrusted;
 }
 
-bool failure_detector::suspects_many(const swim_context& at) const {
-  return partition_check::is_called_for(open_.size(), at.table.live());
+bool failure_detector::has_many_suspects(const swim_context& context) const {
+  return partition_check::is_needed(suspicions_.size(), context.table.live_count());
 }
 
-known_node& failure_detector::enter(known_node& subject, state next, const accusation& by,
-                                    const swim_context& at) {
-  const auto node = subject.self.node;
-  const auto before = subject.state;
-  auto& moved = at.table.set_state(subject, next, by, at.random, at.now);
-  open_.close(node);
-  if (next == state::suspect)
-    open_.open(node, suspicion(by.accuser, trust_of(by, at.settings), bounds_of(at.settings, at.table.live()),
-                               at.now));
-  if (is_live(next) == is_live(before)) return moved;
-  if (is_live(next)) {
-    at.take_losses(node, {}, moved.who->lossy_peers);
-    return moved;
+member_record& failure_detector::set_state(member_record& subject, state new_state,
+                                           const suspicion_report& report, const swim_context& context) {
+  const auto node = subject.id.node;
+  const auto old_state = subject.state;
+  auto& record = context.table.set_state(subject, new_state, report, context.random, context.now);
+  suspicions_.remove(node);
+  if (new_state == state::suspect)
+    suspicions_.add(
+        node, suspicion(report.reporter, trust_of(report, context.settings),
+                        suspicion_bounds_for(context.settings, context.table.live_count()), context.now));
+  if (is_live(new_state) == is_live(old_state)) return record;
+  if (is_live(new_state)) {
+    context.apply_loss_reports(node, {}, record.attributes->lossy_peers);
+    return record;
   }
-  at.departed.note(node, next, at.now);
-  at.reached.forget(node);
-  at.take_losses(node, moved.who->lossy_peers, {});
-  return moved;
+  context.reaper.add(node, new_state, context.now);
+  context.probes.forget(node);
+  context.apply_loss_reports(node, record.attributes->lossy_peers, {});
+  return record;
 }
 
-// --- Accusing --------------------------------------------------------------------------------------
+// --- Raising suspicions ----------------------------------------------------------------------------
 
-void failure_detector::suspect(known_node& subject, const isolation& cut_off, const swim_context& at) {
-  if (cut_off.holds() && at.now - cut_off.since() < bounds_of(at.settings, at.table.live()).longest) return;
+void failure_detector::suspect(member_record& subject, const isolation& isolation_state,
+                               const swim_context& context) {
+  if (isolation_state.is_isolated() &&
+      context.now - isolation_state.since() <
+          suspicion_bounds_for(context.settings, context.table.live_count()).max_timeout)
+    return;
   if (subject.state == state::suspect) {
-    const update_source own{channel::packet, retelling::announce, at.table.own(), {}};
-    return confirm(subject, {at.table.self_id(), at.health.told()}, own, at);
+    const update_source source{
+        channel::packet, propagation_mode::rebroadcast, context.table.self_identity(), {}};
+    return confirm(subject, {context.table.self_id(), context.health.wire_value()}, source, context);
   }
   if (subject.state != state::alive) return;
-  at.announce(accuse(subject, at), urgency::failure, carry::version_only);
-  at.push();
+  context.broadcast(raise_suspicion(subject, context), broadcast_priority::failure,
+                    update_content::version_only);
+  context.gossip_now();
 }
 
-known_node& failure_detector::accuse(known_node& subject, const swim_context& at) {
-  ++at.counted.suspicions;
-  auto& doubted = enter(subject, state::suspect, {at.table.self_id(), at.health.told()}, at);
-  at.happened(event_kind::suspected, doubted);
-  return doubted;
+member_record& failure_detector::raise_suspicion(member_record& subject, const swim_context& context) {
+  ++context.stats.suspicions;
+  auto& record =
+      set_state(subject, state::suspect, {context.table.self_id(), context.health.wire_value()}, context);
+  context.emit_event(event_kind::suspected, record);
+  return record;
 }
 
-void failure_detector::confirm(known_node& known, const accusation& by, const update_source& how,
-                               const swim_context& at) {
-  const auto who = known.self.node;
-  TROUPE_INVARIANT(open_.find(who) != nullptr);
-  if (!by.accuser) return;
-  const auto word = trust_of(by, at.settings);
-  if (word == trust::doubtful) ++at.counted.suspicions_untrusted;
-  const bool lone = open_.find(who)->is_lone();
-  const bool shortened = open_.confirm(who, by.accuser, word, at.now);
-  // The second accuser is worth passing on, however unwell: without it nobody buries the suspect.
-  const bool needed = lone && wants_two_words(at) && !open_.find(who)->is_lone();
-  if (!shortened && !needed) return;
-  auto& held = *at.table.find_accusation(who);
-  held = {by.accuser, by.health, held.death_teller};
-  if (how.then == retelling::announce) at.announce(known, urgency::failure, carry::version_only);
+void failure_detector::confirm(member_record& record, const suspicion_report& report,
+                               const update_source& source, const swim_context& context) {
+  const auto node = record.id.node;
+  TROUPE_INVARIANT(suspicions_.find(node) != nullptr);
+  if (!report.reporter) return;
+  const auto trust = trust_of(report, context.settings);
+  if (trust == reporter_trust::untrusted) ++context.stats.suspicions_untrusted;
+  const bool had_single_reporter = suspicions_.find(node)->has_single_reporter();
+  const bool shortened = suspicions_.confirm(node, report.reporter, trust, context.now);
+  // Gossip the report if it shortened the suspicion timeout or comes from the second member to suspect
+  // `node`. The second report counts even if that member is unhealthy, because declaring a member dead takes
+  // two reports.
+  const bool is_second_reporter =
+      had_single_reporter && needs_second_reporter(context) && !suspicions_.find(node)->has_single_reporter();
+  if (!shortened && !is_second_reporter) return;
+  auto& stored_report = *context.table.find_report(node);
+  stored_report = {report.reporter, report.reporter_health, stored_report.death_sender};
+  if (source.propagation == propagation_mode::rebroadcast)
+    context.broadcast(record, broadcast_priority::failure, update_content::version_only);
 }
 
-/// Whom this node suspects now hears of it before it is buried; the others need not, for they call the roll
-/// themselves, and it is more than options::max_suspicions_per_reporter lets one say. An isolated node has
-/// the call alone to go by. Any other knows of those who are gone from others, too; whom nobody suspects it
-/// may reach through helpers.
-void failure_detector::take_for_gone(const std::vector<identity>& silent, bool knows_nothing_else,
-                                     const swim_context& at) {
-  for (const auto who : silent) {
-    auto* const known = at.table.find(who.node);
-    if (known == nullptr || known->self != who || !is_live(known->state)) continue;
-    if (known->state == state::alive) {
-      if (!knows_nothing_else) continue;
-      accuse(*known, at);
+/// Records that the `unresponsive` members did not answer when this node pinged all members (a partition
+/// check). Only a node that reached few members (`was_isolated`) raises new suspicions here, because it has
+/// no other evidence. Any other node hears about failures from its peers, so a member that no peer suspects
+/// is probably reachable through them.
+///
+/// The new suspicions are not broadcast: other members run their own checks, and so many reports could exceed
+/// `options::max_suspicions_per_reporter`. Each suspect is still notified directly before it is declared
+/// dead.
+void failure_detector::mark_unresponsive(const std::vector<identity>& unresponsive, bool was_isolated,
+                                         const swim_context& context) {
+  for (const auto peer : unresponsive) {
+    auto* const record = context.table.find(peer.node);
+    if (record == nullptr || record->id != peer || !is_live(record->state)) continue;
+    if (record->state == state::alive) {
+      if (!was_isolated) continue;
+      raise_suspicion(*record, context);
     }
-    open_.set_certain(who.node, true);
+    suspicions_.set_verified(peer.node, true);
   }
 }
 
-void failure_detector::withdraw(const swim_context& at) {
-  for (const auto who : open_.only_of(at.table.self_id())) {
-    at.gossip.news().forget(who);
-    at.happened(event_kind::refuted, enter(*at.table.find(who), state::alive, {}, at));
+void failure_detector::retract_own_suspicions(const swim_context& context) {
+  for (const auto node : suspicions_.reported_only_by(context.table.self_id())) {
+    context.gossip.broadcasts().remove(node);
+    context.emit_event(event_kind::refuted, set_state(*context.table.find(node), state::alive, {}, context));
   }
 }
 
-// --- Burying ---------------------------------------------------------------------------------------
+// --- Declaring members dead ------------------------------------------------------------------------
 
-/// Whether a death takes a second accuser: with fewer others there may be none.
-bool failure_detector::wants_two_words(const swim_context& at) {
-  return at.settings.isolation_percent > 0 && at.table.live() > probe_history::targets_min;
+/// Returns true if two members must suspect a member before it is declared dead. Very small clusters are
+/// exempt, because they may have no second member to report it.
+bool failure_detector::needs_second_reporter(const swim_context& context) {
+  return context.settings.isolation_percent > 0 && context.table.live_count() > probe_history::min_targets;
 }
 
-/// Whether this node may trust itself with a death. Nobody is dead by the word of an isolated one alone.
-bool failure_detector::may_bury(const suspicion& doubt, const isolation& cut_off, const swim_context& at) {
-  if (cut_off.holds())
-    return doubt.last_accused(at.table.self_id()) >= cut_off.since() ||
-           at.now - cut_off.since() >= at.settings.reconnect_timeout;
-  // Of many who probe it only one has missed it: that one's packets get lost, or its refutations do.
-  // Once it has asked about for as long again as it waited, and was answered, there is nobody left to ask.
-  const bool asked =
-      doubt.questions() * at.settings.probe_interval >= bounds_of(at.settings, at.table.live()).longest &&
-      at.reached.has_reached_since(doubt.started());
-  return !(wants_two_words(at) && doubt.is_lone() && !doubt.is_certain() && !asked) &&
-         !at.reached.is_cut_off_since(doubt.started(), at.settings.isolation_percent);
+/// Returns true if there is enough evidence to declare the suspect dead. If this node seems to be cut off
+/// from the network (isolated), another member must have reported the suspect since the isolation began,
+/// unless the isolation has lasted for `options::reconnect_timeout`.
+bool failure_detector::can_declare_dead(const suspicion& suspicion_state, const isolation& isolation_state,
+                                        const swim_context& context) {
+  if (isolation_state.is_isolated())
+    return suspicion_state.last_report_time(context.table.self_id()) >= isolation_state.since() ||
+           context.now - isolation_state.since() >= context.settings.reconnect_timeout;
+  // Many members probe the suspect, so if only one reports it, the likely cause is packet loss, or that the
+  // suspect's message that it is alive was lost. Accept a single report only after notifying the suspect
+  // repeatedly for the maximum suspicion timeout, and only if this node has reached some peer since the
+  // suspicion started.
+  const bool rechecks_exhausted =
+      suspicion_state.recheck_count() * context.settings.probe_interval >=
+          suspicion_bounds_for(context.settings, context.table.live_count()).max_timeout &&
+      context.probes.has_reached_since(suspicion_state.started());
+  return !(needs_second_reporter(context) && suspicion_state.has_single_reporter() &&
+           !suspicion_state.is_verified() && !rechecks_exhausted) &&
+         !context.probes.is_cut_off_since(suspicion_state.started(), context.settings.isolation_percent);
 }
 
-/// A verdict that this node may not give alone. The suspect may never have heard that it is one, which was
-/// told and forgotten long ago; others may have buried or cleared it then.
-void failure_detector::ask_about(const known_node& suspect, const swim_context& at) {
-  open_.asked(suspect.self.node);
-  at.warn(at.table.describe(suspect, carry::version_only), cargo::note);
-  for (const auto other : at.pick_live(1, suspect.self.node))
-    at.syncs.request(at.table.find(other)->who->address, at);
+/// Tells the suspect again that it is suspected, because it may have missed the original broadcast. Also
+/// requests a full state exchange with a random member, which may already know that the suspect is dead or
+/// has refuted the suspicion.
+void failure_detector::recheck_suspect(const member_record& suspect, const swim_context& context) {
+  suspicions_.record_recheck(suspect.id.node);
+  context.notify_subject(context.table.to_update(suspect, update_content::version_only), piggyback::none);
+  for (const auto peer : context.pick_live(1, suspect.id.node))
+    context.syncs.request(context.table.find(peer)->attributes->address, context);
 }
 
-void failure_detector::bury(known_node& subject, const swim_context& at) {
-  ++at.counted.deaths;
-  const auto& gone = enter(subject, state::dead, {at.table.self_id(), at.health.told()}, at);
-  at.happened(event_kind::died, gone);
-  at.announce(gone, urgency::failure, carry::version_only);
-  at.warn(at.table.describe(gone, carry::version_only), cargo::note);
+void failure_detector::declare_dead(member_record& subject, const swim_context& context) {
+  ++context.stats.deaths;
+  const auto& record =
+      set_state(subject, state::dead, {context.table.self_id(), context.health.wire_value()}, context);
+  context.emit_event(event_kind::died, record);
+  context.broadcast(record, broadcast_priority::failure, update_content::version_only);
+  context.notify_subject(context.table.to_update(record, update_content::version_only), piggyback::none);
 }
 
-/// What becomes of a suspect whose time is up. `asked`: how many were asked about in this turn.
-failure_detector::ruling failure_detector::rule(node_id who, std::size_t& asked, const isolation& cut_off,
-                                                const swim_context& at) {
-  const auto* contact = at.table.find_contact(who);
-  // Whoever answered a call a moment ago lives, whatever the packets say; its refutation is on the way.
-  if (contact != nullptr && contact->heard > at.now - at.settings.probe_interval) return ruling::wait;
-  if (open_.is_certain(who)) {
-    // This node's network must be as sound as when it called the roll.
-    if (!at.reached.has_reached_since(at.now - certain_for_periods * at.settings.probe_interval)) {
-      open_.set_certain(who, false);
-    } else if (open_.find(who)->questions() == 0) {
-      // Nobody else has told the suspect: it hears of it now, if it can. After a roll call there are many,
-      // asked some a period: as many as a roll call asks in one.
+/// Decides whether to wait, notify the suspect again or declare it dead, now that the suspicion of `node` has
+/// expired. Many suspects may need a notification after this node has pinged all members to check for a
+/// partition. `recheck_count` counts those notifications during one `tick`, to limit their rate.
+failure_detector::expiry_action failure_detector::decide_on_expiry(node_id node, std::size_t& recheck_count,
+                                                                   const isolation& isolation_state,
+                                                                   const swim_context& context) {
+  const auto* contact = context.table.find_contact(node);
+  // A member that was heard from within the last probe interval is alive. Wait for it to refute the
+  // suspicion.
+  if (contact != nullptr && contact->last_heard > context.now - context.settings.probe_interval)
+    return expiry_action::wait;
+  if (suspicions_.is_verified(node)) {
+    // The suspect did not respond when this node pinged all members to check for a partition. That evidence
+    // holds only while this node can still reach other peers.
+    if (!context.probes.has_reached_since(context.now -
+                                          verification_lifetime_periods * context.settings.probe_interval)) {
+      suspicions_.set_verified(node, false);
+    } else if (suspicions_.find(node)->recheck_count() == 0) {
+      // The suspicion may never have been broadcast, so notify the suspect before declaring it dead. There
+      // may be many such suspects, so send at most one batch of pings per gossip interval on average.
       const auto periods =
-          static_cast<std::size_t>(1 + at.settings.probe_interval / at.settings.gossip_interval);
-      return ++asked <= pings_at_once(at) * periods ? ruling::ask : ruling::wait;
+          static_cast<std::size_t>(1 + context.settings.probe_interval / context.settings.gossip_interval);
+      return ++recheck_count <= ping_batch_size(context) * periods ? expiry_action::recheck
+                                                                   : expiry_action::wait;
     }
   }
-  if (may_bury(*open_.find(who), cut_off, at)) return ruling::bury;
-  ++at.counted.deferred_deaths;
-  return cut_off.holds() ? ruling::wait : ruling::ask;
+  if (can_declare_dead(*suspicions_.find(node), isolation_state, context)) return expiry_action::declare_dead;
+  ++context.stats.deferred_deaths;
+  return isolation_state.is_isolated() ? expiry_action::wait : expiry_action::recheck;
 }
 
-std::vector<node_id> failure_detector::tick(const isolation& cut_off, const swim_context& at) {
-  std::vector<node_id> buried;
-  if (next_deadline(at.settings) > at.now) return buried;
-  std::size_t asked = 0;
-  for (const auto who : open_.due(at.now)) {
-    const auto more = at.now - open_.find(who)->deadline() + at.settings.probe_interval;
-    const auto ruled = rule(who, asked, cut_off, at);
-    if (ruled == ruling::bury) {
-      bury(*at.table.find(who), at);
-      buried.push_back(who);
+std::vector<node_id> failure_detector::tick(const isolation& isolation_state, const swim_context& context) {
+  std::vector<node_id> declared_dead;
+  if (next_deadline(context.settings) > context.now) return declared_dead;
+  std::size_t recheck_count = 0;
+  for (const auto node : suspicions_.expired(context.now)) {
+    const auto extension = context.now - suspicions_.find(node)->deadline() + context.settings.probe_interval;
+    const auto action = decide_on_expiry(node, recheck_count, isolation_state, context);
+    if (action == expiry_action::declare_dead) {
+      declare_dead(*context.table.find(node), context);
+      declared_dead.push_back(node);
       continue;
     }
-    open_.postpone(who, more);
-    if (ruled == ruling::ask) ask_about(*at.table.find(who), at);
+    suspicions_.postpone(node, extension);
+    if (action == expiry_action::recheck) recheck_suspect(*context.table.find(node), context);
   }
-  if (!buried.empty()) at.push();
-  return buried;
+  if (!declared_dead.empty()) context.gossip_now();
+  return declared_dead;
 }
 
 }  // namespace troupe::membership

@@ -1,10 +1,17 @@
-// Suspicions: who may raise one, who shortens it, when it becomes a death, and when that has to wait.
+// SWIM's suspicion mechanism: raises and confirms suspicions, and declares a member dead when the suspicion
+// of it expires.
 //
-// Nobody dies by one node's word where there are others, nor by the word of a node that doubts itself
-// (isolation.hpp); a suspect is asked again before it is buried, and those who are due within
-// options::death_batch_window are buried together.
+// Several safeguards reduce false positives:
+// - Except in very small clusters, a death normally requires two reporters. With only one, the detector first
+//   notifies the suspect again and compares member lists with another member, for as long as the maximum
+//   suspicion timeout.
+// - A node whose probes mostly fail (isolation.hpp) does not act on its own suspicions alone.
 //
-// Sources: SWIM, section 4.2 (suspicion); Lifeguard, section IV-B (how long it lasts: suspicion.hpp).
+// A suspicion is "verified" if a round of pings to all members (partition_check.hpp) found the member
+// unresponsive. A verified suspicion needs no second reporter. Suspicions that expire within
+// `options::death_batch_window` of each other are handled together.
+//
+// Sources: SWIM, section 4.2 (suspicion); Lifeguard, section IV-B (the timeout; see suspicion.hpp).
 #pragma once
 
 #include <vector>
@@ -26,62 +33,80 @@ struct swim_context;
 class failure_detector {
  public:
   explicit failure_detector(const options& settings)
-      : limit_(settings.max_suspicions_per_reporter, settings.probe_interval) {}
+      : rate_limiter_(settings.max_suspicions_per_reporter, settings.probe_interval) {}
 
-  /// Exactly the members in state suspect.
-  const open_suspicions& open() const { return open_; }
-  bool suspects_many(const swim_context& at) const;
+  /// Contains one entry for each member in state `suspect`.
+  const open_suspicions& suspicions() const { return suspicions_; }
+  /// Returns true if so many members are suspected that this node should ping all members to check for a
+  /// network partition.
+  bool has_many_suspects(const swim_context& context) const;
 
-  /// Every change of state goes through here: the table, the suspicions, the reports of loss and the departed
-  /// follow. Moves the node; what it gives back is where it is now.
-  known_node& enter(known_node& subject, state next, const accusation& by, const swim_context& at);
+  /// Changes a member's state, and updates the member table, the suspicions, the packet loss reports and the
+  /// queue of departed members to match. All state changes must use this function. The record may move, so
+  /// use the returned reference instead of `subject`.
+  member_record& set_state(member_record& subject, state new_state, const suspicion_report& report,
+                           const swim_context& context);
 
-  /// This node's probe of `subject` went unanswered. An isolated node accuses nobody for as long as its
-  /// longest suspicion would last.
-  void suspect(known_node& subject, const isolation& cut_off, const swim_context& at);
-  /// A roll call did not find these. Whom this node suspects is certain to be gone; whom it does not, it
-  /// accuses only if it `knows_nothing_else`.
-  void take_for_gone(const std::vector<identity>& silent, bool knows_nothing_else, const swim_context& at);
+  /// Raises or confirms a suspicion after a failed probe of `subject`. Does nothing if this node lost contact
+  /// with most of its peers within the last maximum suspicion timeout, because its own network is then the
+  /// likely cause.
+  void suspect(member_record& subject, const isolation& isolation_state, const swim_context& context);
+  /// Handles the members that did not respond when this node pinged all members to check for a partition.
+  /// Such a member can be declared dead without a second member also reporting it. Members that are not yet
+  /// suspected become suspects only if `was_isolated` is true.
+  void mark_unresponsive(const std::vector<identity>& unresponsive, bool was_isolated,
+                         const swim_context& context);
 
-  /// Whether a word of this accuser's shortens suspicions and kills.
-  static trust trust_of(const accusation& by, const options& settings);
-  /// False when this accuser has raised too many of late.
-  bool admits(node_id accuser, time_point now) { return limit_.admit(accuser, now); }
-  /// `known` is suspect; one more says so.
-  void confirm(known_node& known, const accusation& by, const update_source& how, const swim_context& at);
-  /// `teller` holds the suspect `who` dead, if not of its own: one more who says so.
-  void confirm_by_death(node_id who, node_id teller, time_point now) {
-    open_.confirm(who, teller, trust::doubtful, now);
+  /// Returns whether the member that sent `report` was healthy enough for its report to shorten a suspicion
+  /// timeout or to declare a member dead.
+  static reporter_trust trust_of(const suspicion_report& report, const options& settings);
+  /// Counts a new suspicion from `reporter`. Returns false if the reporter has exceeded its rate limit.
+  bool admit_report(node_id reporter, time_point now) { return rate_limiter_.admit(reporter, now); }
+  /// Records that another member also suspects the member `record` of having failed, which may shorten the
+  /// suspicion timeout.
+  /// REQUIRES: `record` is in state `suspect`.
+  void confirm(member_record& record, const suspicion_report& report, const update_source& source,
+               const swim_context& context);
+  /// Records that `sender` considers `node`, a suspected member, to be dead. `sender` counts as one of the
+  /// members that report the failure. The suspicion timeout is not shortened, because `sender` may only be
+  /// relaying another member's claim.
+  void add_death_report(node_id node, node_id sender, time_point now) {
+    suspicions_.confirm(node, sender, reporter_trust::untrusted, now);
   }
 
-  /// Something speaks against what a roll call found of `who`, or of anybody.
-  void doubt(node_id who) { open_.set_certain(who, false); }
-  void doubt_all() { open_.doubt_all(); }
-  /// This node was not running for `by`: that counts for no suspicion.
-  void postpone_all(duration by) { open_.postpone_all(by); }
-  /// Everybody suspected gets the whole time to be heard.
-  void restart_all(time_point now) { open_.restart_all(now); }
-  /// What this node alone suspects, while it has reason to doubt itself, is its own trouble.
-  void withdraw(const swim_context& at);
+  /// Forgets that `node` did not respond when this node pinged all members (a partition check). Call it on
+  /// new evidence that `node` is alive.
+  void clear_verified(node_id node) { suspicions_.set_verified(node, false); }
+  void clear_all_verified() { suspicions_.clear_all_verified(); }
+  /// Extends all suspicions by `delay`, the time for which this process was paused.
+  void postpone_all(duration delay) { suspicions_.postpone_all(delay); }
+  /// Restarts all suspicion timers, so that each suspected member has the full timeout to prove that it is
+  /// alive.
+  void restart_all(time_point now) { suspicions_.restart_all(now); }
+  /// Retracts the suspicions that only this node reported. Called when this node can reach the cluster again
+  /// after being cut off, because its own network was the likely cause of those suspicions.
+  void retract_own_suspicions(const swim_context& context);
 
-  /// Buries whose time is up. Gives whom.
-  std::vector<node_id> tick(const isolation& cut_off, const swim_context& at);
+  /// Processes expired suspicions and returns the members that were declared dead.
+  std::vector<node_id> tick(const isolation& isolation_state, const swim_context& context);
   time_point next_deadline(const options& settings) const {
-    return open_.gathered(settings.death_batch_window);
+    return suspicions_.batch_deadline(settings.death_batch_window);
   }
 
  private:
-  enum class ruling : std::uint8_t { wait, ask, bury };
+  enum class expiry_action : std::uint8_t { wait, recheck, declare_dead };
 
-  known_node& accuse(known_node& subject, const swim_context& at);
-  static bool wants_two_words(const swim_context& at);
-  static bool may_bury(const suspicion& doubt, const isolation& cut_off, const swim_context& at);
-  ruling rule(node_id who, std::size_t& asked, const isolation& cut_off, const swim_context& at);
-  void ask_about(const known_node& suspect, const swim_context& at);
-  void bury(known_node& subject, const swim_context& at);
+  member_record& raise_suspicion(member_record& subject, const swim_context& context);
+  static bool needs_second_reporter(const swim_context& context);
+  static bool can_declare_dead(const suspicion& suspicion_state, const isolation& isolation_state,
+                               const swim_context& context);
+  expiry_action decide_on_expiry(node_id node, std::size_t& recheck_count, const isolation& isolation_state,
+                                 const swim_context& context);
+  void recheck_suspect(const member_record& suspect, const swim_context& context);
+  void declare_dead(member_record& subject, const swim_context& context);
 
-  open_suspicions open_;
-  suspicion_rate_limiter limit_;
+  open_suspicions suspicions_;
+  suspicion_rate_limiter rate_limiter_;
 };
 
 }  // namespace troupe::membership

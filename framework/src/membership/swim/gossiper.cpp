@@ -10,77 +10,84 @@ namespace troupe::membership {
 
 namespace {
 
-/// News is told at most twice as often where it gets lost: beyond that a sync is cheaper.
-constexpr double arrive_min = 0.5;
-/// The limit on members with pending updates. Beyond it, the least urgent update is dropped and counted, and
-/// the periodic state exchange repairs the loss.
-constexpr std::size_t news_max = 4096;
+/// The lowest delivery rate that `retransmit_limit` compensates for, so packet loss at most doubles the
+/// limit. With heavier loss, a push-pull sync is cheaper than more retransmissions.
+constexpr double min_delivery_rate = 0.5;
+/// The maximum number of members with a queued update. If the queue is full, the update that would be sent
+/// last is dropped and counted. The periodic push-pull sync repairs the loss.
+constexpr std::size_t max_queued_broadcasts = 4096;
 
 }  // namespace
 
-int tellings_wanted(const options& settings, std::size_t live, double usual_loss) {
-  const double tens = std::max(1.0, std::log10(static_cast<double>(live) + 1));
-  // Of pings both ways get lost, of news only its own.
-  const double arrive = settings.loss_adaptive_probing ? std::sqrt(1 - usual_loss) : 1;
-  return static_cast<int>(std::ceil(settings.retransmit_multiplier * tens / std::max(arrive, arrive_min)));
+int retransmit_limit(const options& settings, std::size_t live_count, double baseline_loss) {
+  const double size_factor = std::max(1.0, std::log10(static_cast<double>(live_count) + 1));
+  // `baseline_loss` is the measured loss rate of a round trip (a ping and its ack). An update travels only
+  // one way, hence the square root.
+  const double delivery_rate = settings.loss_adaptive_probing ? std::sqrt(1 - baseline_loss) : 1;
+  return static_cast<int>(
+      std::ceil(settings.retransmit_multiplier * size_factor / std::max(delivery_rate, min_delivery_rate)));
 }
 
 gossiper::gossiper(const options& settings, time_point now)
-    : news_(settings.max_packet_bytes - packet_overhead_bytes, news_max),
-      pushed_(now - settings.gossip_interval) {}
+    : broadcasts_(settings.max_packet_bytes - packet_overhead_bytes, max_queued_broadcasts),
+      last_round_(now - settings.gossip_interval) {}
 
-void gossiper::announce(update fresh, urgency how_urgent, const swim_context& at) {
-  if (silent_) return;
-  news_.announce(std::move(fresh), how_urgent,
-                 tellings_wanted(at.settings, at.table.live(), at.reached.usual_loss()));
-  if (!alarms_.is_set(alarm::push))
-    alarms_.set(alarm::push, std::max(at.now, pushed_ + at.settings.gossip_interval));
+void gossiper::broadcast(update payload, broadcast_priority priority, const swim_context& context) {
+  if (disabled_) return;
+  broadcasts_.enqueue(
+      std::move(payload), priority,
+      retransmit_limit(context.settings, context.table.live_count(), context.probes.baseline_loss()));
+  if (!alarms_.is_set(alarm::next_round))
+    alarms_.set(alarm::next_round, std::max(context.now, last_round_ + context.settings.gossip_interval));
 }
 
-/// A packet each to a few peers; false when there was nothing to tell them, or no bytes left for it.
-bool gossiper::tell_some(const swim_context& at) {
-  bool told = false;
-  for (const auto who : at.pick_live(static_cast<std::size_t>(at.settings.gossip_fanout))) {
+/// Sends one packet to each of `gossip_fanout` random peers. Returns false if nothing was sent, because there
+/// were no updates for those peers or the byte budget is exhausted.
+bool gossiper::send_to_random_peers(const swim_context& context) {
+  bool sent_any = false;
+  for (const auto node : context.pick_live(static_cast<std::size_t>(context.settings.gossip_fanout))) {
     if (bytes_left_ < packet_overhead_bytes) break;
-    const auto& peer = *at.table.find(who);
-    packet gossip = at.start(packet_kind::gossip);
-    at.fill(gossip, peer.self, std::min(at.settings.max_packet_bytes, bytes_left_));
+    const auto& peer = *context.table.find(node);
+    packet gossip = context.make_packet(packet_kind::gossip);
+    context.add_updates(gossip, peer.id, std::min(context.settings.max_packet_bytes, bytes_left_));
     if (gossip.updates.empty()) continue;
     bytes_left_ -= std::min(bytes_left_, size_bound(gossip));
-    at.send(peer.who->address, std::move(gossip));
-    told = true;
+    context.send(peer.attributes->address, std::move(gossip));
+    sent_any = true;
   }
-  return told;
+  return sent_any;
 }
 
-void gossiper::push(const swim_context& at) {
-  if (at.now >= renewed_at_) {
-    bytes_left_ = at.settings.max_gossip_bytes;
-    renewed_at_ = at.now + at.settings.gossip_interval;
+void gossiper::send_round(const swim_context& context) {
+  if (context.now >= next_refill_) {
+    bytes_left_ = context.settings.max_gossip_bytes;
+    next_refill_ = context.now + context.settings.gossip_interval;
   }
-  pushed_ = at.now;
-  // With nobody to tell, news gets old: an isolated node must not come back with its list of the dead.
-  if (at.table.live() == (at.table.is_running() ? 1u : 0u)) news_.clear();
-  // In a storm one packet to each does not hold all of it: more go out, as far as allowed, so that the most
-  // urgent goes to as many at once as it would alone.
-  const auto peers = std::min(static_cast<std::size_t>(at.settings.gossip_fanout), at.table.live() - 1);
-  while (tell_some(at) && news_.bytes() > at.settings.max_packet_bytes &&
-         news_.has_turn_before(static_cast<int>(peers)))
+  last_round_ = context.now;
+  // Drop the queued updates if no peer is live. Otherwise, when this node rejoins the cluster, it would
+  // spread outdated reports that members have died.
+  if (context.table.live_count() == (context.table.is_running() ? 1u : 0u)) broadcasts_.clear();
+  // During a burst, the queued updates do not fit into one packet. Keep sending until this round's byte limit
+  // is reached, so that each urgent update still goes to `gossip_fanout` peers in this round.
+  const auto fanout =
+      std::min(static_cast<std::size_t>(context.settings.gossip_fanout), context.table.live_count() - 1);
+  while (send_to_random_peers(context) && broadcasts_.bytes() > context.settings.max_packet_bytes &&
+         broadcasts_.has_count_below(static_cast<int>(fanout)))
     continue;
-  if (news_.empty())
-    alarms_.clear(alarm::push);
+  if (broadcasts_.empty())
+    alarms_.clear(alarm::next_round);
   else
-    alarms_.set(alarm::push, at.now + at.settings.gossip_interval);
+    alarms_.set(alarm::next_round, context.now + context.settings.gossip_interval);
 }
 
-void gossiper::tick(const swim_context& at) {
-  if (alarms_.due(alarm::push, at.now)) push(at);
+void gossiper::tick(const swim_context& context) {
+  if (alarms_.is_due(alarm::next_round, context.now)) send_round(context);
 }
 
-void gossiper::fall_silent() {
-  silent_ = true;
-  news_.clear();
-  alarms_.clear(alarm::push);
+void gossiper::disable() {
+  disabled_ = true;
+  broadcasts_.clear();
+  alarms_.clear(alarm::next_round);
 }
 
 }  // namespace troupe::membership

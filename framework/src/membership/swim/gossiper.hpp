@@ -1,7 +1,10 @@
-// When news is told, and to whom: at once out of quiet, a packet to a few peers per interval amid other news,
-// within an allowance of bytes. What goes first and how often is dissemination.hpp's.
+// Gossip dissemination: decides when queued updates are sent, and to which peers.
 //
-// Source: SWIM, section 4.1 (infection-style dissemination); the allowance is this project's.
+// While updates are queued, the gossiper sends them to `options::gossip_fanout` random peers once per
+// `options::gossip_interval`, up to `options::max_gossip_bytes` per interval. After an idle interval, a new
+// update is sent without delay. The queue (dissemination.hpp) decides which updates go into each packet.
+//
+// Source: SWIM, section 4.1 (infection-style dissemination). The byte budget is an addition to the paper.
 #pragma once
 
 #include <cstddef>
@@ -21,33 +24,35 @@ class gossiper {
  public:
   gossiper(const options& settings, time_point now);
 
-  /// Queues news. Out of quiet it leaves at once; amid other news it waits for its interval.
-  void announce(update fresh, urgency how_urgent, const swim_context& at);
-  /// Tells what is queued now, as far as the allowance goes.
-  void push(const swim_context& at);
-  void tick(const swim_context& at);
+  /// Queues an update and schedules a gossip round for one interval after the previous round, or for now if
+  /// that time has passed.
+  void broadcast(update payload, broadcast_priority priority, const swim_context& context);
+  /// Gossips the queued updates to random peers immediately, up to the limit on bytes per gossip interval.
+  void send_round(const swim_context& context);
+  void tick(const swim_context& context);
   time_point next_deadline() const { return alarms_.next(); }
 
-  dissemination& news() { return news_; }
-  const dissemination& news() const { return news_; }
-  /// Another process has this node's name: it has nothing more to say.
-  void fall_silent();
+  dissemination& broadcasts() { return broadcasts_; }
+  const dissemination& broadcasts() const { return broadcasts_; }
+  /// Stops gossiping: discards the queued updates and any that are added later. Called when another process
+  /// has taken over this node's name.
+  void disable();
 
  private:
-  enum class alarm : std::uint8_t { push, count };
+  enum class alarm : std::uint8_t { next_round, count };
 
-  bool tell_some(const swim_context& at);
+  bool send_to_random_peers(const swim_context& context);
 
-  dissemination news_;
-  time_point pushed_;
-  std::size_t bytes_left_ = 0;  // until renewed_at_
-  time_point renewed_at_ = time_point::min();
-  bool silent_ = false;
+  dissemination broadcasts_;
+  time_point last_round_;
+  std::size_t bytes_left_ = 0;  // the byte budget until `next_refill_`
+  time_point next_refill_ = time_point::min();
+  bool disabled_ = false;
   deadline_set<alarm> alarms_;
 };
 
-/// How often an update is told, where of `live` members all should hear it and `usual_loss` of a node's own
-/// pings and acks get lost: so many tellings that arrive.
-int tellings_wanted(const options& settings, std::size_t live, double usual_loss);
+/// Returns how many times to send an update in a cluster of `live_count` members. The limit grows with
+/// `baseline_loss`, the fraction of this node's pings that get no ack, to make up for lost packets.
+int retransmit_limit(const options& settings, std::size_t live_count, double baseline_loss);
 
 }  // namespace troupe::membership

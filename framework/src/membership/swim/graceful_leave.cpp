@@ -9,115 +9,127 @@ namespace troupe::membership {
 
 namespace {
 
-/// Of so many the one that started first is told: whoever has been there for long is the likeliest to stay,
-/// and to pass it on.
-constexpr std::size_t candidates_each = 3;
-/// So many others hear of it besides, and are not waited for.
-constexpr std::size_t told_in_passing = 64;
-/// Who has not answered so many times may be gone, and nobody knows it yet.
-constexpr std::ptrdiff_t asked_at_most = 3;
+/// A leaving node announces its departure with pings. It draws this many random members per ping and picks
+/// the longest-running ones, because they are the most likely to stay and spread the announcement.
+constexpr std::size_t candidates_per_ping = 3;
+/// Besides the pings that announce its departure, a leaving node sends gossip packets, which need no ack.
+/// They go to at most this many live members, and to at most this many members that have just left.
+constexpr std::size_t max_gossip_recipients = 64;
+/// A peer that has not acknowledged this many pings has probably failed, and is not pinged again.
+constexpr std::ptrdiff_t max_pings_per_peer = 3;
 
-bool contains(const std::vector<node_id>& all, node_id who) {
-  return std::find(all.begin(), all.end(), who) != all.end();
+bool contains(const std::vector<node_id>& nodes, node_id node) {
+  return std::find(nodes.begin(), nodes.end(), node) != nodes.end();
 }
 
 }  // namespace
 
-void graceful_leave::begin(const swim_context& at) {
-  ends_ = at.now + leave_limit;
-  say(at);
-  tell_others(at);
+void graceful_leave::begin(const swim_context& context) {
+  deadline_ = context.now + leave_timeout;
+  send_announcements(context);
+  gossip_leave(context);
 }
 
-/// When a whole cluster ends, most are gone before the last ones ask them. Those have to know it by then: who
-/// left a moment ago may still be waiting, and who is there may be about to leave.
-void graceful_leave::tell_others(const swim_context& at) const {
-  const auto& all = at.table.everybody();
-  std::vector<node_id> others;
-  for (const auto& one : all)
-    if (one.state == state::left && one.since + leave_limit > at.now && one.self.node != at.table.self_id() &&
-        others.size() < told_in_passing)
-      others.push_back(one.self.node);
-  const auto is_news_to = [&](const known_node& one) { return times_asked(one.self.node) == 0; };
-  for (const auto who : all.pick(told_in_passing, at.random, is_news_to)) others.push_back(who);
-  for (const auto who : others) {
-    const auto& peer = *at.table.find(who);
-    packet news = at.start(packet_kind::gossip);
-    news.updates.push_back(at.table.describe(at.table.self(), carry::version_only));
-    at.fill(news, peer.self);
-    at.send(peer.who->address, std::move(news));
+/// Notifies many members that this node has left, without waiting for acks, so that they will not wait for
+/// this node when a whole cluster shuts down. The recipients are live members, which may be about to leave,
+/// and members that just left, which may still be waiting for acks.
+void graceful_leave::gossip_leave(const swim_context& context) const {
+  const auto& members = context.table.members();
+  std::vector<node_id> recipients;
+  for (const auto& record : members)
+    if (record.state == state::left && record.state_since + leave_timeout > context.now &&
+        record.id.node != context.table.self_id() && recipients.size() < max_gossip_recipients)
+      recipients.push_back(record.id.node);
+  const auto is_not_yet_pinged = [&](const member_record& record) {
+    return unacked_ping_count(record.id.node) == 0;
+  };
+  for (const auto node : members.pick_live(max_gossip_recipients, context.random, is_not_yet_pinged))
+    recipients.push_back(node);
+  for (const auto node : recipients) {
+    const auto& peer = *context.table.find(node);
+    packet gossip = context.make_packet(packet_kind::gossip);
+    gossip.updates.push_back(context.table.to_update(context.table.self(), update_content::version_only));
+    context.add_updates(gossip, peer.id);
+    context.send(peer.attributes->address, std::move(gossip));
   }
 }
 
-/// To as many as have not acknowledged yet, others each time: some of them may be gone themselves.
-void graceful_leave::say(const swim_context& at) {
-  alarms_.clear(alarm::repeat);
-  const auto enough = wanted(at);
-  if (at.now >= ends_ || acknowledged_.size() >= enough) return;
-  const auto missing = enough - acknowledged_.size();
-  auto told = at.table.everybody().pick(missing * candidates_each, at.random, [&](const known_node& one) {
-    return times_asked(one.self.node) < asked_at_most && !contains(acknowledged_, one.self.node) &&
-           !contains(excused_, one.self.node);
+/// Pings peers to announce that this node is leaving, one peer for each acknowledgment that is still needed.
+/// The peers are drawn again on each retry, because earlier ones may have failed.
+void graceful_leave::send_announcements(const swim_context& context) {
+  alarms_.clear(alarm::retry);
+  const auto required = required_acks(context);
+  if (context.now >= deadline_ || acknowledged_.size() >= required) return;
+  const auto missing = required - acknowledged_.size();
+  auto targets = context.table.members().pick_live(
+      missing * candidates_per_ping, context.random, [&](const member_record& record) {
+        return unacked_ping_count(record.id.node) < max_pings_per_peer &&
+               !contains(acknowledged_, record.id.node) && !contains(departed_peers_, record.id.node);
+      });
+  if (targets.empty()) return;
+  std::sort(targets.begin(), targets.end(), [&](node_id lhs, node_id rhs) {
+    return context.table.find(lhs)->id.epoch < context.table.find(rhs)->id.epoch;
   });
-  if (told.empty()) return;
-  std::sort(told.begin(), told.end(), [&](node_id one, node_id other) {
-    return at.table.find(one)->self.epoch < at.table.find(other)->self.epoch;
-  });
-  told.resize(std::min(told.size(), missing));
-  for (const auto who : told) {
-    const auto& peer = *at.table.find(who);
-    packet ping = at.start_ping(peer.self);
-    asked_[ping.sequence] = who;
-    ping.updates.push_back(at.table.describe(at.table.self(), carry::version_only));
-    at.fill(ping, peer.self);
-    at.send(peer.who->address, std::move(ping));
+  targets.resize(std::min(targets.size(), missing));
+  for (const auto node : targets) {
+    const auto& peer = *context.table.find(node);
+    packet ping = context.make_ping(peer.id);
+    unacked_pings_[ping.sequence] = node;
+    ping.updates.push_back(context.table.to_update(context.table.self(), update_content::version_only));
+    context.add_updates(ping, peer.id);
+    context.send(peer.attributes->address, std::move(ping));
   }
-  alarms_.set(alarm::repeat, std::min(at.now + at.settings.max_probe_timeout / 2, ends_));
+  alarms_.set(alarm::retry, std::min(context.now + context.settings.max_probe_timeout / 2, deadline_));
 }
 
-void graceful_leave::receive_ack(const packet& ack, const swim_context& at) {
-  const auto found = asked_.find(ack.sequence);
-  if (found == asked_.end() || found->second != ack.from.node) return;
-  asked_.erase(found);
-  excuse_gone(ack, at);
-  if (contains(acknowledged_, ack.from.node) || contains(excused_, ack.from.node)) return;
+void graceful_leave::receive_ack(const packet& ack, const swim_context& context) {
+  const auto found = unacked_pings_.find(ack.sequence);
+  if (found == unacked_pings_.end() || found->second != ack.from.node) return;
+  unacked_pings_.erase(found);
+  stop_waiting_for_departed(ack, context);
+  if (contains(acknowledged_, ack.from.node) || contains(departed_peers_, ack.from.node)) return;
   acknowledged_.push_back(ack.from.node);
-  if (acknowledged_.size() >= wanted(at)) alarms_.clear(alarm::repeat);
+  if (acknowledged_.size() >= required_acks(context)) alarms_.clear(alarm::retry);
 }
 
-std::ptrdiff_t graceful_leave::times_asked(node_id who) const {
-  return std::count_if(asked_.begin(), asked_.end(), [&](const auto& ping) { return ping.second == who; });
+std::ptrdiff_t graceful_leave::unacked_ping_count(node_id node) const {
+  return std::count_if(unacked_pings_.begin(), unacked_pings_.end(),
+                       [&](const auto& ping) { return ping.second == node; });
 }
 
-std::size_t graceful_leave::wanted(const swim_context& at) const {
-  return std::min(static_cast<std::size_t>(at.settings.leave_fanout), at.table.live() - excused_.size());
+std::size_t graceful_leave::required_acks(const swim_context& context) const {
+  return std::min(static_cast<std::size_t>(context.settings.leave_fanout),
+                  context.table.live_count() - departed_peers_.size());
 }
 
-void graceful_leave::excuse(node_id who, const swim_context& at) {
-  const auto* const known = at.table.find(who);
-  if (known == nullptr || !is_live(known->state) || contains(excused_, who)) return;
-  excused_.push_back(who);
-  if (acknowledged_.size() >= wanted(at)) alarms_.clear(alarm::repeat);
+void graceful_leave::stop_waiting_for(node_id node, const swim_context& context) {
+  const auto* const record = context.table.find(node);
+  if (record == nullptr || !is_live(record->state) || contains(departed_peers_, node)) return;
+  departed_peers_.push_back(node);
+  if (acknowledged_.size() >= required_acks(context)) alarms_.clear(alarm::retry);
 }
 
-void graceful_leave::excuse_gone(const packet& incoming, const swim_context& at) {
-  for (const auto& fact : incoming.updates)
-    if (!is_live(fact.state) && fact.subject.node != at.table.self_id()) excuse(fact.subject.node, at);
+void graceful_leave::stop_waiting_for_departed(const packet& incoming, const swim_context& context) {
+  for (const auto& member_update : incoming.updates)
+    if (!is_live(member_update.state) && member_update.subject.node != context.table.self_id())
+      stop_waiting_for(member_update.subject.node, context);
 }
 
-void graceful_leave::hear(const packet& incoming, const endpoint& reply_to, const swim_context& at) {
-  excuse_gone(incoming, at);
-  if (incoming.kind != packet_kind::ping || !contains(excused_, incoming.from.node)) return;
-  packet ack = at.start(packet_kind::ack);
+void graceful_leave::receive_packet(const packet& incoming, const endpoint& reply_to,
+                                    const swim_context& context) {
+  stop_waiting_for_departed(incoming, context);
+  if (incoming.kind != packet_kind::ping || !contains(departed_peers_, incoming.from.node)) return;
+  packet ack = context.make_packet(packet_kind::ack);
   ack.sequence = incoming.sequence;
-  ack.target = at.table.own();
-  // It will not pass on what it has been told: that goes to somebody who stays.
-  ack.updates.push_back(at.table.describe(at.table.self(), carry::version_only));
-  at.send(reply_to, std::move(ack));
+  ack.target = context.table.self_identity();
+  // The sender is leaving the cluster. Tell it that this node has left too, so that it announces its
+  // departure to a member that is staying.
+  ack.updates.push_back(context.table.to_update(context.table.self(), update_content::version_only));
+  context.send(reply_to, std::move(ack));
 }
 
-void graceful_leave::tick(const swim_context& at) {
-  if (alarms_.due(alarm::repeat, at.now)) say(at);
+void graceful_leave::tick(const swim_context& context) {
+  if (alarms_.is_due(alarm::retry, context.now)) send_announcements(context);
 }
 
 }  // namespace troupe::membership

@@ -1,4 +1,5 @@
-// The end of a node that leaves: it says so until enough have acknowledged it, or its time is up.
+// Graceful leave: a departing node announces that it has left, and repeats the announcement until enough
+// peers have acknowledged it or a timeout expires.
 #pragma once
 
 #include <cstddef>
@@ -18,35 +19,36 @@ struct swim_context;
 
 class graceful_leave {
  public:
-  /// The longest time for which a leave is repeated.
-  static constexpr duration leave_limit = 2s;
+  /// The maximum time to wait for acknowledgements.
+  static constexpr duration leave_timeout = 2s;
 
-  /// This node has left. Says so to options::leave_fanout peers, for at most `leave_limit`.
-  void begin(const swim_context& at);
-  void receive_ack(const packet& ack, const swim_context& at);
-  /// What others say meanwhile. Of those who leave as well nobody waits for the other: a whole cluster that
-  /// ends would else wait for its last ones to hear each other.
-  void hear(const packet& incoming, const endpoint& reply_to, const swim_context& at);
-  void tick(const swim_context& at);
-  /// Nothing is to be waited for any more.
-  bool is_over() const { return alarms_.next() == never; }
+  /// Starts announcing that this node is leaving the cluster. The announcement is repeated until
+  /// `options::leave_fanout` peers acknowledge it or `leave_timeout` expires. REQUIRES: this node is in state
+  /// `left`.
+  void begin(const swim_context& context);
+  void receive_ack(const packet& ack, const swim_context& context);
+  /// Handles any packet other than an ack while this node is leaving. If the packet shows that a peer has
+  /// also left, this node stops waiting for that peer's ack, so that a whole cluster can shut down quickly.
+  void receive_packet(const packet& incoming, const endpoint& reply_to, const swim_context& context);
+  void tick(const swim_context& context);
+  /// Returns true if this node no longer waits for peers to acknowledge that it is leaving.
+  bool is_done() const { return alarms_.next() == never; }
   time_point next_deadline() const { return alarms_.next(); }
 
  private:
-  enum class alarm : std::uint8_t { repeat, count };
+  enum class alarm : std::uint8_t { retry, count };
 
-  void say(const swim_context& at);
-  void tell_others(const swim_context& at) const;
-  void excuse(node_id who, const swim_context& at);
-  void excuse_gone(const packet& incoming, const swim_context& at);
-  /// Without an answer.
-  std::ptrdiff_t times_asked(node_id who) const;
-  std::size_t wanted(const swim_context& at) const;
+  void send_announcements(const swim_context& context);
+  void gossip_leave(const swim_context& context) const;
+  void stop_waiting_for(node_id node, const swim_context& context);
+  void stop_waiting_for_departed(const packet& incoming, const swim_context& context);
+  std::ptrdiff_t unacked_ping_count(node_id node) const;
+  std::size_t required_acks(const swim_context& context) const;
 
-  std::map<std::uint64_t, node_id> asked_;  // by sequence, not acknowledged yet
-  std::vector<node_id> acknowledged_;       // by them
-  std::vector<node_id> excused_;            // held for live, and gone or leaving
-  time_point ends_ = never;
+  std::map<std::uint64_t, node_id> unacked_pings_;  // the target of each ping, by sequence number
+  std::vector<node_id> acknowledged_;               // peers that have acknowledged the leave
+  std::vector<node_id> departed_peers_;             // peers that died or left while this node was leaving
+  time_point deadline_ = never;
   deadline_set<alarm> alarms_;
 };
 

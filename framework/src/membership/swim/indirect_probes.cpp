@@ -7,59 +7,60 @@
 
 namespace troupe::membership {
 
-void indirect_probes::accept(const packet& request, const endpoint& reply_to, const swim_context& at) {
+void indirect_probes::accept(const packet& request, const endpoint& reply_to, const swim_context& context) {
   const auto& target = request.target;
-  if (!target.node || target.node == at.table.self_id() || !request.target_address ||
+  if (!target.node || target.node == context.table.self_id() || !request.target_address ||
       request.target_address.is_unspecified()) {
-    ++at.counted.ignored_packets;
+    ++context.stats.ignored_packets;
     return;
   }
-  if (open_.size() >= open_max) {
-    ++at.counted.dropped_indirect_pings;
+  if (in_flight_.size() >= max_in_flight) {
+    ++context.stats.dropped_indirect_pings;
     return;
   }
-  // The requester waits for the rest of its period; the nack must reach it before the end.
-  const auto patience = at.settings.probe_interval - at.settings.max_probe_timeout;
-  const auto nack_at = at.settings.nacks ? at.now + patience * 4 / 5 : never;
-  const auto ends = at.now + at.settings.probe_interval;
-  packet ping = at.start_ping(target);
-  open_[ping.sequence] = {target, request.from, reply_to, request.sequence, nack_at, ends};
-  alarms_.set_by(alarm::look, std::min(nack_at, ends));
-  at.fill(ping, target);
-  at.send(request.target_address, std::move(ping));
+  // The requester gives up at the end of its probe interval, so send the nack after 80% of the time that it
+  // has left.
+  const auto requester_timeout = context.settings.probe_interval - context.settings.max_probe_timeout;
+  const auto nack_at = context.settings.nacks ? context.now + requester_timeout * 4 / 5 : never;
+  const auto deadline = context.now + context.settings.probe_interval;
+  packet ping = context.make_ping(target);
+  in_flight_[ping.sequence] = {target, request.from, reply_to, request.sequence, nack_at, deadline};
+  alarms_.set_no_later_than(alarm::check_timeouts, std::min(nack_at, deadline));
+  context.add_updates(ping, target);
+  context.send(request.target_address, std::move(ping));
 }
 
-bool indirect_probes::pass_on(const packet& ack, const swim_context& at) {
-  const auto found = open_.find(ack.sequence);
-  if (found == open_.end() || found->second.target != ack.from) return false;
-  const auto& asked = found->second;
-  packet answer = at.start(packet_kind::ack);
-  answer.sequence = asked.requester_sequence;
-  answer.target = asked.target;
-  at.fill(answer, asked.requester);
-  at.send(asked.requester_address, std::move(answer));
-  open_.erase(found);
+bool indirect_probes::forward_ack(const packet& ack, const swim_context& context) {
+  const auto found = in_flight_.find(ack.sequence);
+  if (found == in_flight_.end() || found->second.target != ack.from) return false;
+  const auto& probe = found->second;
+  packet forwarded = context.make_packet(packet_kind::ack);
+  forwarded.sequence = probe.requester_sequence;
+  forwarded.target = probe.target;
+  context.add_updates(forwarded, probe.requester);
+  context.send(probe.requester_address, std::move(forwarded));
+  in_flight_.erase(found);
   return true;
 }
 
-void indirect_probes::tick(const swim_context& at) {
-  if (!alarms_.take(alarm::look, at.now)) return;
-  for (auto next = open_.begin(); next != open_.end();) {
-    auto& asked = next->second;
-    if (asked.nack_at <= at.now) {
-      asked.nack_at = never;
-      packet nack = at.start(packet_kind::nack);
-      nack.sequence = asked.requester_sequence;
-      nack.target = asked.target;
-      at.fill(nack, asked.requester);
-      at.send(asked.requester_address, std::move(nack));
+void indirect_probes::tick(const swim_context& context) {
+  if (!alarms_.take_if_due(alarm::check_timeouts, context.now)) return;
+  for (auto entry = in_flight_.begin(); entry != in_flight_.end();) {
+    auto& probe = entry->second;
+    if (probe.nack_at <= context.now) {
+      probe.nack_at = never;
+      packet nack = context.make_packet(packet_kind::nack);
+      nack.sequence = probe.requester_sequence;
+      nack.target = probe.target;
+      context.add_updates(nack, probe.requester);
+      context.send(probe.requester_address, std::move(nack));
     }
-    if (asked.ends <= at.now) {
-      next = open_.erase(next);
+    if (probe.deadline <= context.now) {
+      entry = in_flight_.erase(entry);
       continue;
     }
-    alarms_.set_by(alarm::look, std::min(asked.nack_at, asked.ends));
-    ++next;
+    alarms_.set_no_later_than(alarm::check_timeouts, std::min(probe.nack_at, probe.deadline));
+    ++entry;
   }
 }
 

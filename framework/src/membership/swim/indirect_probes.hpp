@@ -1,7 +1,8 @@
-// Pings that this node sends in others' places: indirect probes (SWIM, section 3), seen from the helper.
+// Indirect probes (SWIM's ping-req, section 3): pings a target on behalf of another member, the requester,
+// whose own ping went unanswered.
 //
-// The answer goes back to whoever asked. Where none comes in time, the helper says so (Lifeguard's nack), so
-// that the requester can tell its own trouble from the target's.
+// This node forwards the target's ack to the requester. If no ack arrives in time, this node sends a nack
+// (Lifeguard), which lets the requester distinguish a failed target from a problem with its own network.
 #pragma once
 
 #include <cstddef>
@@ -21,31 +22,34 @@ struct swim_context;
 
 class indirect_probes {
  public:
-  /// Open at once; more requests are ignored and counted, and the requester asks somebody else.
-  static constexpr std::size_t open_max = 1024;
+  /// The limit on concurrent indirect probes. Further requests are dropped and counted.
+  static constexpr std::size_t max_in_flight = 1024;
 
-  /// `request` came from a node that listens at `reply_to`. One without sense is counted as ignored.
-  void accept(const packet& request, const endpoint& reply_to, const swim_context& at);
-  /// True when `ack` answers one of these pings: it has been passed on.
-  bool pass_on(const packet& ack, const swim_context& at);
-  /// Says what has not been answered, and ends what takes too long.
-  void tick(const swim_context& at);
-  void clear() { open_.clear(); }
+  /// Pings the target of `request` on behalf of the member at `reply_to`. An invalid request is counted as an
+  /// ignored packet.
+  void accept(const packet& request, const endpoint& reply_to, const swim_context& context);
+  /// If `ack` belongs to an indirect probe, forwards it to the requester and returns true.
+  bool forward_ack(const packet& ack, const swim_context& context);
+  /// Sends the nacks that are due and discards expired probes.
+  void tick(const swim_context& context);
+  void clear() { in_flight_.clear(); }
   time_point next_deadline() const { return alarms_.next(); }
-  std::size_t size() const { return open_.size(); }
+  std::size_t size() const { return in_flight_.size(); }
 
  private:
-  struct relay {
+  struct pending_probe {
     identity target;
     identity requester;
     endpoint requester_address;
     std::uint64_t requester_sequence = 0;
-    time_point nack_at;  // `never` once sent
-    time_point ends;
+    // When to tell the requester that the target has not answered (a nack). `never` if the nack was sent or
+    // nacks are disabled.
+    time_point nack_at;
+    time_point deadline;
   };
-  enum class alarm : std::uint8_t { look, count };
+  enum class alarm : std::uint8_t { check_timeouts, count };
 
-  std::map<std::uint64_t, relay> open_;  // by the sequence of this node's own ping
+  std::map<std::uint64_t, pending_probe> in_flight_;  // keyed by the sequence number of this node's ping
   deadline_set<alarm> alarms_;
 };
 

@@ -8,66 +8,75 @@
 
 namespace troupe::membership {
 
-std::size_t pings_at_once(const swim_context& at) {
-  return at.settings.max_gossip_bytes / packet_overhead_bytes;
+std::size_t ping_batch_size(const swim_context& context) {
+  return context.settings.max_gossip_bytes / packet_overhead_bytes;
 }
 
-bool isolation::note_contact(const swim_context& at) {
-  const auto before = std::exchange(last_contact_, at.now);
-  if (!holds()) return false;
-  begin_roll_call(at);
-  if (at.now < before + bounds_of(at.settings, at.table.live()).longest) return false;
-  since_ = at.now;
+bool isolation::on_contact(const swim_context& context) {
+  const auto previous_contact = std::exchange(last_contact_, context.now);
+  if (!is_isolated()) return false;
+  start_partition_check(context);
+  if (context.now <
+      previous_contact + suspicion_bounds_for(context.settings, context.table.live_count()).max_timeout)
+    return false;
+  since_ = context.now;
   return true;
 }
 
-void isolation::begin_roll_call(const swim_context& at) {
-  if (at.settings.isolation_percent == 0 || partition_check_.open() || at.now < not_before_) return;
-  not_before_ = at.now + bounds_of(at.settings, at.table.live()).longest;
-  std::vector<identity> everybody;
-  for (const auto& one : at.table.everybody())
-    if (is_live(one.state) && one.self.node != at.table.self_id()) everybody.push_back(one.self);
-  at.random.sample(everybody, everybody.size());
-  partition_check_.begin(everybody, at.settings.max_probe_timeout, at.now);
+void isolation::start_partition_check(const swim_context& context) {
+  if (context.settings.isolation_percent == 0 || partition_check_.is_active() ||
+      context.now < next_check_allowed_)
+    return;
+  next_check_allowed_ =
+      context.now + suspicion_bounds_for(context.settings, context.table.live_count()).max_timeout;
+  std::vector<identity> targets;
+  for (const auto& record : context.table.members())
+    if (is_live(record.state) && record.id.node != context.table.self_id()) targets.push_back(record.id);
+  context.random.sample(targets, targets.size());
+  partition_check_.begin(targets, context.settings.max_probe_timeout, context.now);
 }
 
-bool isolation::count_first_answers(const swim_context& at) const {
-  if (!holds() || !partition_check_.judges_few()) return false;
-  const auto there = partition_check_.answered_first();
-  const auto wanted =
-      static_cast<std::size_t>(at.settings.isolation_percent) * partition_check_.asked_first();
-  if (100 * there.size() < wanted) return false;
-  for (const auto who : there) at.reached.note(who, answer::direct, at.now);
+bool isolation::record_sample_acks(const swim_context& context) const {
+  if (!is_isolated() || !partition_check_.is_sampling()) return false;
+  const auto responders = partition_check_.sample_responders();
+  const auto threshold =
+      static_cast<std::size_t>(context.settings.isolation_percent) * partition_check_.sample_count();
+  if (100 * responders.size() < threshold) return false;
+  for (const auto node : responders) context.probes.record(node, probe_outcome::direct, context.now);
   return true;
 }
 
-std::vector<identity> isolation::call_roll(bool needed, const swim_context& at) {
-  if (partition_check_.judges_few() && (partition_check_.is_needless() || !needed)) {
-    not_before_ = at.now + bounds_of(at.settings, at.table.live()).shortest;
-    partition_check_.close();
+std::vector<identity> isolation::run_partition_check(bool still_needed, const swim_context& context) {
+  if (partition_check_.is_sampling() && (partition_check_.is_sample_healthy() || !still_needed)) {
+    next_check_allowed_ =
+        context.now + suspicion_bounds_for(context.settings, context.table.live_count()).min_timeout;
+    partition_check_.reset();
     return {};
   }
-  for (const auto who :
-       partition_check_.turn(pings_at_once(at), at.next_sequence, at.settings.gossip_interval, at.now)) {
-    const auto* peer = at.table.find(who.node);
-    if (peer == nullptr || peer->self != who || !is_live(peer->state)) continue;
-    packet ping = at.start_ping(who);
-    at.fill(ping, who, 0);
-    ++at.counted.pings;
-    at.send(peer->who->address, std::move(ping));
+  for (const auto target : partition_check_.next_batch(ping_batch_size(context), context.next_sequence,
+                                                       context.settings.gossip_interval, context.now)) {
+    const auto* peer = context.table.find(target.node);
+    if (peer == nullptr || peer->id != target || !is_live(peer->state)) continue;
+    packet ping = context.make_ping(target);
+    context.add_updates(ping, target, 0);
+    ++context.stats.pings;
+    context.send(peer->attributes->address, std::move(ping));
   }
-  return partition_check_.over() ? conclude(at) : std::vector<identity>();
+  return partition_check_.is_finished() ? finish_partition_check(context) : std::vector<identity>();
 }
 
-std::vector<identity> isolation::conclude(const swim_context& at) {
-  const auto call = std::exchange(partition_check_, {});
-  // What it suspects now does not begin the next one.
-  not_before_ = at.now + bounds_of(at.settings, at.table.live()).longest;
-  auto silent = call.silent();
-  if (!call.is_conclusive() || silent.empty()) return {};
-  at.note(std::to_string(call.present()) + " nodes answer this one, and " + std::to_string(silent.size()) +
-          " do not: those are gone, or cut off");
-  return silent;
+std::vector<identity> isolation::finish_partition_check(const swim_context& context) {
+  const auto check = std::exchange(partition_check_, {});
+  // Delay the next partition check, so that the suspicions that this one raises do not trigger it at once.
+  next_check_allowed_ =
+      context.now + suspicion_bounds_for(context.settings, context.table.live_count()).max_timeout;
+  auto unresponsive = check.unresponsive();
+  if (!check.is_conclusive() || unresponsive.empty()) return {};
+  context.log_warning(
+      "pinged members to check for a network partition: " + std::to_string(check.responder_count()) +
+      " nodes responded and " + std::to_string(unresponsive.size()) +
+      " did not; those have failed or are partitioned from this node");
+  return unresponsive;
 }
 
 }  // namespace troupe::membership

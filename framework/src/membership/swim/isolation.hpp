@@ -1,18 +1,25 @@
-// Is it the others, or is it me? When a node must doubt itself, and how it finds out.
+// Isolation detection: stops a node that has lost its network from declaring the rest of the cluster dead.
 //
-// A node that hardly anybody answers has lost its network, or most of the cluster is gone; from where it
-// stands the two look the same. The first is far more likely, and in it a verdict about the others is wrong
-// and floods the router. So a node that reaches fewer than a share of its last distinct targets
-// (probe_history.hpp) is isolated: it stops accusing, and its open suspicions wait.
+// If almost all probes fail, either this node is cut off or most of the cluster has failed. The two cases
+// look the same locally. The first is far more likely, and acting on the probes would then flood the router
+// with false deaths. A node therefore considers itself isolated if it reaches fewer than
+// `options::isolation_percent` of its recent probe targets (probe_history.hpp). An isolated node raises no
+// suspicions and defers the open ones.
 //
-// It must not wait for ever, for the second happens too: survivors of a large crash, or the smaller side of a
-// split. As soon as it hears anybody it calls the roll (partition_check.hpp), which tells the two apart
-// unless packets get lost. Where it does not: after the time that its longest suspicion takes it accuses
-// again, marked by its bad health, which harms nobody who is well; and it buries whom another one, too, has
-// accused since. So two survivors bury the others, and one alone never does, before what
-// options::reconnect_timeout says. A lone survivor loses nothing by that: it serves, the router gives up on
-// silent links by itself, and the first joiners end the isolation, since they answer. Below
-// probe_history::targets_min others nothing can be told, and nobody is isolated.
+// The second case also happens, after a mass failure or on the minority side of a partition, so the node
+// cannot wait forever:
+// - As soon as it receives a message, it runs a partition check (partition_check.hpp). The check
+//   distinguishes the two cases unless there is packet loss.
+// - After the maximum suspicion timeout, it raises suspicions again. They carry its poor health score, so
+//   they do not endanger healthy members.
+// - It declares a member dead if another member has also reported it since the isolation began.
+//
+// Two survivors can therefore remove the failed members, but a single survivor waits for
+// `options::reconnect_timeout`. The wait is harmless: the survivor keeps serving, the router closes
+// unresponsive connections on its own, and the isolation ends when new members join and respond to probes.
+//
+// A node with fewer than `probe_history::min_targets` peers has too little evidence and never considers
+// itself isolated.
 #pragma once
 
 #include <cstddef>
@@ -29,42 +36,51 @@ struct swim_context;
 
 class isolation {
  public:
-  bool holds() const { return since_ != never; }
-  /// `never` while it does not hold.
+  bool is_isolated() const { return since_ != never; }
+  /// Returns the time at which the isolation began, or `never` if the node is not isolated.
   time_point since() const { return since_; }
   void begin(time_point now) { since_ = now; }
   void end() { since_ = never; }
 
-  /// Somebody spoke to this node. An isolated one calls the roll. True for the first words after a silence as
-  /// long as its longest suspicion: the network is back, and before a word of what this node has thought of
-  /// the others meanwhile goes out, and has them all refute it, it should think again.
-  bool note_contact(const swim_context& at);
+  /// Records that a message arrived. If this node considers itself cut off from the cluster (isolated),
+  /// starts pinging all members to find out which are reachable.
+  ///
+  /// Returns true if the node is isolated and had received nothing for the maximum suspicion timeout. Its
+  /// network has probably just recovered, so the caller should retract this node's suspicions before they
+  /// spread and force every member to refute them.
+  bool on_contact(const swim_context& context);
 
-  /// Who else is there? An isolated node asks when it hears somebody, any other when it suspects many.
-  /// Nothing happens while a call is under way, or has just been.
-  void begin_roll_call(const swim_context& at);
-  bool roll_call_is_due(time_point now) const { return partition_check_.next() <= now; }
-  /// To be called each time that the call is due. Where so many of the first few have answered an isolated
-  /// node that it may not be isolated, they count as reached: true.
-  bool count_first_answers(const swim_context& at) const;
-  /// The next pings of a call. Gives who is gone, or cut off, once the call is over and says so: those who
-  /// are there answer, so it is not this node's network that keeps the others from it. `needed`: the node is
-  /// isolated, or suspects many.
-  std::vector<identity> call_roll(bool needed, const swim_context& at);
-  void receive_ack(identity who, std::uint64_t sequence) { partition_check_.answered(who, sequence); }
-  void close_roll_call() { partition_check_.close(); }
-  time_point next_deadline() const { return partition_check_.next(); }
+  /// Starts pinging all live members to find out which are unreachable (a partition check), unless a check is
+  /// in progress or ended recently.
+  void start_partition_check(const swim_context& context);
+  bool is_partition_check_due(time_point now) const { return partition_check_.next_deadline() <= now; }
+  /// Checks whether this node's network has recovered. The partition check first pings a sample of the
+  /// members. If this node considers itself cut off (isolated) and at least `options::isolation_percent`
+  /// percent of that sample responded, records the responses as successful probes and returns true. Call it
+  /// whenever `is_partition_check_due` returns true.
+  bool record_sample_acks(const swim_context& context) const;
+  /// Sends the next batch of pings of the partition check, which pings all live members to find the
+  /// unreachable ones. When the check ends conclusively, returns the members that have failed or are
+  /// partitioned away; otherwise returns an empty list.
+  ///
+  /// `still_needed` is true if this node seems cut off from the network or suspects many members. If it is
+  /// false, the check stops after pinging an initial sample of the members.
+  std::vector<identity> run_partition_check(bool still_needed, const swim_context& context);
+  void receive_ack(identity peer, std::uint64_t sequence) { partition_check_.receive_ack(peer, sequence); }
+  void cancel_partition_check() { partition_check_.reset(); }
+  time_point next_deadline() const { return partition_check_.next_deadline(); }
 
  private:
-  std::vector<identity> conclude(const swim_context& at);
+  std::vector<identity> finish_partition_check(const swim_context& context);
 
   time_point since_ = never;
   time_point last_contact_ = time_point::min();
   partition_check partition_check_;
-  time_point not_before_ = time_point::min();  // the next call
+  time_point next_check_allowed_ = time_point::min();
 };
 
-/// Pings to many, spread over time as gossip is: so many at once.
-std::size_t pings_at_once(const swim_context& at);
+/// Returns how many pings to send per gossip interval when pinging many members: as many as fit in
+/// `options::max_gossip_bytes`.
+std::size_t ping_batch_size(const swim_context& context);
 
 }  // namespace troupe::membership

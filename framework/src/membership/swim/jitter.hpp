@@ -1,4 +1,4 @@
-// Periods of the many nodes of a cluster must not fall into step.
+// Timer jitter, which keeps the periodic tasks of different nodes from synchronizing.
 #pragma once
 
 #include <troupe/base/random.hpp>
@@ -6,7 +6,7 @@
 
 namespace troupe::membership {
 
-/// `value`, a quarter more or less.
+/// Returns a random duration within 25% of `value`.
 inline duration jittered(duration value, random_source& random) {
   return from_seconds(to_seconds(value) * random.between(0.75, 1.25));
 }

@@ -1,8 +1,9 @@
-// How well this node is itself: Lifeguard's local health multiplier (section IV-A of the paper).
+// Lifeguard's local health multiplier (section IV-A): a score that estimates whether this node itself is
+// unhealthy.
 //
-// A node that is slow takes others for dead. What points at itself (a probe that nobody answered, helpers
-// that said nothing, being suspected, having stood still) makes it slower to probe and worse as an accuser;
-// every answered probe makes it well again.
+// A slow node misses acks and would suspect healthy members. The score rises on signs of a local problem: a
+// failed probe, a missed nack, a suspicion about this node, or a process pause. Each successful probe lowers
+// it. A higher score slows this node's probes and makes other members trust its suspicions less.
 #pragma once
 
 #include <algorithm>
@@ -12,20 +13,23 @@ namespace troupe::membership {
 
 class local_health {
  public:
-  /// From 0, healthy, to `worst`: options::max_local_health_multiplier.
-  explicit local_health(int worst) : worst_(worst) {}
+  /// Creates this node's Lifeguard health score, which ranges from 0 (healthy) to `max_score`. Pass
+  /// `options::max_local_health_multiplier` as `max_score`.
+  explicit local_health(int max_score) : max_score_(max_score) {}
 
-  /// Positive: worse.
-  void adjust(int by) { value_ = std::clamp(value_ + by, 0, worst_); }
-  void recover() { value_ = 0; }
+  /// Adds `delta` to this node's health score, and clamps the result to [0, `max_score_`]. A higher score
+  /// means less healthy.
+  void adjust(int delta) { value_ = std::clamp(value_ + delta, 0, max_score_); }
+  void reset() { value_ = 0; }
   int value() const { return value_; }
-  /// As it is told with an accusation.
-  std::uint8_t told() const { return static_cast<std::uint8_t>(value_); }
-  /// By this a probe's times are longer: 1 + value.
+  /// Returns the score in the one-byte form that this node attaches to its reports of suspect or dead
+  /// members.
+  std::uint8_t wire_value() const { return static_cast<std::uint8_t>(value_); }
+  /// Returns the factor by which the probe interval and the probe timeout are scaled.
   int multiplier() const { return 1 + value_; }
 
  private:
-  int worst_;
+  int max_score_;
   int value_ = 0;
 };
 

@@ -10,26 +10,27 @@ void local_status::set_worker_lag(int level) {
   worker_lag_ = static_cast<std::uint8_t>(std::clamp(level, 0, int{max_worker_lag}));
 }
 
-void local_status::restate(const std::vector<node_id>& lossy, const swim_context& at) {
-  alarms_.clear(alarm::restate);
-  auto& mine = at.table.self();
-  if (!at.table.is_running()) return;
-  const bool lags_as_before = mine.worker_lag == worker_lag_;
-  if (lags_as_before && mine.who->lossy_peers == lossy) return;
-  if (at.now < restated_ + restate_interval) {
-    alarms_.set(alarm::restate, restated_ + restate_interval);
+void local_status::publish(const std::vector<node_id>& lossy_peers, const swim_context& context) {
+  alarms_.clear(alarm::publish);
+  auto& local = context.table.self();
+  if (!context.table.is_running()) return;
+  const bool is_lag_unchanged = local.worker_lag == worker_lag_;
+  if (is_lag_unchanged && local.attributes->lossy_peers == lossy_peers) return;
+  if (context.now < last_published_ + min_publish_interval) {
+    alarms_.set(alarm::publish, last_published_ + min_publish_interval);
     return;
   }
-  restated_ = at.now;
-  const auto before = mine.who->lossy_peers;
-  at.table.amend(mine, [&](known_node& next) {
-    ++next.incarnation;
-    next.worker_lag = worker_lag_;
-    if (before != lossy) next.who = make_attributes(next.who->name, next.who->address, lossy);
+  last_published_ = context.now;
+  const auto old_lossy_peers = local.attributes->lossy_peers;
+  context.table.modify(local, [&](member_record& record) {
+    ++record.incarnation;
+    record.worker_lag = worker_lag_;
+    if (old_lossy_peers != lossy_peers)
+      record.attributes = make_attributes(record.attributes->name, record.attributes->address, lossy_peers);
   });
-  if (!lags_as_before) at.happened(event_kind::changed, mine);
-  at.take_losses(mine.self.node, before, lossy);
-  at.announce(mine, urgency::load, carry::version_only);
+  if (!is_lag_unchanged) context.emit_event(event_kind::changed, local);
+  context.apply_loss_reports(local.id.node, old_lossy_peers, lossy_peers);
+  context.broadcast(local, broadcast_priority::load, update_content::version_only);
 }
 
 }  // namespace troupe::membership

@@ -9,52 +9,54 @@ namespace troupe::membership {
 
 namespace {
 
-/// Closer looks a probe period, at each peer that is looked at.
-constexpr int looks_per_period = 2;
+/// The number of pings sent per probe interval to each peer whose packet loss is being measured.
+constexpr int pings_per_period = 2;
 
 }  // namespace
 
-void loss_prober::watch(node_id who, const swim_context& at) {
-  const auto wanted = static_cast<std::size_t>(at.settings.degraded_observers);
-  if (wanted == 0 || at.reached.loses_everywhere() || !at.reached.knows_usual_loss()) return;
-  if (at.table.observers_of(who).size() <= wanted) meter_.watch(who, at.now);
+void loss_prober::watch(node_id node, const swim_context& context) {
+  const auto required_reporters = static_cast<std::size_t>(context.settings.degraded_observers);
+  if (required_reporters == 0 || context.probes.has_widespread_loss() || !context.probes.has_baseline_loss())
+    return;
+  if (context.table.loss_reporters_of(node).size() <= required_reporters) meter_.watch(node, context.now);
 }
 
-bool loss_prober::tick(const swim_context& at) {
-  bool judged = false;
-  while (!pings_.empty() && pings_.begin()->second.ends <= at.now) {
-    meter_.note(pings_.begin()->second.target.node, false, at.reached.usual_loss());
+bool loss_prober::tick(const swim_context& context) {
+  bool any_expired = false;
+  while (!pings_.empty() && pings_.begin()->second.deadline <= context.now) {
+    meter_.record_ping(pings_.begin()->second.target.node, false, context.probes.baseline_loss());
     pings_.erase(pings_.begin());
-    judged = true;
+    any_expired = true;
   }
-  while (meter_.next() <= at.now) {
-    const auto who = meter_.turn(at.now, at.settings.probe_interval / looks_per_period);
-    const auto* peer = at.table.find(who);
+  while (meter_.next_deadline() <= context.now) {
+    const auto node = meter_.take_due_peer(context.now, context.settings.probe_interval / pings_per_period);
+    const auto* peer = context.table.find(node);
     if (peer == nullptr || !is_live(peer->state)) {
-      meter_.forget(who);
+      meter_.forget(node);
       continue;
     }
-    packet ping = at.start_ping(peer->self);
-    pings_[ping.sequence] = {peer->self, at.now + at.settings.max_probe_timeout};
-    ++at.counted.pings;
-    at.fill(ping, peer->self);
-    at.send(peer->who->address, std::move(ping));
+    packet ping = context.make_ping(peer->id);
+    pings_[ping.sequence] = {peer->id, context.now + context.settings.max_probe_timeout};
+    ++context.stats.pings;
+    context.add_updates(ping, peer->id);
+    context.send(peer->attributes->address, std::move(ping));
   }
-  return judged;
+  return any_expired;
 }
 
-bool loss_prober::receive_ack(const packet& ack, const swim_context& at) {
+bool loss_prober::receive_ack(const packet& ack, const swim_context& context) {
   const auto found = pings_.find(ack.sequence);
   if (found == pings_.end() || found->second.target != ack.from) return false;
   pings_.erase(found);
-  ++at.counted.acks;
-  at.table.heard_from(ack.from, at.now);
-  meter_.note(ack.from.node, true, at.reached.usual_loss());
+  ++context.stats.acks;
+  context.table.record_contact(ack.from, context.now);
+  meter_.record_ping(ack.from.node, true, context.probes.baseline_loss());
   return true;
 }
 
 time_point loss_prober::next_deadline() const {
-  return pings_.empty() ? meter_.next() : std::min(meter_.next(), pings_.begin()->second.ends);
+  return pings_.empty() ? meter_.next_deadline()
+                        : std::min(meter_.next_deadline(), pings_.begin()->second.deadline);
 }
 
 }  // namespace troupe::membership

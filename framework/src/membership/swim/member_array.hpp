@@ -1,13 +1,16 @@
-// Everyone that a node knows, in small form, in one dense array, and whose turn it is to be probed.
+// The member list: a dense array of compact records, which also defines the probe order.
 //
-// A simulator holds N cores of N members each, so each takes one cache line; what its owner wrote is shared
-// with every update and every other core that carries it. The array is the probing order as well: the live
-// ones stand first, those probed in this round before those still due. A turn swaps a random one of the due
-// to their front (a shuffle of Fisher and Yates, spread over the round). So the next target, a random live
-// or departed member, a death and a join each cost O(1), whatever N.
+// A simulation holds N nodes with N members each, so a record is limited to one cache line. A member's
+// attributes and its list of services (registration) are immutable, and shared with the updates and the other
+// simulated nodes that refer to them.
 //
-// Probing in shuffled rounds bounds the time until a crash is first noticed, where drawing at random only
-// promises it on average (SWIM, section 4.3).
+// The array has three sections: live members already probed in this round, live members not yet probed, and
+// departed (dead or left) members. `next_probe_target` swaps a random unprobed member to the front of its
+// section, which is an incremental Fisher-Yates shuffle. Choosing a probe target, picking a random live or
+// departed member, and handling a join or a death are therefore all O(1).
+//
+// Probing in shuffled rounds bounds the worst-case time to detect a failure, whereas independent random
+// choices only bound the average (SWIM, section 4.3).
 #pragma once
 
 #include <algorithm>
@@ -25,98 +28,106 @@
 
 namespace troupe::membership {
 
-/// One node as this node sees it. Who accuses it, how far it is and who sees loss towards it is kept
-/// elsewhere, for the few that have such things; `swim::find` brings it together.
-struct known_node {
-  identity self;
-  std::shared_ptr<const attributes> who;         // never null
-  std::shared_ptr<const registration> document;  // null until one is known
-  time_point since{};                            // when `state` last changed here
+/// The compact state of one member. The reporter of a suspicion, the round-trip time and loss reports are
+/// stored separately in `member_table`; `swim::find` returns the combined state.
+struct member_record {
+  identity id;
+  std::shared_ptr<const membership::attributes> attributes;  // never null
+  /// The member's services and zone; null until this node has received them.
+  std::shared_ptr<const membership::registration> registration;
+  time_point state_since{};  // when `state` last changed on this node
   std::uint32_t incarnation = 0;
   membership::state state = membership::state::alive;
   membership::mode mode = membership::mode::joining;
   std::uint8_t worker_lag = 0;
   bool degraded = false;
 
-  std::uint64_t document_version() const { return document ? document->version : 0; }
+  std::uint64_t registration_version() const { return registration ? registration->version : 0; }
 };
-static_assert(sizeof(known_node) == 64);
+static_assert(sizeof(member_record) == 64);
 
-inline claim claim_of(const known_node& whom) { return {whom.self.epoch, whom.incarnation, whom.state}; }
+inline claim claim_of(const member_record& record) {
+  return {record.id.epoch, record.incarnation, record.state};
+}
 
 class member_array {
  public:
-  /// Null when unknown. A pointer is good until the next call of anything that is not const.
-  const known_node* find(node_id who) const {
-    const auto at = position_of(who);
-    return at == nowhere ? nullptr : &nodes_[at];
+  /// Returns null if `node` is unknown. Any non-const call invalidates the pointer.
+  const member_record* find(node_id node) const {
+    const auto index = position_of(node);
+    return index == no_position ? nullptr : &records_[index];
   }
-  known_node* find(node_id who) {
-    const auto at = position_of(who);
-    return at == nowhere ? nullptr : &nodes_[at];
+  member_record* find(node_id node) {
+    const auto index = position_of(node);
+    return index == no_position ? nullptr : &records_[index];
   }
-  bool contains(node_id who) const { return position_of(who) != nowhere; }
-  std::size_t size() const { return nodes_.size(); }
-  std::size_t live() const { return live_; }
+  bool contains(node_id node) const { return position_of(node) != no_position; }
+  std::size_t size() const { return records_.size(); }
+  std::size_t live_count() const { return live_count_; }
 
-  /// In no particular order, the live first. The same for the same history.
-  auto begin() const { return nodes_.begin(); }
-  auto end() const { return nodes_.end(); }
+  /// Iterates over live members first. The order is otherwise arbitrary, but deterministic.
+  auto begin() const { return records_.begin(); }
+  auto end() const { return records_.end(); }
 
-  /// Somebody who is not there yet. A live one gets a random place in the round.
-  known_node& insert(known_node newcomer, random_source& random);
-  void erase(node_id who);
-  /// Changes the state, and what follows from it for the order. `who` must be there.
-  known_node& set_state(node_id who, state next, random_source& random);
+  /// Adds a member. A live member gets a random position in the current probe round. REQUIRES: the member is
+  /// not in the array.
+  member_record& insert(member_record record, random_source& random);
+  void erase(node_id node);
+  /// Sets the member's state, and moves its record to the array's section for live or for departed members,
+  /// as needed. REQUIRES: `node` is in the array.
+  member_record& set_state(node_id node, state new_state, random_source& random);
 
-  /// Whose turn it is: each live member once a round, in an order that is drawn anew for each. Null without
-  /// any. Skips `except`, for good: it is the node itself.
-  const known_node* next(node_id except, random_source& random);
+  /// Returns the next member to probe, or null if no member other than `local_node` is live. Each live member
+  /// is returned once per round, and each round has a new random order.
+  const member_record* next_probe_target(node_id local_node, random_source& random);
 
-  /// Up to `count` different live ones for whom `accepts(const known_node&)` holds, uniformly.
-  template <class Accepts>
-  std::vector<node_id> pick(std::size_t count, random_source& random, Accepts&& accepts) const {
+  /// Returns up to `count` distinct, randomly chosen live members for which `filter(const member_record&)` is
+  /// true.
+  template <class Filter>
+  std::vector<node_id> pick_live(std::size_t count, random_source& random, Filter&& filter) const {
     std::vector<node_id> picked;
-    if (live_ == 0 || count == 0) return picked;
-    const auto size = static_cast<std::uint32_t>(live_);
-    const auto consider = [&](const known_node& one) {
-      if (accepts(one) && std::find(picked.begin(), picked.end(), one.self.node) == picked.end())
-        picked.push_back(one.self.node);
+    if (live_count_ == 0 || count == 0) return picked;
+    const auto size = static_cast<std::uint32_t>(live_count_);
+    const auto consider = [&](const member_record& record) {
+      if (filter(record) && std::find(picked.begin(), picked.end(), record.id.node) == picked.end())
+        picked.push_back(record.id.node);
     };
-    // Drawing is uniform and cheap in a large cluster; in a small one the rest is found by walking.
+    // Draw members at random. In a large cluster, the same member is rarely drawn twice. In a small one, fall
+    // back to a scan if the draws find too few members.
     for (std::size_t draw = 0; draw < 3 * count && picked.size() < count; ++draw)
-      consider(nodes_[random.below(size)]);
-    if (picked.size() == count || live_ > walk_max) return picked;
+      consider(records_[random.below(size)]);
+    if (picked.size() == count || live_count_ > max_scan_size) return picked;
     const auto first_index = random.below(size);
     for (std::uint32_t step = 0; step < size && picked.size() < count; ++step)
-      consider(nodes_[(first_index + step) % size]);
+      consider(records_[(first_index + step) % size]);
     return picked;
   }
 
-  /// One of those who are dead or have left, uniformly; null without any.
-  const known_node* pick_departed(random_source& random) const;
+  /// Returns a random member that is dead or has left, or null if there is none.
+  const member_record* pick_departed(random_source& random) const;
 
  private:
-  static constexpr std::uint32_t nowhere = ~std::uint32_t{0};
-  static constexpr std::size_t walk_max = 64;
+  static constexpr std::uint32_t no_position = ~std::uint32_t{0};
+  static constexpr std::size_t max_scan_size = 64;
 
-  struct place {
-    std::uint32_t at = nowhere;
-    std::uint32_t tag = 0;  // of the node's hash: others are passed over without a look at them
+  struct hash_slot {
+    std::uint32_t position = no_position;
+    std::uint32_t tag = 0;  // the low bits of the node's hash; avoids loading the record on a mismatch
   };
 
-  std::uint32_t position_of(node_id who) const;
-  std::size_t slot_of(node_id who) const;
-  void swap(std::uint32_t one, std::uint32_t other);
-  std::uint32_t enlist(std::uint32_t at, random_source& random);
-  std::uint32_t retire(std::uint32_t at);
-  void grow();
+  std::uint32_t position_of(node_id node) const;
+  std::size_t slot_of(node_id node) const;
+  void swap(std::uint32_t first, std::uint32_t second);
+  std::uint32_t move_to_live(std::uint32_t index, random_source& random);
+  std::uint32_t move_to_departed(std::uint32_t index);
+  void grow_index_if_needed();
 
-  std::vector<known_node> nodes_;
-  std::uint32_t live_ = 0;    // nodes_[0, live_) are live
-  std::uint32_t probed_ = 0;  // nodes_[0, probed_) had their turn in this round
-  // Positions by node: open addressing, linear probing, at most three quarters full, without tombstones.
-  std::vector<place> slots_;
+  std::vector<member_record> records_;
+  std::uint32_t live_count_ = 0;    // `records_[0, live_count_)` are live
+  std::uint32_t probed_count_ = 0;  // `records_[0, probed_count_)` were probed in this round
+  // A hash index from node id to position in `records_`. It uses open addressing with linear probing and
+  // backward-shift deletion, and is at most three quarters full.
+  std::vector<hash_slot> slots_;
 };
 
 }  // namespace troupe::membership

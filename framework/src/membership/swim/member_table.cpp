@@ -4,123 +4,126 @@
 
 namespace troupe::membership {
 
-sync_digest digest_of(const known_node& known) {
-  return {known.self, known.incarnation, known.document_version(), known.state};
+sync_digest digest_of(const member_record& record) {
+  return {record.id, record.incarnation, record.registration_version(), record.state};
 }
 
-known_node& member_table::insert(known_node newcomer, random_source& random) {
-  tombstones_.remove(newcomer.self.node);
-  auto& known = member_array_.insert(std::move(newcomer), random);
-  sums_.add(digest_of(known));
-  return known;
+member_record& member_table::insert(member_record record, random_source& random) {
+  tombstones_.remove(record.id.node);
+  auto& inserted = member_array_.insert(std::move(record), random);
+  digest_.add(digest_of(inserted));
+  return inserted;
 }
 
-void member_table::renew(epoch own) {
-  amend(self(), [&](known_node& mine) { mine.self.epoch = own; });
-  self_.epoch = own;
+void member_table::set_local_epoch(epoch new_epoch) {
+  modify(self(), [&](member_record& local) { local.id.epoch = new_epoch; });
+  self_.epoch = new_epoch;
 }
 
-known_node& member_table::set_state(known_node& known, membership::state next, const accusation& by,
-                                    random_source& random, time_point now) {
-  const auto who = known.self.node;
-  const auto before = known.state;
-  sums_.remove(digest_of(known));
-  auto& moved = member_array_.set_state(who, next, random);
-  sums_.add(digest_of(moved));
-  if (before != next) moved.since = now;
-  if (who == self_.node) running_ = next != state::left;
-  accusations_.erase(who);
-  if (next == state::suspect || next == state::dead) accusations_[who] = by;
+member_record& member_table::set_state(member_record& record, membership::state new_state,
+                                       const suspicion_report& report, random_source& random,
+                                       time_point now) {
+  const auto node = record.id.node;
+  const auto old_state = record.state;
+  digest_.remove(digest_of(record));
+  auto& moved = member_array_.set_state(node, new_state, random);
+  digest_.add(digest_of(moved));
+  if (old_state != new_state) moved.state_since = now;
+  if (node == self_.node) running_ = new_state != state::left;
+  reports_.erase(node);
+  if (new_state == state::suspect || new_state == state::dead) reports_[node] = report;
   return moved;
 }
 
-void member_table::forget(node_id who) {
-  const auto& known = *member_array_.find(who);
-  tombstones_.bury(who, claim_of(known));
-  contacts_.erase(who);
-  accusations_.erase(who);
-  member_array_.erase(who);
+void member_table::forget(node_id node) {
+  const auto& record = *member_array_.find(node);
+  tombstones_.add(node, claim_of(record));
+  contacts_.erase(node);
+  reports_.erase(node);
+  member_array_.erase(node);
 }
 
-accusation* member_table::find_accusation(node_id who) {
-  const auto found = accusations_.find(who);
-  return found == accusations_.end() ? nullptr : &found->second;
+suspicion_report* member_table::find_report(node_id node) {
+  const auto found = reports_.find(node);
+  return found == reports_.end() ? nullptr : &found->second;
 }
 
-const accusation* member_table::find_accusation(node_id who) const {
-  const auto found = accusations_.find(who);
-  return found == accusations_.end() ? nullptr : &found->second;
+const suspicion_report* member_table::find_report(node_id node) const {
+  const auto found = reports_.find(node);
+  return found == reports_.end() ? nullptr : &found->second;
 }
 
-std::vector<node_id> member_table::accused_by(node_id accuser) const {
-  std::vector<node_id> all;
-  for (const auto& [who, by] : accusations_)
-    if (by.accuser == accuser) all.push_back(who);
-  return all;
+std::vector<node_id> member_table::reported_by(node_id reporter) const {
+  std::vector<node_id> subjects;
+  for (const auto& [node, report] : reports_)
+    if (report.reporter == reporter) subjects.push_back(node);
+  return subjects;
 }
 
-const contact* member_table::find_contact(node_id who) const {
-  const auto found = contacts_.find(who);
+const contact* member_table::find_contact(node_id node) const {
+  const auto found = contacts_.find(node);
   return found == contacts_.end() ? nullptr : &found->second;
 }
 
-void member_table::heard_from(const identity& peer, time_point now) {
-  const auto* known = member_array_.find(peer.node);
-  if (known != nullptr && known->self == peer) contacts_[peer.node].heard = now;
+void member_table::record_contact(const identity& peer, time_point now) {
+  const auto* record = member_array_.find(peer.node);
+  if (record != nullptr && record->id == peer) contacts_[peer.node].last_heard = now;
 }
 
-std::vector<node_id> member_table::report_losses(node_id observer, const std::vector<node_id>& before,
-                                                 const std::vector<node_id>& after, int observers_wanted) {
-  if (observers_wanted == 0) return {};
-  auto changed = loss_reports_.replace(observer, before, after);
-  std::erase_if(changed, [&](node_id who) {
-    auto* const known = member_array_.find(who);
-    if (known == nullptr) return true;
-    const bool degraded = is_degraded(who, observers_wanted);
-    if (std::exchange(known->degraded, degraded) == degraded) return true;
-    return !is_live(known->state);
+std::vector<node_id> member_table::apply_loss_reports(node_id reporter, const std::vector<node_id>& old_peers,
+                                                      const std::vector<node_id>& new_peers,
+                                                      int required_reporters) {
+  if (required_reporters == 0) return {};
+  auto changed = loss_reports_.replace(reporter, old_peers, new_peers);
+  std::erase_if(changed, [&](node_id node) {
+    auto* const record = member_array_.find(node);
+    if (record == nullptr) return true;
+    const bool degraded = is_degraded(node, required_reporters);
+    if (std::exchange(record->degraded, degraded) == degraded) return true;
+    return !is_live(record->state);
   });
   return changed;
 }
 
-bool member_table::is_degraded(node_id who, int observers_wanted) const {
-  return observers_wanted > 0 &&
-         loss_reports_.observers_of(who).size() >= static_cast<std::size_t>(observers_wanted);
+bool member_table::is_degraded(node_id node, int required_reporters) const {
+  return required_reporters > 0 &&
+         loss_reports_.reporters_of(node).size() >= static_cast<std::size_t>(required_reporters);
 }
 
-update member_table::describe(const known_node& known, carry carried) const {
-  update fact;
-  fact.subject = known.self;
-  fact.incarnation = known.incarnation;
-  fact.state = known.state;
-  fact.mode = known.mode;
-  fact.worker_lag = known.worker_lag;
-  fact.attributes = known.who;
-  fact.registration_version = known.document_version();
-  if (const auto* by = find_accusation(known.self.node)) {
-    fact.reporter = by->accuser;
-    fact.reporter_health = by->health;
+update member_table::to_update(const member_record& record, update_content content) const {
+  update member_update;
+  member_update.subject = record.id;
+  member_update.incarnation = record.incarnation;
+  member_update.state = record.state;
+  member_update.mode = record.mode;
+  member_update.worker_lag = record.worker_lag;
+  member_update.attributes = record.attributes;
+  member_update.registration_version = record.registration_version();
+  if (const auto* report = find_report(record.id.node)) {
+    member_update.reporter = report->reporter;
+    member_update.reporter_health = report->reporter_health;
   }
-  if (carried == carry::document) fact.registration = known.document;
-  return fact;
+  if (content == update_content::full) member_update.registration = record.registration;
+  return member_update;
 }
 
-member member_table::whole(const known_node& known) const {
-  member all;
-  all.id = known.self;
-  all.incarnation = known.incarnation;
-  all.state = known.state;
-  all.mode = known.mode;
-  all.name = known.who->name;
-  all.address = known.who->address;
-  if (known.document) all.registration = *known.document;
-  all.state_since = known.since;
-  if (const auto* by = find_accusation(known.self.node)) all.reporter = by->accuser;
-  if (const auto* measured = find_contact(known.self.node)) all.round_trip = measured->timing.smoothed();
-  all.worker_lag = known.worker_lag;
-  all.degraded = known.degraded;
-  all.loss_reporters = observers_of(known.self.node);
-  return all;
+member member_table::to_member(const member_record& record) const {
+  member snapshot;
+  snapshot.id = record.id;
+  snapshot.incarnation = record.incarnation;
+  snapshot.state = record.state;
+  snapshot.mode = record.mode;
+  snapshot.name = record.attributes->name;
+  snapshot.address = record.attributes->address;
+  if (record.registration) snapshot.registration = *record.registration;
+  snapshot.state_since = record.state_since;
+  if (const auto* report = find_report(record.id.node)) snapshot.reporter = report->reporter;
+  if (const auto* peer_contact = find_contact(record.id.node))
+    snapshot.round_trip = peer_contact->rtt.smoothed();
+  snapshot.worker_lag = record.worker_lag;
+  snapshot.degraded = record.degraded;
+  snapshot.loss_reporters = loss_reporters_of(record.id.node);
+  return snapshot;
 }
 
 }  // namespace troupe::membership

@@ -1,9 +1,9 @@
-// Everybody that this node knows, and what it holds of them: the roster, and beside it what only few have.
+// The membership table: everything that this node knows about the cluster's members.
 //
-// The roster is dense and small (member_array.hpp). Who accuses somebody, how far somebody is, who reports
-// loss, and what is remembered of the forgotten stands in maps of its own, and is brought together here: for
-// packets as an `update`, for whoever asks as a `member`. The sums that syncs and digests compare follow
-// every change, because every change goes through here.
+// The compact records are in a `member_array`. Suspicion reports, round-trip times, loss reports and
+// tombstones are kept in separate maps. The table combines them into an `update` for the wire or a `member`
+// for local use. All changes go through the table, so it also maintains the `view_digest`, a hash of the
+// member list that nodes compare to detect differences.
 #pragma once
 
 #include <cstddef>
@@ -25,101 +25,113 @@
 
 namespace troupe::membership {
 
-/// Who says that somebody is suspect or dead, and how well it was.
-struct accusation {
-  node_id accuser{};
-  std::uint8_t health = 0;
-  node_id death_teller{};  // who told of a death that is only believed to be a suspicion
+/// Identifies the member that reported another as suspect or dead, and its local health score at the time.
+struct suspicion_report {
+  node_id reporter{};
+  std::uint8_t reporter_health = 0;
+  /// The node that told this node that the member is dead, if this node treated that claim as only a
+  /// suspicion.
+  node_id death_sender{};
 };
 
-/// What is measured of a peer and nobody else's business.
+/// Local measurements of a peer, which are never gossiped.
 struct contact {
-  round_trip timing;
-  time_point heard = time_point::min();
+  round_trip rtt;
+  time_point last_heard = time_point::min();
 };
 
-/// Whether an update carries the document that it names.
-enum class carry : std::uint8_t { document, version_only };
+/// Selects whether an update about a member includes the member's services and zone (its `registration`), or
+/// only the version number of that data.
+enum class update_content : std::uint8_t { full, version_only };
 
-sync_digest digest_of(const known_node& known);
+sync_digest digest_of(const member_record& record);
 
 class member_table {
  public:
-  /// REQUIRES: this node, `self`, is the first to be inserted. `tombstones_max` as options::max_tombstones.
-  member_table(const identity& self, std::size_t tombstones_max) : self_(self), tombstones_(tombstones_max) {}
+  /// `self` identifies this node. REQUIRES: the first record inserted is this node's.
+  member_table(const identity& self, std::size_t max_tombstones) : self_(self), tombstones_(max_tombstones) {}
 
-  const identity& own() const { return self_; }
+  const identity& self_identity() const { return self_; }
   node_id self_id() const { return self_.node; }
-  const known_node& self() const { return *member_array_.find(self_.node); }
-  known_node& self() { return *member_array_.find(self_.node); }
-  /// This node has not left.
+  const member_record& self() const { return *member_array_.find(self_.node); }
+  member_record& self() { return *member_array_.find(self_.node); }
+  /// Returns true until this node leaves.
   bool is_running() const { return running_; }
-  /// Nobody else is live.
-  bool is_alone() const { return member_array_.live() <= 1; }
+  /// Returns true if no other member is live.
+  bool is_alone() const { return member_array_.live_count() <= 1; }
 
-  const member_array& everybody() const { return member_array_; }
-  std::size_t live() const { return member_array_.live(); }
-  /// Null when unknown. A pointer is good until the next call of anything that is not const.
-  const known_node* find(node_id who) const { return member_array_.find(who); }
-  known_node* find(node_id who) { return member_array_.find(who); }
-  /// Whose turn it is to be probed: see roster.
-  const known_node* next_turn(random_source& random) { return member_array_.next(self_.node, random); }
-
-  /// This node's own epoch is another from now on.
-  void renew(epoch own);
-
-  /// Somebody who is not there yet; its tombstone goes.
-  known_node& insert(known_node newcomer, random_source& random);
-  /// Changes what the digest covers, but the state.
-  template <class Edit>
-  void amend(known_node& known, Edit&& edit) {
-    sums_.remove(digest_of(known));
-    edit(known);
-    sums_.add(digest_of(known));
+  const member_array& members() const { return member_array_; }
+  std::size_t live_count() const { return member_array_.live_count(); }
+  /// Returns null if `node` is unknown. Any non-const call invalidates the pointer.
+  const member_record* find(node_id node) const { return member_array_.find(node); }
+  member_record* find(node_id node) { return member_array_.find(node); }
+  /// Returns the next member to probe, or null if this node is alone.
+  const member_record* next_probe_target(random_source& random) {
+    return member_array_.next_probe_target(self_.node, random);
   }
-  /// Of suspects and the dead `by` is kept. Moves the node; what it gives back is where it is now.
-  known_node& set_state(known_node& known, state next, const accusation& by, random_source& random,
-                        time_point now);
-  /// Leaves its tombstone. It is there, and not live.
-  void forget(node_id who);
 
-  /// Of those in state suspect or dead, and nobody else; null without one.
-  accusation* find_accusation(node_id who);
-  const accusation* find_accusation(node_id who) const;
-  /// Whom `accuser` accuses.
-  std::vector<node_id> accused_by(node_id accuser) const;
+  void set_local_epoch(epoch new_epoch);
 
-  /// Null until measured or heard from. Kept for all members: `troupe rtt` shows them, and a peer's turn,
-  /// which needs its round trip, comes once in N periods. About 70 bytes each.
-  const contact* find_contact(node_id who) const;
-  contact& contact_with(node_id who) { return contacts_[who]; }
-  void forget_contact(node_id who) { contacts_.erase(who); }
-  /// Its process lives. Of strangers and other lives nothing is noted.
-  void heard_from(const identity& peer, time_point now);
+  /// Adds a member and removes its tombstone, if any. REQUIRES: the member is not in the table.
+  member_record& insert(member_record record, random_source& random);
+  /// Calls `edit(record)` and keeps the hash of the member list up to date. Use `set_state` to change the
+  /// state.
+  template <class Edit>
+  void modify(member_record& record, Edit&& edit) {
+    digest_.remove(digest_of(record));
+    edit(record);
+    digest_.add(digest_of(record));
+  }
+  /// Sets the member's state, and stores `report` if the new state is `suspect` or `dead`. The record may
+  /// move in memory, so use the returned reference afterward.
+  member_record& set_state(member_record& record, state new_state, const suspicion_report& report,
+                           random_source& random, time_point now);
+  /// Replaces a member with a tombstone. REQUIRES: the member is in the table and is not live.
+  void forget(node_id node);
 
-  /// `observer` says that packets to or from `after` get lost, where it said `before`; both ascending. Who is
-  /// degraded changes at `observers_wanted`, 0: nobody ever is. Returns which live ones are otherwise now.
-  std::vector<node_id> report_losses(node_id observer, const std::vector<node_id>& before,
-                                     const std::vector<node_id>& after, int observers_wanted);
-  /// Ascending.
-  const std::vector<node_id>& observers_of(node_id who) const { return loss_reports_.observers_of(who); }
-  bool is_degraded(node_id who, int observers_wanted) const;
+  /// Returns the record of who reported `node` as suspect or dead, or null if `node` is in neither state.
+  suspicion_report* find_report(node_id node);
+  const suspicion_report* find_report(node_id node) const;
+  /// Returns the members that this table lists as suspect or dead because of a report from `reporter`.
+  std::vector<node_id> reported_by(node_id reporter) const;
 
-  tombstones& buried() { return tombstones_; }
-  const tombstones& buried() const { return tombstones_; }
-  const view_digest& sums() const { return sums_; }
+  /// Returns the round-trip time and last contact time of `node`, or null if this node has never heard from
+  /// it. The entries (about 70 bytes each) are kept for all members, because `troupe rtt` shows them and
+  /// because the next probe of a peer needs its round-trip time.
+  const contact* find_contact(node_id node) const;
+  contact& get_or_add_contact(node_id node) { return contacts_[node]; }
+  void forget_contact(node_id node) { contacts_.erase(node); }
+  /// Records evidence that `peer` is alive. Does nothing if the node is unknown, or if `peer` refers to a
+  /// different run (epoch) of the node's process than the table does.
+  void record_contact(const identity& peer, time_point now);
 
-  /// As it goes into packets and syncs.
-  update describe(const known_node& known, carry carried) const;
-  /// As whoever asks sees it.
-  member whole(const known_node& known) const;
+  /// Records that `reporter` now sees packet loss to `new_peers` instead of `old_peers`. Both lists must be
+  /// sorted. A member is degraded if at least `required_reporters` members list it; 0 disables this. Returns
+  /// the live members whose `degraded` flag changed.
+  std::vector<node_id> apply_loss_reports(node_id reporter, const std::vector<node_id>& old_peers,
+                                          const std::vector<node_id>& new_peers, int required_reporters);
+  /// Returns the members that report packet loss to `node`, in ascending order.
+  const std::vector<node_id>& loss_reporters_of(node_id node) const {
+    return loss_reports_.reporters_of(node);
+  }
+  bool is_degraded(node_id node, int required_reporters) const;
+
+  /// Returns the tombstones of the members that were removed from the table.
+  tombstones& forgotten() { return tombstones_; }
+  const tombstones& forgotten() const { return tombstones_; }
+  const view_digest& digest() const { return digest_; }
+
+  /// Builds the membership update that describes `record` to other nodes.
+  update to_update(const member_record& record, update_content content) const;
+  /// Builds the complete snapshot of `record` for local use.
+  member to_member(const member_record& record) const;
 
  private:
   identity self_;
   bool running_ = true;
   member_array member_array_;
-  view_digest sums_;  // of everybody; its total is the digest in an ack
-  std::map<node_id, accusation> accusations_;
+  view_digest digest_;  // hash of the live members; sent in pings and acks
+  std::map<node_id, suspicion_report> reports_;
   std::map<node_id, contact> contacts_;
   loss_reports loss_reports_;
   tombstones tombstones_;

@@ -10,14 +10,14 @@ namespace troupe::membership {
 
 namespace {
 
-// Cap'n Proto's layout, in bytes: gossip.capnp's structs are laid out once and for all, so these are exact.
+// The encoded sizes of the structs in gossip.capnp, in bytes. Their layout is fixed, so the sizes are exact.
 constexpr std::size_t word_bytes = 8;
-constexpr std::size_t update_fixed = 11 * word_bytes;       // 8 of data, 3 pointers
-constexpr std::size_t registration_fixed = 3 * word_bytes;  // 1 of data, 2 pointers
-constexpr std::size_t service_fixed = 4 * word_bytes;       // 2 of data, 2 pointers
-constexpr std::size_t list_tag = word_bytes;
+constexpr std::size_t update_fixed_bytes = 11 * word_bytes;       // 8 data words, 3 pointers
+constexpr std::size_t registration_fixed_bytes = 3 * word_bytes;  // 1 data word, 2 pointers
+constexpr std::size_t service_fixed_bytes = 4 * word_bytes;       // 2 data words, 2 pointers
+constexpr std::size_t list_tag_bytes = word_bytes;
 
-/// A text ends with a zero byte and is padded to whole words.
+/// Cap'n Proto terminates a string with a zero byte and pads it to a whole number of words.
 constexpr std::size_t text_bytes(std::size_t length) {
   return (length + 1 + word_bytes - 1) / word_bytes * word_bytes;
 }
@@ -51,52 +51,53 @@ std::string_view to_string(mode value) {
 }
 
 std::shared_ptr<const attributes> make_attributes(std::string name, endpoint address,
-                                                  std::vector<node_id> lossy) {
-  return std::make_shared<const attributes>(attributes{std::move(name), address, std::move(lossy)});
+                                                  std::vector<node_id> lossy_peers) {
+  return std::make_shared<const attributes>(attributes{std::move(name), address, std::move(lossy_peers)});
 }
 
-bool operator==(const update& one, const update& other) {
-  const auto same = [](const auto& a, const auto& b) { return a == b || (a && b && *a == *b); };
-  return one.subject == other.subject && one.incarnation == other.incarnation && one.state == other.state &&
-         one.mode == other.mode && one.worker_lag == other.worker_lag &&
-         one.reporter_health == other.reporter_health && one.reporter == other.reporter &&
-         one.registration_version == other.registration_version && same(one.attributes, other.attributes) &&
-         same(one.registration, other.registration);
+bool operator==(const update& lhs, const update& rhs) {
+  const auto equal_by_value = [](const auto& a, const auto& b) { return a == b || (a && b && *a == *b); };
+  return lhs.subject == rhs.subject && lhs.incarnation == rhs.incarnation && lhs.state == rhs.state &&
+         lhs.mode == rhs.mode && lhs.worker_lag == rhs.worker_lag &&
+         lhs.reporter_health == rhs.reporter_health && lhs.reporter == rhs.reporter &&
+         lhs.registration_version == rhs.registration_version &&
+         equal_by_value(lhs.attributes, rhs.attributes) && equal_by_value(lhs.registration, rhs.registration);
 }
 
-std::size_t size_bound(const registration& document) {
-  std::size_t bytes = registration_fixed + text_bytes(document.zone.size()) + list_tag;
-  for (const auto& service : document.services)
-    bytes += service_fixed + text_bytes(service.name.size()) + service.methods.bounds.size() * word_bytes;
+std::size_t size_bound(const registration& value) {
+  std::size_t bytes = registration_fixed_bytes + text_bytes(value.zone.size()) + list_tag_bytes;
+  for (const auto& service : value.services)
+    bytes +=
+        service_fixed_bytes + text_bytes(service.name.size()) + service.methods.bounds.size() * word_bytes;
   return bytes;
 }
 
-std::size_t size_bound(const update& what) {
-  return update_fixed + text_bytes(what.attributes ? what.attributes->name.size() : 0) +
-         (what.attributes ? what.attributes->lossy_peers.size() * word_bytes : 0) +
-         (what.registration ? size_bound(*what.registration) : 0);
+std::size_t size_bound(const update& value) {
+  return update_fixed_bytes + text_bytes(value.attributes ? value.attributes->name.size() : 0) +
+         (value.attributes ? value.attributes->lossy_peers.size() * word_bytes : 0) +
+         (value.registration ? size_bound(*value.registration) : 0);
 }
 
-std::size_t size_bound(const packet& what) {
+std::size_t size_bound(const packet& value) {
   std::size_t bytes = packet_overhead_bytes;
-  for (const auto& fact : what.updates) bytes += size_bound(fact);
+  for (const auto& member_update : value.updates) bytes += size_bound(member_update);
   return bytes;
 }
 
-bool is_within_limits(const registration& document) {
-  const auto sensible_service = [](const service_entry& service) {
-    return is_name(service.name, service_name_bytes_max) && service.weight >= 1 &&
-           service.weight <= max_weight && service.methods.is_sensible();
+bool is_within_limits(const registration& value) {
+  const auto is_valid_service = [](const service_entry& service) {
+    return is_valid_name(service.name, max_service_name_bytes) && service.weight >= 1 &&
+           service.weight <= max_weight && service.methods.is_valid();
   };
-  return is_zone(document.zone) && document.services.size() <= max_services &&
-         std::all_of(document.services.begin(), document.services.end(), sensible_service);
+  return is_valid_zone(value.zone) && value.services.size() <= max_services &&
+         std::all_of(value.services.begin(), value.services.end(), is_valid_service);
 }
 
-bool is_within_limits(const attributes& what) {
-  return is_name(what.name, node_name_bytes_max) && what.address && !what.address.is_unspecified() &&
-         what.lossy_peers.size() <= max_lossy_peers &&
-         std::adjacent_find(what.lossy_peers.begin(), what.lossy_peers.end(), std::greater_equal<>{}) ==
-             what.lossy_peers.end();
+bool is_within_limits(const attributes& value) {
+  return is_valid_name(value.name, max_node_name_bytes) && value.address && !value.address.is_unspecified() &&
+         value.lossy_peers.size() <= max_lossy_peers &&
+         std::adjacent_find(value.lossy_peers.begin(), value.lossy_peers.end(), std::greater_equal<>{}) ==
+             value.lossy_peers.end();
 }
 
 }  // namespace troupe::membership

@@ -10,115 +10,120 @@ using membership::sync_digest;
 
 namespace {
 
-sync_digest digest_of(const member& known) {
-  return {known.id, known.incarnation, known.registration.version, known.state};
+sync_digest digest_of(const member& record) {
+  return {record.id, record.incarnation, record.registration.version, record.state};
 }
 
 }  // namespace
 
-std::optional<sync_digest> observer_view::find(node_id who) const {
-  const auto found = members_.find(who);
+std::optional<sync_digest> observer_view::find(node_id node) const {
+  const auto found = members_.find(node);
   return found == members_.end() ? std::nullopt : std::optional(digest_of(found->second));
 }
 
-void observer_view::each(const std::function<void(const sync_digest&)>& visit) const {
-  for (const auto& [who, known] : members_) visit(digest_of(known));
+void observer_view::for_each(const std::function<void(const sync_digest&)>& visit) const {
+  for (const auto& [node, record] : members_) visit(digest_of(record));
 }
 
-/// Nobody asks an observer for facts. Whoever does gets what makes no sense to anybody.
-membership::update observer_view::fact_of(node_id who, with_document) const {
-  membership::update fact;
-  const auto& known = members_.at(who);
-  fact.subject = known.id;
-  fact.incarnation = known.incarnation;
-  fact.state = known.state;
-  fact.attributes = membership::make_attributes(known.name, known.address);
-  return fact;
+/// Returns an update about `node` that omits its mode and services. The omission is harmless, because this
+/// process only pulls the member list (as an observer), and members never request updates from it.
+membership::update observer_view::update_of(node_id node, with_registration) const {
+  membership::update member_update;
+  const auto& record = members_.at(node);
+  member_update.subject = record.id;
+  member_update.incarnation = record.incarnation;
+  member_update.state = record.state;
+  member_update.attributes = membership::make_attributes(record.name, record.address);
+  return member_update;
 }
 
-membership::sync_session observer_view::begin(endpoint with, membership::sync_message& opening) const {
+membership::sync_session observer_view::begin(endpoint peer_address,
+                                              membership::sync_message& opening) const {
   using membership::sync_session;
-  sync_session session(sync_session::side::initiator, {}, with, members_max_);
+  sync_session session(sync_session::side::initiator, {}, peer_address, max_members_);
   opening = session.open(*this);
   return session;
 }
 
-result<std::optional<membership::sync_message>> observer_view::receive(membership::sync_session& session,
-                                                                       const membership::sync_message& what,
-                                                                       time_point now,
-                                                                       std::vector<member>& changed) {
-  if (auto fine = session.admit(what); !fine) return fine.error();
-  if (what.kind == membership::sync_kind::busy) {
-    session.refuse();
+result<std::optional<membership::sync_message>> observer_view::receive(
+    membership::sync_session& session, const membership::sync_message& message, time_point now,
+    std::vector<member>& changed) {
+  if (auto status = session.admit(message); !status) return status.error();
+  if (message.kind == membership::sync_kind::busy) {
+    session.reject();
     return std::optional<membership::sync_message>();
   }
-  for (const auto& fact : what.facts) {
-    if (fact.state == state::suspect) suspects_.insert(fact.subject.node);
-    if (take(fact, now)) changed.push_back(members_.at(fact.subject.node));
+  for (const auto& member_update : message.updates) {
+    if (member_update.state == state::suspect) suspects_.insert(member_update.subject.node);
+    if (apply_update(member_update, now)) changed.push_back(members_.at(member_update.subject.node));
   }
-  for (const auto& stone : what.tombstones)
-    if (const auto found = members_.find(stone.subject.node); found != members_.end() &&
-                                                              found->second.id == stone.subject &&
-                                                              stand(found->second, stone.state, {}, now))
+  for (const auto& tombstone : message.tombstones)
+    if (const auto found = members_.find(tombstone.subject.node);
+        found != members_.end() && found->second.id == tombstone.subject &&
+        set_state(found->second, tombstone.state, {}, now))
       changed.push_back(found->second);
-  auto outcome = session.answer(what, *this);
-  if (!session.done()) return std::move(outcome.answer);
-  made_ = true;
-  // Suspects are named each time; whoever is not named any more was not at fault.
-  for (auto& [who, known] : members_)
-    if (known.state == state::suspect && !suspects_.contains(who) && stand(known, state::alive, {}, now))
-      changed.push_back(known);
+  auto outcome = session.respond(message, *this);
+  if (!session.is_done()) return std::move(outcome.reply);
+  initialized_ = true;
+  // A member sends all its current suspects whenever this client fetches the member list, so a suspect that
+  // was not sent this time is alive again.
+  for (auto& [node, record] : members_)
+    if (record.state == state::suspect && !suspects_.contains(node) &&
+        set_state(record, state::alive, {}, now))
+      changed.push_back(record);
   suspects_.clear();
-  return std::move(outcome.answer);
+  return std::move(outcome.reply);
 }
 
-void observer_view::heard_from(identity who, time_point until) {
-  if (const auto found = members_.find(who.node); found != members_.end() && found->second.id == who)
-    lives_until_[who.node] = until;
+void observer_view::keep_alive_until(identity peer, time_point until) {
+  if (const auto found = members_.find(peer.node); found != members_.end() && found->second.id == peer)
+    alive_until_[peer.node] = until;
 }
 
-bool observer_view::stand(member& known, state next, node_id accuser, time_point now) {
-  if (next == state::dead && now < lives_until_[known.id.node]) {
-    next = state::suspect;
-    suspects_.insert(known.id.node);
+bool observer_view::set_state(member& record, state new_state, node_id reporter, time_point now) {
+  if (new_state == state::dead && now < alive_until_[record.id.node]) {
+    new_state = state::suspect;
+    suspects_.insert(record.id.node);
   }
-  if (known.state == next && known.reporter == accuser) return false;
-  sums_.remove(digest_of(known));
-  if (known.state != next) known.state_since = now;
-  known.state = next;
-  known.reporter = accuser;
-  sums_.add(digest_of(known));
+  if (record.state == new_state && record.reporter == reporter) return false;
+  digest_.remove(digest_of(record));
+  if (record.state != new_state) record.state_since = now;
+  record.state = new_state;
+  record.reporter = reporter;
+  digest_.add(digest_of(record));
   return true;
 }
 
-/// False: nothing has changed.
-bool observer_view::take(const membership::update& fact, time_point now) {
-  const auto who = fact.subject.node;
-  if (!fact.attributes || (!members_.contains(who) && members_.size() >= members_max_)) return false;
-  const auto [place, is_new] = members_.try_emplace(who);
-  auto& known = place->second;
-  const auto newer_life = is_new || fact.subject.epoch > known.id.epoch;
-  if (!newer_life && (fact.subject.epoch < known.id.epoch || fact.incarnation < known.incarnation))
+/// Merges `member_update` into the member list, unless it is outdated. Returns true if the member changed.
+bool observer_view::apply_update(const membership::update& member_update, time_point now) {
+  const auto node = member_update.subject.node;
+  if (!member_update.attributes || (!members_.contains(node) && members_.size() >= max_members_))
     return false;
-  if (!is_new) sums_.remove(digest_of(known));
-  bool changed = newer_life || fact.incarnation > known.incarnation;
-  if (newer_life) {
-    known = {};
-    known.id = fact.subject;
-    known.state = fact.state;
-    known.state_since = now;
+  const auto [entry, is_new] = members_.try_emplace(node);
+  auto& record = entry->second;
+  const auto is_new_epoch = is_new || member_update.subject.epoch > record.id.epoch;
+  if (!is_new_epoch &&
+      (member_update.subject.epoch < record.id.epoch || member_update.incarnation < record.incarnation))
+    return false;
+  if (!is_new) digest_.remove(digest_of(record));
+  bool changed = is_new_epoch || member_update.incarnation > record.incarnation;
+  if (is_new_epoch) {
+    record = {};
+    record.id = member_update.subject;
+    record.state = member_update.state;
+    record.state_since = now;
   }
-  known.incarnation = fact.incarnation;
-  known.mode = fact.mode;
-  known.worker_lag = fact.worker_lag;
-  known.name = fact.attributes->name;
-  known.address = fact.attributes->address;
-  if (fact.registration && fact.registration->version > known.registration.version) {
-    known.registration = *fact.registration;
+  record.incarnation = member_update.incarnation;
+  record.mode = member_update.mode;
+  record.worker_lag = member_update.worker_lag;
+  record.name = member_update.attributes->name;
+  record.address = member_update.attributes->address;
+  if (member_update.registration && member_update.registration->version > record.registration.version) {
+    record.registration = *member_update.registration;
     changed = true;
   }
-  sums_.add(digest_of(known));
-  return stand(known, fact.state, fact.reporter, now) || changed;
+  digest_.add(digest_of(record));
+  return set_state(record, member_update.state, member_update.reporter, now) || changed;
 }
 
 }  // namespace troupe::membership

@@ -1,8 +1,10 @@
-// What an observer knows: it takes part in nothing, asks members for what has changed, and believes them.
+// The member list of an observer: a client that does not gossip or probe, but pulls changes from members by
+// comparing member lists with them (sync.hpp).
 //
-// Of what several members say the newer holds (membership/swim/precedence.hpp); of states at one incarnation,
-// what was said last. But whom it hears itself is no worse than suspect: in a partition each side says that
-// the other is dead, and an observer may reach both.
+// If members disagree about a node, the report with the later process start (epoch) and then the higher SWIM
+// incarnation wins (precedence.hpp). For the same incarnation, the state received last wins. There is one
+// exception: if the observer has recently heard from a member that is reported dead, it only marks the member
+// suspect. During a partition each side declares the other dead, but the observer may reach both.
 #pragma once
 
 #include <cstddef>
@@ -21,39 +23,43 @@ namespace troupe::membership {
 
 class observer_view final : public membership::sync_view {
  public:
-  /// Whoever comes after `max_members` is not seen.
-  explicit observer_view(std::size_t max_members) : members_max_(max_members) {}
+  /// New members are ignored once the view holds `max_members`.
+  explicit observer_view(std::size_t max_members) : max_members_(max_members) {}
 
   const std::map<node_id, membership::member>& members() const { return members_; }
-  /// Whether a member has answered yet.
-  bool made() const { return made_; }
-  /// Something has come from it on a link: it is not dead before `until`.
-  void heard_from(identity who, time_point until);
+  /// Returns true once the member list has been fetched from a cluster member for the first time.
+  bool is_initialized() const { return initialized_; }
+  /// Prevents `peer` from being marked dead before `until`. Call it after receiving data from the peer.
+  void keep_alive_until(identity peer, time_point until);
 
-  membership::sync_session begin(endpoint with, membership::sync_message& opening) const;
-  /// What to send back; `changed` gets who is not as before. Errors: what is wrong with the message.
+  /// Starts fetching member list changes from the member at `peer_address`. Stores the first message to send
+  /// in `opening`.
+  membership::sync_session begin(endpoint peer_address, membership::sync_message& opening) const;
+  /// Applies one message of a member list exchange, and returns the reply to send, if any. Appends the
+  /// members that changed to `changed`. Returns an error if the message is invalid.
   result<std::optional<membership::sync_message>> receive(membership::sync_session& session,
-                                                          const membership::sync_message& what,
+                                                          const membership::sync_message& message,
                                                           time_point now,
                                                           std::vector<membership::member>& changed);
 
-  const membership::view_digest& sums() const override { return sums_; }
+  const membership::view_digest& digest() const override { return digest_; }
   std::size_t size() const override { return members_.size(); }
-  std::optional<membership::sync_digest> find(node_id who) const override;
-  void each(const std::function<void(const membership::sync_digest&)>& visit) const override;
+  std::optional<membership::sync_digest> find(node_id node) const override;
+  void for_each(const std::function<void(const membership::sync_digest&)>& visit) const override;
   std::optional<membership::claim> tombstone_of(node_id) const override { return std::nullopt; }
-  membership::update fact_of(node_id who, with_document wanted) const override;
+  membership::update update_of(node_id node, with_registration include) const override;
 
  private:
-  bool take(const membership::update& fact, time_point now);
-  bool stand(membership::member& known, membership::state next, node_id accuser, time_point now);
+  bool apply_update(const membership::update& member_update, time_point now);
+  bool set_state(membership::member& record, membership::state new_state, node_id reporter, time_point now);
 
-  std::size_t members_max_;
+  std::size_t max_members_;
   std::map<node_id, membership::member> members_;
-  std::set<node_id> suspects_;  // of this session
-  std::map<node_id, time_point> lives_until_;
-  membership::view_digest sums_;
-  bool made_ = false;
+  /// The members that a peer has reported as suspect in the current fetch of the member list (sync).
+  std::set<node_id> suspects_;
+  std::map<node_id, time_point> alive_until_;
+  membership::view_digest digest_;
+  bool initialized_ = false;
 };
 
 }  // namespace troupe::membership

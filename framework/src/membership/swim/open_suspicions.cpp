@@ -7,94 +7,97 @@
 namespace troupe::membership {
 
 template <class Edit>
-void open_suspicions::amend(node_id who, Edit&& edit) {
-  const auto found = open_.find(who);
-  if (found == open_.end()) return;
-  order_.erase({found->second.deadline(), who});
+void open_suspicions::modify(node_id node, Edit&& edit) {
+  const auto found = suspicions_.find(node);
+  if (found == suspicions_.end()) return;
+  by_deadline_.erase({found->second.deadline(), node});
   edit(found->second);
-  order_.emplace(found->second.deadline(), who);
+  by_deadline_.emplace(found->second.deadline(), node);
 }
 
-void open_suspicions::open(node_id who, suspicion doubt) {
-  close(who);
-  order_.emplace(doubt.deadline(), who);
-  open_.emplace(who, std::move(doubt));
+void open_suspicions::add(node_id node, suspicion entry) {
+  remove(node);
+  by_deadline_.emplace(entry.deadline(), node);
+  suspicions_.emplace(node, std::move(entry));
 }
 
-void open_suspicions::close(node_id who) {
-  const auto found = open_.find(who);
-  if (found == open_.end()) return;
-  order_.erase({found->second.deadline(), who});
-  open_.erase(found);
+void open_suspicions::remove(node_id node) {
+  const auto found = suspicions_.find(node);
+  if (found == suspicions_.end()) return;
+  by_deadline_.erase({found->second.deadline(), node});
+  suspicions_.erase(found);
 }
 
-const suspicion* open_suspicions::find(node_id who) const {
-  const auto found = open_.find(who);
-  return found == open_.end() ? nullptr : &found->second;
+const suspicion* open_suspicions::find(node_id node) const {
+  const auto found = suspicions_.find(node);
+  return found == suspicions_.end() ? nullptr : &found->second;
 }
 
-bool open_suspicions::confirm(node_id who, node_id accuser, trust word, time_point now) {
+bool open_suspicions::confirm(node_id node, node_id reporter, reporter_trust trust, time_point now) {
   bool shortened = false;
-  amend(who, [&](suspicion& doubt) { shortened = doubt.confirm(accuser, word, now); });
+  modify(node, [&](suspicion& entry) { shortened = entry.confirm(reporter, trust, now); });
   return shortened;
 }
 
-void open_suspicions::postpone(node_id who, duration by) {
-  amend(who, [&](suspicion& doubt) { doubt.postpone(by); });
+void open_suspicions::postpone(node_id node, duration delay) {
+  modify(node, [&](suspicion& entry) { entry.postpone(delay); });
 }
 
-void open_suspicions::asked(node_id who) {
-  amend(who, [&](suspicion& doubt) { doubt.asked(); });
+void open_suspicions::record_recheck(node_id node) {
+  modify(node, [&](suspicion& entry) { entry.record_recheck(); });
 }
 
-void open_suspicions::set_certain(node_id who, bool value) {
-  amend(who, [&](suspicion& doubt) { doubt.set_certain(value); });
+void open_suspicions::set_verified(node_id node, bool value) {
+  modify(node, [&](suspicion& entry) { entry.set_verified(value); });
 }
 
 template <class Edit>
-void open_suspicions::amend_all(Edit&& edit) {
-  order_.clear();
-  for (auto& [who, doubt] : open_) {
-    edit(doubt);
-    order_.emplace(doubt.deadline(), who);
+void open_suspicions::modify_all(Edit&& edit) {
+  by_deadline_.clear();
+  for (auto& [node, entry] : suspicions_) {
+    edit(entry);
+    by_deadline_.emplace(entry.deadline(), node);
   }
 }
 
-void open_suspicions::postpone_all(duration by) {
-  amend_all([&](suspicion& doubt) { doubt.postpone(by); });
+void open_suspicions::postpone_all(duration delay) {
+  modify_all([&](suspicion& entry) { entry.postpone(delay); });
 }
 
 void open_suspicions::restart_all(time_point now) {
-  amend_all([&](suspicion& doubt) { doubt.restart(now); });
+  modify_all([&](suspicion& entry) { entry.restart(now); });
 }
 
-void open_suspicions::doubt_all() {
-  amend_all([](suspicion& doubt) { doubt.set_certain(false); });
+void open_suspicions::clear_all_verified() {
+  modify_all([](suspicion& entry) { entry.set_verified(false); });
 }
 
-time_point open_suspicions::gathered(duration wait) const {
-  if (order_.empty()) return never;
-  return std::prev(order_.upper_bound({order_.begin()->first + wait, node_id{~std::uint64_t{0}}}))->first;
+time_point open_suspicions::batch_deadline(duration window) const {
+  if (by_deadline_.empty()) return never;
+  return std::prev(
+             by_deadline_.upper_bound({by_deadline_.begin()->first + window, node_id{~std::uint64_t{0}}}))
+      ->first;
 }
 
-std::vector<node_id> open_suspicions::due(time_point when) const {
-  std::vector<node_id> all;
-  for (const auto& [deadline, who] : order_) {
-    if (deadline > when) break;
-    all.push_back(who);
+std::vector<node_id> open_suspicions::expired(time_point now) const {
+  std::vector<node_id> nodes;
+  for (const auto& [deadline, node] : by_deadline_) {
+    if (deadline > now) break;
+    nodes.push_back(node);
   }
-  return all;
+  return nodes;
 }
 
-std::vector<node_id> open_suspicions::only_of(node_id accuser) const {
-  std::vector<node_id> all;
-  for (const auto& [who, doubt] : open_)
-    if (doubt.is_only_of(accuser)) all.push_back(who);
-  return all;
+std::vector<node_id> open_suspicions::reported_only_by(node_id reporter) const {
+  std::vector<node_id> nodes;
+  for (const auto& [node, entry] : suspicions_)
+    if (entry.is_reported_only_by(reporter)) nodes.push_back(node);
+  return nodes;
 }
 
-bool open_suspicions::has_shared() const {
-  return std::any_of(open_.begin(), open_.end(), [](const auto& entry) { return entry.second.is_shared(); });
+bool open_suspicions::has_confirmed() const {
+  return std::any_of(suspicions_.begin(), suspicions_.end(),
+                     [](const auto& entry) { return entry.second.is_confirmed(); });
 }
 
 }  // namespace troupe::membership

@@ -1,4 +1,5 @@
-// The suspicions that are open, by the times at which they become deaths.
+// The members that are currently suspected of having failed (SWIM suspicions), indexed by member and by the
+// time at which each suspicion expires.
 #pragma once
 
 #include <cstddef>
@@ -14,44 +15,47 @@
 
 namespace troupe::membership {
 
-/// Every call costs O(log n) but the two for all.
+/// The members that this node currently suspects of having failed. Operations on a single member take O(log
+/// n) time and, except for `add`, do nothing if the member is not suspected.
 class open_suspicions {
  public:
-  void open(node_id who, suspicion doubt);
-  void close(node_id who);
-  const suspicion* find(node_id who) const;
-  bool is_certain(node_id who) const {
-    const auto* doubt = find(who);
-    return doubt != nullptr && doubt->is_certain();
+  void add(node_id node, suspicion entry);
+  void remove(node_id node);
+  const suspicion* find(node_id node) const;
+  bool is_verified(node_id node) const {
+    const auto* entry = find(node);
+    return entry != nullptr && entry->is_verified();
   }
-  bool confirm(node_id who, node_id accuser, trust word, time_point now);
-  void postpone(node_id who, duration by);
-  void asked(node_id who);
-  void set_certain(node_id who, bool value);
-  void postpone_all(duration by);
+  bool confirm(node_id node, node_id reporter, reporter_trust trust, time_point now);
+  void postpone(node_id node, duration delay);
+  void record_recheck(node_id node);
+  void set_verified(node_id node, bool value);
+  void postpone_all(duration delay);
   void restart_all(time_point now);
-  void doubt_all();  // nobody is certain any more
+  void clear_all_verified();
 
-  /// The earliest deadline; `never` without any.
-  time_point next() const { return order_.empty() ? never : order_.begin()->first; }
-  /// The last deadline that is at most `wait` after the earliest: when both are decided together.
-  time_point gathered(duration wait) const;
-  /// Who is due at or before `when`, the earliest first.
-  std::vector<node_id> due(time_point when) const;
-  /// Whom nobody but `accuser` suspects.
-  std::vector<node_id> only_of(node_id accuser) const;
-  /// True while some suspicion is shared, so that a death is likely to follow.
-  bool has_shared() const;
-  std::size_t size() const { return open_.size(); }
+  /// Returns the earliest deadline, or `never` if there are no suspicions.
+  time_point next_deadline() const { return by_deadline_.empty() ? never : by_deadline_.begin()->first; }
+  /// Returns the latest deadline within `window` of the earliest one. Waiting until then lets the caller
+  /// handle all suspicions that expire in the window as one batch.
+  time_point batch_deadline(duration window) const;
+  /// Returns the members whose suspicion expires at or before `now`, earliest first.
+  std::vector<node_id> expired(time_point now) const;
+  /// Returns the members that only `reporter` suspects.
+  std::vector<node_id> reported_only_by(node_id reporter) const;
+  /// Returns true if some member is suspected by at least two healthy members, and so will probably be
+  /// declared dead soon.
+  bool has_confirmed() const;
+  std::size_t size() const { return suspicions_.size(); }
 
  private:
   template <class Edit>
-  void amend(node_id who, Edit&& edit);
+  void modify(node_id node, Edit&& edit);
   template <class Edit>
-  void amend_all(Edit&& edit);
+  void modify_all(Edit&& edit);
 
-  std::map<node_id, suspicion> open_;
-  std::set<std::pair<time_point, node_id>> order_;
+  std::map<node_id, suspicion> suspicions_;
+  std::set<std::pair<time_point, node_id>> by_deadline_;
 };
 
 }  // namespace troupe::membership

@@ -7,37 +7,45 @@ namespace troupe::membership {
 namespace {
 
 constexpr std::array membership_option_table = {
-    option_of<&options::probe_interval>(
-        "probe_interval", between(100ms, 1min),
-        "One peer is probed per period, so each node is probed about once per "
-        "period by somebody."),
-    option_of<&options::max_probe_timeout>("max_probe_timeout", between(50ms, 45s),
-                                           "How long a direct ping may take at most before others are asked "
-                                           "to try; no more than three quarters of the period."),
+    option_of<&options::probe_interval>("probe_interval", between(100ms, 1min),
+                                        "How often a node probes one peer for failure. Raising it saves "
+                                        "packets but delays failure detection."),
+    option_of<&options::max_probe_timeout>(
+        "max_probe_timeout", between(50ms, 45s),
+        "Maximum time to wait for the ack to a direct ping before asking other peers to ping the target. At "
+        "most three quarters of probe_interval."),
     option_of<&options::indirect_probes>("indirect_probes", between(0, 16).with_unit("peers"),
-                                         "Asked to ping in this node's place."),
-    option_of<&options::suspicion_multiplier>("suspicion_multiplier", between(1, 16),
-                                              "How long a suspicion lasts that others confirm: so many times "
-                                              "max(1, log10 N) periods."),
+                                         "Number of peers asked to ping a target that did not ack a direct "
+                                         "ping. Raising it tolerates more packet loss."),
+    option_of<&options::suspicion_multiplier>(
+        "suspicion_multiplier", between(1, 16),
+        "Scales the time until a member that several peers suspect of having failed is declared dead. With N "
+        "live members, the time is this value * max(1, log10 N) * probe_interval. Raising it reduces false "
+        "positives but delays failure detection."),
     option_of<&options::gossip_interval>("gossip_interval", between(10ms, 10s),
-                                         "While there is news, it is told once per interval."),
+                                         "Time between gossip rounds while membership updates are queued."),
     option_of<&options::gossip_fanout>("gossip_fanout", between(1, 16).with_unit("peers"),
-                                       "Random ones that it is told to."),
+                                       "Number of random peers that receive each gossip round."),
     option_of<&options::retransmit_multiplier>(
         "retransmit_multiplier", between(1, 16),
-        "Each update is sent so many times log10(N + 1) times, rounded "
-        "up, by each node that learns of it."),
-    option_of<&options::max_packet_bytes>("max_packet_bytes", between(512, 65'000).with_unit("bytes"),
-                                          "A packet's size, so that it is never fragmented."),
-    option_of<&options::push_pull_interval>("push_pull_interval", between(1s, 1h),
-                                            "A sync over a stream with one random peer this often."),
+        "Scales how many times each node gossips a membership update. With N live members, the count is this "
+        "value * log10(N + 1), rounded up. "
+        "Raising it tolerates more packet loss."),
+    option_of<&options::max_packet_bytes>(
+        "max_packet_bytes", between(512, 2048).with_unit("bytes"),
+        "Maximum size of a gossip packet. Keep it below the path MTU to avoid fragmentation."),
+    option_of<&options::push_pull_interval>(
+        "push_pull_interval", between(1s, 1h),
+        "How often a node synchronizes its member list with one random peer over TCP."),
     option_of<&options::max_members>("max_members", between(2, 100'000),
-                                     "Most members known at once, the dead included; one more is not seen."),
-    option_of<&options::max_registration_bytes>("max_registration_bytes",
-                                                between(256, 65'536).with_unit("bytes"),
-                                                "Longest registration of a node, encoded."),
-    option_of<&options::reconnect_timeout>("reconnect_timeout", between(1s, 24h),
-                                           "How long a dead member is shown, and tried again."),
+                                     "Maximum size of the member list, including dead members. If it is full "
+                                     "of live members, new ones are ignored."),
+    option_of<&options::max_registration_bytes>(
+        "max_registration_bytes", between(256, 65'536).with_unit("bytes"),
+        "Maximum encoded size of a node's registration, which lists its services."),
+    option_of<&options::reconnect_timeout>(
+        "reconnect_timeout", between(1s, 24h),
+        "How long a dead member stays in the member list and is contacted periodically."),
 };
 
 constexpr std::array membership_internal_table = {
@@ -74,44 +82,44 @@ static_assert(covers_all_members<options>(membership_option_table, membership_in
 }  // namespace
 
 options options::local() {
-  options chosen;
-  chosen.probe_interval = 300ms;
-  chosen.max_probe_timeout = 200ms;
-  chosen.gossip_interval = 50ms;
-  chosen.push_pull_interval = 10s;
-  chosen.join_retry_interval = 200ms;
-  chosen.death_batch_window = 300ms;
-  return chosen;
+  options preset;
+  preset.probe_interval = 300ms;
+  preset.max_probe_timeout = 200ms;
+  preset.gossip_interval = 50ms;
+  preset.push_pull_interval = 10s;
+  preset.join_retry_interval = 200ms;
+  preset.death_batch_window = 300ms;
+  return preset;
 }
 
 options options::memberlist() {
-  options chosen;
-  chosen.min_probe_timeout = chosen.max_probe_timeout = 500ms;
-  chosen.suspicion_multiplier = 4;
-  chosen.suspicion_max_timeout_multiplier = 6;
-  chosen.suspicion_confirmations = 2;  // memberlist: suspicion_multiplier - 2
-  chosen.suspicion_witnesses = 0;
-  chosen.death_batch_window = 0s;
-  chosen.max_reporter_health_multiplier = 32;
-  chosen.max_suspicions_per_reporter = 0;
-  chosen.isolation_percent = 0;
-  chosen.degraded_observers = 0;
-  chosen.partition_healing = false;
-  chosen.digests = false;
-  chosen.loss_adaptive_probing = false;
-  chosen.event_interval = 0s;
-  return chosen;
+  options preset;
+  preset.min_probe_timeout = preset.max_probe_timeout = 500ms;
+  preset.suspicion_multiplier = 4;
+  preset.suspicion_max_timeout_multiplier = 6;
+  preset.suspicion_confirmations = 2;  // memberlist uses `suspicion_multiplier` - 2
+  preset.suspicion_witnesses = 0;
+  preset.death_batch_window = 0s;
+  preset.max_reporter_health_multiplier = 32;
+  preset.max_suspicions_per_reporter = 0;
+  preset.isolation_percent = 0;
+  preset.degraded_observers = 0;
+  preset.partition_healing = false;
+  preset.digests = false;
+  preset.loss_adaptive_probing = false;
+  preset.event_interval = 0s;
+  return preset;
 }
 
 options options::swim() {
-  options chosen = memberlist();
-  chosen.tcp_fallback_pings = false;
-  chosen.suspicion_max_timeout_multiplier = 1;
-  chosen.suspicion_confirmations = 0;
-  chosen.max_local_health_multiplier = 0;
-  chosen.nacks = false;
-  chosen.notify_suspect_first = false;
-  return chosen;
+  options preset = memberlist();
+  preset.tcp_fallback_pings = false;
+  preset.suspicion_max_timeout_multiplier = 1;
+  preset.suspicion_confirmations = 0;
+  preset.max_local_health_multiplier = 0;
+  preset.nacks = false;
+  preset.notify_suspect_first = false;
+  return preset;
 }
 
 option_list<options> options::list() {
@@ -119,7 +127,7 @@ option_list<options> options::list() {
 }
 
 result<void> options::validate() const {
-  if (auto sound = list().check(*this); !sound) return sound;
+  if (auto status = list().check(*this); !status) return status;
   if (max_probe_timeout > probe_interval * 3 / 4)
     return option_error(
         "membership.max_probe_timeout", format_duration(max_probe_timeout),

@@ -8,68 +8,69 @@
 
 namespace troupe::membership {
 
-void loss_meter::watch(node_id who, time_point now) {
-  if (watched_.size() < max_lossy_peers) watched_.try_emplace(who, watched{.due = now});
+void loss_meter::watch(node_id node, time_point now) {
+  if (watched_.size() < max_lossy_peers) watched_.try_emplace(node, peer_state{.next_ping = now});
 }
 
-void loss_meter::forget(node_id who) { watched_.erase(who); }
+void loss_meter::forget(node_id node) { watched_.erase(node); }
 
-time_point loss_meter::next() const {
-  auto soonest = never;
-  for (const auto& [who, one] : watched_) soonest = std::min(soonest, one.due);
-  return soonest;
+time_point loss_meter::next_deadline() const {
+  auto earliest = never;
+  for (const auto& [node, peer] : watched_) earliest = std::min(earliest, peer.next_ping);
+  return earliest;
 }
 
-node_id loss_meter::turn(time_point now, duration period) {
-  for (auto& [who, one] : watched_) {
-    if (one.due > now) continue;
-    one.due = now + period;
-    return who;
+node_id loss_meter::take_due_peer(time_point now, duration period) {
+  for (auto& [node, peer] : watched_) {
+    if (peer.next_ping > now) continue;
+    peer.next_ping = now + period;
+    return node;
   }
   return {};
 }
 
-void loss_meter::note(node_id who, bool answered, double usual) {
-  const auto found = watched_.find(who);
+void loss_meter::record_ping(node_id node, bool acked, double baseline_loss) {
+  const auto found = watched_.find(node);
   if (found == watched_.end()) return;
-  auto& one = found->second;
-  constexpr std::uint32_t window = (std::uint32_t{1} << samples_max) - 1;
-  one.lost = (one.lost << 1 | (answered ? 0u : 1u)) & window;
-  one.samples = std::min(one.samples + 1, samples_max);
-  const auto lost = std::popcount(one.lost);
-  const auto expected = 2 * usual * one.samples;
-  if (lost >= lost_min + expected && 100 * lost >= percent_ * one.samples) one.lossy = true;
-  const bool sound = 200 * lost <= percent_ * one.samples || lost <= expected;
-  if (one.samples >= (one.lossy ? samples_max : samples_min) && sound) watched_.erase(found);
+  auto& peer = found->second;
+  constexpr std::uint32_t window_mask = (std::uint32_t{1} << max_samples) - 1;
+  peer.loss_bits = (peer.loss_bits << 1 | (acked ? 0u : 1u)) & window_mask;
+  peer.samples = std::min(peer.samples + 1, max_samples);
+  const auto lost = std::popcount(peer.loss_bits);
+  const auto tolerated = 2 * baseline_loss * peer.samples;
+  if (lost >= min_excess_losses + tolerated && 100 * lost >= threshold_percent_ * peer.samples)
+    peer.is_lossy = true;
+  const bool is_healthy = 200 * lost <= threshold_percent_ * peer.samples || lost <= tolerated;
+  if (peer.samples >= (peer.is_lossy ? max_samples : min_samples) && is_healthy) watched_.erase(found);
 }
 
-std::vector<node_id> loss_meter::lossy() const {
-  std::vector<node_id> all;
-  for (const auto& [who, one] : watched_)
-    if (one.lossy) all.push_back(who);
-  return all;
+std::vector<node_id> loss_meter::lossy_peers() const {
+  std::vector<node_id> peers;
+  for (const auto& [node, peer] : watched_)
+    if (peer.is_lossy) peers.push_back(node);
+  return peers;
 }
 
-std::vector<node_id> loss_reports::replace(node_id observer, const std::vector<node_id>& before,
-                                           const std::vector<node_id>& after) {
+std::vector<node_id> loss_reports::replace(node_id reporter, const std::vector<node_id>& old_peers,
+                                           const std::vector<node_id>& new_peers) {
   std::vector<node_id> changed;
-  std::set_symmetric_difference(before.begin(), before.end(), after.begin(), after.end(),
+  std::set_symmetric_difference(old_peers.begin(), old_peers.end(), new_peers.begin(), new_peers.end(),
                                 std::back_inserter(changed));
-  for (const auto who : changed) {
-    auto& observers = observers_[who];
-    const auto place = std::lower_bound(observers.begin(), observers.end(), observer);
-    const bool present = place != observers.end() && *place == observer;
-    const bool wanted = std::binary_search(after.begin(), after.end(), who);
-    if (wanted && !present) observers.insert(place, observer);
-    if (!wanted && present) observers.erase(place);
-    if (observers.empty()) observers_.erase(who);
+  for (const auto node : changed) {
+    auto& reporters = reporters_[node];
+    const auto position = std::lower_bound(reporters.begin(), reporters.end(), reporter);
+    const bool was_listed = position != reporters.end() && *position == reporter;
+    const bool is_listed = std::binary_search(new_peers.begin(), new_peers.end(), node);
+    if (is_listed && !was_listed) reporters.insert(position, reporter);
+    if (!is_listed && was_listed) reporters.erase(position);
+    if (reporters.empty()) reporters_.erase(node);
   }
   return changed;
 }
 
-const std::vector<node_id>& loss_reports::observers_of(node_id who) const {
-  const auto found = observers_.find(who);
-  return found == observers_.end() ? nobody_ : found->second;
+const std::vector<node_id>& loss_reports::reporters_of(node_id node) const {
+  const auto found = reporters_.find(node);
+  return found == reporters_.end() ? no_reporters_ : found->second;
 }
 
 }  // namespace troupe::membership

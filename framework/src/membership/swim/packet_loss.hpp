@@ -1,16 +1,17 @@
-// Whose packets get lost: measuring it, and believing it only when several independent observers say so.
+// Packet loss detection: marks a peer as degraded if several members independently measure loss to it.
 //
-// A peer behind a lossy link is neither alive nor dead. Pings to it fail, others rescue it, and suspicion and
-// refutation take turns for ever (the flapping of consul #5928). It should keep its place and get less work.
+// Without this, a peer behind a lossy link flaps between suspect and alive (Consul issue #5928). Such a peer
+// should stay in the cluster but receive less traffic.
 //
-// In a large cluster a node probes one peer once in N periods, so a ping that was lost and rescued makes it
-// look closer: it pings that peer twice a period for a while. What it then sees it says of itself, as a short
-// list with its incarnation: it converges as all that an owner says does, and costs nothing while all is
-// well. A peer that `options::degraded_observers` live ones list is degraded, for everybody alike.
+// In a cluster of N nodes, a node probes a given peer only once every N probe intervals, which is too rare to
+// measure loss. So if a direct ping is lost but the peer proves to be alive, the node pings it twice per
+// interval for a while. The node lists the peers with high loss in the attributes that it gossips about
+// itself. That list spreads like any other attribute and costs nothing while it is empty. Every member
+// considers a peer degraded once `options::degraded_observers` live members list it.
 //
-// Only a peer that is worse than the others is named. Where the whole network loses packets everybody would
-// name somebody else each second, and the lists would fill the packets that news of leaves and documents
-// needs.
+// A peer is listed only if its loss is well above the node's usual loss to all peers. Otherwise, network-wide
+// loss would change every list constantly, and those updates would leave no room in the packets for news
+// about departing members and the services that members host.
 #pragma once
 
 #include <cstddef>
@@ -24,55 +25,61 @@
 
 namespace troupe::membership {
 
-/// What this node sees itself. Bounded: `max_lossy_peers` peers at once, more are passed over.
+/// Measures the packet loss from this node to at most `max_lossy_peers` peers at a time.
 class loss_meter {
  public:
-  explicit loss_meter(int percent) : percent_(percent) {}
+  explicit loss_meter(int threshold_percent) : threshold_percent_(threshold_percent) {}
 
-  /// A packet to or from `who` was lost: it is watched, if there is room.
-  void watch(node_id who, time_point now);
-  void forget(node_id who);
+  /// Starts measuring the packet loss to `node`, unless the maximum number of peers is already being
+  /// measured.
+  void watch(node_id node, time_point now);
+  void forget(node_id node);
   void clear() { watched_.clear(); }
 
-  /// When the next watched peer is due for a ping; `never` without any.
-  time_point next() const;
-  /// Who that is, at most one at a time; its next turn is `period` later. 0: nobody is due.
-  node_id turn(time_point now, duration period);
-  /// What became of such a ping, where a share of `usual` of all pings gets lost. Ends the watch over a peer
-  /// that turned out to be as sound as the others.
-  void note(node_id who, bool answered, double usual);
+  /// Returns the time at which the next ping is due, or `never` if no peer is being measured.
+  time_point next_deadline() const;
+  /// Returns one peer that is due for a ping and schedules its next ping `period` from now. Returns an empty
+  /// id if no peer is due.
+  node_id take_due_peer(time_point now, duration period);
+  /// Records the result of a ping to `node`. `baseline_loss` is the fraction of this node's recent successful
+  /// probes, to any peer, whose first ping was lost. Stops measuring `node` if its loss turns out to be
+  /// normal.
+  void record_ping(node_id node, bool acked, double baseline_loss);
 
-  /// Whom it sees packets lost to or from, ascending: `percent` of the last pings, at most `samples_max`, and
-  /// `lost_min` more of them than twice the usual; until it is half of that.
-  std::vector<node_id> lossy() const;
+  /// Returns the peers with high packet loss, in ascending order, judged by each peer's last `max_samples`
+  /// pings. A peer's loss is tolerated up to twice this node's overall loss rate. The peer becomes lossy when
+  /// it has lost `min_excess_losses` more pings than that and its loss reaches `threshold_percent`. It
+  /// recovers when its loss falls to the tolerated rate or to half the threshold.
+  std::vector<node_id> lossy_peers() const;
 
  private:
-  static constexpr int lost_min = 4;
-  static constexpr int samples_min = 8;
-  static constexpr int samples_max = 16;
+  static constexpr int min_excess_losses = 4;
+  static constexpr int min_samples = 8;
+  static constexpr int max_samples = 16;
 
-  struct watched {
-    time_point due;
-    std::uint32_t lost = 0;  // one bit a sample, the newest lowest
+  struct peer_state {
+    time_point next_ping;
+    std::uint32_t loss_bits = 0;  // one bit per ping, set if it was lost; bit 0 is the newest
     int samples = 0;
-    bool lossy = false;
+    bool is_lossy = false;
   };
-  int percent_;
-  std::map<node_id, watched> watched_;
+  int threshold_percent_;
+  std::map<node_id, peer_state> watched_;
 };
 
-/// What everybody says they see: from the lists to who is in how many of them.
+/// An inverted index of the members' loss reports: for each peer, the members that list it as lossy.
 class loss_reports {
  public:
-  /// `observer` now says `after` where it said `before`; both ascending. Returns whose count changed.
-  std::vector<node_id> replace(node_id observer, const std::vector<node_id>& before,
-                               const std::vector<node_id>& after);
-  /// Ascending.
-  const std::vector<node_id>& observers_of(node_id who) const;
+  /// Records that `reporter` now sees packet loss to `new_peers` instead of `old_peers`. Both lists must be
+  /// sorted. Returns the peers that were added or removed.
+  std::vector<node_id> replace(node_id reporter, const std::vector<node_id>& old_peers,
+                               const std::vector<node_id>& new_peers);
+  /// Returns the members that report packet loss to `node`, in ascending order.
+  const std::vector<node_id>& reporters_of(node_id node) const;
 
  private:
-  std::map<node_id, std::vector<node_id>> observers_;
-  std::vector<node_id> nobody_;
+  std::map<node_id, std::vector<node_id>> reporters_;
+  std::vector<node_id> no_reporters_;
 };
 
 }  // namespace troupe::membership

@@ -4,79 +4,82 @@
 
 namespace troupe::membership {
 
-void partition_check::begin(const std::vector<identity>& everybody, duration patience, time_point now) {
-  close();
-  stage_ = stage::begun;
-  for (const auto who : everybody) {
-    index_[who.node] = everybody_.size();
-    everybody_.push_back({who});
+void partition_check::begin(const std::vector<identity>& targets, duration ack_timeout, time_point now) {
+  reset();
+  stage_ = stage::started;
+  for (const auto peer : targets) {
+    index_[peer.node] = targets_.size();
+    targets_.push_back({peer});
   }
-  patience_ = patience;
-  next_ = now;
+  ack_timeout_ = ack_timeout;
+  next_deadline_ = now;
 }
 
-std::vector<identity> partition_check::turn(std::size_t most, std::uint64_t first_sequence, duration pace,
-                                            time_point now) {
-  std::vector<identity> asked;
-  if (stage_ == stage::begun) {
-    stage_ = stage::few_asked;
-    call_sequence_ = round_sequence_ = first_sequence;
-    most = few;
+std::vector<identity> partition_check::next_batch(std::size_t batch_size, std::uint64_t first_sequence,
+                                                  duration batch_interval, time_point now) {
+  std::vector<identity> batch;
+  if (stage_ == stage::started) {
+    stage_ = stage::sampling;
+    check_sequence_ = round_sequence_ = first_sequence;
+    batch_size = sample_size;
   } else {
-    if (judges_few()) stage_ = stage::first;
-    if (position_ == everybody_.size()) begin_round(first_sequence, asked);
-    if (over()) return asked;
-    most += asked.size();
+    if (is_sampling()) stage_ = stage::first_round;
+    if (position_ == targets_.size()) begin_round(first_sequence, batch);
+    if (is_finished()) return batch;
+    batch_size += batch.size();
   }
-  for (; position_ < everybody_.size() && asked.size() < most; ++position_)
-    if (!everybody_[position_].answered) asked.push_back(everybody_[position_].who);
-  next_ = now + (judges_few() || position_ == everybody_.size() ? patience_ : pace);
-  return asked;
+  for (; position_ < targets_.size() && batch.size() < batch_size; ++position_)
+    if (!targets_[position_].responded) batch.push_back(targets_[position_].id);
+  next_deadline_ = now + (is_sampling() || position_ == targets_.size() ? ack_timeout_ : batch_interval);
+  return batch;
 }
 
-/// The silent are asked from the beginning, after a few of those who had answered.
-void partition_check::begin_round(std::uint64_t first_sequence, std::vector<identity>& asked) {
-  stage_ = stage_ == stage::first ? stage::second : stage_ == stage::second ? stage::third : stage::over;
+/// Advances to the next round of pings, and adds a control group to `batch`. The control group consists of
+/// members that have already responded, which are pinged again to measure packet loss.
+void partition_check::begin_round(std::uint64_t first_sequence, std::vector<identity>& batch) {
+  stage_ = stage_ == stage::first_round    ? stage::second_round
+           : stage_ == stage::second_round ? stage::third_round
+                                           : stage::finished;
   position_ = 0;
   round_sequence_ = first_sequence;
-  if (over()) return;
-  for (auto& each : everybody_) {
-    each.to_confirm = each.answered && asked.size() < few;
-    if (each.to_confirm) asked.push_back(each.who);
+  if (is_finished()) return;
+  for (auto& target : targets_) {
+    target.awaiting_control_ack = target.responded && batch.size() < sample_size;
+    if (target.awaiting_control_ack) batch.push_back(target.id);
   }
-  to_confirm_ += asked.size();
+  control_pings_ += batch.size();
 }
 
-void partition_check::answered(identity who, std::uint64_t sequence) {
-  if (!open() || sequence < call_sequence_) return;
-  const auto found = index_.find(who.node);
-  if (found == index_.end() || everybody_[found->second].who != who) return;
-  auto& each = everybody_[found->second];
-  if (each.to_confirm && sequence >= round_sequence_) {
-    each.to_confirm = false;
-    ++confirmed_;
+void partition_check::receive_ack(identity peer, std::uint64_t sequence) {
+  if (!is_active() || sequence < check_sequence_) return;
+  const auto found = index_.find(peer.node);
+  if (found == index_.end() || targets_[found->second].id != peer) return;
+  auto& target = targets_[found->second];
+  if (target.awaiting_control_ack && sequence >= round_sequence_) {
+    target.awaiting_control_ack = false;
+    ++control_acks_;
   }
-  if (each.answered) return;
-  each.answered = true;
-  ++(stage_ <= stage::first ? at_once_ : late_);
+  if (target.responded) return;
+  target.responded = true;
+  ++(stage_ <= stage::first_round ? prompt_acks_ : late_acks_);
 }
 
-std::vector<node_id> partition_check::answered_first() const {
-  std::vector<node_id> all;
-  for (std::size_t at = 0; at < asked_first(); ++at)
-    if (everybody_[at].answered) all.push_back(everybody_[at].who.node);
-  return all;
+std::vector<node_id> partition_check::sample_responders() const {
+  std::vector<node_id> responders;
+  for (std::size_t i = 0; i < sample_count(); ++i)
+    if (targets_[i].responded) responders.push_back(targets_[i].id.node);
+  return responders;
 }
 
 bool partition_check::is_conclusive() const {
-  return at_once_ > 0 && 10 * late_ <= at_once_ && 10 * confirmed_ >= 9 * to_confirm_;
+  return prompt_acks_ > 0 && 10 * late_acks_ <= prompt_acks_ && 10 * control_acks_ >= 9 * control_pings_;
 }
 
-std::vector<identity> partition_check::silent() const {
-  std::vector<identity> all;
-  for (const auto& each : everybody_)
-    if (!each.answered) all.push_back(each.who);
-  return all;
+std::vector<identity> partition_check::unresponsive() const {
+  std::vector<identity> peers;
+  for (const auto& target : targets_)
+    if (!target.responded) peers.push_back(target.id);
+  return peers;
 }
 
 }  // namespace troupe::membership

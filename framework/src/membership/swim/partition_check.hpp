@@ -1,13 +1,20 @@
-// Are they gone, or is it this node's network? It asks everybody.
+// The partition check: pings all members to distinguish a mass failure from a problem with this node's own
+// network.
 //
-// A node that hardly any probe reaches doubts itself (isolation.hpp), and rightly so: one network breaks more
-// often than most of a cluster. But where most are gone, in a power cut or on the smaller side of a split, it
-// would find out one probe at a time and never dare to say so. So when an isolated node hears anybody at all,
-// or any node suspects a quarter of all, it calls the roll. First a few: if three quarters of them answer,
-// the network is back, or the accusers are wrong. Else everybody, and twice more whoever was silent, and
-// beside them some of those who had answered. Packets that get lost get lost at random: some of the silent
-// would answer later, and of those who had answered some would not again. If hardly any does the one or the
-// other, then those who answered are all who are there.
+// A node whose probes mostly fail assumes that it is isolated (isolation.hpp). If most of the cluster really
+// is gone, after a power failure or a partition, regular probes would be slow to reveal that and the node
+// would never trust them. So a node runs this check if it receives a message while isolated, or if more than
+// a quarter of the members are suspects:
+//
+// 1. Ping a small sample. If three quarters of it respond, the network has recovered or the suspicions are
+//    wrong, and the check stops.
+// 2. Ping all members that have not responded yet.
+// 3. In two more rounds, ping the unresponsive members again, along with a control group of members that did
+//    respond.
+//
+// Packet loss is random, so under loss some unresponsive members would respond in a later round and some of
+// the control group would not. If both are rare, the check is conclusive: the members that responded are the
+// only reachable ones.
 #pragma once
 
 #include <algorithm>
@@ -23,62 +30,85 @@ namespace troupe::membership {
 
 class partition_check {
  public:
-  /// Asked first, and in each further round asked again of those who had answered. At most.
-  static constexpr std::size_t few = 16;
+  /// The maximum number of members pinged in the initial sample, and in each control group (members that have
+  /// already responded and are pinged again to detect packet loss).
+  static constexpr std::size_t sample_size = 16;
 
-  /// Whether so many suspects are more than single crashes; `live` counts them, too.
-  static bool is_called_for(std::size_t suspects, std::size_t live) {
-    return suspects > few && 4 * suspects > live;
+  /// Returns true if there are too many suspects to be explained by independent crashes. `live_count`
+  /// includes the suspects.
+  static bool is_needed(std::size_t suspect_count, std::size_t live_count) {
+    return suspect_count > sample_size && 4 * suspect_count > live_count;
   }
 
-  /// `everybody` in the order in which they are asked; an answer may take `patience`.
-  void begin(const std::vector<identity>& everybody, duration patience, time_point now);
-  void close() { *this = partition_check(); }
-  bool open() const { return stage_ != stage::closed; }
+  /// Starts checking for a network partition. The check pings `targets` in the given order, in several
+  /// rounds, and waits `ack_timeout` for acks at the end of each round.
+  void begin(const std::vector<identity>& targets, duration ack_timeout, time_point now);
+  void reset() { *this = partition_check(); }
+  bool is_active() const { return stage_ != stage::idle; }
 
-  /// When `turn` is due; `never` while it is closed.
-  time_point next() const { return next_; }
-  /// Whom to ping now, at most `most` beside a few, with sequences from `first_sequence` on; the next turn is
-  /// `pace` later, or when a round's answers have been waited for. Nobody when it is over.
-  std::vector<identity> turn(std::size_t most, std::uint64_t first_sequence, duration pace, time_point now);
-  /// An answer to a ping of this call; to one from before the call it proves nothing.
-  void answered(identity who, std::uint64_t sequence);
+  /// Returns the time at which `next_batch` is due, or `never` if no check is active.
+  time_point next_deadline() const { return next_deadline_; }
+  /// Returns the members to ping now, or an empty list once the check has finished. The first batch is a
+  /// small sample of the members. Later batches have at most `batch_size` members that have not responded
+  /// yet. If the unresponsive members are pinged a second or third time, some members that did respond are
+  /// pinged with them, to detect packet loss.
+  ///
+  /// The caller must number the pings from `first_sequence`. The next batch is due after `batch_interval`, or
+  /// after the ack timeout at the end of a round.
+  std::vector<identity> next_batch(std::size_t batch_size, std::uint64_t first_sequence,
+                                   duration batch_interval, time_point now);
+  /// Records an ack. Acks for pings sent before the check started are ignored.
+  void receive_ack(identity peer, std::uint64_t sequence);
 
-  /// True when the first few have been waited for, and nobody else was asked yet. The next turn goes on to
-  /// everybody.
-  bool judges_few() const { return stage_ == stage::few_asked; }
-  std::size_t asked_first() const { return std::min(few, everybody_.size()); }
-  std::vector<node_id> answered_first() const;
-  /// So many of the first few answered that it is not worth asking everybody.
-  bool is_needless() const { return 4 * answered_first().size() >= 3 * asked_first(); }
+  /// Returns true if the check has so far pinged only its initial sample of the members. In that case, the
+  /// next batch of pings starts the first round over all members.
+  bool is_sampling() const { return stage_ == stage::sampling; }
+  std::size_t sample_count() const { return std::min(sample_size, targets_.size()); }
+  std::vector<node_id> sample_responders() const;
+  /// Returns true if at least three quarters of the members that were pinged first, as a sample, responded.
+  /// Pinging the remaining members is then unnecessary.
+  bool is_sample_healthy() const { return 4 * sample_responders().size() >= 3 * sample_count(); }
 
-  /// All rounds are over. What follows holds then.
-  bool over() const { return stage_ == stage::over; }
-  /// Somebody answered at once and ever again, and hardly anybody only later.
+  /// Returns true once the last round of pings is over. `is_conclusive`, `responder_count` and `unresponsive`
+  /// are meaningful only then.
+  bool is_finished() const { return stage_ == stage::finished; }
+  /// Returns true if packet loss cannot explain the unresponsive members. That requires all of the following:
+  /// - Some members responded in the first round.
+  /// - At most a tenth as many responded only in a later round.
+  /// - At least 90% of the repeat pings to members that had already responded were acknowledged.
   bool is_conclusive() const;
-  std::size_t present() const { return at_once_ + late_; }
-  std::vector<identity> silent() const;
+  std::size_t responder_count() const { return prompt_acks_ + late_acks_; }
+  std::vector<identity> unresponsive() const;
 
  private:
-  enum class stage : std::uint8_t { closed, begun, few_asked, first, second, third, over };
-  struct one {
-    identity who;
-    bool answered = false;
-    bool to_confirm = false;  // asked again in this round, and no answer to that yet
+  enum class stage : std::uint8_t {
+    idle,
+    started,
+    sampling,
+    first_round,
+    second_round,
+    third_round,
+    finished
+  };
+  struct target_state {
+    identity id;
+    bool responded = false;
+    bool awaiting_control_ack = false;  // responded earlier, was pinged again, and has not acked yet
   };
 
-  void begin_round(std::uint64_t first_sequence, std::vector<identity>& asked);
+  void begin_round(std::uint64_t first_sequence, std::vector<identity>& batch);
 
-  stage stage_ = stage::closed;
-  std::vector<one> everybody_;
+  stage stage_ = stage::idle;
+  std::vector<target_state> targets_;
   std::map<node_id, std::size_t> index_;
-  duration patience_{0};
-  time_point next_ = never;
-  std::size_t position_ = 0;            // who is asked next
-  std::uint64_t call_sequence_ = 0;     // of the call's first ping
-  std::uint64_t round_sequence_ = 0;    // of the round's
-  std::size_t at_once_ = 0, late_ = 0;  // answered in the first round, or only later
-  std::size_t to_confirm_ = 0, confirmed_ = 0;
+  duration ack_timeout_{0};
+  time_point next_deadline_ = never;
+  std::size_t position_ = 0;          // the index of the next target to ping
+  std::uint64_t check_sequence_ = 0;  // the sequence number of the check's first ping
+  std::uint64_t round_sequence_ = 0;  // the sequence number of the round's first ping
+  /// How many members responded in the first round, and how many only in a later round.
+  std::size_t prompt_acks_ = 0, late_acks_ = 0;
+  std::size_t control_pings_ = 0, control_acks_ = 0;
 };
 
 }  // namespace troupe::membership

@@ -1,7 +1,8 @@
-// Which of two claims about one node is the newer: the whole of conflict resolution.
+// Conflict resolution: decides which of two claims about a member's state is newer.
 //
-// A claim stands on (epoch, incarnation, state). Of any two, one replaces the other, whatever the order
-// in which they arrive, so that all nodes end with the same view (SWIM, section 4.2, with epochs added).
+// A claim consists of an epoch (the start time of the member's process), a SWIM incarnation number and a
+// state. The winner of two claims does not depend on the order in which they arrive, so all nodes converge to
+// the same view (SWIM, section 4.2, extended with epochs).
 #pragma once
 
 #include <compare>
@@ -18,21 +19,25 @@ struct claim {
   friend bool operator==(const claim&, const claim&) = default;
 };
 
-inline claim claim_of(const update& what) { return {what.subject.epoch, what.incarnation, what.state}; }
-
-/// True when `news` replaces `known`. A restart replaces everything before it; within one epoch `left` is
-/// the last word whatever the incarnation; then the incarnation decides, which only the owner raises; then
-/// the worse state.
-constexpr bool supersedes(const claim& news, const claim& known) {
-  if (news.epoch != known.epoch) return news.epoch > known.epoch;
-  const bool was_last_word = known.state == state::left;
-  const bool is_last_word = news.state == state::left;
-  if (was_last_word || is_last_word) return is_last_word && !was_last_word;
-  if (news.incarnation != known.incarnation) return news.incarnation > known.incarnation;
-  return news.state > known.state;
+inline claim claim_of(const update& member_update) {
+  return {member_update.subject.epoch, member_update.incarnation, member_update.state};
 }
 
-/// Alive and suspect members are live: probed, gossiped to, and counted in N.
+/// Returns true if `incoming` replaces `current` as a member's state. The first rule that applies decides:
+/// 1. The higher epoch (the number that tells a member's restarts apart) wins.
+/// 2. `left` wins regardless of the incarnation, and is never replaced within the same epoch.
+/// 3. The higher SWIM incarnation number wins. Only the member itself increments it.
+/// 4. `dead` beats `suspect`, which beats `alive`.
+constexpr bool supersedes(const claim& incoming, const claim& current) {
+  if (incoming.epoch != current.epoch) return incoming.epoch > current.epoch;
+  const bool current_is_left = current.state == state::left;
+  const bool incoming_is_left = incoming.state == state::left;
+  if (current_is_left || incoming_is_left) return incoming_is_left && !current_is_left;
+  if (incoming.incarnation != current.incarnation) return incoming.incarnation > current.incarnation;
+  return incoming.state > current.state;
+}
+
+/// Alive and suspect members are "live". They are probed, receive gossip, and count toward the cluster size.
 constexpr bool is_live(state value) { return value == state::alive || value == state::suspect; }
 
 }  // namespace troupe::membership

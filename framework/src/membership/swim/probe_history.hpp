@@ -1,7 +1,8 @@
-// What became of the last probes: whom this node reached, and how many of its own packets get lost.
+// The outcomes of this node's recent liveness probes of other members.
 //
-// The last few distinct targets tell whether this node is cut off (isolation.hpp), the last few dozen pings
-// what loss is usual here, which is no reason to think ill of one peer (packet_loss.hpp).
+// The outcomes for the most recently probed members show whether this node is cut off from the network
+// (isolation.hpp). The last 64 successful probes give this node's normal packet loss rate, against which the
+// loss to a single peer is compared (packet_loss.hpp).
 #pragma once
 
 #include <algorithm>
@@ -15,92 +16,105 @@
 
 namespace troupe::membership {
 
-/// What became of a probe: answered by the target's own packet, known to live by other ways, or silent.
-enum class answer : std::uint8_t { direct, rescued, none };
+/// `direct` means that the target acknowledged the first ping. `indirect` means that something else showed it
+/// to be alive: an indirect probe, a retried ping, a TCP ping or other traffic.
+enum class probe_outcome : std::uint8_t { direct, indirect, failed };
 
 class probe_history {
  public:
-  static constexpr std::size_t targets_min = 4;
-  static constexpr std::size_t recent = 5;       // targets that the isolation of now is judged by
-  static constexpr std::size_t remembered = 16;  // targets
+  static constexpr std::size_t min_targets = 4;
+  /// The number of most recently probed peers from which `is_cut_off` judges whether this node has lost its
+  /// network.
+  static constexpr std::size_t isolation_window = 5;
+  static constexpr std::size_t max_targets = 16;
 
-  void note(node_id target, answer how, time_point now) {
-    if (how != answer::none) {
-      lost_ = lost_ << 1 | (how == answer::rescued ? 1u : 0u);
-      counted_ = std::min(counted_ + 1, usual_samples_max);
+  void record(node_id target, probe_outcome outcome, time_point now) {
+    if (outcome != probe_outcome::failed) {
+      loss_bits_ = loss_bits_ << 1 | (outcome == probe_outcome::indirect ? 1u : 0u);
+      sample_count_ = std::min(sample_count_ + 1, max_baseline_samples);
     }
     forget(target);
-    if (probed_.size() == remembered) probed_.erase(probed_.begin());
-    probed_.push_back({target, how, now});
+    if (entries_.size() == max_targets) entries_.erase(entries_.begin());
+    entries_.push_back({target, outcome, now});
   }
 
-  /// Fewer than `percent` of the last targets were reached.
-  bool is_cut_off(int percent) const { return judge(recent, percent); }
+  /// Returns true if this node reached fewer than `percent` percent of the last `isolation_window` peers that
+  /// it probed. Always returns false if it has probed fewer than `min_targets` peers.
+  bool is_cut_off(int percent) const { return is_reach_below(isolation_window, percent); }
 
-  /// The same of all that were probed since `when`, but of at least three.
-  bool is_cut_off_since(time_point when, int percent) const {
-    const auto since =
-        std::count_if(probed_.begin(), probed_.end(), [&](const outcome& one) { return one.when >= when; });
-    return judge(std::max<std::size_t>(3, static_cast<std::size_t>(since)), percent);
+  /// Returns true if this node reached fewer than `percent` percent of the peers that it has probed since
+  /// `start`. Like `is_cut_off`, but the window is those peers, or the last three if that is more.
+  bool is_cut_off_since(time_point start, int percent) const {
+    const auto probe_count = std::count_if(entries_.begin(), entries_.end(),
+                                           [&](const entry& probe) { return probe.time >= start; });
+    return is_reach_below(std::max<std::size_t>(3, static_cast<std::size_t>(probe_count)), percent);
   }
 
-  /// True when somebody has answered a probe that ended then or later.
-  bool has_reached_since(time_point when) const {
-    return std::any_of(probed_.begin(), probed_.end(),
-                       [&](const outcome& one) { return one.when >= when && one.how != answer::none; });
+  /// Returns true if a probe succeeded at or after `start`.
+  bool has_reached_since(time_point start) const {
+    return std::any_of(entries_.begin(), entries_.end(), [&](const entry& probe) {
+      return probe.time >= start && probe.outcome != probe_outcome::failed;
+    });
   }
 
-  /// True when so many of the last direct pings were lost that it is this node's own network.
-  bool loses_everywhere() const {
-    const auto lost = std::count_if(probed_.begin(), probed_.end(),
-                                    [](const outcome& one) { return one.how != answer::direct; });
-    return probed_.size() >= targets_min && 5 * static_cast<std::size_t>(lost) >= 2 * probed_.size();
+  /// Returns true if at least 40% of the recently probed peers did not ack the first ping, which suggests a
+  /// problem with this node's own network.
+  bool has_widespread_loss() const {
+    const auto lost = std::count_if(entries_.begin(), entries_.end(), [](const entry& probe) {
+      return probe.outcome != probe_outcome::direct;
+    });
+    return entries_.size() >= min_targets && 5 * static_cast<std::size_t>(lost) >= 2 * entries_.size();
   }
 
-  /// The share of direct pings that got lost lately, of those whose targets lived: this node's own usual
-  /// loss, which is no reason to think ill of one peer. 0 to 1, of the last 64; too low before it is known.
-  double usual_loss() const {
-    return static_cast<double>(std::popcount(lost_)) / std::max(counted_, usual_samples_min);
+  /// Returns this node's normal packet loss, from 0 to 1. Among the last 64 successful probes, it is the
+  /// fraction in which the direct ping was lost. The result is an underestimate until `has_baseline_loss` is
+  /// true.
+  double baseline_loss() const {
+    return static_cast<double>(std::popcount(loss_bits_)) / std::max(sample_count_, min_baseline_samples);
   }
-  bool knows_usual_loss() const { return counted_ >= usual_samples_min; }
-  /// That a ping got lost is no news: two of the last sixteen did. Before anything is known, the worst is
-  /// assumed.
-  bool loses_often() const { return !knows_usual_loss() || std::popcount(lost_ & 0xffff) >= 2; }
+  bool has_baseline_loss() const { return sample_count_ >= min_baseline_samples; }
+  /// Returns true if the direct ping was lost in at least two of the last 16 probes that eventually
+  /// succeeded. Also returns true if there are too few probes to tell.
+  bool has_frequent_loss() const { return !has_baseline_loss() || std::popcount(loss_bits_ & 0xffff) >= 2; }
 
-  /// For the note: how many of the last targets were reached, of how many.
-  std::size_t reached() const { return reached_of(std::min(recent, probed_.size())); }
-  std::size_t targets() const { return std::min(recent, probed_.size()); }
+  /// How many of the most recently probed peers were reached, and how many were probed. Used in log messages.
+  std::size_t recent_reached_count() const {
+    return count_reached(std::min(isolation_window, entries_.size()));
+  }
+  std::size_t recent_target_count() const { return std::min(isolation_window, entries_.size()); }
 
-  /// What is known of this node's loss stays.
-  void forget_targets() { probed_.clear(); }
-  /// Who is dead is not probed any more, and says nothing about the network of now.
+  /// Forgets the recent probe outcome of each peer, but keeps the samples from which `baseline_loss` computes
+  /// this node's overall packet loss.
+  void clear_targets() { entries_.clear(); }
+  /// Removes `target`. A departed member is no longer probed, so its last outcome would become stale.
   void forget(node_id target) {
-    std::erase_if(probed_, [&](const outcome& one) { return one.target == target; });
+    std::erase_if(entries_, [&](const entry& probe) { return probe.target == target; });
   }
 
  private:
-  struct outcome {
+  struct entry {
     node_id target;
-    answer how;
-    time_point when;
+    probe_outcome outcome;
+    time_point time;
   };
 
-  std::size_t reached_of(std::size_t last) const {
+  std::size_t count_reached(std::size_t window) const {
     return static_cast<std::size_t>(
-        std::count_if(probed_.end() - static_cast<std::ptrdiff_t>(last), probed_.end(),
-                      [](const outcome& one) { return one.how != answer::none; }));
+        std::count_if(entries_.end() - static_cast<std::ptrdiff_t>(window), entries_.end(),
+                      [](const entry& probe) { return probe.outcome != probe_outcome::failed; }));
   }
-  bool judge(std::size_t last, int percent) const {
-    if (probed_.size() < targets_min) return false;
-    last = std::min(last, probed_.size());
-    return 100 * reached_of(last) < static_cast<std::size_t>(percent) * last;
+  bool is_reach_below(std::size_t window, int percent) const {
+    if (entries_.size() < min_targets) return false;
+    window = std::min(window, entries_.size());
+    return 100 * count_reached(window) < static_cast<std::size_t>(percent) * window;
   }
 
-  static constexpr int usual_samples_min = 8, usual_samples_max = 64;
+  static constexpr int min_baseline_samples = 8, max_baseline_samples = 64;
 
-  std::vector<outcome> probed_;  // distinct targets, the last one last
-  std::uint64_t lost_ = 0;       // one bit a probe whose target lived, the newest lowest
-  int counted_ = 0;
+  std::vector<entry> entries_;  // the latest probe of each distinct member, oldest first
+  /// One bit per successful probe, set if the direct ping was lost; bit 0 is the newest.
+  std::uint64_t loss_bits_ = 0;
+  int sample_count_ = 0;
 };
 
 }  // namespace troupe::membership

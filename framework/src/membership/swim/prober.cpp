@@ -9,135 +9,141 @@ namespace troupe::membership {
 
 namespace {
 
-/// Where pings get lost often, three helpers lose theirs as well: whoever did not answer is pinged again,
-/// this often a period, until its end.
-constexpr int repeats_per_period = 5;
+/// How many times per probe interval an unacknowledged ping is retried. This applies only under heavy packet
+/// loss, when the indirect probes may be lost too.
+constexpr int retries_per_period = 5;
 
 }  // namespace
 
-void prober::begin_next(const open_suspicions& doubts, const swim_context& at) {
-  if (!alarms_.due(alarm::begin, at.now)) return;
-  const auto period = at.settings.probe_interval * at.health.multiplier();
-  alarms_.set(alarm::begin, at.now + period);
-  const auto* peer = next_target(doubts, at);
+void prober::start_next_probe(const open_suspicions& suspicions, const swim_context& context) {
+  if (!alarms_.is_due(alarm::next_probe, context.now)) return;
+  const auto period = context.settings.probe_interval * context.health.multiplier();
+  alarms_.set(alarm::next_probe, context.now + period);
+  const auto* peer = next_target(suspicions, context);
   if (peer == nullptr) return;
-  const auto* contact = at.table.find_contact(peer->self.node);
-  const auto usual = contact == nullptr ? at.settings.max_probe_timeout
-                                        : contact->timing.timeout(at.settings.min_probe_timeout,
-                                                                  at.settings.max_probe_timeout);
-  probe_ = probe{
-      .target = peer->self, .address = peer->who->address, .sequence = at.next_sequence++, .started = at.now};
-  alarms_.set(alarm::ask_helpers, at.now + usual * at.health.multiplier());
-  alarms_.clear(alarm::ask_again);
-  alarms_.set(alarm::conclude, at.now + period);
-  ping(probe_->sequence, at);
+  const auto* contact = context.table.find_contact(peer->id.node);
+  const auto timeout = contact == nullptr ? context.settings.max_probe_timeout
+                                          : contact->rtt.timeout(context.settings.min_probe_timeout,
+                                                                 context.settings.max_probe_timeout);
+  probe_ = probe{.target = peer->id,
+                 .address = peer->attributes->address,
+                 .sequence = context.next_sequence++,
+                 .started = context.now};
+  alarms_.set(alarm::ack_timeout, context.now + timeout * context.health.multiplier());
+  alarms_.clear(alarm::retry);
+  alarms_.set(alarm::expire, context.now + period);
+  send_ping(probe_->sequence, context);
 }
 
-/// That nobody is cut off from those who are there must be seen as long as the others are not buried.
-const known_node* prober::next_target(const open_suspicions& doubts, const swim_context& at) {
-  const auto* suspect = at.table.find(std::exchange(witnessed_, {}));
+/// Returns the next member to probe, or null if there is none. Skips members that a partition check found
+/// unresponsive, because this node must keep probing reachable members to verify that its own network works.
+const member_record* prober::next_target(const open_suspicions& suspicions, const swim_context& context) {
+  const auto* suspect = context.table.find(std::exchange(suspect_to_witness_, {}));
   if (suspect != nullptr && suspect->state == state::suspect) return suspect;
-  const auto* turn = at.table.next_turn(at.random);
-  for (auto tries = at.table.live(); tries > 0 && turn != nullptr && doubts.is_certain(turn->self.node);
-       --tries)
-    turn = at.table.next_turn(at.random);
-  return turn;
+  const auto* candidate = context.table.next_probe_target(context.random);
+  for (auto tries = context.table.live_count();
+       tries > 0 && candidate != nullptr && suspicions.is_verified(candidate->id.node); --tries)
+    candidate = context.table.next_probe_target(context.random);
+  return candidate;
 }
 
-void prober::be_witness(node_id suspect, const swim_context& at) {
-  const auto others = static_cast<double>(at.table.live() - 1);
-  if (others * at.random.uniform() < at.settings.suspicion_witnesses) witnessed_ = suspect;
+void prober::consider_witnessing(node_id suspect, const swim_context& context) {
+  const auto peer_count = static_cast<double>(context.table.live_count() - 1);
+  if (peer_count * context.random.uniform() < context.settings.suspicion_witnesses)
+    suspect_to_witness_ = suspect;
 }
 
-void prober::ping(std::uint64_t sequence, const swim_context& at) const {
-  packet ping = at.start(packet_kind::ping);
+void prober::send_ping(std::uint64_t sequence, const swim_context& context) const {
+  packet ping = context.make_packet(packet_kind::ping);
   ping.sequence = sequence;
   ping.target = probe_->target;
-  at.fill(ping, probe_->target);
-  ++at.counted.pings;
-  at.send(probe_->address, std::move(ping));
+  context.add_updates(ping, probe_->target);
+  ++context.stats.pings;
+  context.send(probe_->address, std::move(ping));
 }
 
-std::optional<probe_end> prober::tick(const swim_context& at) {
+std::optional<probe_result> prober::tick(const swim_context& context) {
   if (!probe_) return std::nullopt;
-  if (alarms_.take(alarm::ask_helpers, at.now)) ask_helpers(at);
-  if (alarms_.due(alarm::ask_again, at.now) && !alarms_.due(alarm::conclude, at.now)) ask_again(at);
-  if (!alarms_.due(alarm::conclude, at.now)) return std::nullopt;
-  const auto* contact = at.table.find_contact(probe_->target.node);
-  const bool heard = contact != nullptr && contact->heard >= probe_->started;
-  return end(heard ? answer::rescued : answer::none);
+  if (alarms_.take_if_due(alarm::ack_timeout, context.now)) start_indirect_probes(context);
+  if (alarms_.is_due(alarm::retry, context.now) && !alarms_.is_due(alarm::expire, context.now))
+    retry_ping(context);
+  if (!alarms_.is_due(alarm::expire, context.now)) return std::nullopt;
+  const auto* contact = context.table.find_contact(probe_->target.node);
+  const bool was_heard = contact != nullptr && contact->last_heard >= probe_->started;
+  return finish(was_heard ? probe_outcome::indirect : probe_outcome::failed);
 }
 
-void prober::ask_again(const swim_context& at) {
-  const auto lasts = alarms_.at(alarm::conclude) - probe_->started;
-  alarms_.set(alarm::ask_again, at.now + lasts / repeats_per_period);
-  probe_->repeats.push_back(at.next_sequence++);
-  ping(probe_->repeats.back(), at);
+void prober::retry_ping(const swim_context& context) {
+  const auto probe_duration = alarms_.at(alarm::expire) - probe_->started;
+  alarms_.set(alarm::retry, context.now + probe_duration / retries_per_period);
+  probe_->retry_sequences.push_back(context.next_sequence++);
+  send_ping(probe_->retry_sequences.back(), context);
 }
 
-void prober::ask_helpers(const swim_context& at) {
-  if (at.settings.loss_adaptive_probing && at.reached.loses_often()) ask_again(at);
-  const auto wanted = static_cast<std::size_t>(at.settings.indirect_probes);
-  probe_->helpers = at.pick_live(wanted, probe_->target.node);
-  probe_->helpers_asked = probe_->helpers.size();
-  for (const auto who : probe_->helpers) {
-    const auto& helper = *at.table.find(who);
-    packet request = at.start(packet_kind::ping_request);
+void prober::start_indirect_probes(const swim_context& context) {
+  if (context.settings.loss_adaptive_probing && context.probes.has_frequent_loss()) retry_ping(context);
+  const auto max_helpers = static_cast<std::size_t>(context.settings.indirect_probes);
+  probe_->pending_helpers = context.pick_live(max_helpers, probe_->target.node);
+  probe_->helper_count = probe_->pending_helpers.size();
+  for (const auto node : probe_->pending_helpers) {
+    const auto& helper = *context.table.find(node);
+    packet request = context.make_packet(packet_kind::ping_request);
     request.sequence = probe_->sequence;
     request.target = probe_->target;
     request.target_address = probe_->address;
-    at.fill(request, helper.self);
-    ++at.counted.indirect;
-    at.send(helper.who->address, std::move(request));
+    context.add_updates(request, helper.id);
+    ++context.stats.indirect;
+    context.send(helper.attributes->address, std::move(request));
   }
-  if (!at.settings.tcp_fallback_pings) return;
-  ++at.counted.tcp_fallback_pings;
-  at.out.stream_pings.push_back({probe_->target, probe_->address, probe_->sequence});
+  if (!context.settings.tcp_fallback_pings) return;
+  ++context.stats.tcp_fallback_pings;
+  context.out.tcp_pings.push_back({probe_->target, probe_->address, probe_->sequence});
 }
 
-std::optional<probe_end> prober::receive_ack(const packet& ack, const swim_context& at) {
+std::optional<probe_result> prober::receive_ack(const packet& ack, const swim_context& context) {
   if (!probe_ || probe_->target != ack.target) return std::nullopt;
-  const bool first = probe_->sequence == ack.sequence;
-  const auto& repeats = probe_->repeats;
-  if (!first && std::find(repeats.begin(), repeats.end(), ack.sequence) == repeats.end()) return std::nullopt;
-  ++at.counted.acks;
-  const bool itself = ack.from == probe_->target;
-  if (itself) {
-    auto& measured = at.table.contact_with(ack.from.node);
-    if (first) measured.timing.observe(at.now - probe_->started);
-    measured.heard = at.now;
+  const bool is_first_ping = probe_->sequence == ack.sequence;
+  const auto& retries = probe_->retry_sequences;
+  if (!is_first_ping && std::find(retries.begin(), retries.end(), ack.sequence) == retries.end())
+    return std::nullopt;
+  ++context.stats.acks;
+  const bool is_from_target = ack.from == probe_->target;
+  if (is_from_target) {
+    auto& peer_contact = context.table.get_or_add_contact(ack.from.node);
+    if (is_first_ping) peer_contact.rtt.observe(context.now - probe_->started);
+    peer_contact.last_heard = context.now;
   }
-  return end(itself && first ? answer::direct : answer::rescued);
+  return finish(is_from_target && is_first_ping ? probe_outcome::direct : probe_outcome::indirect);
 }
 
 void prober::receive_nack(const packet& nack) {
   if (probe_ && probe_->sequence == nack.sequence && probe_->target == nack.target)
-    std::erase(probe_->helpers, nack.from.node);
+    std::erase(probe_->pending_helpers, nack.from.node);
 }
 
-std::optional<probe_end> prober::stream_answered(const identity& peer, const swim_context& at) {
+std::optional<probe_result> prober::on_tcp_ping_ack(const identity& peer, const swim_context& context) {
   if (!probe_ || probe_->target != peer) return std::nullopt;
-  ++at.counted.tcp_fallback_acks;
-  return end(answer::rescued);
+  ++context.stats.tcp_fallback_acks;
+  return finish(probe_outcome::indirect);
 }
 
-probe_end prober::end(answer how) {
-  const probe_end ended{probe_->target, how, probe_->helpers_asked, probe_->helpers.size()};
-  abandon();
-  return ended;
+probe_result prober::finish(probe_outcome outcome) {
+  const probe_result completed{probe_->target, outcome, probe_->helper_count, probe_->pending_helpers.size()};
+  cancel();
+  return completed;
 }
 
-void prober::abandon() {
+void prober::cancel() {
   probe_.reset();
-  for (const auto each : {alarm::ask_helpers, alarm::ask_again, alarm::conclude}) alarms_.clear(each);
+  for (const auto timer : {alarm::ack_timeout, alarm::retry, alarm::expire}) alarms_.clear(timer);
 }
 
-void prober::abandon(node_id target) {
-  if (probe_ && probe_->target.node == target) abandon();
+void prober::cancel(node_id target) {
+  if (probe_ && probe_->target.node == target) cancel();
 }
 
-time_point prober::due_since() const {
-  return std::min({alarms_.at(alarm::begin), alarms_.at(alarm::ask_helpers), alarms_.at(alarm::conclude)});
+time_point prober::earliest_scheduled() const {
+  return std::min({alarms_.at(alarm::next_probe), alarms_.at(alarm::ack_timeout), alarms_.at(alarm::expire)});
 }
 
 }  // namespace troupe::membership

@@ -1,11 +1,11 @@
-// Who is still there: one peer a period is pinged, directly, then through others.
+// SWIM's probe cycle: pings one peer per protocol period, first directly and then indirectly.
 //
-// A probe lasts a period, and nothing is decided before its end: a late answer still counts. When its first
-// ping goes unanswered, a few helpers ping in this node's place, a stream is tried, and where packets get
-// lost as a rule the target is pinged again and again. What a probe says of its target and of this node is
-// the core's business: here it only ends, one way or the other.
+// If the direct ping times out, the prober asks a few other members (the helpers) to ping the target, and
+// also tries a TCP ping. If this node often loses packets, the prober retries the direct ping as well. A
+// probe fails only at the end of the period, so a late ack still counts. The prober only reports the outcome;
+// `swim` decides what follows from it.
 //
-// Sources: SWIM, section 3.1; Lifeguard, section IV-A (the period grows with the local health).
+// Sources: SWIM, section 3.1; Lifeguard, section IV-A (the period scales with the local health multiplier).
 #pragma once
 
 #include <cstddef>
@@ -27,44 +27,49 @@ namespace troupe::membership {
 
 struct swim_context;
 
-/// How a probe ended.
-struct probe_end {
+struct probe_result {
   identity target;
-  answer how = answer::none;
-  std::size_t helpers_asked = 0;
-  std::size_t helpers_silent = 0;  // of them: neither answer nor nack came
+  probe_outcome outcome = probe_outcome::failed;
+  std::size_t helper_count = 0;
+  std::size_t missed_nacks = 0;  // peers asked to ping the target that sent neither an ack nor a nack
 };
 
 class prober {
  public:
-  /// `first`: when the first probe begins.
-  explicit prober(time_point first) { alarms_.set(alarm::begin, first); }
+  explicit prober(time_point first_probe) { alarms_.set(alarm::next_probe, first_probe); }
 
-  /// What is due of the probe under way. Gives how it ended, when it did.
-  std::optional<probe_end> tick(const swim_context& at);
-  /// The next one, if it is time: whose turn it is, or a suspect that this node is a witness of. Not whom a
-  /// roll call did not find.
-  void begin_next(const open_suspicions& doubts, const swim_context& at);
-  /// Somebody suspects `suspect`: maybe it is probed next, so that others confirm it, or clear it, soon.
-  void be_witness(node_id suspect, const swim_context& at);
+  /// Handles the timeouts of the current probe. Returns its result if the probe has ended.
+  std::optional<probe_result> tick(const swim_context& context);
+  /// Starts the next probe if it is due. The target is the suspect chosen by `consider_witnessing`, if any,
+  /// or else the next member in the probe order. Skips members that were already found unresponsive when this
+  /// node pinged all members to detect a partition.
+  void start_next_probe(const open_suspicions& suspicions, const swim_context& context);
+  /// Randomly decides whether this node probes `suspect` next. The probability is chosen so that about
+  /// `options::suspicion_witnesses` members of the cluster probe it, which confirms or clears the suspicion
+  /// quickly.
+  void consider_witnessing(node_id suspect, const swim_context& context);
 
-  /// An ack to one of the probe's pings ends it. One to the first ping measures the round trip.
-  std::optional<probe_end> receive_ack(const packet& ack, const swim_context& at);
-  /// One of the helpers got no answer.
+  /// If `ack` belongs to the current probe, ends the probe and returns its result. If the target itself
+  /// acknowledged the probe's first ping, the round-trip time is also measured.
+  std::optional<probe_result> receive_ack(const packet& ack, const swim_context& context);
+  /// Records that a peer that was asked to ping the target is itself reachable, but got no ack from the
+  /// target.
   void receive_nack(const packet& nack);
-  /// A stream to `peer` was answered: its process lives, and packets get lost.
-  std::optional<probe_end> stream_answered(const identity& peer, const swim_context& at);
+  /// Handles `peer`'s response to a TCP ping. If `peer` is the target of the current probe, ends the probe
+  /// and returns its result.
+  std::optional<probe_result> on_tcp_ping_ack(const identity& peer, const swim_context& context);
 
-  /// The probe under way says nothing.
-  void abandon();
-  /// So does one of this node: it is gone.
-  void abandon(node_id target);
-  /// The next probe begins no later than that.
-  void begin_by(time_point when) { alarms_.set_by(alarm::begin, when); }
+  /// Discards the current probe without a result.
+  void cancel();
+  /// Discards the current probe if its target is `target`.
+  void cancel(node_id target);
+  /// Brings the next probe forward so that it starts no later than `deadline`.
+  void start_next_by(time_point deadline) { alarms_.set_no_later_than(alarm::next_probe, deadline); }
 
   time_point next_deadline() const { return alarms_.next(); }
-  /// The earliest of the deadlines that a process which is running keeps.
-  time_point due_since() const;
+  /// Returns the earliest pending deadline, not counting ping retries. The caller uses it to detect that the
+  /// process was paused: the deadline is then long past.
+  time_point earliest_scheduled() const;
 
  private:
   struct probe {
@@ -72,26 +77,26 @@ class prober {
     endpoint address;
     std::uint64_t sequence = 0;
     time_point started;
-    std::vector<std::uint64_t> repeats;  // of further pings: who answers these has not got the first
-    std::vector<node_id> helpers;        // asked, and neither answer nor nack came yet
-    std::size_t helpers_asked = 0;
+    std::vector<std::uint64_t> retry_sequences;  // the sequence numbers of retried pings
+    std::vector<node_id> pending_helpers;        // asked to ping the target; no ack or nack yet
+    std::size_t helper_count = 0;
   };
   enum class alarm : std::uint8_t {
-    begin,
-    ask_helpers,
-    ask_again,  // where packets are lost as a rule
-    conclude,
+    next_probe,
+    ack_timeout,
+    retry,  // resends the ping; only set if this node often loses packets
+    expire,
     count
   };
 
-  const known_node* next_target(const open_suspicions& doubts, const swim_context& at);
-  void ping(std::uint64_t sequence, const swim_context& at) const;
-  void ask_again(const swim_context& at);
-  void ask_helpers(const swim_context& at);
-  probe_end end(answer how);
+  const member_record* next_target(const open_suspicions& suspicions, const swim_context& context);
+  void send_ping(std::uint64_t sequence, const swim_context& context) const;
+  void retry_ping(const swim_context& context);
+  void start_indirect_probes(const swim_context& context);
+  probe_result finish(probe_outcome outcome);
 
   std::optional<probe> probe_;
-  node_id witnessed_;  // a suspect that this node probes out of turn
+  node_id suspect_to_witness_;  // a suspect to probe next, ahead of the normal probe order
   deadline_set<alarm> alarms_;
 };
 

@@ -1,8 +1,8 @@
-// Who is dead or has left, the oldest first, and when they are forgotten.
+// Reaping: removes members from the table some time after they died or left.
 //
-// They are shown for a while, and the dead are tried again; afterwards only a tombstone is left of them.
-// Where there is no room for one who lives, whoever has been gone for longest goes first. Entries about those
-// who came back meanwhile are stale and count for nothing.
+// A departed member stays visible for a while, and a dead one is still contacted in case it was only
+// partitioned. It is then replaced with a tombstone. If the table is full, the member that departed first is
+// reaped early. An entry becomes stale if its member comes back; stale entries are discarded lazily.
 #pragma once
 
 #include <deque>
@@ -23,20 +23,20 @@ class reap_queue {
  public:
   explicit reap_queue(time_point now);
 
-  /// `who` is dead, or has left, from now on.
-  void note(node_id who, state as, time_point now);
-  /// Forgets those whose time is up, if it is time to look.
-  void tick(const swim_context& at);
-  /// Forgets whoever has been gone for longest, if anybody is.
-  void make_room(const swim_context& at);
+  /// Records that `node` has entered `departed_state`, which is `dead` or `left`.
+  void add(node_id node, state departed_state, time_point now);
+  /// If a sweep is due, removes the members that died or left longer ago than their retention time.
+  void tick(const swim_context& context);
+  /// Removes the member that died or left longest ago, if there is one.
+  void reap_oldest(const swim_context& context);
   time_point next_deadline() const { return alarms_.next(); }
 
  private:
   enum class alarm : std::uint8_t { sweep, count };
   using queue = std::deque<std::pair<time_point, node_id>>;
 
-  static bool is_stale(const queue::value_type& entry, state as, const member_array& all);
-  static void sweep(queue& gone, state as, duration kept, const swim_context& at);
+  static bool is_stale(const queue::value_type& entry, state departed_state, const member_array& members);
+  static void sweep(queue& entries, state departed_state, duration retention, const swim_context& context);
 
   queue dead_;
   queue left_;

@@ -1,4 +1,4 @@
-// How long an answer from one peer takes, and so how long to wait for it. RFC 6298's estimator.
+// The round-trip time estimator of RFC 6298, used to derive the probe timeout for one peer.
 #pragma once
 
 #include <algorithm>
@@ -15,17 +15,19 @@ class round_trip {
       deviation_ = sample / 2;
       return;
     }
-    const duration off = sample > smoothed_ ? sample - smoothed_ : smoothed_ - sample;
-    deviation_ += (off - deviation_) / 4;
+    const duration difference = sample > smoothed_ ? sample - smoothed_ : smoothed_ - sample;
+    deviation_ += (difference - deviation_) / 4;
     smoothed_ += (sample - smoothed_) / 8;
   }
 
-  /// 0 until measured.
+  /// Returns the moving average of the round-trip time, or 0 until the first sample.
   duration smoothed() const { return smoothed_; }
 
-  /// clamp(smoothed + 4 deviations, floor, ceiling); the ceiling until measured.
-  duration timeout(duration floor, duration ceiling) const {
-    return smoothed_ == duration{0} ? ceiling : std::clamp(smoothed_ + 4 * deviation_, floor, ceiling);
+  /// Returns a probe timeout: the smoothed round-trip time plus four times its deviation, clamped to the
+  /// given range. Returns `max_timeout` until the first round trip has been measured.
+  duration timeout(duration min_timeout, duration max_timeout) const {
+    return smoothed_ == duration{0} ? max_timeout
+                                    : std::clamp(smoothed_ + 4 * deviation_, min_timeout, max_timeout);
   }
 
  private:

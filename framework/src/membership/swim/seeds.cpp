@@ -11,85 +11,97 @@ namespace troupe::membership {
 
 namespace {
 
-/// A seed that no live member listens on is tried about this often by the whole cluster: it may be a member
-/// under another address (an alias), and then the attempts never end.
+/// The mean time between attempts, across the whole cluster, to contact a seed node whose address matches no
+/// live member. The rate is low because the address may be an alias of a live member, in which case the
+/// attempts never stop.
 constexpr double seed_healing_seconds = 10;
-/// Draws among those who are gone, in search of one who is dead rather than left.
-constexpr int draws_max = 8;
-constexpr int referrals_max = 3;
+/// The maximum number of random draws from the departed members when looking for one that died rather than
+/// left gracefully.
+constexpr int max_draws = 8;
+constexpr int max_referrals = 3;
 
 }  // namespace
 
-void seeds::join(std::vector<endpoint> all, const swim_context& at) {
-  if (all.size() > most) {
-    at.note("only the first " + std::to_string(most) + " of " + std::to_string(all.size()) +
-            " seeds are used");
-    all.resize(most);
+void seeds::join(std::vector<endpoint> addresses, const swim_context& context) {
+  if (addresses.size() > max_seeds) {
+    context.log_warning("too many seeds: using only the first " + std::to_string(max_seeds) + " of " +
+                        std::to_string(addresses.size()));
+    addresses.resize(max_seeds);
   }
-  const bool first_time = all_.empty();
-  all_ = std::move(all);
-  if (!at.table.is_running() || !at.table.is_alone()) return;
-  const bool own = std::find(all_.begin(), all_.end(), at.table.self().who->address) != all_.end();
-  if (first_time) joined_ = all_.empty() || own;
-  ask(at);
+  const bool is_first_call = addresses_.empty();
+  addresses_ = std::move(addresses);
+  if (!context.table.is_running() || !context.table.is_alone()) return;
+  const bool is_own_seed = std::find(addresses_.begin(), addresses_.end(),
+                                     context.table.self().attributes->address) != addresses_.end();
+  if (is_first_call) joined_ = addresses_.empty() || is_own_seed;
+  sync_with_seeds(context);
 }
 
-void seeds::ask(const swim_context& at) {
-  for (const auto& seed : all_)
-    if (seed != at.table.self().who->address) at.out.syncs.push_back(seed);
+void seeds::sync_with_seeds(const swim_context& context) {
+  for (const auto& seed : addresses_)
+    if (seed != context.table.self().attributes->address) context.out.syncs.push_back(seed);
   if (joined_)
-    alarms_.clear(alarm::ask);
+    alarms_.clear(alarm::retry_join);
   else
-    alarms_.set(alarm::ask, at.now + jittered(at.settings.join_retry_interval, at.random));
-  referrals_left_ = referrals_max;
+    alarms_.set(alarm::retry_join,
+                context.now + jittered(context.settings.join_retry_interval, context.random));
+  referrals_left_ = max_referrals;
 }
 
-void seeds::answered() {
+void seeds::on_response() {
   joined_ = true;
-  alarms_.clear(alarm::ask);
+  alarms_.clear(alarm::retry_join);
 }
 
-void seeds::ask_elsewhere(const std::vector<endpoint>& others, const swim_context& at) {
-  if (joined_ || others.empty() || referrals_left_ <= 0) return;
+void seeds::follow_referral(const std::vector<endpoint>& alternatives, const swim_context& context) {
+  if (joined_ || alternatives.empty() || referrals_left_ <= 0) return;
   --referrals_left_;
-  const auto& other = others[at.random.below(static_cast<std::uint32_t>(others.size()))];
-  if (other && !other.is_unspecified() && other != at.table.self().who->address)
-    at.out.syncs.push_back(other);
+  const auto& alternative =
+      alternatives[context.random.below(static_cast<std::uint32_t>(alternatives.size()))];
+  if (alternative && !alternative.is_unspecified() && alternative != context.table.self().attributes->address)
+    context.out.syncs.push_back(alternative);
 }
 
-void seeds::tick(const swim_context& at) {
-  if (alarms_.due(alarm::ask, at.now)) ask(at);
+void seeds::tick(const swim_context& context) {
+  if (alarms_.is_due(alarm::retry_join, context.now)) sync_with_seeds(context);
 }
 
-/// Partitions heal because the dead are still tried, by the whole cluster about once a period, and the
-/// seeds when nobody is left.
-void seeds::heal(bool isolated, const swim_context& at) {
-  if (!alarms_.due(alarm::heal, at.now)) return;
-  alarms_.set(alarm::heal, at.now + jittered(at.settings.probe_interval, at.random));
-  if (!at.settings.partition_healing) return;
-  const bool lonely = at.table.is_alone() || isolated;
-  const double mine = to_seconds(at.settings.probe_interval) / static_cast<double>(at.table.live());
-  if (lonely || at.random.uniform() < mine) try_the_dead(at);
-  if (!all_.empty() && (lonely || at.random.uniform() < mine / seed_healing_seconds)) try_a_seed(lonely, at);
+/// Occasionally contacts a dead member or a seed node, so that a partitioned cluster merges again. Each node
+/// pings a dead member with a probability inversely proportional to the cluster size, so that the cluster as
+/// a whole sends about one such ping per second.
+void seeds::heal(bool isolated, const swim_context& context) {
+  if (!alarms_.is_due(alarm::heal, context.now)) return;
+  alarms_.set(alarm::heal, context.now + jittered(context.settings.probe_interval, context.random));
+  if (!context.settings.partition_healing) return;
+  const bool is_cut_off = context.table.is_alone() || isolated;
+  const double probability =
+      to_seconds(context.settings.probe_interval) / static_cast<double>(context.table.live_count());
+  if (is_cut_off || context.random.uniform() < probability) ping_dead_member(context);
+  if (!addresses_.empty() && (is_cut_off || context.random.uniform() < probability / seed_healing_seconds))
+    sync_with_random_seed(is_cut_off, context);
 }
 
-/// A dead member that lives learns from the note in the ping what is believed of it, and refutes.
-void seeds::try_the_dead(const swim_context& at) const {
-  for (int draw = 0; draw < draws_max; ++draw) {
-    const auto* tried = at.table.everybody().pick_departed(at.random);
-    if (tried == nullptr) return;
-    if (tried->state != state::dead) continue;
-    return at.warn(at.table.describe(*tried, carry::version_only), cargo::news);
+/// Pings a random dead member and notifies it that it is considered dead. If the member is still running, it
+/// refutes that and rejoins.
+void seeds::ping_dead_member(const swim_context& context) const {
+  for (int draw = 0; draw < max_draws; ++draw) {
+    const auto* record = context.table.members().pick_departed(context.random);
+    if (record == nullptr) return;
+    if (record->state != state::dead) continue;
+    return context.notify_subject(context.table.to_update(*record, update_content::version_only),
+                                  piggyback::broadcasts);
   }
 }
 
-void seeds::try_a_seed(bool lonely, const swim_context& at) const {
-  const auto seed = all_[at.random.below(static_cast<std::uint32_t>(all_.size()))];
-  const auto& everybody = at.table.everybody();
-  const bool present = !lonely && std::any_of(everybody.begin(), everybody.end(), [&](const known_node& one) {
-    return is_live(one.state) && one.who->address == seed;
-  });
-  if (!present && joined_ && seed != at.table.self().who->address) at.out.syncs.push_back(seed);
+void seeds::sync_with_random_seed(bool is_cut_off, const swim_context& context) const {
+  const auto seed = addresses_[context.random.below(static_cast<std::uint32_t>(addresses_.size()))];
+  const auto& members = context.table.members();
+  const bool is_live_member =
+      !is_cut_off && std::any_of(members.begin(), members.end(), [&](const member_record& record) {
+        return is_live(record.state) && record.attributes->address == seed;
+      });
+  if (!is_live_member && joined_ && seed != context.table.self().attributes->address)
+    context.out.syncs.push_back(seed);
 }
 
 }  // namespace troupe::membership

@@ -1,4 +1,6 @@
-// Joining by seeds, and what keeps a cluster one over time: the dead and the seeds are tried again.
+// Cluster bootstrap and partition healing. A node joins by exchanging member lists with its seed nodes.
+// Afterwards it periodically contacts dead members and seed nodes, so that a partitioned cluster merges
+// again.
 #pragma once
 
 #include <cstdint>
@@ -15,39 +17,43 @@ struct swim_context;
 
 class seeds {
  public:
-  /// More are cut off, and a note says so.
-  static constexpr std::size_t most = 64;
+  /// The maximum number of seed node addresses. `join` ignores any further ones with a warning.
+  static constexpr std::size_t max_seeds = 64;
 
-  /// `first`: when the dead are tried for the first time.
-  explicit seeds(time_point first) { alarms_.set(alarm::heal, first); }
+  /// `first_heal` is the time of the first attempt to recover from a possible network partition, which `heal`
+  /// makes by contacting a dead member or a seed node.
+  explicit seeds(time_point first_heal) { alarms_.set(alarm::heal, first_heal); }
 
-  /// Keeps them, instead of those before, and asks them unless this node is among others already. Where one
-  /// of them is this node itself it has joined, and the others are asked all the same.
-  void join(std::vector<endpoint> all, const swim_context& at);
-  /// A seed, or whoever it named, has answered.
-  void answered();
-  /// A seed was busy, and named these: a joiner tries one of them at once, a few times; its seeds again after
-  /// options::join_retry_interval.
-  void ask_elsewhere(const std::vector<endpoint>& others, const swim_context& at);
-  /// True once a seed has answered, or there are none.
-  bool joined() const { return joined_; }
+  /// Replaces the list of seed nodes and, if this node has no live peers, exchanges member lists with each of
+  /// them. A node that is itself a seed node counts as joined immediately, but still contacts the others.
+  void join(std::vector<endpoint> addresses, const swim_context& context);
+  /// Marks this node as joined. Call it when a seed node responds. Also call it when a busy seed node has
+  /// referred this node to another member and that member responds.
+  void on_response();
+  /// Tries to join through one of `alternatives`, the members that a busy member suggested in its place. Does
+  /// nothing if this node has already joined. Only a few such referrals are followed per join attempt.
+  void follow_referral(const std::vector<endpoint>& alternatives, const swim_context& context);
+  /// Returns true if a seed node has responded or none is configured.
+  bool has_joined() const { return joined_; }
 
-  /// Asks them, if it is time.
-  void tick(const swim_context& at);
-  /// Tries the dead and the seeds, if it is time. `isolated`: nobody is left, as far as this node can tell.
-  void heal(bool isolated, const swim_context& at);
+  /// Tries again to join the cluster through the seed nodes, if a retry is due.
+  void tick(const swim_context& context);
+  /// Occasionally contacts a dead member or a seed node, in case a partition has ended. A node that has no
+  /// live peers or is `isolated` does so in every probe interval.
+  void heal(bool isolated, const swim_context& context);
   time_point next_deadline() const { return alarms_.next(); }
 
  private:
-  enum class alarm : std::uint8_t { ask, heal, count };
+  enum class alarm : std::uint8_t { retry_join, heal, count };
 
-  void ask(const swim_context& at);
-  void try_the_dead(const swim_context& at) const;
-  void try_a_seed(bool lonely, const swim_context& at) const;
+  void sync_with_seeds(const swim_context& context);
+  void ping_dead_member(const swim_context& context) const;
+  void sync_with_random_seed(bool is_cut_off, const swim_context& context) const;
 
-  std::vector<endpoint> all_;
+  std::vector<endpoint> addresses_;
   bool joined_ = true;
-  int referrals_left_ = 0;  // to others when the seeds are busy, until the seeds are asked again
+  /// How many more times this join attempt may try another member that a busy member suggests.
+  int referrals_left_ = 0;
   deadline_set<alarm> alarms_;
 };
 

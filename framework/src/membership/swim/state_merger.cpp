@@ -10,278 +10,317 @@ namespace troupe::membership {
 
 namespace {
 
-/// Nobody changes this often, not in 68 years: beyond it lies only what would make the counter wrap.
-constexpr std::uint64_t incarnation_max = std::uint64_t{1} << 31;
+/// The largest valid SWIM incarnation number. The limit keeps the 32-bit counter from wrapping, and takes 68
+/// years to reach at one increment per second.
+constexpr std::uint64_t max_incarnation = std::uint64_t{1} << 31;
 
-/// Of those whose suspicion is refuted, so many look closer: packets to or from the suspect got lost, but
-/// more often it stood still for a while.
-constexpr double refuted_who_watch = .4;
+/// The probability that a node starts measuring packet loss to a peer that it wrongly suspected of having
+/// failed. Packet loss is one possible cause of a false suspicion, but a pause of the peer is more common.
+constexpr double loss_probe_probability = .4;
 
 }  // namespace
 
-bool is_plausible(const update& fact, const options& settings) {
-  return fact.subject.node && fact.subject.epoch && fact.subject.epoch.value <= epoch_max &&
-         fact.incarnation <= incarnation_max && fact.attributes && is_within_limits(*fact.attributes) &&
-         fact.worker_lag <= max_worker_lag &&
-         (!fact.registration || (is_within_limits(*fact.registration) &&
-                                 size_bound(*fact.registration) <= settings.max_registration_bytes));
+bool is_valid_update(const update& incoming, const options& settings) {
+  return incoming.subject.node && incoming.subject.epoch && incoming.subject.epoch.value <= max_epoch &&
+         incoming.incarnation <= max_incarnation && incoming.attributes &&
+         is_within_limits(*incoming.attributes) && incoming.worker_lag <= max_worker_lag &&
+         (!incoming.registration || (is_within_limits(*incoming.registration) &&
+                                     size_bound(*incoming.registration) <= settings.max_registration_bytes));
 }
 
-lesson state_merger::learn(const update& fact, const update_source& how, failure_detector& judged,
-                           const swim_context& at) {
-  if (!is_plausible(fact, at.settings)) {
-    ++at.counted.ignored_updates;
+merge_result state_merger::merge(const update& incoming, const update_source& source,
+                                 failure_detector& detector, const swim_context& context) {
+  if (!is_valid_update(incoming, context.settings)) {
+    ++context.stats.ignored_updates;
     return {};
   }
-  if (fact.subject.node == at.table.self_id()) return learn_of_self(fact, at);
-  auto* const known = at.table.find(fact.subject.node);
-  if (known == nullptr) {
-    learn_of_stranger(fact, how, at);
+  if (incoming.subject.node == context.table.self_id()) return merge_self(incoming, context);
+  auto* const record = context.table.find(incoming.subject.node);
+  if (record == nullptr) {
+    merge_unknown(incoming, source, context);
     return {};
   }
-  if (is_rather_a_suspicion(*known, fact, how, at)) return suspect_the_dead(*known, fact, how, judged, at);
-  const auto claimed = claim_of(fact);
-  const auto held = claim_of(*known);
-  if (supersedes(claimed, held)) {
-    if (fact.state == state::suspect && fact.subject.epoch == known->self.epoch &&
-        how.by == channel::packet && !judged.admits(fact.reporter, at.now)) {
-      ++at.counted.suspicions_rate_limited;
+  if (should_downgrade_death(*record, incoming, source, context))
+    return merge_death_as_suspicion(*record, incoming, source, detector, context);
+  const auto incoming_claim = claim_of(incoming);
+  const auto current_claim = claim_of(*record);
+  if (supersedes(incoming_claim, current_claim)) {
+    if (incoming.state == state::suspect && incoming.subject.epoch == record->id.epoch &&
+        source.transport == channel::packet && !detector.admit_report(incoming.reporter, context.now)) {
+      ++context.stats.suspicions_rate_limited;
       return {};
     }
-    return replace(*known, fact, how, judged, at);
+    return apply_newer(*record, incoming, source, detector, context);
   }
-  if (claimed == held && known->state == state::suspect)
-    judged.confirm(*known, {fact.reporter, fact.reporter_health}, how, at);
-  learn_document(*known, fact, how, at);
+  if (incoming_claim == current_claim && record->state == state::suspect)
+    detector.confirm(*record, {incoming.reporter, incoming.reporter_health}, source, context);
+  merge_registration(*record, incoming, source, context);
   return {};
 }
 
-// --- Of this node ----------------------------------------------------------------------------------
+// --- Updates about this node -----------------------------------------------------------------------
 
-lesson state_merger::learn_of_self(const update& fact, const swim_context& at) {
-  const auto& mine = at.table.self();
-  if (fact.subject.epoch > mine.self.epoch) {
-    // The dead are no rivals, and nobody else can be where this node listens.
-    const bool was_this_node = !is_live(fact.state) || fact.attributes->address == mine.who->address;
-    if (was_this_node) return {.outlived = fact.subject.epoch};
-    return {.end = lesson::ending::superseded, .successor = fact.attributes->address};
+merge_result state_merger::merge_self(const update& incoming, const swim_context& context) {
+  const auto& local = context.table.self();
+  if (incoming.subject.epoch > local.id.epoch) {
+    // The update names this node but has a higher epoch (process start time). If the process that it
+    // describes is live at another address, that process has taken over this node's name. Otherwise the
+    // update describes an earlier run of this node.
+    const bool was_this_node =
+        !is_live(incoming.state) || incoming.attributes->address == local.attributes->address;
+    if (was_this_node) return {.conflicting_epoch = incoming.subject.epoch};
+    return {.stop = merge_result::stop_cause::superseded, .successor = incoming.attributes->address};
   }
-  if (fact.subject.epoch < mine.self.epoch) {
-    if (!at.gossip.news().contains(mine.self.node)) at.announce(mine, urgency::refutation, carry::document);
+  if (incoming.subject.epoch < local.id.epoch) {
+    if (!context.gossip.broadcasts().contains(local.id.node))
+      context.broadcast(local, broadcast_priority::refutation, update_content::full);
     return {};
   }
-  // Only this node can say so, and has not. What has left does not come back, but its next life does.
-  if (fact.state == state::left) return {.outlived = mine.self.epoch};
-  const bool accused = fact.state != state::alive && fact.incarnation >= mine.incarnation;
-  if (accused) at.health.adjust(+1);
-  if (accused || fact.incarnation > mine.incarnation) refute(fact.incarnation, at);
+  // The update wrongly says that this node has left. `left` cannot be refuted, so this node must switch to a
+  // later start timestamp (epoch), as if it had restarted.
+  if (incoming.state == state::left) return {.conflicting_epoch = local.id.epoch};
+  const bool is_reported_failed = incoming.state != state::alive && incoming.incarnation >= local.incarnation;
+  if (is_reported_failed) context.health.adjust(+1);
+  if (is_reported_failed || incoming.incarnation > local.incarnation) refute(incoming.incarnation, context);
   return {};
 }
 
-void state_merger::refute(std::uint64_t incarnation, const swim_context& at) {
-  ++at.counted.refutations;
-  auto& mine = at.table.self();
-  at.table.amend(mine,
-                 [&](known_node& next) { next.incarnation = static_cast<std::uint32_t>(incarnation + 1); });
-  at.happened(event_kind::refuted, mine);
-  at.announce(mine, urgency::refutation, carry::version_only);
-  at.push();
+void state_merger::refute(std::uint64_t incarnation, const swim_context& context) {
+  ++context.stats.refutations;
+  auto& local = context.table.self();
+  context.table.modify(local, [&](member_record& edited) {
+    edited.incarnation = static_cast<std::uint32_t>(incarnation + 1);
+  });
+  context.emit_event(event_kind::refuted, local);
+  context.broadcast(local, broadcast_priority::refutation, update_content::version_only);
+  context.gossip_now();
 }
 
-// --- Of strangers ----------------------------------------------------------------------------------
+// --- Updates about unknown members -----------------------------------------------------------------
 
-void state_merger::learn_of_stranger(const update& fact, const update_source& how, const swim_context& at) {
-  const auto node = fact.subject.node;
-  if (at.table.buried().refuses(node, claim_of(fact))) return;
-  // Whoever is only heard of as a suspect is as likely long gone, its tombstone overgrown. If not, it
-  // refutes.
-  if (fact.state == state::suspect) return;
-  if (!is_live(fact.state)) {
-    // Never met and gone already. Taking it in would start its time anew, and ghosts would go round.
-    at.table.buried().bury(node, claim_of(fact));
+void state_merger::merge_unknown(const update& incoming, const update_source& source,
+                                 const swim_context& context) {
+  const auto node = incoming.subject.node;
+  if (context.table.forgotten().is_stale(node, claim_of(incoming))) return;
+  // Do not add an unknown member that is reported as suspect, because it may have died so long ago that this
+  // node no longer has a record of its death. If the member is alive, it will refute the suspicion, and that
+  // update will add it.
+  if (incoming.state == state::suspect) return;
+  if (!is_live(incoming.state)) {
+    // The unknown member is dead or has left, so keep only a tombstone. Adding it to the table would restart
+    // its retention time, and nodes would pass departed members around forever.
+    context.table.forgotten().add(node, claim_of(incoming));
     return;
   }
-  if (!has_room_for(fact, at)) return;
-  known_node newcomer;
-  newcomer.self = fact.subject;
-  newcomer.incarnation = static_cast<std::uint32_t>(fact.incarnation);
-  newcomer.mode = fact.mode;
-  newcomer.worker_lag = fact.worker_lag;
-  newcomer.who = fact.attributes;
-  newcomer.since = at.now;
-  newcomer.degraded = at.table.is_degraded(node, at.settings.degraded_observers);
-  auto& known = at.table.insert(std::move(newcomer), at.random);
-  at.take_losses(node, {}, fact.attributes->lossy_peers);
-  adopt_document(known, fact, at);
-  at.happened(event_kind::joined, known);
-  if (how.then == retelling::announce) at.announce(known, urgency::join, carry::document);
-  if (known.document_version() < fact.registration_version) at.syncs.request(how.address, at);
+  if (!reserve_capacity(incoming, context)) return;
+  member_record newcomer;
+  newcomer.id = incoming.subject;
+  newcomer.incarnation = static_cast<std::uint32_t>(incoming.incarnation);
+  newcomer.mode = incoming.mode;
+  newcomer.worker_lag = incoming.worker_lag;
+  newcomer.attributes = incoming.attributes;
+  newcomer.state_since = context.now;
+  newcomer.degraded = context.table.is_degraded(node, context.settings.degraded_observers);
+  auto& record = context.table.insert(std::move(newcomer), context.random);
+  context.apply_loss_reports(node, {}, incoming.attributes->lossy_peers);
+  adopt_registration(record, incoming, context);
+  context.emit_event(event_kind::joined, record);
+  if (source.propagation == propagation_mode::rebroadcast)
+    context.broadcast(record, broadcast_priority::join, update_content::full);
+  if (record.registration_version() < incoming.registration_version)
+    context.syncs.request(source.sender_address, context);
 }
 
-bool state_merger::has_room_for(const update& fact, const swim_context& at) {
-  const auto& all = at.table.everybody();
-  if (all.size() >= at.settings.max_members) at.departed.make_room(at);
-  if (all.size() < at.settings.max_members) return true;
-  ++at.counted.dropped_members;
-  if (!std::exchange(told_full_, true))
-    at.note("'" + fact.attributes->name + "' and whoever comes after it is not seen: there are " +
-            std::to_string(at.settings.max_members) + " members (membership.max_members)");
+bool state_merger::reserve_capacity(const update& incoming, const swim_context& context) {
+  const auto& members = context.table.members();
+  if (members.size() >= context.settings.max_members) context.reaper.reap_oldest(context);
+  if (members.size() < context.settings.max_members) return true;
+  ++context.stats.dropped_members;
+  if (!std::exchange(warned_full_, true))
+    context.log_warning(
+        "ignoring node '" + incoming.attributes->name + "' and further new nodes: the limit of " +
+        std::to_string(context.settings.max_members) + " members is reached; raise membership.max_members");
   return false;
 }
 
-/// Of somebody unknown only the tombstone is kept, so that old news of it is not believed.
-lesson state_merger::learn_tombstone(const sync_digest& stone, const update_source& how,
-                                     failure_detector& judged, const swim_context& at) {
-  const auto* known = at.table.find(stone.subject.node);
-  if (!known) {
-    at.table.buried().bury(stone.subject.node, claim_of(stone));
+/// Merges a brief record that a member died or left (a tombstone). If the member is unknown, only the
+/// tombstone is stored, so that stale updates cannot add the member later.
+merge_result state_merger::merge_tombstone(const sync_digest& tombstone, const update_source& source,
+                                           failure_detector& detector, const swim_context& context) {
+  const auto* record = context.table.find(tombstone.subject.node);
+  if (!record) {
+    context.table.forgotten().add(tombstone.subject.node, claim_of(tombstone));
     return {};
   }
-  // Dead in an incarnation whose attributes are not known here: it is told of whole, the next time.
-  if (stone.state == state::dead && stone.subject.epoch == known->self.epoch &&
-      stone.incarnation != known->incarnation)
+  // Ignore a reported death at a different SWIM incarnation number. Applying it would need the member's mode
+  // and attributes at that incarnation, which the short notice (tombstone) lacks. A later state exchange
+  // delivers the full update.
+  if (tombstone.state == state::dead && tombstone.subject.epoch == record->id.epoch &&
+      tombstone.incarnation != record->incarnation)
     return {};
-  auto news = at.table.describe(*known, carry::version_only);
-  news.subject = stone.subject;
-  news.incarnation = stone.incarnation;
-  news.state = stone.state;
-  news.reporter = stone.state == state::dead ? how.teller.node : node_id{};
-  return learn(news, how, judged, at);
+  auto incoming = context.table.to_update(*record, update_content::version_only);
+  incoming.subject = tombstone.subject;
+  incoming.incarnation = tombstone.incarnation;
+  incoming.state = tombstone.state;
+  incoming.reporter = tombstone.state == state::dead ? source.sender.node : node_id{};
+  return merge(incoming, source, detector, context);
 }
 
-// --- Of a death ------------------------------------------------------------------------------------
+// --- Deaths ----------------------------------------------------------------------------------------
 
-/// A death without a suspicion before it is first a suspicion: its owner gets the chance to refute. Two
-/// halves that meet again would else bury each other. A stream tells old news, so it never kills; nor does
-/// one who is not well itself, nor the same packet once more.
-bool state_merger::is_rather_a_suspicion(const known_node& known, const update& fact,
-                                         const update_source& how, const swim_context& at) const {
-  if (fact.state != state::dead || fact.subject.epoch != known.self.epoch) return false;
-  if (known.state == state::alive) return true;
-  if (known.state != state::suspect) return false;
-  const auto* held = at.table.find_accusation(known.self.node);
-  const bool said_so = held != nullptr && held->death_teller == how.teller.node;
-  const accusation by{fact.reporter, fact.reporter_health};
-  return how.by == channel::stream || failure_detector::trust_of(by, at.settings) == trust::doubtful ||
-         said_so;
+/// Returns true if a report that a member is dead should only be treated as a suspicion.
+///
+/// That is always the case if this node considers the member alive; otherwise the two sides of a healed
+/// partition would declare each other dead. If the member is already suspect, it is the case if the report:
+/// - arrived in a full state exchange (sync), which may carry stale state;
+/// - comes from an unhealthy member; or
+/// - repeats the report that caused the suspicion, from the same sender.
+bool state_merger::should_downgrade_death(const member_record& record, const update& incoming,
+                                          const update_source& source, const swim_context& context) const {
+  if (incoming.state != state::dead || incoming.subject.epoch != record.id.epoch) return false;
+  if (record.state == state::alive) return true;
+  if (record.state != state::suspect) return false;
+  const auto* stored_report = context.table.find_report(record.id.node);
+  const bool is_same_sender = stored_report != nullptr && stored_report->death_sender == source.sender.node;
+  const suspicion_report report{incoming.reporter, incoming.reporter_health};
+  return source.transport == channel::stream ||
+         failure_detector::trust_of(report, context.settings) == reporter_trust::untrusted || is_same_sender;
 }
 
-lesson state_merger::suspect_the_dead(known_node& known, const update& fact, const update_source& how,
-                                      failure_detector& judged, const swim_context& at) {
-  const bool first_word = known.state == state::alive;
-  update doubt = fact;
-  doubt.state = state::suspect;
-  if (!doubt.reporter) doubt.reporter = how.teller.node;
-  // Whoever holds it dead is one more who says so, if not of its own: nobody dies by one word.
-  if (how.by == channel::stream && !first_word && fact.incarnation == known.incarnation)
-    judged.confirm_by_death(known.self.node, how.teller.node, at.now);
-  const auto taught = learn(doubt, how, judged, at);
-  if (auto* const begun = at.table.find_accusation(fact.subject.node); first_word && begun != nullptr)
-    begun->death_teller = how.teller.node;
-  return taught;
+merge_result state_merger::merge_death_as_suspicion(member_record& record, const update& incoming,
+                                                    const update_source& source, failure_detector& detector,
+                                                    const swim_context& context) {
+  const bool was_alive = record.state == state::alive;
+  update downgraded = incoming;
+  downgraded.state = state::suspect;
+  if (!downgraded.reporter) downgraded.reporter = source.sender.node;
+  // Declaring a member dead takes two reporters. If the report came in a full state exchange (sync), count
+  // the peer that sent it as one of them, even if that peer only relays the report.
+  if (source.transport == channel::stream && !was_alive && incoming.incarnation == record.incarnation)
+    detector.add_death_report(record.id.node, source.sender.node, context.now);
+  const auto follow_up = merge(downgraded, source, detector, context);
+  if (auto* const report = context.table.find_report(incoming.subject.node); was_alive && report != nullptr)
+    report->death_sender = source.sender.node;
+  return follow_up;
 }
 
-// --- Of somebody known -----------------------------------------------------------------------------
+// --- Updates about known members -------------------------------------------------------------------
 
-/// What was held before.
+/// Describes how a gossiped update about a member differs from this node's current record of that member.
 struct state_merger::transition {
-  bool new_life;
-  state before;          // of the same life; left where it is a new one
-  bool moved;            // something that callers must know at once
-  bool changed;          // or that they should know
-  bool learned = false;  // a document came along
+  bool is_new_epoch;
+  state old_state;       // the member's previous state; `left` if it has restarted
+  bool routing_changed;  // the member restarted, or its address or mode (joining, ready or draining) changed
+  bool changed;  // `routing_changed` is true, or the reported lag of the member's worker threads changed
+  bool registration_changed = false;
 
-  bool is_newly_suspect(const update& fact) const {
-    return fact.state == state::suspect && before != state::suspect;
+  bool is_newly_suspect(const update& incoming) const {
+    return incoming.state == state::suspect && old_state != state::suspect;
   }
-  bool is_return(const update& fact) const {
-    return fact.state == state::alive && !new_life && before != state::alive;
+  bool is_refutation(const update& incoming) const {
+    return incoming.state == state::alive && !is_new_epoch && old_state != state::alive;
   }
-  urgency how_urgent(const known_node& known, const update& fact) const {
-    if (is_return(fact)) return urgency::refutation;
-    if (fact.state != state::alive) return urgency::failure;
-    if (new_life || moved || known.document_version() == 0) return urgency::join;
-    return learned ? urgency::registration : urgency::load;
+  broadcast_priority priority(const member_record& record, const update& incoming) const {
+    if (is_refutation(incoming)) return broadcast_priority::refutation;
+    if (incoming.state != state::alive) return broadcast_priority::failure;
+    if (is_new_epoch || routing_changed || record.registration_version() == 0)
+      return broadcast_priority::join;
+    return registration_changed ? broadcast_priority::registration : broadcast_priority::load;
   }
 };
 
-lesson state_merger::replace(known_node& held, const update& fact, const update_source& how,
-                             failure_detector& judged, const swim_context& at) {
-  const auto node = held.self.node;
-  const bool new_life = fact.subject.epoch != held.self.epoch;
-  const bool was_live = is_live(held.state);
-  const bool moved = new_life || held.mode != fact.mode || held.who->address != fact.attributes->address;
-  transition from{.new_life = new_life,
-                  .before = new_life ? state::left : held.state,
-                  .moved = moved,
-                  .changed = moved || held.worker_lag != fact.worker_lag};
-  const auto* doubt = judged.open().find(node);
-  const bool refutes_me =
-      fact.state == state::alive && !new_life && doubt != nullptr && doubt->is_first_of(at.table.self_id());
-  overwrite(held, fact, at);
-  auto& known = judged.enter(held, fact.state, {fact.reporter, fact.reporter_health}, at);
-  from.learned = is_live(fact.state) && adopt_document(known, fact, at);
+merge_result state_merger::apply_newer(member_record& existing, const update& incoming,
+                                       const update_source& source, failure_detector& detector,
+                                       const swim_context& context) {
+  const auto node = existing.id.node;
+  const bool is_new_epoch = incoming.subject.epoch != existing.id.epoch;
+  const bool was_live = is_live(existing.state);
+  const bool routing_changed = is_new_epoch || existing.mode != incoming.mode ||
+                               existing.attributes->address != incoming.attributes->address;
+  transition change{.is_new_epoch = is_new_epoch,
+                    .old_state = is_new_epoch ? state::left : existing.state,
+                    .routing_changed = routing_changed,
+                    .changed = routing_changed || existing.worker_lag != incoming.worker_lag};
+  const auto* suspicion_state = detector.suspicions().find(node);
+  const bool refutes_own_suspicion = incoming.state == state::alive && !is_new_epoch &&
+                                     suspicion_state != nullptr &&
+                                     suspicion_state->was_raised_by(context.table.self_id());
+  overwrite(existing, incoming, context);
+  auto& record =
+      detector.set_state(existing, incoming.state, {incoming.reporter, incoming.reporter_health}, context);
+  change.registration_changed = is_live(incoming.state) && adopt_registration(record, incoming, context);
 
-  lesson taught;
-  if (refutes_me && at.random.uniform() < refuted_who_watch) taught.unjust = node;
-  if (how.then == retelling::announce)
-    at.announce(known, from.how_urgent(known, fact),
-                new_life || from.learned ? carry::document : carry::version_only);
-  report(known, fact, from, at);
-  if (from.is_newly_suspect(fact) && how.by == channel::packet) taught.suspected = node;
-  if (was_live && !is_live(fact.state)) taught.gone = node;
+  merge_result follow_up;
+  if (refutes_own_suspicion && context.random.uniform() < loss_probe_probability)
+    follow_up.possibly_lossy = node;
+  if (source.propagation == propagation_mode::rebroadcast)
+    context.broadcast(
+        record, change.priority(record, incoming),
+        is_new_epoch || change.registration_changed ? update_content::full : update_content::version_only);
+  emit_events(record, incoming, change, context);
+  if (change.is_newly_suspect(incoming) && source.transport == channel::packet) follow_up.new_suspect = node;
+  if (was_live && !is_live(incoming.state)) follow_up.departed = node;
 
-  // Who was dead and now speaks for itself was on the other side of a cut, and knows what happened there.
-  const bool healed = from.is_return(fact) && from.before == state::dead && how.teller == fact.subject;
-  const bool lacks = is_live(fact.state) && known.document_version() < fact.registration_version;
-  if (healed || lacks) at.syncs.request(how.address, at);
-  return taught;
+  // If a member that this node considered dead contacts it to refute the death, a partition has healed.
+  // Exchange member lists with that member, to learn about the others on its side of the partition.
+  const bool partition_healed =
+      change.is_refutation(incoming) && change.old_state == state::dead && source.sender == incoming.subject;
+  const bool lacks_registration =
+      is_live(incoming.state) && record.registration_version() < incoming.registration_version;
+  if (partition_healed || lacks_registration) context.syncs.request(source.sender_address, context);
+  return follow_up;
 }
 
-void state_merger::overwrite(known_node& held, const update& fact, const swim_context& at) {
-  const auto before = held.who;
-  const bool new_life = fact.subject.epoch != held.self.epoch;
-  if (new_life) at.table.forget_contact(held.self.node);
-  at.table.amend(held, [&](known_node& next) {
-    if (new_life) next.document.reset();
-    next.self = fact.subject;
-    next.incarnation = static_cast<std::uint32_t>(fact.incarnation);
-    next.mode = fact.mode;
-    next.worker_lag = fact.worker_lag;
-    next.who = fact.attributes;
+void state_merger::overwrite(member_record& existing, const update& incoming, const swim_context& context) {
+  const auto old_attributes = existing.attributes;
+  const bool is_new_epoch = incoming.subject.epoch != existing.id.epoch;
+  if (is_new_epoch) context.table.forget_contact(existing.id.node);
+  context.table.modify(existing, [&](member_record& edited) {
+    if (is_new_epoch) edited.registration.reset();
+    edited.id = incoming.subject;
+    edited.incarnation = static_cast<std::uint32_t>(incoming.incarnation);
+    edited.mode = incoming.mode;
+    edited.worker_lag = incoming.worker_lag;
+    edited.attributes = incoming.attributes;
   });
-  // Whoever enters or ends with this takes its reports along; who stays live may say something new.
-  if (is_live(held.state) && before->lossy_peers != fact.attributes->lossy_peers)
-    at.take_losses(fact.subject.node, before->lossy_peers, fact.attributes->lossy_peers);
+  // `lossy_peers` lists the peers to which the member sees packet loss. Apply changes to that list only if
+  // the member is already live, because `failure_detector::set_state` adds or removes the whole list when a
+  // member becomes live or departs.
+  if (is_live(existing.state) && old_attributes->lossy_peers != incoming.attributes->lossy_peers)
+    context.apply_loss_reports(incoming.subject.node, old_attributes->lossy_peers,
+                               incoming.attributes->lossy_peers);
 }
 
-void state_merger::report(const known_node& known, const update& fact, const transition& from,
-                          const swim_context& at) {
-  if (from.new_life && is_live(fact.state)) at.happened(event_kind::joined, known);
-  if (from.is_newly_suspect(fact)) at.happened(event_kind::suspected, known);
-  if (fact.state == state::dead) at.happened(event_kind::died, known);
-  if (fact.state == state::left) at.happened(event_kind::left, known);
-  if (from.is_return(fact)) at.happened(event_kind::refuted, known);
-  if (!from.new_life && from.before == fact.state && (from.changed || from.learned))
-    at.happened(event_kind::changed, known);
+void state_merger::emit_events(const member_record& record, const update& incoming, const transition& change,
+                               const swim_context& context) {
+  if (change.is_new_epoch && is_live(incoming.state)) context.emit_event(event_kind::joined, record);
+  if (change.is_newly_suspect(incoming)) context.emit_event(event_kind::suspected, record);
+  if (incoming.state == state::dead) context.emit_event(event_kind::died, record);
+  if (incoming.state == state::left) context.emit_event(event_kind::left, record);
+  if (change.is_refutation(incoming)) context.emit_event(event_kind::refuted, record);
+  if (!change.is_new_epoch && change.old_state == incoming.state &&
+      (change.changed || change.registration_changed))
+    context.emit_event(event_kind::changed, record);
 }
 
-// --- Documents -------------------------------------------------------------------------------------
+// --- Registrations ---------------------------------------------------------------------------------
 
-void state_merger::learn_document(known_node& known, const update& fact, const update_source& how,
-                                  const swim_context& at) {
-  if (fact.subject != known.self || !is_live(known.state) || !is_live(fact.state)) return;
-  if (adopt_document(known, fact, at)) {
-    at.happened(event_kind::changed, known);
-    if (how.then == retelling::announce) at.announce(known, urgency::registration, carry::document);
-  } else if (known.document_version() < fact.registration_version) {
-    at.syncs.request(how.address, at);
+void state_merger::merge_registration(member_record& record, const update& incoming,
+                                      const update_source& source, const swim_context& context) {
+  if (incoming.subject != record.id || !is_live(record.state) || !is_live(incoming.state)) return;
+  if (adopt_registration(record, incoming, context)) {
+    context.emit_event(event_kind::changed, record);
+    if (source.propagation == propagation_mode::rebroadcast)
+      context.broadcast(record, broadcast_priority::registration, update_content::full);
+  } else if (record.registration_version() < incoming.registration_version) {
+    context.syncs.request(source.sender_address, context);
   }
 }
 
-bool state_merger::adopt_document(known_node& known, const update& fact, const swim_context& at) {
-  if (!fact.registration || fact.registration->version <= known.document_version()) return false;
-  at.table.amend(known, [&](known_node& next) { next.document = fact.registration; });
+bool state_merger::adopt_registration(member_record& record, const update& incoming,
+                                      const swim_context& context) {
+  if (!incoming.registration || incoming.registration->version <= record.registration_version()) return false;
+  context.table.modify(record, [&](member_record& edited) { edited.registration = incoming.registration; });
   return true;
 }
 

@@ -1,7 +1,8 @@
-// What others say, and what becomes of it here.
+// Merges incoming membership updates into the member table, like memberlist's `mergeState`.
 //
-// Which of two claims holds is precedence.hpp's. Here are the consequences: what is put into the table, what
-// is told on, what the owner of this node hears, and what the other parts have to do with it (a `lesson`).
+// precedence.hpp decides whether an update is newer than the local state. The merger then updates the table,
+// rebroadcasts the update, emits events and refutes suspicions about this node. Follow-up work for other
+// components is returned as a `merge_result`.
 #pragma once
 
 #include <cstdint>
@@ -18,56 +19,63 @@ namespace troupe::membership {
 
 struct swim_context;
 
-/// No clock shows it, in 146,000 years: beyond it there would be none left for the next life.
-inline constexpr std::uint64_t epoch_max = std::uint64_t{1} << 62;
+/// The largest valid epoch. An epoch is the start time of a node's process in microseconds, which reaches
+/// this value after about 146,000 years. The limit keeps an epoch from overflowing when it is incremented.
+inline constexpr std::uint64_t max_epoch = std::uint64_t{1} << 62;
 
-/// True when what is said is within its bounds.
-bool is_plausible(const update& fact, const options& settings);
+/// Returns true if all required fields of the update are set and within their bounds.
+bool is_valid_update(const update& incoming, const options& settings);
 
-/// What a fact means to others than the table.
-struct lesson {
-  enum class ending : std::uint8_t {
+/// The work that remains for the caller after a membership update has been merged into the member table.
+/// Fields that do not apply are empty.
+struct merge_result {
+  enum class stop_cause : std::uint8_t {
     none,
     superseded,  // another process has this node's name
   };
-  /// It is over with this node.
-  ending end = ending::none;
-  endpoint successor;  // superseded: where the other process listens
-  epoch outlived;      // of this node, though it lives: this life needs a later one
-  node_id suspected;   // newly, by a packet: this node may be a witness
-  node_id unjust;      // cleared of a suspicion that was this node's own: packets to or from it may get lost
-  node_id gone;        // dead or left now
+  /// Set if this node must stop.
+  stop_cause stop = stop_cause::none;
+  endpoint successor;  // the address of the newer process that took over this node's name
+  /// If set, this node must raise its epoch (the number that distinguishes the runs of its process) above
+  /// this value.
+  epoch conflicting_epoch;
+  node_id new_suspect;     // a member that has just become suspect; this node may probe it next
+  node_id possibly_lossy;  // a member that this node wrongly suspected; measure packet loss to it
+  node_id departed;        // a member that has just died or left
 };
 
 class state_merger {
  public:
-  lesson learn(const update& fact, const update_source& how, failure_detector& judged,
-               const swim_context& at);
-  /// That somebody is dead or has left, and no more than that.
-  lesson learn_tombstone(const sync_digest& stone, const update_source& how, failure_detector& judged,
-                         const swim_context& at);
+  /// Merges one membership update into the member table. An invalid update is counted and ignored.
+  merge_result merge(const update& incoming, const update_source& source, failure_detector& detector,
+                     const swim_context& context);
+  /// Merges the news that a member died or left. Used if a state exchange with a peer (sync) reported only
+  /// the member's id, version and state instead of a full update.
+  merge_result merge_tombstone(const sync_digest& tombstone, const update_source& source,
+                               failure_detector& detector, const swim_context& context);
 
  private:
   struct transition;
 
-  lesson learn_of_self(const update& fact, const swim_context& at);
-  void refute(std::uint64_t incarnation, const swim_context& at);
-  void learn_of_stranger(const update& fact, const update_source& how, const swim_context& at);
-  bool has_room_for(const update& fact, const swim_context& at);
-  bool is_rather_a_suspicion(const known_node& known, const update& fact, const update_source& how,
-                             const swim_context& at) const;
-  lesson suspect_the_dead(known_node& known, const update& fact, const update_source& how,
-                          failure_detector& judged, const swim_context& at);
-  lesson replace(known_node& held, const update& fact, const update_source& how, failure_detector& judged,
-                 const swim_context& at);
-  static void overwrite(known_node& held, const update& fact, const swim_context& at);
-  static void report(const known_node& known, const update& fact, const transition& from,
-                     const swim_context& at);
-  static void learn_document(known_node& known, const update& fact, const update_source& how,
-                             const swim_context& at);
-  static bool adopt_document(known_node& known, const update& fact, const swim_context& at);
+  merge_result merge_self(const update& incoming, const swim_context& context);
+  void refute(std::uint64_t incarnation, const swim_context& context);
+  void merge_unknown(const update& incoming, const update_source& source, const swim_context& context);
+  bool reserve_capacity(const update& incoming, const swim_context& context);
+  bool should_downgrade_death(const member_record& record, const update& incoming,
+                              const update_source& source, const swim_context& context) const;
+  merge_result merge_death_as_suspicion(member_record& record, const update& incoming,
+                                        const update_source& source, failure_detector& detector,
+                                        const swim_context& context);
+  merge_result apply_newer(member_record& existing, const update& incoming, const update_source& source,
+                           failure_detector& detector, const swim_context& context);
+  static void overwrite(member_record& existing, const update& incoming, const swim_context& context);
+  static void emit_events(const member_record& record, const update& incoming, const transition& change,
+                          const swim_context& context);
+  static void merge_registration(member_record& record, const update& incoming, const update_source& source,
+                                 const swim_context& context);
+  static bool adopt_registration(member_record& record, const update& incoming, const swim_context& context);
 
-  bool told_full_ = false;  // the note about max_members is written once
+  bool warned_full_ = false;  // the warning about `max_members` is logged only once
 };
 
 }  // namespace troupe::membership

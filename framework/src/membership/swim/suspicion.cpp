@@ -7,7 +7,8 @@ namespace troupe::membership {
 
 namespace {
 
-constexpr int doubtful_max = 2;  // remembered of a suspicion; only that there is one matters
+// The most reports from unhealthy members that a suspicion stores. More would not affect any decision.
+constexpr int max_untrusted_reports = 2;
 
 duration scaled(duration value, double factor) {
   return duration(static_cast<duration::rep>(static_cast<double>(value.count()) * factor));
@@ -15,44 +16,51 @@ duration scaled(duration value, double factor) {
 
 }  // namespace
 
-suspicion_bounds bounds_of(const options& settings, std::size_t live) {
-  const double size = std::max(1.0, std::log10(static_cast<double>(std::max<std::size_t>(live, 1))));
-  const auto wanted = settings.suspicion_confirmations;
+suspicion_bounds suspicion_bounds_for(const options& settings, std::size_t live_count) {
+  const double size_factor =
+      std::max(1.0, std::log10(static_cast<double>(std::max<std::size_t>(live_count, 1))));
+  const auto required = settings.suspicion_confirmations;
   suspicion_bounds bounds;
-  bounds.shortest = scaled(settings.probe_interval, settings.suspicion_multiplier * size);
-  bounds.longest = scaled(bounds.shortest, settings.suspicion_max_timeout_multiplier);
-  bounds.confirmations = live >= static_cast<std::size_t>(wanted) + 2 ? wanted : 0;
+  bounds.min_timeout = scaled(settings.probe_interval, settings.suspicion_multiplier * size_factor);
+  bounds.max_timeout = scaled(bounds.min_timeout, settings.suspicion_max_timeout_multiplier);
+  bounds.confirmations = live_count >= static_cast<std::size_t>(required) + 2 ? required : 0;
   return bounds;
 }
 
-suspicion::suspicion(node_id accuser, trust word, suspicion_bounds bounds, time_point now)
-    : accusers_{{accuser, now}}, trusted_(word == trust::full ? 1 : 0), bounds_(bounds), started_(now) {}
+suspicion::suspicion(node_id reporter, reporter_trust trust, suspicion_bounds bounds, time_point now)
+    : reports_{{reporter, now}},
+      trusted_count_(trust == reporter_trust::trusted ? 1 : 0),
+      bounds_(bounds),
+      started_(now) {}
 
-bool suspicion::confirm(node_id accuser, trust word, time_point now) {
-  const auto doubtful = static_cast<int>(accusers_.size()) - trusted_;
-  const bool enough = word == trust::doubtful ? doubtful >= doubtful_max : trusted_ > bounds_.confirmations;
-  if (enough && !is_lone()) return false;
-  if (std::any_of(accusers_.begin(), accusers_.end(),
-                  [&](const word_of& one) { return one.accuser == accuser; }))
+bool suspicion::confirm(node_id reporter, reporter_trust trust, time_point now) {
+  const auto untrusted_count = static_cast<int>(reports_.size()) - trusted_count_;
+  const bool is_full = trust == reporter_trust::untrusted ? untrusted_count >= max_untrusted_reports
+                                                          : trusted_count_ > bounds_.confirmations;
+  if (is_full && !has_single_reporter()) return false;
+  if (std::any_of(reports_.begin(), reports_.end(),
+                  [&](const report& entry) { return entry.reporter == reporter; }))
     return false;
-  accusers_.push_back({accuser, now});
-  return word == trust::full && ++trusted_ > 1 && bounds_.confirmations > 0;
+  reports_.push_back({reporter, now});
+  return trust == reporter_trust::trusted && ++trusted_count_ > 1 && bounds_.confirmations > 0;
 }
 
-time_point suspicion::last_accused(node_id except) const {
+time_point suspicion::last_report_time(node_id except) const {
   auto last = time_point::min();
-  for (const auto& one : accusers_)
-    if (one.accuser != except) last = std::max(last, one.when);
+  for (const auto& entry : reports_)
+    if (entry.reporter != except) last = std::max(last, entry.time);
   return last;
 }
 
 time_point suspicion::deadline() const {
-  if (bounds_.confirmations == 0 || certain_) return started_ + bounds_.shortest;
-  // longest - (longest - shortest) * log(C + 1) / log(K + 1), with C the trusted beyond the first of them.
-  const auto confirmed = std::max(0, trusted_ - 1);
-  const double share = std::log(confirmed + 1.0) / std::log(bounds_.confirmations + 1.0);
+  if (bounds_.confirmations == 0 || verified_) return started_ + bounds_.min_timeout;
+  // timeout = max - (max - min) * log(C + 1) / log(K + 1), where C is the number of trusted reporters after
+  // the first and K is `bounds_.confirmations`.
+  const auto confirmations = std::max(0, trusted_count_ - 1);
+  const double progress = std::log(confirmations + 1.0) / std::log(bounds_.confirmations + 1.0);
   return started_ +
-         std::max(bounds_.shortest, bounds_.longest - scaled(bounds_.longest - bounds_.shortest, share));
+         std::max(bounds_.min_timeout,
+                  bounds_.max_timeout - scaled(bounds_.max_timeout - bounds_.min_timeout, progress));
 }
 
 }  // namespace troupe::membership

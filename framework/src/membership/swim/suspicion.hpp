@@ -1,9 +1,10 @@
-// How long a suspicion lasts before it becomes a death: Lifeguard's local health aware suspicion.
+// The timer after which a suspected member is declared dead. It implements "local health aware suspicion"
+// from the Lifeguard paper (section IV-B).
 //
-// One accuser may itself be the sick one, so its suspicion gets much time to be refuted. Each further,
-// independent accuser makes the crash more credible and shortens the time, by a logarithm: the first
-// confirmations count most. Source: Lifeguard, section IV-B. Beyond the paper: an accuser who doubts itself
-// (options::max_reporter_health_multiplier) shortens nothing.
+// The member that reports a suspicion may itself be unhealthy, so the timeout is initially long. Each
+// independent confirmation shortens it logarithmically, so the first confirmations count most. Unlike in the
+// paper, a confirmation does not count if its sender is too unhealthy, meaning that its local health score is
+// above `options::max_reporter_health_multiplier`.
 #pragma once
 
 #include <cstddef>
@@ -17,63 +18,67 @@
 namespace troupe::membership {
 
 struct suspicion_bounds {
-  duration shortest{0};   // with all confirmations
-  duration longest{0};    // with none
-  int confirmations = 0;  // that bring it to the shortest
+  duration min_timeout{0};  // the timeout once enough members have confirmed the suspicion
+  duration max_timeout{0};  // the timeout if no other member confirms the suspicion
+  int confirmations = 0;    // how many confirmations reduce the timeout to `min_timeout`
 };
 
-/// For a cluster of `live` members, the suspect and this node included. With fewer others than confirmations
-/// wanted there is nobody to wait for, so the shortest time counts from the start.
-suspicion_bounds bounds_of(const options& settings, std::size_t live);
+/// Returns the suspicion timeouts for a cluster of `live_count` members, including the suspect and this node.
+/// If the cluster has too few members to confirm a suspicion, `min_timeout` applies from the start.
+suspicion_bounds suspicion_bounds_for(const options& settings, std::size_t live_count);
 
-/// Whether an accuser's word counts for others, by its local health when it gave it.
-enum class trust : std::uint8_t { full, doubtful };
+/// Whether a member's report of a suspect may shorten the suspicion timeout. A report is `trusted` if the
+/// reporting member was itself healthy enough at the time.
+enum class reporter_trust : std::uint8_t { trusted, untrusted };
 
 class suspicion {
  public:
-  suspicion(node_id accuser, trust word, suspicion_bounds bounds, time_point now);
+  suspicion(node_id reporter, reporter_trust trust, suspicion_bounds bounds, time_point now);
 
-  /// One more node suspects the same. True when it was new and shortened the time, so is worth passing on.
-  bool confirm(node_id accuser, trust word, time_point now);
+  /// Records that `reporter` also suspects the member. Returns true if the report is a new confirmation that
+  /// shortens the timeout, and should therefore be rebroadcast.
+  bool confirm(node_id reporter, reporter_trust trust, time_point now);
 
-  /// When the suspect is to be declared dead.
+  /// Returns the time at which the suspicion expires, after which the suspected member may be declared dead.
   time_point deadline() const;
   time_point started() const { return started_; }
-  /// True when somebody else than the first accuser, trusted as well, says the same.
-  bool is_shared() const { return trusted_ > 1; }
-  /// True when nobody but its first accuser says so, trusted or not.
-  bool is_lone() const { return accusers_.size() == 1; }
-  /// True when `accuser` was the first to say so.
-  bool is_first_of(node_id accuser) const { return accusers_[0].accuser == accuser; }
-  /// True when nobody but `accuser` has said it.
-  bool is_only_of(node_id accuser) const { return is_lone() && is_first_of(accuser); }
-  /// True when a roll call says so, so that it waits for a refutation only, not for others; and as long as
-  /// nothing speaks against it.
-  bool is_certain() const { return certain_; }
-  void set_certain(bool value) { certain_ = value; }
-  /// When the last one to join the accusers did so, trusted or not, `except` left out; the axis' begin if
-  /// none.
-  time_point last_accused(node_id except) const;
+  /// Returns true if at least two healthy members have reported the suspect.
+  bool is_confirmed() const { return trusted_count_ > 1; }
+  /// Returns true if only one member, healthy or not, has reported the suspect.
+  bool has_single_reporter() const { return reports_.size() == 1; }
+  bool was_raised_by(node_id reporter) const { return reports_[0].reporter == reporter; }
+  bool is_reported_only_by(node_id reporter) const {
+    return has_single_reporter() && was_raised_by(reporter);
+  }
+  /// Returns true if the suspect did not respond when this node pinged all members (partition_check.hpp).
+  /// Such a suspicion needs no confirmations and expires after `min_timeout`.
+  bool is_verified() const { return verified_; }
+  void set_verified(bool value) { verified_ = value; }
+  /// Returns the last time that a member other than `except` reported this suspicion, or `time_point::min()`
+  /// if none has. Reports from unhealthy members count too.
+  time_point last_report_time(node_id except) const;
 
-  /// Grants more time: this node was not running, or has evidence of life.
-  void postpone(duration by) { started_ += by; }
-  /// How often others have been asked about it after its time.
-  void asked() { ++questions_; }
-  int questions() const { return questions_; }
-  /// Lets the whole time begin anew; its accusers stay.
+  /// Postpones the suspicion's expiry by `delay`, for example because this process was paused.
+  void postpone(duration delay) { started_ += delay; }
+  /// Counts one attempt to gather more evidence after the suspicion expired.
+  void record_recheck() { ++recheck_count_; }
+  int recheck_count() const { return recheck_count_; }
+  /// Restarts the timer and keeps the reporters.
   void restart(time_point now) { started_ = now; }
 
  private:
-  struct word_of {
-    node_id accuser;
-    time_point when;
+  struct report {
+    node_id reporter;
+    time_point time;
   };
-  std::vector<word_of> accusers_;  // at most 3 + bounds_.confirmations, and always a second one
-  int trusted_;                    // of them
+  /// One entry for each member that has reported the suspect. Holds at most `bounds_.confirmations` + 3
+  /// entries.
+  std::vector<report> reports_;
+  int trusted_count_;  // how many of `reports_` came from healthy members
   suspicion_bounds bounds_;
   time_point started_;
-  int questions_ = 0;
-  bool certain_ = false;
+  int recheck_count_ = 0;
+  bool verified_ = false;
 };
 
 }  // namespace troupe::membership

@@ -1,5 +1,6 @@
-// How many suspicions one accuser may raise in a while. Somebody who sees only ghosts, or wants to do harm,
-// can then keep only a few others busy with refuting.
+// A fixed-window rate limit on how many suspicions this node accepts from each reporting member. Every
+// suspected node must gossip a refutation, so the limit bounds the traffic that a faulty or malicious member
+// can cause.
 #pragma once
 
 #include <cstddef>
@@ -12,27 +13,28 @@ namespace troupe::membership {
 
 class suspicion_rate_limiter {
  public:
-  /// `most` per accuser and window; 0: no limit.
-  suspicion_rate_limiter(int most, duration window) : most_(most), window_(window) {}
+  /// Allows `limit` suspicions per reporter in each `window`. A limit of 0 disables the check.
+  suspicion_rate_limiter(int limit, duration window) : limit_(limit), window_(window) {}
 
-  /// Counts one more; false when it is too many.
-  bool admit(node_id accuser, time_point now) {
-    if (most_ == 0) return true;
-    if (now >= ends_) {
-      raised_.clear();
-      ends_ = now + window_;
+  /// Counts one suspicion raised by the member `reporter`. Returns false if that member is over its limit, or
+  /// if `max_reporters` other members are already being tracked in this window.
+  bool admit(node_id reporter, time_point now) {
+    if (limit_ == 0) return true;
+    if (now >= window_end_) {
+      counts_.clear();
+      window_end_ = now + window_;
     }
-    if (raised_.size() >= accusers_max && !raised_.contains(accuser)) return false;
-    return ++raised_[accuser] <= most_;
+    if (counts_.size() >= max_reporters && !counts_.contains(reporter)) return false;
+    return ++counts_[reporter] <= limit_;
   }
 
  private:
-  static constexpr std::size_t accusers_max = 4096;
+  static constexpr std::size_t max_reporters = 4096;
 
-  int most_;
+  int limit_;
   duration window_;
-  time_point ends_ = time_point::min();
-  std::map<node_id, int> raised_;
+  time_point window_end_ = time_point::min();
+  std::map<node_id, int> counts_;
 };
 
 }  // namespace troupe::membership

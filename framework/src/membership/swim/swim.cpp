@@ -1,4 +1,5 @@
-// What the owner does, and what time does.
+// The parts of `swim` that handle local commands and timers. Incoming messages are handled in
+// swim_receive.cpp.
 #include "membership/swim/swim.hpp"
 
 #include <algorithm>
@@ -10,278 +11,293 @@
 
 namespace troupe::membership {
 
-/// The random source is drawn from in the order of the fields.
+/// Several initializers draw from `random_`, so reordering the data members changes the behavior for a given
+/// random seed.
 swim::swim(const options& settings, identity self, std::string name, endpoint address, std::uint64_t seed,
            time_point now)
     : settings_(settings),
       random_(seed),
       next_sequence_(random_() >> 1),
       prober_(now + from_seconds(to_seconds(settings.probe_interval) * random_.uniform())),
-      syncs_(now + jittered(settings.push_pull_interval, random_), now),
+      sync_schedule_(now + jittered(settings.push_pull_interval, random_), now),
       seeds_(now + jittered(settings.probe_interval, random_)),
       table_(self, settings.max_tombstones),
-      departed_(now),
+      reap_queue_(now),
       health_(settings.max_local_health_multiplier),
       gossip_(settings, now),
       events_(settings, now),
       failure_detector_(settings),
-      loss_watch_(loss_prober::loss_percent),
-      self_report_(now),
-      desk_(settings, now) {
+      loss_prober_(loss_prober::loss_percent),
+      local_status_(now),
+      sync_sessions_(settings, now) {
   TROUPE_INVARIANT(settings.validate());
   TROUPE_INVARIANT(self.node && self.epoch);
-  TROUPE_INVARIANT(is_name(name, node_name_bytes_max));
-  known_node mine;
-  mine.self = self;
-  mine.who = make_attributes(std::move(name), address);
-  mine.since = now;
-  table_.insert(std::move(mine), random_);
+  TROUPE_INVARIANT(is_valid_name(name, max_node_name_bytes));
+  member_record local;
+  local.id = self;
+  local.attributes = make_attributes(std::move(name), address);
+  local.state_since = now;
+  table_.insert(std::move(local), random_);
 }
 
-swim_context swim::step_at(time_point now, actions& out) {
-  return {settings_, random_, table_,   departed_,      reach_, health_, gossip_,
-          syncs_,    events_, counted_, next_sequence_, now,    out};
+swim_context swim::make_context(time_point now, actions& out) {
+  return {settings_, random_,        table_,  reap_queue_, probe_history_, health_,
+          gossip_,   sync_schedule_, events_, stats_,      next_sequence_, now,
+          out};
 }
 
-std::optional<member> swim::find(node_id who) const {
-  const auto* known = table_.find(who);
-  if (known == nullptr) return std::nullopt;
-  return table_.whole(*known);
+std::optional<member> swim::find(node_id node) const {
+  const auto* record = table_.find(node);
+  if (record == nullptr) return std::nullopt;
+  return table_.to_member(*record);
 }
 
-counters swim::counted() const {
-  auto all = counted_;
-  all.dropped_broadcasts = gossip_.news().dropped();
-  return all;
+counters swim::stats() const {
+  auto snapshot = stats_;
+  snapshot.dropped_broadcasts = gossip_.broadcasts().dropped();
+  return snapshot;
 }
 
-// --- What the owner does ---------------------------------------------------------------------------
+// --- Local commands --------------------------------------------------------------------------------
 
 void swim::join(std::vector<endpoint> seeds, time_point now, actions& out) {
-  seeds_.join(std::move(seeds), step_at(now, out));
+  seeds_.join(std::move(seeds), make_context(now, out));
 }
 
 void swim::publish(std::vector<service_entry> services, std::string zone, time_point now, actions& out) {
   if (!table_.is_running()) return;
-  auto& mine = table_.self();
-  registration next{mine.document_version() + 1, std::move(zone), std::move(services)};
-  const registration nothing;
-  const auto& before = mine.document ? *mine.document : nothing;
-  if (next.services == before.services && next.zone == before.zone) return;
-  if (!is_within_limits(next) || size_bound(next) > settings_.max_registration_bytes) {
-    out.notes.push_back("the registration is not published: it takes " + std::to_string(size_bound(next)) +
-                        " of " + std::to_string(settings_.max_registration_bytes) +
-                        " bytes (membership.max_registration_bytes), or a name or weight in it is out of "
-                        "bounds (names 1 to 128 bytes, zone up to 64, weight 1 to 10,000)");
+  auto& local = table_.self();
+  registration updated{local.registration_version() + 1, std::move(zone), std::move(services)};
+  const registration empty_registration;
+  const auto& current = local.registration ? *local.registration : empty_registration;
+  if (updated.services == current.services && updated.zone == current.zone) return;
+  if (!is_within_limits(updated) || size_bound(updated) > settings_.max_registration_bytes) {
+    out.warnings.push_back(
+        "cannot announce this node's services: its registration (service list and zone) is too large (" +
+        std::to_string(size_bound(updated)) + " bytes; membership.max_registration_bytes is " +
+        std::to_string(settings_.max_registration_bytes) +
+        ") or has an invalid field (service names must be 1 to 128 bytes, the zone at most "
+        "64 bytes, and weights 1 to 10,000)");
     return;
   }
-  table_.amend(
-      mine, [&](known_node& its) { its.document = std::make_shared<const registration>(std::move(next)); });
-  const auto at = step_at(now, out);
-  at.happened(event_kind::changed, mine);
-  at.announce(mine, urgency::registration, carry::document);
-  at.push();
-  release_events(at);
+  table_.modify(local, [&](member_record& record) {
+    record.registration = std::make_shared<const registration>(std::move(updated));
+  });
+  const auto context = make_context(now, out);
+  context.emit_event(event_kind::changed, local);
+  context.broadcast(local, broadcast_priority::registration, update_content::full);
+  context.gossip_now();
+  release_events(context);
 }
 
 void swim::set_mode(membership::mode mode, time_point now, actions& out) {
   if (!table_.is_running() || self().mode == mode) return;
-  auto& mine = table_.self();
-  // The incarnation rises with every change of what it covers: equal incarnations mean equal attributes.
-  table_.amend(mine, [&](known_node& its) {
-    its.mode = mode;
-    ++its.incarnation;
+  auto& local = table_.self();
+  // Peers ignore an update that does not raise the incarnation number, so increment it along with the mode.
+  table_.modify(local, [&](member_record& record) {
+    record.mode = mode;
+    ++record.incarnation;
   });
-  const auto at = step_at(now, out);
-  at.happened(event_kind::changed, mine);
-  at.announce(mine, urgency::join, carry::version_only);
-  at.push();
-  release_events(at);
+  const auto context = make_context(now, out);
+  context.emit_event(event_kind::changed, local);
+  context.broadcast(local, broadcast_priority::join, update_content::version_only);
+  context.gossip_now();
+  release_events(context);
 }
 
 void swim::set_worker_lag(int level, time_point now, actions& out) {
-  self_report_.set_worker_lag(level);
-  const auto at = step_at(now, out);
-  restate(at);
-  release_events(at);
+  local_status_.set_worker_lag(level);
+  const auto context = make_context(now, out);
+  publish_status(context);
+  release_events(context);
 }
 
-void swim::heard_from(identity peer, time_point now) { table_.heard_from(peer, now); }
+void swim::record_contact(identity peer, time_point now) { table_.record_contact(peer, now); }
 
-void swim::stream_answered(identity peer, time_point now, actions& out) {
-  const auto* known = table_.find(peer.node);
-  if (!table_.is_running() || known == nullptr || known->self != peer) return;
-  table_.heard_from(peer, now);
-  const auto at = step_at(now, out);
-  const auto ended = prober_.stream_answered(peer, at);
-  if (!ended) return;
-  conclude(*ended, at);
-  release_events(at);
+void swim::on_tcp_ping_ack(identity peer, time_point now, actions& out) {
+  const auto* record = table_.find(peer.node);
+  if (!table_.is_running() || record == nullptr || record->id != peer) return;
+  table_.record_contact(peer, now);
+  const auto context = make_context(now, out);
+  const auto probe = prober_.on_tcp_ping_ack(peer, context);
+  if (!probe) return;
+  on_probe_result(*probe, context);
+  release_events(context);
 }
 
-// --- Time ------------------------------------------------------------------------------------------
+// --- Timers ----------------------------------------------------------------------------------------
 
 void swim::tick(time_point now, actions& out) {
-  const auto at = step_at(now, out);
-  if (table_.is_running()) run(at);
-  leave_.tick(at);
-  gossip_.tick(at);
-  release_events(at);
+  const auto context = make_context(now, out);
+  if (table_.is_running()) run_timers(context);
+  leave_.tick(context);
+  gossip_.tick(context);
+  release_events(context);
 }
 
-void swim::run(const swim_context& at) {
-  notice_stall(at);
-  seeds_.tick(at);
-  if (const auto ended = prober_.tick(at)) conclude(*ended, at);
-  prober_.begin_next(failure_detector_.open(), at);
-  if (loss_watch_.tick(at)) restate(at);
-  if (failure_detector_.suspects_many(at) && !isolation_.holds()) isolation_.begin_roll_call(at);
-  if (isolation_.roll_call_is_due(at.now)) call_roll(at);
-  relays_.tick(at);
-  for (const auto gone : failure_detector_.tick(isolation_, at)) heed({.gone = gone}, at);
-  syncs_.tick(at);
-  seeds_.heal(isolation_.holds(), at);
-  departed_.tick(at);
-  if (self_report_.is_due(at.now)) restate(at);
+void swim::run_timers(const swim_context& context) {
+  detect_stall(context);
+  seeds_.tick(context);
+  if (const auto probe = prober_.tick(context)) on_probe_result(*probe, context);
+  prober_.start_next_probe(failure_detector_.suspicions(), context);
+  if (loss_prober_.tick(context)) publish_status(context);
+  if (failure_detector_.has_many_suspects(context) && !isolation_.is_isolated())
+    isolation_.start_partition_check(context);
+  if (isolation_.is_partition_check_due(context.now)) run_partition_check(context);
+  indirect_probes_.tick(context);
+  for (const auto node : failure_detector_.tick(isolation_, context))
+    apply_merge_result({.departed = node}, context);
+  sync_schedule_.tick(context);
+  seeds_.heal(isolation_.is_isolated(), context);
+  reap_queue_.tick(context);
+  if (local_status_.is_due(context.now)) publish_status(context);
 }
 
 time_point swim::next_deadline() const {
-  const auto next = std::min({gossip_.next_deadline(), events_.next_deadline(), leave_.next_deadline()});
-  if (!table_.is_running()) return next;
-  return std::min({next, prober_.next_deadline(), syncs_.next_deadline(), seeds_.next_deadline(),
-                   departed_.next_deadline(), relays_.next_deadline(), self_report_.next_deadline(),
-                   loss_watch_.next_deadline(), isolation_.next_deadline(),
+  const auto deadline = std::min({gossip_.next_deadline(), events_.next_deadline(), leave_.next_deadline()});
+  if (!table_.is_running()) return deadline;
+  return std::min({deadline, prober_.next_deadline(), sync_schedule_.next_deadline(), seeds_.next_deadline(),
+                   reap_queue_.next_deadline(), indirect_probes_.next_deadline(),
+                   local_status_.next_deadline(), loss_prober_.next_deadline(), isolation_.next_deadline(),
                    failure_detector_.next_deadline(settings_)});
 }
 
-/// A process that was stopped, or starved, finds all its deadlines passed, and the answers unread in the
-/// socket. It must not accuse anybody of its own absence: all verdicts are given the time that it missed.
-void swim::notice_stall(const swim_context& at) {
-  // Suspicions do not count here: a confirmation moves their end into the past.
-  const auto due = std::min(
-      {prober_.due_since(), syncs_.next_periodic(), seeds_.next_deadline(), departed_.next_deadline()});
-  if (at.now - due <= settings_.max_probe_timeout) return;
-  ++counted_.stalls;
+/// Detects that this process was paused or starved of CPU, in which case its deadlines have passed while the
+/// acks sat unread in the socket. To avoid blaming peers for that, cancels the current probes and extends all
+/// suspicions by the lost time.
+void swim::detect_stall(const swim_context& context) {
+  // Ignore the deadlines for declaring suspected members dead. A peer's confirmation can move such a deadline
+  // into the past, which would look as if this process had been paused.
+  const auto due = std::min({prober_.earliest_scheduled(), sync_schedule_.next_periodic(),
+                             seeds_.next_deadline(), reap_queue_.next_deadline()});
+  if (context.now - due <= settings_.max_probe_timeout) return;
+  ++stats_.stalls;
   health_.adjust(+1);
-  failure_detector_.postpone_all(at.now - due);
-  isolation_.close_roll_call();
-  end_activities();
+  failure_detector_.postpone_all(context.now - due);
+  isolation_.cancel_partition_check();
+  cancel_probes();
 }
 
-/// A probe is over: what it says of its target, and of this node.
-void swim::conclude(const probe_end& ended, const swim_context& at) {
-  const auto node = ended.target.node;
-  // That somebody is silent whom a roll call did not find says nothing new, and nothing of this node.
-  if (failure_detector_.open().is_certain(node)) {
-    if (ended.how == answer::none) return;
-    failure_detector_.doubt(node);
+/// Updates the probe history, the local health score and the target's state after a probe.
+void swim::on_probe_result(const probe_result& probe, const swim_context& context) {
+  const auto node = probe.target.node;
+  // If the member already failed to respond when this node pinged all members (a partition check), it is
+  // expected to fail probes. So do not count the failure against this node's own health score.
+  if (failure_detector_.suspicions().is_verified(node)) {
+    if (probe.outcome == probe_outcome::failed) return;
+    failure_detector_.clear_verified(node);
   }
-  reach_.note(node, ended.how, at.now);
-  judge_isolation(at);
-  if (ended.how == answer::none) {
-    // A helper that sent neither answer nor nack points at this node's own network rather than the target's.
-    const bool told = settings_.nacks && ended.helpers_asked > 0;
-    health_.adjust(told ? static_cast<int>(ended.helpers_silent) : 1);
-    auto* const known = table_.find(node);
-    if (known != nullptr && known->self == ended.target) failure_detector_.suspect(*known, isolation_, at);
+  probe_history_.record(node, probe.outcome, context.now);
+  update_isolation(context);
+  if (probe.outcome == probe_outcome::failed) {
+    // Each peer that was asked to ping the target and sent neither an ack nor a nack suggests a problem with
+    // this node's own network.
+    const bool expects_nacks = settings_.nacks && probe.helper_count > 0;
+    health_.adjust(expects_nacks ? static_cast<int>(probe.missed_nacks) : 1);
+    auto* const record = table_.find(node);
+    if (record != nullptr && record->id == probe.target)
+      failure_detector_.suspect(*record, isolation_, context);
     return;
   }
   health_.adjust(-1);
   if (settings_.degraded_observers == 0) return;
-  if (reach_.loses_everywhere() || isolation_.holds()) {
-    loss_watch_.forget_all();
-    restate(at);
-  } else if (ended.how == answer::rescued) {
-    loss_watch_.watch(node, at);
+  if (probe_history_.has_widespread_loss() || isolation_.is_isolated()) {
+    loss_prober_.forget_all();
+    publish_status(context);
+  } else if (probe.outcome == probe_outcome::indirect) {
+    loss_prober_.watch(node, context);
   }
 }
 
 // --- Isolation -------------------------------------------------------------------------------------
 
-void swim::judge_isolation(const swim_context& at) {
-  const bool cut_off = reach_.is_cut_off(settings_.isolation_percent);
-  if (cut_off == isolation_.holds()) return;
-  if (!cut_off) {
-    failure_detector_.withdraw(at);
-    end_isolation(at);
-    return at.note("this node reaches others again: it is not isolated any more");
+void swim::update_isolation(const swim_context& context) {
+  const bool is_cut_off = probe_history_.is_cut_off(settings_.isolation_percent);
+  if (is_cut_off == isolation_.is_isolated()) return;
+  if (!is_cut_off) {
+    failure_detector_.retract_own_suspicions(context);
+    end_isolation(context);
+    return context.log_warning("this node can reach its peers again and is no longer isolated");
   }
-  ++counted_.isolations;
-  isolation_.begin(at.now);
-  failure_detector_.doubt_all();
-  loss_watch_.forget_all();
-  restate(at);
-  // Its own accusations are not to be the first that it says when the others hear it again.
-  for (const auto who : table_.accused_by(table_.self_id())) gossip_.news().forget(who);
-  at.note("this node reaches " + std::to_string(reach_.reached()) + " of the last " +
-          std::to_string(reach_.targets()) +
-          " nodes that it probed: it takes itself for isolated, and nobody for dead");
+  ++stats_.isolations;
+  isolation_.begin(context.now);
+  failure_detector_.clear_all_verified();
+  loss_prober_.forget_all();
+  publish_status(context);
+  // Drop this node's queued reports of failures, so that they do not spread when its network recovers.
+  for (const auto node : table_.reported_by(table_.self_id())) gossip_.broadcasts().remove(node);
+  context.log_warning(
+      "this node is isolated: it reached only " + std::to_string(probe_history_.recent_reached_count()) +
+      " of the last " + std::to_string(probe_history_.recent_target_count()) +
+      " nodes that it probed, and will not declare members dead on its own; check its network");
 }
 
-void swim::end_isolation(const swim_context& at) {
+void swim::end_isolation(const swim_context& context) {
   isolation_.end();
-  // What others suspect, too, has waited; its subjects get the whole time to be heard.
-  failure_detector_.restart_all(at.now);
-  prober_.abandon();  // begun in isolation, it says nothing of its target
-  prober_.begin_by(at.now + settings_.probe_interval);
+  // While this node was isolated, it put off declaring suspected members dead. Restart their timers, so that
+  // each has the full timeout to prove that it is alive.
+  failure_detector_.restart_all(context.now);
+  prober_.cancel();  // discard the current probe, which started while this node was cut off and is unreliable
+  prober_.start_next_by(context.now + settings_.probe_interval);
 }
 
-void swim::call_roll(const swim_context& at) {
-  if (isolation_.count_first_answers(at)) judge_isolation(at);
-  const auto silent = isolation_.call_roll(isolation_.holds() || failure_detector_.suspects_many(at), at);
-  if (silent.empty()) return;
-  const bool knows_nothing_else = isolation_.holds();
-  if (knows_nothing_else) end_isolation(at);
-  reach_.forget_targets();
-  health_.recover();
-  failure_detector_.take_for_gone(silent, knows_nothing_else, at);
+void swim::run_partition_check(const swim_context& context) {
+  if (isolation_.record_sample_acks(context)) update_isolation(context);
+  const auto unresponsive = isolation_.run_partition_check(
+      isolation_.is_isolated() || failure_detector_.has_many_suspects(context), context);
+  if (unresponsive.empty()) return;
+  const bool was_isolated = isolation_.is_isolated();
+  if (was_isolated) end_isolation(context);
+  probe_history_.clear_targets();
+  health_.reset();
+  failure_detector_.mark_unresponsive(unresponsive, was_isolated, context);
 }
 
-void swim::release_events(const swim_context& at) {
+void swim::release_events(const swim_context& context) {
   if (table_.is_running())
-    events_.release(settings_, failure_detector_.open(), at.now, at.out.events);
+    events_.release(settings_, failure_detector_.suspicions(), context.now, context.out.events);
   else
-    events_.release_all(at.now, at.out.events);
+    events_.release_all(context.now, context.out.events);
 }
 
-// --- The end ---------------------------------------------------------------------------------------
+// --- Shutdown --------------------------------------------------------------------------------------
 
 void swim::leave(time_point now, actions& out) {
   if (!table_.is_running()) return;
-  const auto at = step_at(now, out);
-  const auto& mine = failure_detector_.enter(table_.self(), state::left, {}, at);
-  end_activities();
-  at.happened(event_kind::left, mine);
-  at.announce(mine, urgency::refutation, carry::version_only);
-  leave_.begin(at);
-  release_events(at);
+  const auto context = make_context(now, out);
+  const auto& local = failure_detector_.set_state(table_.self(), state::left, {}, context);
+  cancel_probes();
+  context.emit_event(event_kind::left, local);
+  context.broadcast(local, broadcast_priority::refutation, update_content::version_only);
+  leave_.begin(context);
+  release_events(context);
 }
 
-bool swim::leave_done() const { return !table_.is_running() && leave_.is_over(); }
+bool swim::is_leave_done() const { return !table_.is_running() && leave_.is_done(); }
 
-void swim::stop(std::string why, const swim_context& at) {
-  const auto& mine = failure_detector_.enter(table_.self(), state::left, {}, at);
-  end_activities();
-  gossip_.fall_silent();
-  at.out.end = std::move(why);
-  at.happened(event_kind::left, mine);
+void swim::stop(std::string reason, const swim_context& context) {
+  const auto& local = failure_detector_.set_state(table_.self(), state::left, {}, context);
+  cancel_probes();
+  gossip_.disable();
+  context.out.stop_reason = std::move(reason);
+  context.emit_event(event_kind::left, local);
 }
 
-void swim::end_activities() {
-  prober_.abandon();
-  loss_watch_.abandon_pings();
-  relays_.clear();
+void swim::cancel_probes() {
+  prober_.cancel();
+  loss_prober_.cancel_pings();
+  indirect_probes_.clear();
 }
 
-void swim::outlive(epoch earlier, actions& out) {
-  if (earlier < table_.own().epoch || earlier.value >= epoch_max) return;
-  table_.renew({earlier.value + 1});
-  out.renewed = table_.own();
+void swim::advance_epoch_past(epoch previous, actions& out) {
+  if (previous < table_.self_identity().epoch || previous.value >= max_epoch) return;
+  table_.set_local_epoch({previous.value + 1});
+  out.new_identity = table_.self_identity();
 }
 
-std::string swim::superseded_by(const endpoint& successor) const {
-  return "another process has started under the name '" + self().who->name + "' at " + to_string(successor) +
-         ": this one gives way";
+std::string swim::superseded_message(const endpoint& successor) const {
+  return "another process has started under the name '" + self().attributes->name + "' at " +
+         to_string(successor) + "; stopping this process because node names must be unique";
 }
 
 }  // namespace troupe::membership

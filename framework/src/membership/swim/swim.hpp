@@ -1,22 +1,22 @@
-// The membership state machine: SWIM with Lifeguard, plus registrations. Sans-IO.
+// The membership protocol: SWIM with the Lifeguard extensions, plus service registrations.
 //
-// Packets and sync messages come in with a sender and a time; packets to send, streams to open and events
-// leave through `actions`. It reads no clock, opens no socket, and for one seed and one input it does
-// one thing: the simulator and a node run this very code.
+// `swim` is a sans-IO state machine and is not thread-safe. The caller passes in packets, sync messages and
+// the current time, and receives the packets to send, the connections to open and the events in an `actions`
+// object. The class is deterministic for a given seed and input, so the simulator runs the same code as a
+// real node.
 //
-// The class wires its parts and has no subject of its own. Each part is a type with its own file, fields,
-// deadlines and tests:
+// `swim` itself only coordinates these components:
 //
-//   who is there          member_table (roster, tombstones), departed, seeds
-//   who is still there    prober, relays, verdicts (open_suspicions)
-//   is it me?             reach, isolation (partition_check), local_health, loss_prober, local_status
-//   what others say       learner (order), gossiper (dissemination), sync_schedule, push_pull_sessions (sync)
-//   what the owner hears  event_batch
-//   the end               farewell
+//   member list        member_table (member_array, tombstones), reap_queue, seeds
+//   failure detection  prober, indirect_probes, failure_detector (open_suspicions)
+//   self-diagnosis     probe_history, isolation (partition_check), local_health, loss_prober, local_status
+//   dissemination      state_merger, gossiper (dissemination), sync_schedule, push_pull_sessions
+//   events             event_batch
+//   shutdown           graceful_leave
 //
-// A part is handed a `step` (swim_context.hpp) with each call: all that it sees of the others. What it finds
-// out it returns; what follows from it for another part is decided here. swim.cpp has what the owner does and
-// what time does, swim_receive.cpp what comes in.
+// Components access shared state through a `swim_context` and return their results to `swim`, which passes
+// them on. swim.cpp handles local commands and timers, and swim_receive.cpp handles incoming messages. See
+// framework/docs/concepts/membership.md for an overview.
 //
 // Sources: Das, Gupta, Motivala, "SWIM" (DSN 2002); Dadgar, Phillips, Currey, "Lifeguard" (DSN 2018).
 #pragma once
@@ -59,130 +59,147 @@ namespace troupe::membership {
 
 class swim {
  public:
-  /// `self` names this life of this node; `address` is what others dial. Starts alone, mode joining.
-  /// REQUIRES: valid options, a node and an epoch, a node's name.
+  /// Creates a cluster whose only member is this node, in mode `joining`. `address` is the address that other
+  /// members connect to, and `seed` seeds the random number generator.
+  /// REQUIRES: `settings` and `name` are valid, and `self` has a node id and a start timestamp (epoch).
   swim(const options& settings, identity self, std::string name, endpoint address, std::uint64_t seed,
        time_point now);
 
-  /// Before `join`: an earlier life of this node is dead, and began so late by its clock. This one is later.
-  void outlive(epoch earlier, actions& out);
+  /// Ensures that this node's epoch (its start timestamp) is above `previous`, the epoch of an earlier run
+  /// whose clock may have been ahead. Otherwise peers would take this run for the older one. Call it before
+  /// `join`.
+  void advance_epoch_past(epoch previous, actions& out);
 
-  /// Asks each seed for a sync, again and again (with jitter, options::join_retry_interval) until one
-  /// answered. A seed that is this node's own address counts as answered. Seeds are kept for healing. Called
-  /// again (names resolve to new addresses) it replaces the seeds, and asks them unless this node has joined.
+  /// Joins the cluster by syncing with every seed node, and retries every `options::join_retry_interval`
+  /// (with jitter) until one responds. If `seeds` contains this node's own address, the node counts as joined
+  /// at once. The addresses are kept for reconnecting after a partition.
+  ///
+  /// Calling it again, for example after DNS changes, replaces the addresses. The new ones are contacted
+  /// immediately only if this node still has no live peers.
   void join(std::vector<endpoint> seeds, time_point now, actions& out);
 
-  /// A packet that arrived by UDP. Packets that name another target or make no sense change nothing.
+  /// Handles a UDP packet. Invalid packets and pings for another node are counted and ignored.
   void receive(const packet& incoming, endpoint from, time_point now, actions& out);
 
-  /// Everything due at or before `now`. Call at `next_deadline()`; calling earlier does no harm. After a
-  /// call of any of these, ask for `next_deadline()` again. Hand over what has arrived first: a late tick
-  /// before its packets looks like loss.
+  /// Runs all timers that are due at `now`. Call it at `next_deadline()`; calling it earlier is harmless. Any
+  /// non-const call may change `next_deadline()`. Deliver received packets first, because an unread ack looks
+  /// like packet loss.
   void tick(time_point now, actions& out);
   time_point next_deadline() const;
 
-  /// One side of a sync; sync.hpp says how it is run. The initiator's first message is `opening`.
-  sync_session begin_sync(endpoint with, sync_message& opening) const;
+  /// `begin_sync` creates the initiator's side of a member list exchange (push-pull sync) and stores its
+  /// first message in `opening`. `serve_sync` creates the responder's side. See sync.hpp for how to drive a
+  /// session.
+  sync_session begin_sync(endpoint peer_address, sync_message& opening) const;
   sync_session serve_sync() const;
-  /// What to send back, if anything. Errors: the other side's message is wrong, or this node has left; the
-  /// text says why, and the session is over.
+  /// Handles one message of a state exchange with a peer (sync), and returns the reply to send, if any.
+  /// Returns an error, which ends the session, if the message is invalid or this node has left the cluster.
   result<std::optional<sync_message>> receive_sync(sync_session& session, const sync_message& message,
                                                    time_point now, actions& out);
-  /// Once for each session, however it ended.
+  /// Ends a push-pull state exchange (sync). Must be called once for each session, even one that failed.
   void end_sync(sync_session& session);
-  /// No stream came about, or none that answered.
+  /// Reports that a full state exchange (sync) that this class requested has failed, because the peer was
+  /// unreachable or did not respond.
   void sync_failed();
-  /// The message of a stream ping. `sync_kind::pong` from `target` is the answer.
-  sync_message ask_presence(identity target) const;
+  /// Returns the message for a TCP ping. The target responds with `sync_kind::pong`.
+  sync_message make_tcp_ping(identity target) const;
 
-  /// This node's own document and mode: a new version, announced at once. A document beyond the bounds is
-  /// not published, and a note says why. The same document or mode again does nothing.
+  /// `publish` changes this node's advertised services and zone, and `set_mode` changes its mode. Both
+  /// broadcast the change immediately, and do nothing if the value is unchanged. If the services or the zone
+  /// are invalid or too large, `publish` rejects them with a warning in `out`.
   void publish(std::vector<service_entry> services, std::string zone, time_point now, actions& out);
   void set_mode(membership::mode mode, time_point now, actions& out);
-  /// How far this node's own workers lag, 0 (they keep up) to `max_worker_lag`: told to the others at most
-  /// once per local_status::restate_interval.
+  /// Sets how far this node's worker threads lag behind their queued work, on a scale from 0 (no lag) to
+  /// `max_worker_lag`. Changes are broadcast at most once per `local_status::min_publish_interval`.
   void set_worker_lag(int level, time_point now, actions& out);
-  /// Announces that this node has left. Final. It is repeated until options::leave_fanout different peers
-  /// have acknowledged it, or graceful_leave::leave_limit has passed: `leave_done`.
+  /// Leaves the cluster permanently. The announcement is repeated until `options::leave_fanout` peers have
+  /// acknowledged it or `graceful_leave::leave_timeout` has elapsed.
   void leave(time_point now, actions& out);
-  /// True once nothing is to be waited for after `leave`.
-  bool leave_done() const;
+  /// Returns true once this node has left and awaits no more acknowledgements.
+  bool is_leave_done() const;
 
-  /// Evidence from elsewhere that the peer's process lives (an RPC reply): counts as an ack.
-  void heard_from(identity peer, time_point now);
-  /// A stream ping reached the process that it was for. Counts as an ack, and as a packet lost.
-  void stream_answered(identity peer, time_point now, actions& out);
+  /// Records outside evidence that `peer` is alive, such as an RPC response. A probe of the peer that is in
+  /// progress will not fail.
+  void record_contact(identity peer, time_point now);
+  /// Reports that `peer` responded to the TCP ping that is sent when a UDP ping times out. The liveness probe
+  /// of `peer` succeeds, but the UDP ping counts as a lost packet.
+  void on_tcp_ping_ack(identity peer, time_point now, actions& out);
 
-  /// Where this node stands: true once a seed has answered (or there are no seeds).
-  bool joined() const { return seeds_.joined(); }
-  /// Lifeguard's local health: 0 is healthy, up to options::max_local_health_multiplier.
+  /// Returns true if a seed node has responded or none is configured.
+  bool has_joined() const { return seeds_.has_joined(); }
+  /// Returns Lifeguard's local health score, from 0 (healthy) to `options::max_local_health_multiplier`.
   int local_health() const { return health_.value(); }
-  /// True while this node reaches so few that it doubts itself rather than the others (isolation.hpp).
-  bool isolated() const { return isolation_.holds(); }
-  const known_node& self() const { return table_.self(); }
-  /// Everyone known, this node included; dead and left until they are forgotten. Cheap.
-  const member_array& members() const { return table_.everybody(); }
-  /// One of them with all that is known of it; nothing for a stranger.
-  std::optional<member> find(node_id who) const;
-  /// All of them so, in no particular order: `visit(member)`.
+  /// Returns true while this node suspects its own network because most of its probes fail (see
+  /// isolation.hpp).
+  bool is_isolated() const { return isolation_.is_isolated(); }
+  const member_record& self() const { return table_.self(); }
+  /// Returns all members without copying, including this node and dead or left members that have not been
+  /// removed yet.
+  const member_array& members() const { return table_.members(); }
+  /// Returns a snapshot of a member, or `std::nullopt` if it is unknown.
+  std::optional<member> find(node_id node) const;
+  /// Calls `visit(member)` with a snapshot of each member, in no particular order.
   template <class Visit>
   void for_each(Visit&& visit) const {
-    for (const auto& known : table_.everybody()) visit(table_.whole(known));
+    for (const auto& record : table_.members()) visit(table_.to_member(record));
   }
-  counters counted() const;
+  counters stats() const;
 
  private:
-  swim_context step_at(time_point now, actions& out);
+  swim_context make_context(time_point now, actions& out);
 
-  // What time does.
-  void run(const swim_context& at);
-  void notice_stall(const swim_context& at);
-  void conclude(const probe_end& ended, const swim_context& at);
-  void judge_isolation(const swim_context& at);
-  void end_isolation(const swim_context& at);
-  void call_roll(const swim_context& at);
-  void restate(const swim_context& at) { self_report_.restate(loss_watch_.lossy(), at); }
-  void release_events(const swim_context& at);
+  // Timers.
+  void run_timers(const swim_context& context);
+  void detect_stall(const swim_context& context);
+  void on_probe_result(const probe_result& probe, const swim_context& context);
+  void update_isolation(const swim_context& context);
+  void end_isolation(const swim_context& context);
+  void run_partition_check(const swim_context& context);
+  void publish_status(const swim_context& context) {
+    local_status_.publish(loss_prober_.lossy_peers(), context);
+  }
+  void release_events(const swim_context& context);
 
-  // What comes in.
-  void take(const packet& incoming, const endpoint& from, const swim_context& at);
-  bool is_for_this_node(const packet& incoming, const endpoint& reply_to, const swim_context& at);
-  bool misjudges_this_node(const packet& incoming) const;
-  std::size_t room_for_answer(const packet& incoming, const endpoint& reply_to) const;
-  void receive_ping(const packet& incoming, const endpoint& reply_to, bool misjudged, const swim_context& at);
-  void receive_ack(const packet& incoming, const endpoint& reply_to, const swim_context& at);
-  void note_contact(const swim_context& at);
-  void take_facts(sync_session& session, const sync_message& message, const swim_context& at);
-  void heed(const lesson& taught, const swim_context& at);
-  void renew(epoch outlived, const swim_context& at);
+  // Incoming messages.
+  void handle_packet(const packet& incoming, const endpoint& from, const swim_context& context);
+  bool is_for_this_node(const packet& incoming, const endpoint& reply_to, const swim_context& context);
+  bool has_stale_view_of_self(const packet& incoming) const;
+  std::size_t max_response_bytes(const packet& incoming, const endpoint& reply_to) const;
+  void receive_ping(const packet& incoming, const endpoint& reply_to, bool needs_correction,
+                    const swim_context& context);
+  void receive_ack(const packet& incoming, const endpoint& reply_to, const swim_context& context);
+  void on_contact(const swim_context& context);
+  void merge_sync_updates(sync_session& session, const sync_message& message, const swim_context& context);
+  void apply_merge_result(const merge_result& merged, const swim_context& context);
+  void renew_epoch(epoch conflicting_epoch, const swim_context& context);
 
-  // The end.
-  void stop(std::string why, const swim_context& at);
-  void end_activities();
-  std::string superseded_by(const endpoint& successor) const;
+  // Shutdown.
+  void stop(std::string reason, const swim_context& context);
+  void cancel_probes();
+  std::string superseded_message(const endpoint& successor) const;
 
   options settings_;
   random_source random_;
-  std::uint64_t next_sequence_;  // of pings
+  std::uint64_t next_sequence_;  // the sequence number of the next ping
   prober prober_;
-  sync_schedule syncs_;
+  sync_schedule sync_schedule_;
   seeds seeds_;
 
   member_table table_;
-  reap_queue departed_;
-  probe_history reach_;
+  reap_queue reap_queue_;
+  probe_history probe_history_;
   membership::local_health health_;
   gossiper gossip_;
   event_batch events_;
-  counters counted_;
+  counters stats_;
 
-  indirect_probes relays_;
+  indirect_probes indirect_probes_;
   failure_detector failure_detector_;
   isolation isolation_;
-  loss_prober loss_watch_;
-  local_status self_report_;
+  loss_prober loss_prober_;
+  local_status local_status_;
   state_merger merger_;
-  push_pull_sessions desk_;
+  push_pull_sessions sync_sessions_;
   graceful_leave leave_;
 };
 

@@ -5,80 +5,85 @@
 namespace troupe::membership {
 
 std::vector<node_id> swim_context::pick_live(std::size_t count, node_id except) const {
-  return table.everybody().pick(count, random, [&](const known_node& one) {
-    return one.self.node != except && one.self.node != table.self_id();
+  return table.members().pick_live(count, random, [&](const member_record& record) {
+    return record.id.node != except && record.id.node != table.self_id();
   });
 }
 
-packet swim_context::start(packet_kind kind) const {
-  const auto& mine = table.self();
-  packet begun;
-  begun.kind = kind;
-  begun.from = table.own();
-  begun.from_address = mine.who->address;
-  const bool compared = kind == packet_kind::ack || (kind == packet_kind::ping && settings.digests);
-  begun.digest = compared ? table.sums().total() : 0;
-  return begun;
+packet swim_context::make_packet(packet_kind kind) const {
+  const auto& local = table.self();
+  packet outgoing;
+  outgoing.kind = kind;
+  outgoing.from = table.self_identity();
+  outgoing.from_address = local.attributes->address;
+  const bool needs_digest = kind == packet_kind::ack || (kind == packet_kind::ping && settings.digests);
+  outgoing.digest = needs_digest ? table.digest().total() : 0;
+  return outgoing;
 }
 
-packet swim_context::start_ping(const identity& target) const {
-  packet ping = start(packet_kind::ping);
+packet swim_context::make_ping(const identity& target) const {
+  packet ping = make_packet(packet_kind::ping);
   ping.sequence = next_sequence++;
   ping.target = target;
   return ping;
 }
 
-bool swim_context::needs_note(const identity& receiver) const {
-  const auto* known = table.find(receiver.node);
-  if (known == nullptr || receiver.node == table.self_id()) return false;
-  if (known->self.epoch != receiver.epoch) return known->self.epoch > receiver.epoch;
-  return (settings.notify_suspect_first && known->state == state::suspect) || known->state == state::dead;
+bool swim_context::must_notify(const identity& receiver) const {
+  const auto* record = table.find(receiver.node);
+  if (record == nullptr || receiver.node == table.self_id()) return false;
+  if (record->id.epoch != receiver.epoch) return record->id.epoch > receiver.epoch;
+  return (settings.notify_suspect_first && record->state == state::suspect) || record->state == state::dead;
 }
 
-void swim_context::fill(packet& into, const identity& receiver) const {
-  fill(into, receiver, settings.max_packet_bytes);
+void swim_context::add_updates(packet& outgoing, const identity& receiver) const {
+  add_updates(outgoing, receiver, settings.max_packet_bytes);
 }
 
-void swim_context::fill(packet& into, const identity& receiver, std::size_t bytes_max) const {
-  into.receiver = receiver;
-  const bool has_note = !into.updates.empty() && into.updates.front().subject.node == receiver.node;
-  if (!has_note && needs_note(receiver))
-    into.updates.insert(into.updates.begin(),
-                        table.describe(*table.find(receiver.node), carry::version_only));
-  const auto taken = size_bound(into);
-  if (taken < bytes_max) gossip.news().take(bytes_max - taken, receiver.node, into.updates);
+void swim_context::add_updates(packet& outgoing, const identity& receiver, std::size_t max_bytes) const {
+  outgoing.receiver = receiver;
+  const bool has_notice = !outgoing.updates.empty() && outgoing.updates.front().subject.node == receiver.node;
+  if (!has_notice && must_notify(receiver))
+    outgoing.updates.insert(outgoing.updates.begin(),
+                            table.to_update(*table.find(receiver.node), update_content::version_only));
+  const auto used_bytes = size_bound(outgoing);
+  if (used_bytes < max_bytes)
+    gossip.broadcasts().append_pending(max_bytes - used_bytes, receiver.node, outgoing.updates);
 }
 
-void swim_context::warn(update belief, cargo with) const {
-  packet ping = start_ping(belief.subject);
-  const auto where = belief.attributes->address;
-  ping.updates.push_back(std::move(belief));
-  fill(ping, ping.target, with == cargo::news ? settings.max_packet_bytes : 0);
-  ++counted.pings;
-  send(where, std::move(ping));
+void swim_context::notify_subject(update notice, piggyback extra) const {
+  packet ping = make_ping(notice.subject);
+  const auto address = notice.attributes->address;
+  ping.updates.push_back(std::move(notice));
+  add_updates(ping, ping.target, extra == piggyback::broadcasts ? settings.max_packet_bytes : 0);
+  ++stats.pings;
+  send(address, std::move(ping));
 }
 
-void swim_context::announce(const known_node& subject, urgency how_urgent, carry carried) const {
-  gossip.announce(table.describe(subject, carried), how_urgent, *this);
+void swim_context::broadcast(const member_record& subject, broadcast_priority priority,
+                             update_content content) const {
+  gossip.broadcast(table.to_update(subject, content), priority, *this);
 }
 
-/// Whoever sees a member, or what it serves, may call it at once: the router must not be the last to know.
-void swim_context::happened(event_kind kind, const known_node& subject) const {
-  const bool at_once =
-      kind == event_kind::joined || kind == event_kind::changed || subject.self.node == table.self_id();
-  events.note({kind, table.whole(subject)}, at_once ? pressing::yes : pressing::no, settings);
+/// Queues an event for the router. `joined` and `changed` events bypass batching, because application code
+/// may call a member as soon as it appears in the member list, and the router must know it by then.
+void swim_context::emit_event(event_kind kind, const member_record& subject) const {
+  const bool is_immediate =
+      kind == event_kind::joined || kind == event_kind::changed || subject.id.node == table.self_id();
+  events.add({kind, table.to_member(subject)}, is_immediate ? release_mode::immediate : release_mode::batched,
+             settings);
 }
 
-void swim_context::take_losses(node_id observer, const std::vector<node_id>& before,
-                               const std::vector<node_id>& after) const {
-  for (const auto who : table.report_losses(observer, before, after, settings.degraded_observers))
-    happened(event_kind::changed, *table.find(who));
+void swim_context::apply_loss_reports(node_id reporter, const std::vector<node_id>& old_peers,
+                                      const std::vector<node_id>& new_peers) const {
+  for (const auto node :
+       table.apply_loss_reports(reporter, old_peers, new_peers, settings.degraded_observers))
+    emit_event(event_kind::changed, *table.find(node));
 }
 
-void swim_context::forget(node_id who) const {
-  happened(event_kind::forgotten, *table.find(who));
-  gossip.news().forget(who);
-  table.forget(who);
+void swim_context::forget(node_id node) const {
+  emit_event(event_kind::forgotten, *table.find(node));
+  gossip.broadcasts().remove(node);
+  table.forget(node);
 }
 
 }  // namespace troupe::membership

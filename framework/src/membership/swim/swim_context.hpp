@@ -1,12 +1,9 @@
-// One call of a core, as its parts see it: when it is, who is there, and what they may do. The whole seam
-// between a part and everything else.
+// The context that `swim` passes to its components on each call: the current time, the shared state, and
+// helpers for sending packets and emitting events.
 //
-// A core has about a dozen parts of one subject each: prober, relays, verdicts, isolation, loss_prober,
-// local_status, learner, farewell, push_pull_sessions, seeds. Each owns what nobody else needs, and its
-// deadlines. What all of them speak of is here: the table of members, what this node knows of itself, news,
-// events, and the packets that go out. A part does not know its neighbours, but for the few that it is handed
-// by name; what it finds out it returns, and swim.cpp is where one part's answer becomes the next one's
-// question. So each can be tested with a step and nothing else (tests/membership/swim/step_fixture.hpp).
+// Each component owns its private state and its deadlines. It reaches other components only through this
+// context or an explicit parameter, and returns its results to `swim`. A component can therefore be tested
+// with nothing but a context.
 #pragma once
 
 #include <cstddef>
@@ -29,57 +26,65 @@
 
 namespace troupe::membership {
 
-/// What goes along with a ping out of turn. To whoever is most likely gone no news is told: it would count as
-/// told.
-enum class cargo : std::uint8_t { note, news };
+/// Selects whether the ping sent by `notify_subject` also carries queued gossip updates. Use `none` if the
+/// receiver has probably failed, because each update is only sent a limited number of times.
+enum class piggyback : std::uint8_t { none, broadcasts };
 
 struct swim_context {
   const options& settings;
   random_source& random;
   member_table& table;
-  membership::reap_queue& departed;
-  probe_history& reached;  // what became of the last probes
+  membership::reap_queue& reaper;
+  probe_history& probes;
   local_health& health;
   gossiper& gossip;
   sync_schedule& syncs;
   event_batch& events;
-  counters& counted;
-  std::uint64_t& next_sequence;  // of pings
+  counters& stats;
+  std::uint64_t& next_sequence;  // the sequence number of the next ping
   const time_point now;
   actions& out;
 
-  /// Up to `count` live ones, neither `except` nor this node.
+  /// Returns up to `count` random live members, excluding this node and `except`.
   std::vector<node_id> pick_live(std::size_t count, node_id except = {}) const;
 
   // Packets.
 
-  packet start(packet_kind kind) const;
-  /// With a sequence of its own.
-  packet start_ping(const identity& target) const;
-  /// The buddy system: a suspect hears the suspicion first. Then the news, as much as fits into `bytes_max`.
-  void fill(packet& into, const identity& receiver, std::size_t bytes_max) const;
-  void fill(packet& into, const identity& receiver) const;
-  void send(const endpoint& to, packet&& what) const { out.packets.push_back({to, std::move(what)}); }
-  /// A ping out of turn whose first words are what is believed of its receiver. Nothing hangs on the answer.
-  void warn(update belief, cargo with) const;
-  /// True when this node believes something of `receiver` that the receiver must hear to set it right.
-  bool needs_note(const identity& receiver) const;
+  packet make_packet(packet_kind kind) const;
+  /// Returns a ping with a new sequence number.
+  packet make_ping(const identity& target) const;
+  /// Addresses `outgoing` to `receiver` and piggybacks queued updates, up to a packet size of `max_bytes`. If
+  /// this node considers the receiver suspect or dead, or knows of a later run of it (see `must_notify`),
+  /// that update goes first, so that the receiver can refute it (Lifeguard's buddy system).
+  void add_updates(packet& outgoing, const identity& receiver, std::size_t max_bytes) const;
+  void add_updates(packet& outgoing, const identity& receiver) const;
+  void send(const endpoint& destination, packet&& outgoing) const {
+    out.packets.push_back({destination, std::move(outgoing)});
+  }
+  /// Sends `notice`, which says that a member is suspect or dead, to that member so that it can refute it.
+  /// The notice travels in an extra ping whose ack is not awaited.
+  void notify_subject(update notice, piggyback extra) const;
+  /// Returns true if this node considers `receiver` suspect or dead, or knows of a later run of that node (a
+  /// higher epoch). Packets to `receiver` must then say so.
+  bool must_notify(const identity& receiver) const;
 
-  // News.
+  // Broadcasts.
 
-  void announce(const known_node& subject, urgency how_urgent, carry carried) const;
-  /// What is announced goes out now, to a few.
-  void push() const { gossip.push(*this); }
+  void broadcast(const member_record& subject, broadcast_priority priority, update_content content) const;
+  /// Sends a gossip round immediately instead of waiting for the next interval.
+  void gossip_now() const { gossip.send_round(*this); }
 
-  // What happened.
+  // Events.
 
-  void happened(event_kind kind, const known_node& subject) const;
-  /// An observer says something else of others than before, or its word counts again, or no longer.
-  void take_losses(node_id observer, const std::vector<node_id>& before,
-                   const std::vector<node_id>& after) const;
-  /// It is there, and not live.
-  void forget(node_id who) const;
-  void note(std::string text) const { out.notes.push_back(std::move(text)); }
+  void emit_event(event_kind kind, const member_record& subject) const;
+  /// Records that `reporter` now sees packet loss to `new_peers` instead of `old_peers`, and emits an event
+  /// for each member whose `degraded` flag changes.
+  void apply_loss_reports(node_id reporter, const std::vector<node_id>& old_peers,
+                          const std::vector<node_id>& new_peers) const;
+  /// Removes a member from the member list, keeps only its last known state (a tombstone), and emits a
+  /// `forgotten` event. REQUIRES: the member is known and is not live.
+  void forget(node_id node) const;
+  void log_warning(std::string message) const { out.warnings.push_back(std::move(message)); }
 };
 
 }  // namespace troupe::membership

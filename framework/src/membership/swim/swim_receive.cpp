@@ -1,4 +1,4 @@
-// What comes in: packets, and the messages of syncs.
+// The parts of the `swim` class that handle incoming packets and the messages of member list exchanges.
 #include <algorithm>
 #include <utility>
 
@@ -9,36 +9,36 @@ namespace troupe::membership {
 // --- Packets ---------------------------------------------------------------------------------------
 
 void swim::receive(const packet& incoming, endpoint from, time_point now, actions& out) {
-  const auto at = step_at(now, out);
-  take(incoming, from, at);
-  release_events(at);
+  const auto context = make_context(now, out);
+  handle_packet(incoming, from, context);
+  release_events(context);
 }
 
-void swim::take(const packet& incoming, const endpoint& from, const swim_context& at) {
+void swim::handle_packet(const packet& incoming, const endpoint& from, const swim_context& context) {
   const auto reply_to =
       incoming.from_address && !incoming.from_address.is_unspecified() ? incoming.from_address : from;
   if (!table_.is_running())
-    return incoming.kind == packet_kind::ack ? leave_.receive_ack(incoming, at)
-                                             : leave_.hear(incoming, reply_to, at);
-  if (!is_for_this_node(incoming, reply_to, at)) {
-    ++counted_.ignored_packets;
+    return incoming.kind == packet_kind::ack ? leave_.receive_ack(incoming, context)
+                                             : leave_.receive_packet(incoming, reply_to, context);
+  if (!is_for_this_node(incoming, reply_to, context)) {
+    ++stats_.ignored_packets;
     return;
   }
-  note_contact(at);
-  const bool misjudged = misjudges_this_node(incoming);
-  const update_source how{channel::packet, retelling::announce, incoming.from, reply_to};
-  for (const auto& fact : incoming.updates) {
-    heed(merger_.learn(fact, how, failure_detector_, at), at);
+  on_contact(context);
+  const bool needs_correction = has_stale_view_of_self(incoming);
+  const update_source source{channel::packet, propagation_mode::rebroadcast, incoming.from, reply_to};
+  for (const auto& member_update : incoming.updates) {
+    apply_merge_result(merger_.merge(member_update, source, failure_detector_, context), context);
     if (!table_.is_running()) return;
   }
   switch (incoming.kind) {
     case packet_kind::ping:
-      return receive_ping(incoming, reply_to, misjudged, at);
+      return receive_ping(incoming, reply_to, needs_correction, context);
     case packet_kind::ping_request:
-      relays_.accept(incoming, reply_to, at);
+      indirect_probes_.accept(incoming, reply_to, context);
       break;
     case packet_kind::ack:
-      receive_ack(incoming, reply_to, at);
+      receive_ack(incoming, reply_to, context);
       break;
     case packet_kind::nack:
       prober_.receive_nack(incoming);
@@ -46,184 +46,199 @@ void swim::take(const packet& incoming, const endpoint& from, const swim_context
     case packet_kind::gossip:
       break;
   }
-  if (!misjudged && !at.needs_note(incoming.from)) return;
-  packet note = at.start(packet_kind::gossip);
-  if (misjudged) note.updates.push_back(table_.describe(self(), carry::version_only));
-  at.fill(note, incoming.from, room_for_answer(incoming, reply_to));
-  at.send(reply_to, std::move(note));
+  if (!needs_correction && !context.must_notify(incoming.from)) return;
+  packet notice = context.make_packet(packet_kind::gossip);
+  if (needs_correction) notice.updates.push_back(table_.to_update(self(), update_content::version_only));
+  context.add_updates(notice, incoming.from, max_response_bytes(incoming, reply_to));
+  context.send(reply_to, std::move(notice));
 }
 
-/// Who is no member at the place that it writes from may be anybody, in the name of somebody who is to be
-/// flooded: no more goes there than came.
-std::size_t swim::room_for_answer(const packet& incoming, const endpoint& reply_to) const {
-  const auto* const known = table_.find(incoming.from.node);
-  const bool is_member =
-      known != nullptr && known->self == incoming.from && known->who->address.address == reply_to.address;
+/// Returns the size limit for the response to `incoming`. Unless the sender is a known member at `reply_to`,
+/// the address may be spoofed, so the limit is the size of the request. This prevents amplification attacks.
+std::size_t swim::max_response_bytes(const packet& incoming, const endpoint& reply_to) const {
+  const auto* const record = table_.find(incoming.from.node);
+  const bool is_member = record != nullptr && record->id == incoming.from &&
+                         record->attributes->address.address == reply_to.address;
   return is_member ? settings_.max_packet_bytes : std::min(settings_.max_packet_bytes, size_bound(incoming));
 }
 
-/// Somebody who speaks to another life of this node, or is one, hears of the present one. A later one
-/// elsewhere ends this one.
-bool swim::is_for_this_node(const packet& incoming, const endpoint& reply_to, const swim_context& at) {
-  const auto& mine = table_.own();
-  if (!table_.is_running() || !incoming.from.node || !incoming.from.epoch || incoming.from == mine)
+/// Returns true if the packet should be processed. Returns false for a packet from or to another run of this
+/// node. Runs are identified by an increasing number, the epoch, and such a packet is handled here:
+/// - If the other run's epoch is lower, this node replies with its current epoch.
+/// - If it is higher and that run sent the packet from another address, that run has taken over the node's
+///   name, and this node stops.
+/// - If it is higher in any other case, this node switches to an epoch above it.
+bool swim::is_for_this_node(const packet& incoming, const endpoint& reply_to, const swim_context& context) {
+  const auto& local = table_.self_identity();
+  if (!table_.is_running() || !incoming.from.node || !incoming.from.epoch || incoming.from == local)
     return false;
-  const bool asks_other = incoming.kind == packet_kind::ping && incoming.target != mine;
-  const bool from_other_life = incoming.from.node == mine.node;
-  if (!from_other_life && !(asks_other && incoming.target.node == mine.node)) return !asks_other;
-  const auto& named = from_other_life ? incoming.from : incoming.target;
-  if (named.epoch > mine.epoch) {
-    if (from_other_life && reply_to != self().who->address) return stop(superseded_by(reply_to), at), false;
-    renew(named.epoch, at);  // somebody looks for it here, where only this node is
+  const bool targets_other = incoming.kind == packet_kind::ping && incoming.target != local;
+  const bool is_from_other_epoch = incoming.from.node == local.node;
+  if (!is_from_other_epoch && !(targets_other && incoming.target.node == local.node)) return !targets_other;
+  const auto& other_instance = is_from_other_epoch ? incoming.from : incoming.target;
+  if (other_instance.epoch > local.epoch) {
+    if (is_from_other_epoch && reply_to != self().attributes->address)
+      return stop(superseded_message(reply_to), context), false;
+    renew_epoch(other_instance.epoch, context);  // outrank an earlier run at this address
   }
-  if (named.epoch < mine.epoch) {
-    packet answer = at.start(packet_kind::gossip);
-    answer.receiver = incoming.from;
-    answer.updates.push_back(table_.describe(self(), carry::version_only));
-    at.send(reply_to, std::move(answer));
+  if (other_instance.epoch < local.epoch) {
+    packet notice = context.make_packet(packet_kind::gossip);
+    notice.receiver = incoming.from;
+    notice.updates.push_back(table_.to_update(self(), update_content::version_only));
+    context.send(reply_to, std::move(notice));
   }
   return false;
 }
 
-/// True when the sender holds this node for worse than alive, or for an earlier life: it must be told in
-/// the answer, since two nodes that hold each other dead have no other way to hear of a refutation.
-bool swim::misjudges_this_node(const packet& incoming) const {
-  const auto& mine = table_.own();
-  return std::any_of(incoming.updates.begin(), incoming.updates.end(), [&](const update& fact) {
-    return fact.subject.node == mine.node && (fact.state != state::alive || fact.subject.epoch < mine.epoch);
+/// Returns true if the packet describes this node as not alive, or describes an earlier run of it (an older
+/// epoch). The response must then carry a correction, because two nodes that consider each other dead do not
+/// gossip to each other.
+bool swim::has_stale_view_of_self(const packet& incoming) const {
+  const auto& local = table_.self_identity();
+  return std::any_of(incoming.updates.begin(), incoming.updates.end(), [&](const update& member_update) {
+    return member_update.subject.node == local.node &&
+           (member_update.state != state::alive || member_update.subject.epoch < local.epoch);
   });
 }
 
-void swim::receive_ping(const packet& incoming, const endpoint& reply_to, bool misjudged,
-                        const swim_context& at) {
-  packet ack = at.start(packet_kind::ack);
+void swim::receive_ping(const packet& incoming, const endpoint& reply_to, bool needs_correction,
+                        const swim_context& context) {
+  packet ack = context.make_packet(packet_kind::ack);
   ack.sequence = incoming.sequence;
-  ack.target = table_.own();
-  if (misjudged) ack.updates.push_back(table_.describe(self(), carry::version_only));
-  const auto room = room_for_answer(incoming, reply_to);
-  at.fill(ack, incoming.from, room);
-  // Its view differs from this one, so it may be news that it lacks: the latest goes along, told out or not.
-  const auto taken = size_bound(ack);
-  if (incoming.digest != 0 && incoming.digest != ack.digest && taken < room)
-    gossip_.news().retell(room - taken, incoming.from.node, ack.updates);
-  at.send(reply_to, std::move(ack));
-  if (incoming.digest != 0) syncs_.compare_digest(incoming.digest, reply_to, at);
+  ack.target = table_.self_identity();
+  if (needs_correction) ack.updates.push_back(table_.to_update(self(), update_content::version_only));
+  const auto max_bytes = max_response_bytes(incoming, reply_to);
+  context.add_updates(ack, incoming.from, max_bytes);
+  // If the member list hashes differ, the sender may have missed an update. Resend the updates that this node
+  // most recently stopped gossiping.
+  const auto used_bytes = size_bound(ack);
+  if (incoming.digest != 0 && incoming.digest != ack.digest && used_bytes < max_bytes)
+    gossip_.broadcasts().append_retired(max_bytes - used_bytes, incoming.from.node, ack.updates);
+  context.send(reply_to, std::move(ack));
+  if (incoming.digest != 0) sync_schedule_.compare_digest(incoming.digest, reply_to, context);
 }
 
-void swim::receive_ack(const packet& incoming, const endpoint& reply_to, const swim_context& at) {
-  if (relays_.pass_on(incoming, at)) return;
-  const bool itself = incoming.from == incoming.target;
-  if (itself && incoming.sequence < next_sequence_) isolation_.receive_ack(incoming.from, incoming.sequence);
-  if (loss_watch_.receive_ack(incoming, at)) return restate(at);
-  const auto ended = prober_.receive_ack(incoming, at);
-  if (!ended) return;
-  if (itself) syncs_.compare_digest(incoming.digest, reply_to, at);
-  conclude(*ended, at);
+void swim::receive_ack(const packet& incoming, const endpoint& reply_to, const swim_context& context) {
+  if (indirect_probes_.forward_ack(incoming, context)) return;
+  const bool is_from_target = incoming.from == incoming.target;
+  if (is_from_target && incoming.sequence < next_sequence_)
+    isolation_.receive_ack(incoming.from, incoming.sequence);
+  if (loss_prober_.receive_ack(incoming, context)) return publish_status(context);
+  const auto probe = prober_.receive_ack(incoming, context);
+  if (!probe) return;
+  if (is_from_target) sync_schedule_.compare_digest(incoming.digest, reply_to, context);
+  on_probe_result(*probe, context);
 }
 
-/// An earlier life of this node had a clock that was ahead, or this one is held for one that has left.
-void swim::renew(epoch outlived, const swim_context& at) {
-  if (outlived.value >= epoch_max) return;  // nobody would believe in the next one
-  table_.renew({outlived.value + 1});
-  at.out.renewed = table_.own();
-  at.happened(event_kind::changed, self());
-  at.announce(self(), urgency::join, carry::document);
-  at.push();
+/// Raises this node's epoch (its start time, which orders its restarts) above `conflicting_epoch`, and
+/// announces the change. This is needed if an earlier run had a clock that was ahead, or if the cluster
+/// believes that this node has left.
+void swim::renew_epoch(epoch conflicting_epoch, const swim_context& context) {
+  // Other members would reject an epoch (the number of this process's run) above `max_epoch`.
+  if (conflicting_epoch.value >= max_epoch) return;
+  table_.set_local_epoch({conflicting_epoch.value + 1});
+  context.out.new_identity = table_.self_identity();
+  context.emit_event(event_kind::changed, self());
+  context.broadcast(self(), broadcast_priority::join, update_content::full);
+  context.gossip_now();
 }
 
-void swim::note_contact(const swim_context& at) {
-  if (isolation_.note_contact(at)) failure_detector_.withdraw(at);
+void swim::on_contact(const swim_context& context) {
+  if (isolation_.on_contact(context)) failure_detector_.retract_own_suspicions(context);
 }
 
-void swim::heed(const lesson& taught, const swim_context& at) {
-  switch (taught.end) {
-    case lesson::ending::none:
+void swim::apply_merge_result(const merge_result& merged, const swim_context& context) {
+  switch (merged.stop) {
+    case merge_result::stop_cause::none:
       break;
-    case lesson::ending::superseded:
-      return stop(superseded_by(taught.successor), at);
+    case merge_result::stop_cause::superseded:
+      return stop(superseded_message(merged.successor), context);
   }
-  if (taught.outlived) renew(taught.outlived, at);
-  if (taught.unjust && !isolation_.holds()) loss_watch_.watch(taught.unjust, at);
-  if (taught.suspected) prober_.be_witness(taught.suspected, at);
-  if (taught.gone) {
-    loss_watch_.forget(taught.gone);
-    prober_.abandon(taught.gone);
+  if (merged.conflicting_epoch) renew_epoch(merged.conflicting_epoch, context);
+  if (merged.possibly_lossy && !isolation_.is_isolated()) loss_prober_.watch(merged.possibly_lossy, context);
+  if (merged.new_suspect) prober_.consider_witnessing(merged.new_suspect, context);
+  if (merged.departed) {
+    loss_prober_.forget(merged.departed);
+    prober_.cancel(merged.departed);
   }
 }
 
 // --- Syncs -----------------------------------------------------------------------------------------
 
-sync_session swim::begin_sync(endpoint with, sync_message& opening) const {
-  return push_pull_sessions::begin(table_, settings_, with, opening);
+sync_session swim::begin_sync(endpoint peer_address, sync_message& opening) const {
+  return push_pull_sessions::begin(table_, settings_, peer_address, opening);
 }
 
 sync_session swim::serve_sync() const { return push_pull_sessions::serve(table_, settings_); }
 
 void swim::end_sync(sync_session& session) {
-  if (!desk_.end(session)) syncs_.failed();
+  if (!sync_sessions_.end(session)) sync_schedule_.on_sync_failed();
 }
 
-void swim::sync_failed() { syncs_.failed(); }
+void swim::sync_failed() { sync_schedule_.on_sync_failed(); }
 
-sync_message swim::ask_presence(identity target) const {
+sync_message swim::make_tcp_ping(identity target) const {
   sync_message ping;
   ping.kind = sync_kind::ping;
-  ping.from = table_.own();
+  ping.from = table_.self_identity();
   ping.target = target;
   return ping;
 }
 
 result<std::optional<sync_message>> swim::receive_sync(sync_session& session, const sync_message& message,
                                                        time_point now, actions& out) {
-  if (auto fine = session.admit(message); !fine) {
-    ++counted_.malformed_syncs;
-    return fine.error();
+  if (auto status = session.admit(message); !status) {
+    ++stats_.malformed_syncs;
+    return status.error();
   }
-  const auto at = step_at(now, out);
-  table_.heard_from(message.from, now);
-  note_contact(at);
-  if (message.kind == sync_kind::ping) return push_pull_sessions::prove_presence(session, message, at);
+  const auto context = make_context(now, out);
+  table_.record_contact(message.from, now);
+  on_contact(context);
+  if (message.kind == sync_kind::ping) return push_pull_sessions::respond_to_ping(session, message, context);
   if (message.kind == sync_kind::busy) {
-    session.refuse();
-    seeds_.ask_elsewhere(message.others, at);
+    session.reject();
+    seeds_.follow_referral(message.alternatives, context);
     return std::optional<sync_message>();
   }
-  if (message.from == table_.own()) {
-    seeds_.answered();
-    return push_pull_sessions::meet_oneself(session, at);
+  if (message.from == table_.self_identity()) {
+    seeds_.on_response();
+    return push_pull_sessions::finish_self_sync(session, context);
   }
-  if (message.kind == sync_kind::open && !desk_.admit(session, at))
-    return push_pull_sessions::send_elsewhere(session, at);
-  if (table_.is_running() && message.from.node) take_facts(session, message, at);
-  release_events(at);
+  if (message.kind == sync_kind::open && !sync_sessions_.admit(session, context))
+    return push_pull_sessions::reject_as_busy(session, context);
+  if (table_.is_running() && message.from.node) merge_sync_updates(session, message, context);
+  release_events(context);
   if (!table_.is_running())
-    return error{code::unavailable, "node " + self().who->name + " has left the cluster"};
-  auto outcome = push_pull_sessions::reply(session, message, at);
-  for (const auto& gone : outcome.gone) heed(merger_.learn_tombstone(gone, {}, failure_detector_, at), at);
-  release_events(at);
-  desk_.conclude(session, outcome, at);
-  return std::move(outcome.answer);
+    return error{code::unavailable, "node " + self().attributes->name + " has left the cluster"};
+  auto outcome = push_pull_sessions::build_reply(session, message, context);
+  for (const auto& tombstone : outcome.departed)
+    apply_merge_result(merger_.merge_tombstone(tombstone, {}, failure_detector_, context), context);
+  release_events(context);
+  sync_sessions_.apply_outcome(session, outcome, context);
+  return std::move(outcome.reply);
 }
 
-void swim::take_facts(sync_session& session, const sync_message& message, const swim_context& at) {
-  seeds_.answered();
+void swim::merge_sync_updates(sync_session& session, const sync_message& message,
+                              const swim_context& context) {
+  seeds_.on_response();
   const bool was_alone = table_.is_alone();
-  const auto how = push_pull_sessions::provenance_of(session, message, at);
-  std::vector<update> notes;
-  for (const auto& fact : message.facts) {
-    heed(merger_.learn(fact, how, failure_detector_, at), at);
+  const auto source = push_pull_sessions::source_of(session, message, context);
+  std::vector<update> notices;
+  for (const auto& member_update : message.updates) {
+    apply_merge_result(merger_.merge(member_update, source, failure_detector_, context), context);
     if (!table_.is_running()) return;
-    if (auto note = push_pull_sessions::contradiction_of(fact, at)) notes.push_back(std::move(*note));
+    if (auto notice = push_pull_sessions::death_notice_for(member_update, context))
+      notices.push_back(std::move(*notice));
   }
-  for (const auto& stone : message.tombstones) {
-    heed(merger_.learn_tombstone(stone, how, failure_detector_, at), at);
+  for (const auto& tombstone : message.tombstones) {
+    apply_merge_result(merger_.merge_tombstone(tombstone, source, failure_detector_, context), context);
     if (!table_.is_running()) return;
   }
-  push_pull_sessions::contradict(session, std::move(notes), at);
+  push_pull_sessions::send_death_notices(session, std::move(notices), context);
   if (!was_alone || table_.is_alone()) return;
-  at.announce(self(), urgency::join, carry::document);
-  at.push();
-  syncs_.look_often(at);
+  context.broadcast(self(), broadcast_priority::join, update_content::full);
+  context.gossip_now();
+  sync_schedule_.on_joined(context);
 }
 
 }  // namespace troupe::membership

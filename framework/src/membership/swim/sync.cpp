@@ -9,331 +9,370 @@ namespace troupe::membership {
 
 namespace {
 
-/// Level of the sums in an opening: 32 sums fit into a packet, and one change then costs one bucket in 32
-/// more.
-constexpr int opening_level_max = 5;
-/// Who knows no more than these sends their digests at once, which take no more room than sums.
-constexpr std::size_t digests_at_once_max = 8;
-/// A digest takes as much as four or five sums.
-constexpr std::size_t sums_a_digest = 4;
+/// The first message of a sync divides the hash buckets into at most 2^5 = 32 ranges and sends a checksum for
+/// each. That fits into one packet, and narrows a single difference down to 1/32 of the buckets.
+constexpr int max_opening_level = 5;
+/// A node that knows at most this many members lists them in the first message of a state exchange (sync),
+/// instead of sending checksums of the member list. So short a list is no larger than the checksums.
+constexpr std::size_t max_opening_digests = 8;
+/// One member's `sync_digest` takes about as many bytes on the wire as this many checksums.
+constexpr std::size_t sums_per_digest = 4;
 
-bool expects_answer(const sync_message& what) {
-  return what.kind == sync_kind::open || what.more || !what.sums.empty() || !what.covered.empty() ||
-         !what.digests.empty() || !what.wants.empty() || !what.facts.empty();
+bool expects_reply(const sync_message& message) {
+  return message.kind == sync_kind::open || message.more || !message.sums.empty() ||
+         !message.covered.empty() || !message.digests.empty() || !message.wants.empty() ||
+         !message.updates.empty();
 }
 
-bool says_nothing(const sync_message& what) {
-  return what.sums.empty() && what.covered.empty() && what.digests.empty() && what.wants.empty() &&
-         what.facts.empty() && what.tombstones.empty();
+bool is_empty(const sync_message& message) {
+  return message.sums.empty() && message.covered.empty() && message.digests.empty() &&
+         message.wants.empty() && message.updates.empty() && message.tombstones.empty();
 }
 
-error bad(std::string text) { return {code::invalid_argument, std::move(text)}; }
-error untimely(std::string text) { return {code::failed_precondition, std::move(text)}; }
+error malformed(std::string description) { return {code::invalid_argument, std::move(description)}; }
+error out_of_order(std::string description) { return {code::failed_precondition, std::move(description)}; }
 
-/// Whether the ranges that `of` names of each entry are below 2^level and ascend: none is named twice.
-template <class List, class Of>
-bool ascends(const List& list, int level, Of&& of) {
-  std::size_t least = 0;
+/// Returns true if the range indexes in `list` are strictly ascending and below 2^level.
+template <class List, class RangeOf>
+bool has_valid_ranges(const List& list, int level, RangeOf&& range_of) {
+  std::size_t min_range = 0;
   for (const auto& entry : list) {
-    const std::size_t range = of(entry);
-    if (range < least || range >= std::size_t{1} << level) return false;
-    least = range + 1;
+    const std::size_t range = range_of(entry);
+    if (range < min_range || range >= std::size_t{1} << level) return false;
+    min_range = range + 1;
   }
   return true;
 }
 
 }  // namespace
 
-// --- What is refused -------------------------------------------------------------------------------
+// --- Validation ------------------------------------------------------------------------------------
 
-sync_session::sync_session(side which, identity self, endpoint with, std::size_t max_members)
-    : side_(which), self_(self), with_(with), members_max_(max_members) {}
+sync_session::sync_session(side local_side, identity self, endpoint peer_address, std::size_t max_members)
+    : side_(local_side), self_(self), peer_address_(peer_address), max_members_(max_members) {}
 
-result<void> sync_session::admit(const sync_message& what) {
-  const bool first = phase_ != phase::talking;
-  if (done_) return untimely("a message after the end of its sync");
-  if (first && (side_ == side::initiator) != (phase_ == phase::opened))
-    return untimely("a message before the opening of its sync");
-  const bool begins = what.kind == sync_kind::open || what.kind == sync_kind::ping;
-  if (begins != (first && side_ == side::responder) || what.kind == sync_kind::pong ||
-      (what.kind == sync_kind::busy && !first))
-    return untimely("a message of kind " + std::to_string(static_cast<int>(what.kind)) +
-                    " at the wrong point of a sync");
-  if (static_cast<bool>(what.from.node) != static_cast<bool>(what.from.epoch) ||
-      (!what.from.node && side_ == side::initiator))
-    return bad("a sync with nobody");
-  if (!first && what.from != peer_) return bad("a sync that changes hands");
-  if (what.others.size() > sync_others_max)
-    return bad("a busy node names " + std::to_string(what.others.size()) + " others; at most " +
-               std::to_string(sync_others_max));
-  if (what.more && says_nothing(what)) return bad("an empty message that promises more");
-  if (auto fine = check_sums(what); !fine) return fine;
-  if (auto fine = check_digests(what); !fine) return fine;
-  if (auto fine = count(what); !fine) return fine;
-  if (what.kind == sync_kind::open) {
-    bits_ = what.bits;
-    their_members_ = what.members;
+result<void> sync_session::admit(const sync_message& message) {
+  const bool is_first = phase_ != phase::exchanging;
+  if (done_) return out_of_order("received a membership sync message after the sync ended");
+  if (is_first && (side_ == side::initiator) != (phase_ == phase::opened))
+    return out_of_order("received a membership sync message before the sync was opened");
+  const bool is_opening = message.kind == sync_kind::open || message.kind == sync_kind::ping;
+  if (is_opening != (is_first && side_ == side::responder) || message.kind == sync_kind::pong ||
+      (message.kind == sync_kind::busy && !is_first))
+    return out_of_order("unexpected membership sync message of kind " +
+                        std::to_string(static_cast<int>(message.kind)) + " at this stage of the sync");
+  if (static_cast<bool>(message.from.node) != static_cast<bool>(message.from.epoch) ||
+      (!message.from.node && side_ == side::initiator))
+    return malformed("membership sync message lacks the sender's node id or epoch");
+  if (!is_first && message.from != peer_)
+    return malformed("the sender's identity changed during the membership sync");
+  if (message.alternatives.size() > max_sync_alternatives)
+    return malformed("membership sync message lists " + std::to_string(message.alternatives.size()) +
+                     " alternative nodes; the limit is " + std::to_string(max_sync_alternatives));
+  if (message.more && is_empty(message))
+    return malformed("membership sync message is empty but has the 'more' flag set");
+  if (auto status = check_sums(message); !status) return status;
+  if (auto status = check_digests(message); !status) return status;
+  if (auto status = count_entries(message); !status) return status;
+  if (message.kind == sync_kind::open) {
+    log2_buckets_ = message.log2_buckets;
+    peer_member_count_ = message.member_count;
   }
-  peer_ = what.from;
-  phase_ = phase::talking;
+  peer_ = message.from;
+  phase_ = phase::exchanging;
   return {};
 }
 
-result<void> sync_session::check_sums(const sync_message& what) const {
-  const bool opens = what.kind == sync_kind::open;
-  if (opens && (what.bits < view_digest::bits_min || what.bits > view_digest::bits_max))
-    return bad("a sync over 2^" + std::to_string(what.bits) + " buckets; it must be from 2^" +
-               std::to_string(view_digest::bits_min) + " to 2^" + std::to_string(view_digest::bits_max));
-  if (what.sums.empty()) return {};
-  if (!opens && (side_ == side::responder || phase_ != phase::opened))
-    return untimely("sums that were not asked for");
-  const int level = opens ? std::min<int>(what.bits, opening_level_max) : bits_;
-  if (what.sums_level != level || (opens && what.sums.size() != std::size_t{1} << level) ||
-      !ascends(what.sums, level, [](const range_sum& each) { return each.range; }))
-    return bad("sums of ranges that do not fit: level " + std::to_string(what.sums_level) + ", " +
-               std::to_string(what.sums.size()) + " of them, expected level " + std::to_string(level));
+result<void> sync_session::check_sums(const sync_message& message) const {
+  const bool is_opening = message.kind == sync_kind::open;
+  if (is_opening &&
+      (message.log2_buckets < view_digest::min_bits || message.log2_buckets > view_digest::max_bits))
+    return malformed("invalid membership sync bucket count 2^" + std::to_string(message.log2_buckets) +
+                     "; it must be from 2^" + std::to_string(view_digest::min_bits) + " to 2^" +
+                     std::to_string(view_digest::max_bits));
+  if (message.sums.empty()) return {};
+  if (!is_opening && (side_ == side::responder || phase_ != phase::opened))
+    return out_of_order("membership sync message has range sums, which are not expected at this stage");
+  const int level = is_opening ? std::min<int>(message.log2_buckets, max_opening_level) : log2_buckets_;
+  if (message.sums_level != level || (is_opening && message.sums.size() != std::size_t{1} << level) ||
+      !has_valid_ranges(message.sums, level, [](const range_sum& entry) { return entry.range; }))
+    return malformed("membership sync message has invalid range sums: level " +
+                     std::to_string(message.sums_level) + ", " + std::to_string(message.sums.size()) +
+                     " sums; expected ascending ranges at level " + std::to_string(level));
   return {};
 }
 
-result<void> sync_session::check_digests(const sync_message& what) const {
-  if (what.covered_level > view_digest::bits_max ||
-      !ascends(what.covered, what.covered_level, [](std::uint16_t range) { return range; }))
-    return bad("digests of ranges that do not fit: level " + std::to_string(what.covered_level) + ", " +
-               std::to_string(what.covered.size()) + " of them");
-  const auto named = [](const sync_digest& each) { return each.subject.node && each.subject.epoch; };
-  if (!std::all_of(what.digests.begin(), what.digests.end(), named) ||
-      !std::all_of(what.tombstones.begin(), what.tombstones.end(), named))
-    return bad("a digest of nobody");
-  if (std::any_of(what.tombstones.begin(), what.tombstones.end(),
-                  [](const auto& one) { return is_live(one.state); }))
-    return bad("a tombstone of somebody who lives");
-  return {};
-}
-
-/// An honest peer tells of each member once, and once more if it was contradicted.
-result<void> sync_session::count(const sync_message& what) {
-  const auto most = 2 * members_max_;
-  const auto within = [&](std::size_t& heard, std::size_t more, const char* kind) -> result<void> {
-    heard += more;
-    if (heard <= most) return {};
-    return error{code::resource_exhausted, "a sync with more than " + std::to_string(most) + " " + kind +
-                                               " (twice membership.max_members)"};
+result<void> sync_session::check_digests(const sync_message& message) const {
+  if (message.covered_level > view_digest::max_bits ||
+      !has_valid_ranges(message.covered, message.covered_level, [](std::uint16_t range) { return range; }))
+    return malformed("membership sync message has invalid digest ranges: level " +
+                     std::to_string(message.covered_level) + ", " + std::to_string(message.covered.size()) +
+                     " ranges");
+  const auto has_identity = [](const sync_digest& entry) {
+    return entry.subject.node && entry.subject.epoch;
   };
-  if (auto fine = within(digests_heard_, what.digests.size(), "digests"); !fine) return fine;
-  if (auto fine = within(facts_heard_, what.facts.size(), "facts"); !fine) return fine;
-  if (auto fine = within(wants_heard_, what.wants.size(), "wants"); !fine) return fine;
-  return within(tombstones_heard_, what.tombstones.size(), "tombstones");
+  if (!std::all_of(message.digests.begin(), message.digests.end(), has_identity) ||
+      !std::all_of(message.tombstones.begin(), message.tombstones.end(), has_identity))
+    return malformed("membership sync message has a digest without a node id or epoch");
+  if (std::any_of(message.tombstones.begin(), message.tombstones.end(),
+                  [](const auto& tombstone) { return is_live(tombstone.state); }))
+    return malformed("membership sync message has a tombstone whose state is alive or suspect");
+  return {};
 }
 
-// --- What is said ----------------------------------------------------------------------------------
+/// Counts the entries in `message`, and returns an error if the peer has sent too many during this member
+/// list exchange. A well-behaved peer sends an entry for each member at most twice: once initially and once
+/// as a correction.
+result<void> sync_session::count_entries(const sync_message& message) {
+  const auto limit = 2 * max_members_;
+  const auto add_to_total = [&](std::size_t& total, std::size_t added, const char* kind) -> result<void> {
+    total += added;
+    if (total <= limit) return {};
+    return error{code::resource_exhausted, "membership sync exceeds the limit of " + std::to_string(limit) +
+                                               " " + kind + " (twice membership.max_members)"};
+  };
+  if (auto status = add_to_total(digests_received_, message.digests.size(), "digests"); !status)
+    return status;
+  if (auto status = add_to_total(updates_received_, message.updates.size(), "updates"); !status)
+    return status;
+  if (auto status = add_to_total(wants_received_, message.wants.size(), "update requests"); !status)
+    return status;
+  return add_to_total(tombstones_received_, message.tombstones.size(), "tombstones");
+}
 
-sync_message sync_session::open(const sync_view& mine) {
+// --- Building messages -----------------------------------------------------------------------------
+
+sync_message sync_session::open(const sync_view& view) {
   TROUPE_INVARIANT(side_ == side::initiator && phase_ == phase::unopened);
   phase_ = phase::opened;
-  bits_ = view_digest::bits_for(mine.size());
-  sync_message first;
-  first.kind = sync_kind::open;
-  first.from = self_;
-  first.bits = static_cast<std::uint8_t>(bits_);
-  first.members = static_cast<std::uint32_t>(mine.size());
-  first.digest = mine.sums().total();
-  if (mine.size() <= digests_at_once_max) {
-    first.covered.push_back(0);
-    mine.each([&](const sync_digest& ours) { first.digests.push_back(ours); });
-    if (mine.size() == 1 && mine.find(self_.node))
-      first.facts.push_back(mine.fact_of(self_.node, sync_view::with_document::yes));
-    return first;
+  log2_buckets_ = view_digest::bits_for(view.size());
+  sync_message opening;
+  opening.kind = sync_kind::open;
+  opening.from = self_;
+  opening.log2_buckets = static_cast<std::uint8_t>(log2_buckets_);
+  opening.member_count = static_cast<std::uint32_t>(view.size());
+  opening.digest = view.digest().total();
+  if (view.size() <= max_opening_digests) {
+    opening.covered.push_back(0);
+    view.for_each([&](const sync_digest& local) { opening.digests.push_back(local); });
+    if (view.size() == 1 && view.find(self_.node))
+      opening.updates.push_back(view.update_of(self_.node, sync_view::with_registration::yes));
+    return opening;
   }
-  const int level = std::min(bits_, opening_level_max);
-  first.sums_level = static_cast<std::uint8_t>(level);
+  const int level = std::min(log2_buckets_, max_opening_level);
+  opening.sums_level = static_cast<std::uint8_t>(level);
   for (std::uint16_t range = 0; range < 1u << level; ++range)
-    first.sums.push_back({range, mine.sums().at(level, range)});
-  return first;
+    opening.sums.push_back({range, view.digest().range_sum(level, range)});
+  return opening;
 }
 
-sync_outcome sync_session::answer(const sync_message& what, const sync_view& mine) {
+sync_outcome sync_session::respond(const sync_message& message, const sync_view& view) {
   sync_outcome outcome;
-  if (what.kind != sync_kind::open || what.digest != mine.sums().total()) {
-    compare_sums(what, mine);
-    compare_digests(what, mine, outcome);
-    answer_wants(what, mine, outcome);
-    if (self_.node) answer_facts(what, mine);
+  if (message.kind != sync_kind::open || message.digest != view.digest().total()) {
+    compare_sums(message, view);
+    compare_digests(message, view, outcome);
+    respond_to_wants(message, view, outcome);
+    if (self_.node) respond_to_updates(message, view);
   }
-  if (what.kind == sync_kind::open && !peer_.node) show_suspects(mine);
-  if (!expects_answer(what) && !has_more()) {
+  if (message.kind == sync_kind::open && !peer_.node) queue_suspects(view);
+  if (!expects_reply(message) && !has_more()) {
     done_ = true;
     return outcome;
   }
-  outcome.answer = compose(mine);
-  done_ = !expects_answer(*outcome.answer) && !what.more;
+  outcome.reply = compose(view);
+  done_ = !expects_reply(*outcome.reply) && !message.more;
   return outcome;
 }
 
-void sync_session::compare_sums(const sync_message& what, const sync_view& mine) {
-  if (what.sums.empty()) return;
-  const int level = what.sums_level;
+void sync_session::compare_sums(const sync_message& message, const sync_view& view) {
+  if (message.sums.empty()) return;
+  const int level = message.sums_level;
   std::vector<bool> differs(std::size_t{1} << level);
   std::vector<std::uint16_t> ranges;
-  for (const auto& [range, sum] : what.sums) {
-    if (mine.sums().at(level, range) == sum) continue;
+  for (const auto& [range, sum] : message.sums) {
+    if (view.digest().range_sum(level, range) == sum) continue;
     differs[range] = true;
     ranges.push_back(range);
   }
-  const auto finer = static_cast<unsigned>(bits_ - level);
-  std::size_t known = 0;
-  mine.each([&](const sync_digest& ours) {
-    known += differs[view_digest::range_of(ours.subject.node, level)] ? 1 : 0;
+  const auto extra_bits = static_cast<unsigned>(log2_buckets_ - level);
+  std::size_t differing_members = 0;
+  view.for_each([&](const sync_digest& local) {
+    differing_members += differs[view_digest::range_of(local.subject.node, level)] ? 1 : 0;
   });
-  // Whoever knows fewer shows what it knows: that takes less. An observer has nothing to say to digests.
-  const bool fewer =
-      finer > 0 ? known * sums_a_digest <= ranges.size() << finer : known <= 2 * std::size_t{their_members_};
-  const bool shows = side_ == side::initiator || (peer_.node && fewer);
-  if (shows) {
-    describe_level_ = level;
-    describe_.assign(ranges.rbegin(), ranges.rend());
+  // The node that responds to the state exchange lists its members in the differing hash ranges if that takes
+  // fewer bytes than another round of checksums. It never does so if the peer is a client without a node id,
+  // because such a client has no updates to send back.
+  const bool digests_are_cheaper = extra_bits > 0
+                                       ? differing_members * sums_per_digest <= ranges.size() << extra_bits
+                                       : differing_members <= 2 * std::size_t{peer_member_count_};
+  const bool send_digests = side_ == side::initiator || (peer_.node && digests_are_cheaper);
+  if (send_digests) {
+    digest_level_ = level;
+    digest_ranges_.assign(ranges.rbegin(), ranges.rend());
     return;
   }
   for (const auto range : ranges)
-    for (unsigned bucket = static_cast<unsigned>(range) << finer; bucket < (range + 1u) << finer; ++bucket)
-      sums_.push_back({static_cast<std::uint16_t>(bucket), mine.sums().at(bits_, bucket)});
+    for (unsigned bucket = static_cast<unsigned>(range) << extra_bits; bucket < (range + 1u) << extra_bits;
+         ++bucket)
+      sums_.push_back({static_cast<std::uint16_t>(bucket), view.digest().range_sum(log2_buckets_, bucket)});
 }
 
-void sync_session::compare_digests(const sync_message& what, const sync_view& mine, sync_outcome& outcome) {
-  if (what.digests.empty() && what.covered.empty()) return;
-  std::unordered_set<node_id> named;
-  for (const auto& theirs : what.digests)
-    if (named.insert(theirs.subject.node).second) compare(theirs, mine, outcome);
-  std::vector<bool> covered(std::size_t{1} << what.covered_level);
-  for (const auto range : what.covered) covered[range] = true;
-  mine.each([&](const sync_digest& ours) {
-    if (covered[view_digest::range_of(ours.subject.node, what.covered_level)] &&
-        !named.contains(ours.subject.node))
-      offer(ours);
+void sync_session::compare_digests(const sync_message& message, const sync_view& view,
+                                   sync_outcome& outcome) {
+  if (message.digests.empty() && message.covered.empty()) return;
+  std::unordered_set<node_id> listed;
+  for (const auto& remote : message.digests)
+    if (listed.insert(remote.subject.node).second) compare(remote, view, outcome);
+  std::vector<bool> covered(std::size_t{1} << message.covered_level);
+  for (const auto range : message.covered) covered[range] = true;
+  view.for_each([&](const sync_digest& local) {
+    if (covered[view_digest::range_of(local.subject.node, message.covered_level)] &&
+        !listed.contains(local.subject.node))
+      queue_missing(local);
   });
 }
 
-void sync_session::compare(const sync_digest& theirs, const sync_view& mine, sync_outcome& outcome) {
-  const auto who = theirs.subject.node;
-  const auto news = claim_of(theirs);
-  const auto ours = mine.find(who);
-  if (!ours) {
-    const auto stone = mine.tombstone_of(who);
-    if (stone && !supersedes(news, *stone)) {
-      if (supersedes(*stone, news))
-        tombstones_.push_back({{who, stone->epoch}, stone->incarnation, 0, stone->state});
-    } else if (!is_live(theirs.state)) {
-      outcome.gone.push_back(theirs);
+void sync_session::compare(const sync_digest& remote, const sync_view& view, sync_outcome& outcome) {
+  const auto node = remote.subject.node;
+  const auto remote_claim = claim_of(remote);
+  const auto local = view.find(node);
+  if (!local) {
+    const auto tombstone = view.tombstone_of(node);
+    if (tombstone && !supersedes(remote_claim, *tombstone)) {
+      if (supersedes(*tombstone, remote_claim))
+        tombstones_.push_back({{node, tombstone->epoch}, tombstone->incarnation, 0, tombstone->state});
+    } else if (!is_live(remote.state)) {
+      outcome.departed.push_back(remote);
     } else if (peer_.node) {
-      wants_.push_back({who, 0});
+      wants_.push_back({node, 0});
     }
     return;
   }
-  const auto known = claim_of(*ours);
-  const bool same_life = news.epoch == known.epoch;
-  const bool lacks = same_life && is_live(theirs.state) && theirs.version > ours->version;
-  const bool has = same_life && is_live(ours->state) && theirs.version < ours->version;
-  if ((supersedes(news, known) || lacks) && peer_.node)
-    wants_.push_back({who, same_life ? ours->version : 0});
-  if (supersedes(known, news) || has || (!peer_.node && news != known))
-    tell_.push_back({who, has || !same_life ? sync_view::with_document::yes : sync_view::with_document::no});
-  if (same_life && is_live(theirs.state) && ours->state == state::dead) outcome.contradicted.push_back(who);
+  const auto local_claim = claim_of(*local);
+  const bool same_epoch = remote_claim.epoch == local_claim.epoch;
+  const bool needs_registration =
+      same_epoch && is_live(remote.state) && remote.registration_version > local->registration_version;
+  const bool has_newer_registration =
+      same_epoch && is_live(local->state) && remote.registration_version < local->registration_version;
+  if ((supersedes(remote_claim, local_claim) || needs_registration) && peer_.node)
+    wants_.push_back({node, same_epoch ? local->registration_version : 0});
+  if (supersedes(local_claim, remote_claim) || has_newer_registration ||
+      (!peer_.node && remote_claim != local_claim))
+    updates_.push_back({node, has_newer_registration || !same_epoch ? sync_view::with_registration::yes
+                                                                    : sync_view::with_registration::no});
+  if (same_epoch && is_live(remote.state) && local->state == state::dead)
+    outcome.disputed_deaths.push_back(node);
 }
 
-/// A suspicion is not settled, so no sum shows it; an observer has no gossip to hear it by.
-void sync_session::show_suspects(const sync_view& mine) {
-  mine.each([&](const sync_digest& ours) {
-    if (ours.state == state::suspect) tell_.push_back({ours.subject.node, sync_view::with_document::no});
+/// Queues an update for every suspect member. A client that only observes the cluster needs these updates,
+/// because it receives no gossip and suspicions do not affect the member list's checksums.
+void sync_session::queue_suspects(const sync_view& view) {
+  view.for_each([&](const sync_digest& local) {
+    if (local.state == state::suspect)
+      updates_.push_back({local.subject.node, sync_view::with_registration::no});
   });
 }
 
-/// Of somebody whom the other side does not know.
-void sync_session::offer(const sync_digest& ours) {
-  // That somebody unknown is gone only matters so that old news of it is not believed. An observer shows it.
-  if (is_live(ours.state) || !peer_.node)
-    tell_.push_back({ours.subject.node, sync_view::with_document::yes});
+/// Queues information about a member that the peer does not know: either a full update or, for a member that
+/// has died or left, normally just its ID, version and state (a tombstone).
+void sync_session::queue_missing(const sync_digest& local) {
+  // For a member that died or left, a brief record (tombstone) is enough for the peer to reject stale
+  // updates. A peer without a node id is a client that displays such members, so it needs the full update.
+  if (is_live(local.state) || !peer_.node)
+    updates_.push_back({local.subject.node, sync_view::with_registration::yes});
   else
-    tombstones_.push_back(ours);
+    tombstones_.push_back(local);
 }
 
-void sync_session::answer_wants(const sync_message& what, const sync_view& mine, sync_outcome& outcome) {
-  for (const auto& [who, version] : what.wants) {
-    const auto ours = mine.find(who);
-    if (!ours) continue;
-    tell_.push_back(
-        {who, ours->version > version ? sync_view::with_document::yes : sync_view::with_document::no});
-    // It holds somebody for younger or livelier than this side does.
-    if (ours->state == state::dead) outcome.contradicted.push_back(who);
+void sync_session::respond_to_wants(const sync_message& message, const sync_view& view,
+                                    sync_outcome& outcome) {
+  for (const auto& [node, version] : message.wants) {
+    const auto local = view.find(node);
+    if (!local) continue;
+    updates_.push_back({node, local->registration_version > version ? sync_view::with_registration::yes
+                                                                    : sync_view::with_registration::no});
+    // The peer asked for a member that this node considers dead, so the peer may still consider it live.
+    if (local->state == state::dead) outcome.disputed_deaths.push_back(node);
   }
 }
 
-/// Whoever tells what is known better here hears that: of tombstones, which no digest shows, and of documents
-/// that were kept with somebody who was held dead.
-void sync_session::answer_facts(const sync_message& what, const sync_view& mine) {
-  for (const auto& fact : what.facts) {
-    const auto who = fact.subject.node;
-    const auto told = claim_of(fact);
-    if (const auto ours = mine.find(who)) {
-      const bool newer_document =
-          ours->subject == fact.subject && is_live(ours->state) && ours->version > fact.registration_version;
-      if (newer_document || supersedes(claim_of(*ours), told))
-        tell_.push_back({who, sync_view::with_document::yes});
-    } else if (const auto stone = mine.tombstone_of(who); stone && supersedes(*stone, told)) {
-      tombstones_.push_back({{who, stone->epoch}, stone->incarnation, 0, stone->state});
+/// Queues corrections for received updates that are older than the local state. Comparing the two member
+/// lists misses two such cases. One is a member that this node has removed from its list and remembers only
+/// by its last state (a tombstone). The other is a member's service list that this node kept while the member
+/// was considered dead.
+void sync_session::respond_to_updates(const sync_message& message, const sync_view& view) {
+  for (const auto& member_update : message.updates) {
+    const auto node = member_update.subject.node;
+    const auto remote_claim = claim_of(member_update);
+    if (const auto local = view.find(node)) {
+      const bool has_newer_registration = local->subject == member_update.subject && is_live(local->state) &&
+                                          local->registration_version > member_update.registration_version;
+      if (has_newer_registration || supersedes(claim_of(*local), remote_claim))
+        updates_.push_back({node, sync_view::with_registration::yes});
+    } else if (const auto tombstone = view.tombstone_of(node);
+               tombstone && supersedes(*tombstone, remote_claim)) {
+      tombstones_.push_back({{node, tombstone->epoch}, tombstone->incarnation, 0, tombstone->state});
     }
   }
 }
 
 bool sync_session::has_more() const {
-  return !sums_.empty() || !describe_.empty() || !wants_.empty() || !tell_.empty() || !tombstones_.empty();
+  return !sums_.empty() || !digest_ranges_.empty() || !wants_.empty() || !updates_.empty() ||
+         !tombstones_.empty();
 }
 
-/// As much as fits, what the other side has to answer first.
-sync_message sync_session::compose(const sync_view& mine) {
-  sync_message next;
-  next.from = self_;
-  next.sums_level = static_cast<std::uint8_t>(sums_.empty() ? 0 : bits_);
-  next.sums = std::exchange(sums_, {});
-  auto room = sync_message_bytes_max - size_bound(next);
-  const auto take = [&](auto& from, std::size_t each, auto& into) {
-    const auto count = std::min(from.size(), room / each);
-    into.insert(into.end(), from.rbegin(), from.rbegin() + static_cast<std::ptrdiff_t>(count));
-    from.resize(from.size() - count);
-    room -= count * each;
+/// Builds the next message of the member list exchange from as many queued entries as fit. Full member
+/// updates are added last, because the peer needs the checksums, update requests and digests to continue
+/// comparing the lists.
+sync_message sync_session::compose(const sync_view& view) {
+  sync_message reply;
+  reply.from = self_;
+  reply.sums_level = static_cast<std::uint8_t>(sums_.empty() ? 0 : log2_buckets_);
+  reply.sums = std::exchange(sums_, {});
+  auto available_bytes = max_sync_message_bytes - size_bound(reply);
+  const auto move_entries = [&](auto& source, std::size_t entry_bytes, auto& destination) {
+    const auto count = std::min(source.size(), available_bytes / entry_bytes);
+    destination.insert(destination.end(), source.rbegin(),
+                       source.rbegin() + static_cast<std::ptrdiff_t>(count));
+    source.resize(source.size() - count);
+    available_bytes -= count * entry_bytes;
   };
-  take(wants_, sync_want_bytes, next.wants);
-  take(tombstones_, sync_digest_bytes, next.tombstones);
-  if (!describe_.empty()) compose_digests(next, room, mine);
-  for (; !tell_.empty(); tell_.pop_back()) {
-    const auto& [who, document] = tell_.back();
-    if (!mine.find(who)) continue;  // forgotten meanwhile
-    auto fact = mine.fact_of(who, document);
-    const auto bytes = size_bound(fact);
-    if (bytes > room) break;
-    room -= bytes;
-    next.facts.push_back(std::move(fact));
+  move_entries(wants_, sync_want_bytes, reply.wants);
+  move_entries(tombstones_, sync_digest_bytes, reply.tombstones);
+  if (!digest_ranges_.empty()) compose_digests(reply, available_bytes, view);
+  for (; !updates_.empty(); updates_.pop_back()) {
+    const auto& [node, include] = updates_.back();
+    if (!view.find(node)) continue;  // the member was removed after it was queued
+    auto member_update = view.update_of(node, include);
+    const auto bytes = size_bound(member_update);
+    if (bytes > available_bytes) break;
+    available_bytes -= bytes;
+    reply.updates.push_back(std::move(member_update));
   }
-  next.more = has_more();
-  return next;
+  reply.more = has_more();
+  return reply;
 }
 
-void sync_session::compose_digests(sync_message& next, std::size_t& room, const sync_view& mine) {
-  next.covered_level = static_cast<std::uint8_t>(describe_level_);
-  std::vector<std::vector<sync_digest>> ranges(std::size_t{1} << describe_level_);
-  mine.each([&](const sync_digest& ours) {
-    ranges[view_digest::range_of(ours.subject.node, describe_level_)].push_back(ours);
+void sync_session::compose_digests(sync_message& reply, std::size_t& available_bytes, const sync_view& view) {
+  reply.covered_level = static_cast<std::uint8_t>(digest_level_);
+  std::vector<std::vector<sync_digest>> ranges(std::size_t{1} << digest_level_);
+  view.for_each([&](const sync_digest& local) {
+    ranges[view_digest::range_of(local.subject.node, digest_level_)].push_back(local);
   });
-  for (; !describe_.empty(); describe_.pop_back()) {
-    auto& members = ranges[describe_.back()];
+  for (; !digest_ranges_.empty(); digest_ranges_.pop_back()) {
+    auto& members = ranges[digest_ranges_.back()];
     const auto bytes = sync_range_bytes + members.size() * sync_digest_bytes;
-    const bool too_many = bytes > sync_message_bytes_max - sync_message_overhead_bytes;
-    if (bytes > room && !too_many) return;
-    // Ids that were chosen to meet in one bucket: what fits is compared, and nothing follows from the rest.
+    const bool too_many = bytes > max_sync_message_bytes - sync_message_overhead_bytes;
+    if (bytes > available_bytes && !too_many) return;
+    // A hash range has more members than fit in a message only if node ids were deliberately chosen to
+    // collide. Send the member digests that fit, but do not list the range in `reply.covered`. Otherwise the
+    // peer would assume that this node does not know the remaining members.
     if (too_many)
-      members.resize(std::min(members.size(), room / sync_digest_bytes));
+      members.resize(std::min(members.size(), available_bytes / sync_digest_bytes));
     else
-      next.covered.push_back(describe_.back());
-    next.digests.insert(next.digests.end(), members.begin(), members.end());
-    room -= std::min(room, sync_range_bytes + members.size() * sync_digest_bytes);
+      reply.covered.push_back(digest_ranges_.back());
+    reply.digests.insert(reply.digests.end(), members.begin(), members.end());
+    available_bytes -= std::min(available_bytes, sync_range_bytes + members.size() * sync_digest_bytes);
   }
 }
 

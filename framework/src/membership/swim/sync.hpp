@@ -1,38 +1,39 @@
-// A sync: two nodes find out over a stream where their views differ, and tell each other only that.
+// Push-pull sync (anti-entropy): two nodes compare their member lists over TCP and exchange only the
+// differences.
 //
-// The members are spread over 2^b buckets by a hash of their node ids, and each bucket has a sum of hashes of
-// what is settled in it. Equal sums are equal views. So the hashes of a few ranges of buckets go first, then
-// those of the buckets in the ranges that differ, then the digests of the members in the buckets that differ,
-// then the facts that one side lacks: the cost follows the difference, not the number of members. Who knows
-// next to nobody tells its few digests at once, and has the whole view one round trip later.
+// Members are hashed by node id into 2^b buckets, and each bucket has a checksum: the sum of its members'
+// hashes (view_digest.hpp). The nodes narrow down the differences in three steps. They compare the checksums
+// of a few ranges of buckets, then those of the single buckets in the ranges that differ, then the digests
+// (id, version and state) of the members in the buckets that differ. Finally they exchange the missing
+// updates. The cost therefore depends on the size of the difference, not of the cluster. A node that knows
+// very few members sends its digests in the first message, and receives the member list after one round trip.
 //
-// A session is strictly one message there, one message back: each side holds at most one in memory, and a
-// slow reader slows its teller down. Everything here is pure: what a node knows is asked of a `sync_view`.
+// The two sides strictly alternate, so each holds at most one message in memory and a slow reader applies
+// backpressure. A session performs no I/O, and reads the local state through a `sync_view`.
 //
 //   initiator                                         responder
-//   open {sums of ranges}                        ->
-//                                                <-   turn {sums of the buckets in ranges that differ}
-//   turn {digests of the buckets that differ}    ->
-//                                                <-   turn {facts that the initiator lacks, wants}
-//   turn {facts that were wanted}                ->
-//                                                <-   turn {what is known better here, or nothing}
+//   open {checksums of ranges}                   ->
+//                                                <-   turn {checksums of the buckets in ranges that differ}
+//   turn {digests in the buckets that differ}    ->
+//                                                <-   turn {updates that the initiator lacks, requests}
+//   turn {the requested updates}                 ->
+//                                                <-   turn {newer updates, or nothing}
 //
-// How a core's sync is run (by an actor on a link, or by a simulator):
+// The gossip actor and the simulator drive a sync as follows:
 //
-//   1. The core asks for one: `actions::syncs` names an endpoint. Open a stream to it. No stream:
-//      `core.sync_failed()`.
-//   2. Initiator, once the stream is there:  sync_session session = core.begin_sync(with, opening);
-//      send `opening`. Responder, when a first message arrives:  sync_session session = core.serve_sync();
-//   3. Either side, for each message:  auto answer = core.receive_sync(session, message, now, out);
-//      an error ends the stream; `*answer` holds the one message to send back, or none.
-//   4. `session.done()`: nothing more will come or go; the initiator closes the stream.
-//   5. Once, however it ended (done, error, stream cut, time out):  core.end_sync(session).
+// 1. Connect to an endpoint listed in `actions::syncs`. If that fails, call `swim::sync_failed`.
+// 2. The initiator calls `swim::begin_sync` and sends the opening message. The responder calls
+//    `swim::serve_sync` when the first message arrives.
+// 3. Each side passes every message to `swim::receive_sync` and sends the reply, if there is one. An error
+//    ends the session.
+// 4. When `sync_session::is_done` returns true, the initiator closes the connection.
+// 5. Each side calls `swim::end_sync` exactly once, whether the sync completed, failed or timed out.
 //
-// A stream ping (`actions::stream_pings`) is a stream whose only messages are `core.ask_presence(target)` and
-// the answer to it, which a responder's `receive_sync` gives like any other.
+// A TCP ping (`actions::tcp_pings`) uses the same transport. It consists of the message from
+// `swim::make_tcp_ping` and the reply from the responder's `swim::receive_sync`.
 //
-// Sources: Merkle trees of Dynamo (DeCandia et al., SOSP 2007, section 4.7), cut to two levels; push-pull of
-// Demers et al., "Epidemic algorithms for replicated database maintenance" (PODC 1987).
+// Sources: Dynamo's Merkle trees (DeCandia et al., SOSP 2007, section 4.7), reduced to two levels; push-pull
+// from Demers et al., "Epidemic algorithms for replicated database maintenance" (PODC 1987).
 #pragma once
 
 #include <cstddef>
@@ -52,112 +53,122 @@
 
 namespace troupe::membership {
 
-/// What one side of a session knows.
+/// Read-only access to one node's member list, for use during a full state exchange (sync) with a peer.
 class sync_view {
  public:
   virtual ~sync_view() = default;
-  virtual const view_digest& sums() const = 0;
-  /// Members of all states.
+  virtual const view_digest& digest() const = 0;
+  /// Returns the number of members in any state.
   virtual std::size_t size() const = 0;
-  virtual std::optional<sync_digest> find(node_id who) const = 0;
-  virtual void each(const std::function<void(const sync_digest&)>& visit) const = 0;
-  /// What is remembered of a forgotten one.
-  virtual std::optional<claim> tombstone_of(node_id who) const = 0;
-  enum class with_document : bool { no, yes };
-  /// Of a member. The document only where it is wanted, live and there.
-  virtual update fact_of(node_id who, with_document wanted) const = 0;
+  virtual std::optional<sync_digest> find(node_id node) const = 0;
+  virtual void for_each(const std::function<void(const sync_digest&)>& visit) const = 0;
+  /// Returns the last known state of a member that was removed from the list, if it still has a tombstone.
+  virtual std::optional<claim> tombstone_of(node_id node) const = 0;
+  enum class with_registration : bool { no, yes };
+  /// Returns the membership update that describes `node`. The update includes the member's service list (its
+  /// registration) only if `include` is `yes`, the list is known and the member is live. REQUIRES: `node` is
+  /// in this member list.
+  virtual update update_of(node_id node, with_registration include) const = 0;
 };
 
-/// What a message brought, beside the facts in it, which are the owner's business before `answer`.
+/// The result of handling one message of a state exchange with a peer (`sync_session::respond`).
 struct sync_outcome {
-  std::optional<sync_message> answer;
-  std::vector<node_id> contradicted;  // members held dead here and alive there, in the same life
-  std::vector<sync_digest> gone;      // dead or left there, never heard of here
+  std::optional<sync_message> reply;
+  std::vector<node_id> disputed_deaths;  // members dead on this node but live on the peer
+  std::vector<sync_digest> departed;     // members unknown here that the peer lists as dead or left
 };
 
-/// One side of one session.
+/// One side of a push-pull sync, in which two nodes compare their member lists and exchange the differences.
 class sync_session {
  public:
   enum class side : std::uint8_t { initiator, responder };
 
-  /// `max_members`: most members that there may be on either side.
-  sync_session(side which, identity self, endpoint with, std::size_t max_members);
+  /// `self` is this node's identity, or empty if this node only observes the cluster. `max_members` bounds
+  /// the number of entries that the peer may send.
+  sync_session(side local_side, identity self, endpoint peer_address, std::size_t max_members);
 
-  /// The initiator's first message.
-  sync_message open(const sync_view& mine);
+  /// Returns the first message of this state exchange. Called on the node that initiates the exchange.
+  sync_message open(const sync_view& view);
 
-  /// Whether the message makes sense now: to be asked first, for each. Errors: failed_precondition, out of
-  /// turn; invalid_argument, without sense; resource_exhausted, beyond a bound. The text names it.
-  result<void> admit(const sync_message& what);
+  /// Validates a received message. Call it for every message before any other processing. Returns
+  /// `failed_precondition` if the message is out of order, `invalid_argument` if it is malformed, and
+  /// `resource_exhausted` if the peer has sent too many entries.
+  result<void> admit(const sync_message& message);
 
-  /// What is to be said to it. `mine` has taken in its facts and tombstones already.
-  sync_outcome answer(const sync_message& what, const sync_view& mine);
+  /// Computes the reply to the peer's `message`. REQUIRES: the caller has already merged the message's member
+  /// updates and tombstones (records of members that died or left) into `view`.
+  sync_outcome respond(const sync_message& message, const sync_view& view);
 
-  /// Nothing more comes or goes.
-  bool done() const { return done_; }
-  /// It was not the time: see `sync_message::others`.
-  bool refused() const { return refused_; }
+  /// Returns true if this state exchange (sync) is over, so that no more messages will be sent or received.
+  bool is_done() const { return done_; }
+  /// Returns true if the responding node declined this state exchange because it was too busy. It suggests
+  /// other members to try in `sync_message::alternatives`.
+  bool was_rejected() const { return rejected_; }
   void finish() { done_ = true; }
-  void refuse() { done_ = refused_ = true; }
+  void reject() { done_ = rejected_ = true; }
 
-  side which() const { return side_; }
-  /// Whom the initiator dialled.
-  const endpoint& with() const { return with_; }
-  /// Who answered or asked; nobody before its first message, or of an observer.
+  side local_side() const { return side_; }
+  /// Returns the peer's address if this node started the state exchange (sync), or an empty address if the
+  /// peer started it.
+  const endpoint& peer_address() const { return peer_address_; }
+  /// Returns the peer's identity. It is empty before the peer's first message, and if the peer only fetches
+  /// the member list without being a member (an observer).
   const identity& peer() const { return peer_; }
 
-  /// For the owner: whether what is learnt is retold, decided when the session began.
-  bool retold = true;
-  /// For the owner: whether it only looks on.
-  bool observes = false;
-  /// Set by the owner if the other side's certificate is not a node's: a hash of the name in it.
-  std::optional<std::uint64_t> outsider;
-  /// For the owner: whether it takes one of the places for sessions served, and how many were warned in it.
+  /// Whether this node gossips the updates that it learns from this state exchange. The code that drives the
+  /// session sets this field and the ones below.
+  bool rebroadcasts = true;
+  /// True if this node only fetches the member list, without joining the cluster as a member.
+  bool is_observer = false;
+  /// Identifies a peer that is a client rather than a node, for per-client limits. It is a hash of the name
+  /// in the peer's certificate.
+  std::optional<std::uint64_t> client_id;
+  /// True while this state exchange, which a peer started, counts toward `options::max_concurrent_syncs`.
   bool admitted = false;
-  std::size_t warnings = 0;
+  std::size_t death_notices_sent = 0;
 
  private:
   using range_sum = sync_message::range_sum;
-  enum class phase : std::uint8_t { unopened, opened, talking };
-  struct telling {
-    node_id who;
-    sync_view::with_document document;
+  enum class phase : std::uint8_t { unopened, opened, exchanging };
+  struct queued_update {
+    node_id node;
+    sync_view::with_registration include;
   };
 
-  result<void> check_sums(const sync_message& what) const;
-  result<void> check_digests(const sync_message& what) const;
-  result<void> count(const sync_message& what);
-  void compare_sums(const sync_message& what, const sync_view& mine);
-  void compare_digests(const sync_message& what, const sync_view& mine, sync_outcome& outcome);
-  void compare(const sync_digest& theirs, const sync_view& mine, sync_outcome& outcome);
-  void show_suspects(const sync_view& mine);
-  void offer(const sync_digest& ours);
-  void answer_wants(const sync_message& what, const sync_view& mine, sync_outcome& outcome);
-  void answer_facts(const sync_message& what, const sync_view& mine);
+  result<void> check_sums(const sync_message& message) const;
+  result<void> check_digests(const sync_message& message) const;
+  result<void> count_entries(const sync_message& message);
+  void compare_sums(const sync_message& message, const sync_view& view);
+  void compare_digests(const sync_message& message, const sync_view& view, sync_outcome& outcome);
+  void compare(const sync_digest& remote, const sync_view& view, sync_outcome& outcome);
+  void queue_suspects(const sync_view& view);
+  void queue_missing(const sync_digest& local);
+  void respond_to_wants(const sync_message& message, const sync_view& view, sync_outcome& outcome);
+  void respond_to_updates(const sync_message& message, const sync_view& view);
   bool has_more() const;
-  sync_message compose(const sync_view& mine);
-  void compose_digests(sync_message& next, std::size_t& room, const sync_view& mine);
+  sync_message compose(const sync_view& view);
+  void compose_digests(sync_message& reply, std::size_t& available_bytes, const sync_view& view);
 
   side side_;
   identity self_;
-  endpoint with_;
-  std::size_t members_max_;
+  endpoint peer_address_;
+  std::size_t max_members_;
   identity peer_;
   phase phase_ = phase::unopened;
   bool done_ = false;
-  bool refused_ = false;
-  int bits_ = 0;
-  std::uint32_t their_members_ = 0;
+  bool rejected_ = false;
+  int log2_buckets_ = 0;
+  std::uint32_t peer_member_count_ = 0;
 
-  // Taken from the other side so far.
-  std::size_t digests_heard_ = 0, facts_heard_ = 0, wants_heard_ = 0, tombstones_heard_ = 0;
+  // Totals received from the peer in this session.
+  std::size_t digests_received_ = 0, updates_received_ = 0, wants_received_ = 0, tombstones_received_ = 0;
 
-  // What is still to be said, each list from its end.
+  // Entries that remain to be sent. Except for `sums_`, each list is consumed from the back.
   std::vector<range_sum> sums_;
-  int describe_level_ = 0;
-  std::vector<std::uint16_t> describe_;  // ranges whose digests are due
+  int digest_level_ = 0;
+  std::vector<std::uint16_t> digest_ranges_;  // bucket ranges whose members must be listed to the peer
   std::vector<sync_message::want> wants_;
-  std::vector<telling> tell_;
+  std::vector<queued_update> updates_;
   std::vector<sync_digest> tombstones_;
 };
 

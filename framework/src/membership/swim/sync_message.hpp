@@ -1,5 +1,6 @@
-// What is said in a sync, as plain values. sync.hpp has the protocol, membership/codec/gossip_codec.hpp turns
-// them into bytes.
+// The messages with which two nodes compare and reconcile their member lists (a push-pull sync), as plain
+// values. sync.hpp describes the protocol, and the gossip codec converts the messages to and from the wire
+// format.
 #pragma once
 
 #include <cstddef>
@@ -15,24 +16,28 @@
 namespace troupe::membership {
 
 enum class sync_kind : std::uint8_t {
-  open,  // the initiator's first
-  turn,  // everything after it
-  busy,  // instead of the first turn: ask one of `others`
-  ping,  // instead of open: are you there?
+  open,  // the initiator's first message
+  turn,  // any later message; the two sides send alternately
+  busy,  // the responder is too busy; the initiator should try one of `alternatives`
+  ping,  // a ping over TCP; sent as the first message, in place of `open`
   pong,
 };
 
-/// One message of a session. Unused fields are empty or zero. At most `sync_message_bytes_max` by
-/// `size_bound`.
+/// One message of a full state exchange (sync) between two nodes. Unused fields are empty or zero. The
+/// message's encoded size, as estimated by `size_bound`, is at most `max_sync_message_bytes`.
 struct sync_message {
   sync_kind kind = sync_kind::turn;
-  identity from;              // nobody, for an observer: it asks and has nothing to say
-  identity target;            // ping: who must answer
-  std::uint8_t bits = 0;      // open: 2^bits buckets
-  std::uint32_t members = 0;  // open: how many the initiator knows, all states
-  std::uint64_t digest = 0;   // open: the sum over everybody
+  identity from;    // empty if the sender is a client that only observes the cluster
+  identity target;  // In a `ping` message, the process that must respond.
+  /// In an `open` message, log2 of the number of buckets into which members are hashed to compare the member
+  /// lists.
+  std::uint8_t log2_buckets = 0;
+  std::uint32_t member_count = 0;  // in an `open` message, the size of the sender's member list
+  std::uint64_t digest = 0;        // in an `open` message, the hash of the initiator's whole member list
 
-  /// Sums of ranges, of 2^level: all of them in `open`, those in ranges that differ in the first turn.
+  /// The checksum of the members in one range of hash buckets, which lets two nodes find where their member
+  /// lists differ. The buckets are divided into 2^`sums_level` equal ranges. The `open` message has a
+  /// checksum for every range. The responder's first reply splits the ranges that differ into smaller ones.
   struct range_sum {
     std::uint16_t range = 0;
     std::uint64_t sum = 0;
@@ -41,38 +46,43 @@ struct sync_message {
   std::uint8_t sums_level = 0;
   std::vector<range_sum> sums;
 
-  /// `digests` has everybody whom the sender knows in the ranges `covered`, of 2^level, and maybe others.
+  /// `digests` holds one summary per member, and `covered` says where that list is complete. Members are
+  /// hashed into buckets, which are divided into 2^`covered_level` equal ranges. For each range in `covered`,
+  /// `digests` lists every member that the sender knows. It may also list members of other ranges.
   std::uint8_t covered_level = 0;
   std::vector<std::uint16_t> covered;
   std::vector<sync_digest> digests;
 
-  /// Whose fact is asked for, and the version of the document that the asker holds already.
+  /// Asks the peer to send its update about `node`. `version` is the version of that member's registration
+  /// (service list) that the requester already has.
   struct want {
     node_id node;
     std::uint64_t version = 0;
     friend bool operator==(const want&, const want&) = default;
   };
   std::vector<want> wants;
-  std::vector<update> facts;
-  std::vector<sync_digest> tombstones;  // who is dead or has left, where the other lacks nothing but that
-  std::vector<endpoint> others;         // busy: members that may have time
-  bool more = false;                    // turn: the sender has more to say, and waits for its turn
+  std::vector<update> updates;
+  /// The ID, version and state of each dead or left member for which the receiver needs no full update.
+  std::vector<sync_digest> tombstones;
+  std::vector<endpoint> alternatives;  // if the sender replies `busy`: other members to ask instead
+  bool more = false;                   // true if the sender has entries that did not fit in this message
 
   friend bool operator==(const sync_message&, const sync_message&) = default;
 };
 
-/// What the parts take on the wire, in bytes (idl/troupe/gossip.capnp): exact for the structs, rounded up for
-/// the lists. The overhead is framing, 8 words of data, 8 pointers, list tags, and rounding.
+/// Encoded sizes, in bytes, of the parts of a state exchange (sync) message; see idl/troupe/gossip.capnp.
+/// They are exact for structs and rounded up for lists. `sync_message_overhead_bytes` covers framing, 8 data
+/// words, 8 pointers, list tags and padding.
 inline constexpr std::size_t sync_message_overhead_bytes = 200;
 inline constexpr std::size_t sync_digest_bytes = 40;
 inline constexpr std::size_t sync_want_bytes = 16;
 inline constexpr std::size_t sync_sum_bytes = 10;
 inline constexpr std::size_t sync_range_bytes = 2;
 inline constexpr std::size_t sync_address_bytes = 24;
-/// Upper bound of what it takes, in bytes.
-std::size_t size_bound(const sync_message& what);
+/// Returns an upper bound on the encoded size of `message`, in bytes.
+std::size_t size_bound(const sync_message& message);
 
-inline constexpr std::size_t sync_message_bytes_max = 256 << 10;
-inline constexpr std::size_t sync_others_max = 8;
+inline constexpr std::size_t max_sync_message_bytes = 256 << 10;
+inline constexpr std::size_t max_sync_alternatives = 8;
 
 }  // namespace troupe::membership

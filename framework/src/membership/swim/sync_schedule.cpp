@@ -10,61 +10,70 @@ namespace troupe::membership {
 
 namespace {
 
-/// Syncs in quick succession after joining, until one digest agrees.
-constexpr int looks_after_join = 3;
+/// After this node joins, it runs this many member list exchanges (syncs) in quick succession, one probe
+/// interval apart. It stops early once the hash of a peer's member list matches that of its own.
+constexpr int fast_syncs_after_join = 3;
 
-/// Mismatches of the digest in a row before a stream is worth it: news under way explains one or two.
-constexpr int mismatches_wanted = 5;
+/// A full state exchange (sync) starts after this many consecutive pings or acks whose member list hash
+/// differs from the local one. One or two mismatches are normal while an update spreads.
+constexpr int mismatch_threshold = 5;
 
 }  // namespace
 
-sync_schedule::sync_schedule(time_point first, time_point now) : not_before_(now) {
-  alarms_.set(alarm::periodic, first);
+sync_schedule::sync_schedule(time_point first_sync, time_point now) : next_request_allowed_(now) {
+  alarms_.set(alarm::periodic, first_sync);
 }
 
-/// As often in a large cluster as in a small one: where all agree, it costs next to nothing.
-void sync_schedule::begin_periodic(const swim_context& at) {
-  const auto period = looks_left_ > 0 ? at.settings.probe_interval : at.settings.push_pull_interval;
-  alarms_.set(alarm::periodic, at.now + jittered(period, at.random));
-  if (looks_left_ > 0) --looks_left_;
-  for (const auto who : at.pick_live(1)) at.out.syncs.push_back(at.table.find(who)->who->address);
+/// Starts a full state exchange (sync) with a random live member and schedules the next one. The interval
+/// does not grow with the cluster size, because a sync between identical member lists is cheap.
+void sync_schedule::begin_periodic(const swim_context& context) {
+  const auto period =
+      fast_syncs_left_ > 0 ? context.settings.probe_interval : context.settings.push_pull_interval;
+  alarms_.set(alarm::periodic, context.now + jittered(period, context.random));
+  if (fast_syncs_left_ > 0) --fast_syncs_left_;
+  for (const auto node : context.pick_live(1))
+    context.out.syncs.push_back(context.table.find(node)->attributes->address);
 }
 
-void sync_schedule::request(const endpoint& with, const swim_context& at) {
-  if (!with) return;
-  if (at.now < not_before_) {
-    wanted_ = with;
+void sync_schedule::request(const endpoint& peer_address, const swim_context& context) {
+  if (!peer_address) return;
+  if (context.now < next_request_allowed_) {
+    deferred_peer_ = peer_address;
   } else {
-    not_before_ = at.now + at.settings.probe_interval;
-    at.out.syncs.push_back(with);
+    next_request_allowed_ = context.now + context.settings.probe_interval;
+    context.out.syncs.push_back(peer_address);
   }
-  if (wanted_) alarms_.set(alarm::wanted, not_before_);
+  if (deferred_peer_) alarms_.set(alarm::deferred, next_request_allowed_);
 }
 
-void sync_schedule::compare_digest(std::uint64_t digest, const endpoint& with, const swim_context& at) {
-  if (!at.settings.digests) return;
-  if (digest == at.table.sums().total()) {
+void sync_schedule::compare_digest(std::uint64_t digest, const endpoint& peer_address,
+                                   const swim_context& context) {
+  if (!context.settings.digests) return;
+  if (digest == context.table.digest().total()) {
     mismatches_ = 0;
-    looks_left_ = 0;
+    fast_syncs_left_ = 0;
     return;
   }
-  // With news still to be told, views differ for good reason: it takes longer to believe that they do not. In
-  // a large cluster, or one that loses packets, there is always news.
-  if (++mismatches_ < (at.gossip.news().empty() ? mismatches_wanted : 2 * mismatches_wanted)) return;
+  // Start a full state exchange after several consecutive mismatches of the member list hash. Mismatches are
+  // expected while this node still has updates to gossip, so twice as many are required then. They cannot be
+  // ignored entirely, because the gossip queue is rarely empty in a large or lossy cluster.
+  if (++mismatches_ < (context.gossip.broadcasts().empty() ? mismatch_threshold : 2 * mismatch_threshold))
+    return;
   mismatches_ = 0;
-  request(with, at);
+  request(peer_address, context);
 }
 
-void sync_schedule::look_often(const swim_context& at) {
-  looks_left_ = looks_after_join;
-  alarms_.set_by(alarm::periodic, at.now + jittered(at.settings.probe_interval, at.random));
+void sync_schedule::on_joined(const swim_context& context) {
+  fast_syncs_left_ = fast_syncs_after_join;
+  alarms_.set_no_later_than(alarm::periodic,
+                            context.now + jittered(context.settings.probe_interval, context.random));
 }
 
-void sync_schedule::failed() { mismatches_ = std::max(mismatches_, mismatches_wanted - 1); }
+void sync_schedule::on_sync_failed() { mismatches_ = std::max(mismatches_, mismatch_threshold - 1); }
 
-void sync_schedule::tick(const swim_context& at) {
-  if (alarms_.take(alarm::wanted, at.now)) request(std::exchange(wanted_, {}), at);
-  if (alarms_.due(alarm::periodic, at.now)) begin_periodic(at);
+void sync_schedule::tick(const swim_context& context) {
+  if (alarms_.take_if_due(alarm::deferred, context.now)) request(std::exchange(deferred_peer_, {}), context);
+  if (alarms_.is_due(alarm::periodic, context.now)) begin_periodic(context);
 }
 
 }  // namespace troupe::membership

@@ -1,5 +1,6 @@
-// When a sync is due, and with whom: periodically, more often just after joining, and when somebody knows
-// what is lacked here. What is done in a sync is push_pull_sessions.hpp's, how it goes is sync.hpp's.
+// Decides when to start a full state exchange (sync), and with which peer. Syncs run periodically, more often
+// just after this node joins, and on demand if a peer appears to have state that this node lacks. The
+// protocol is in sync.hpp.
 #pragma once
 
 #include <cstdint>
@@ -15,34 +16,40 @@ struct swim_context;
 
 class sync_schedule {
  public:
-  /// `first`: when the first periodic one is due.
-  sync_schedule(time_point first, time_point now);
+  /// `first_sync` is the time of the first periodic full state exchange (sync) with a peer.
+  sync_schedule(time_point first_sync, time_point now);
 
-  /// One beside the periodic ones: at most one a probe period, the last one wanted wins.
-  void request(const endpoint& with, const swim_context& at);
-  /// Another node's digest, and where that node is. Several in a row that differ are worth a sync.
-  void compare_digest(std::uint64_t digest, const endpoint& with, const swim_context& at);
-  /// Who joined in the same second is in nobody's view yet; further looks soon find them.
-  void look_often(const swim_context& at);
-  /// A sync came to its end: the views were the same.
-  void agreed() { mismatches_ = 0; }
-  /// Where all is quiet the next digest that differs asks again. Seeds are asked again by their own timer.
-  void failed();
+  /// Requests a full state exchange (sync) with `peer_address`, in addition to the periodic ones. At most one
+  /// such extra sync starts per probe interval. Further requests are deferred, and only the latest one is
+  /// kept.
+  void request(const endpoint& peer_address, const swim_context& context);
+  /// Compares the hash of a peer's member list (`digest`) with the local one. After several consecutive
+  /// mismatches, requests a full state exchange (sync) with that peer.
+  void compare_digest(std::uint64_t digest, const endpoint& peer_address, const swim_context& context);
+  /// Schedules the next few full state exchanges (syncs) one probe interval apart, to discover nodes that
+  /// joined at the same time as this node.
+  void on_joined(const swim_context& context);
+  /// Resets the count of member list hash mismatches, because the lists agree after a full state exchange.
+  void on_sync_completed() { mismatches_ = 0; }
+  /// Arranges to retry a failed exchange of member lists (a sync). The next ping or ack whose member list
+  /// hash differs from this node's starts a new sync, unless this node still has updates to gossip. Failed
+  /// joins are retried separately, by the `seeds` class.
+  void on_sync_failed();
 
-  /// Those that are due.
-  void tick(const swim_context& at);
+  /// Starts the full state exchanges with peers (syncs) that are due.
+  void tick(const swim_context& context);
   time_point next_deadline() const { return alarms_.next(); }
   time_point next_periodic() const { return alarms_.at(alarm::periodic); }
 
  private:
-  enum class alarm : std::uint8_t { periodic, wanted, count };
+  enum class alarm : std::uint8_t { periodic, deferred, count };
 
-  void begin_periodic(const swim_context& at);
+  void begin_periodic(const swim_context& context);
 
-  int mismatches_ = 0;  // pings and acks in a row whose digest differed
-  int looks_left_ = 0;  // quick ones still due after joining
-  endpoint wanted_;     // asked for as soon as not_before_ allows
-  time_point not_before_;
+  int mismatches_ = 0;       // consecutive pings and acks whose member list hash differed from ours
+  int fast_syncs_left_ = 0;  // full state exchanges left at the faster rate used after joining
+  endpoint deferred_peer_;   // the peer of a member list exchange that the rate limit has postponed, if any
+  time_point next_request_allowed_;
   deadline_set<alarm> alarms_;
 };
 

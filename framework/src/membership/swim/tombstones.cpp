@@ -2,30 +2,30 @@
 
 namespace troupe::membership {
 
-void tombstones::bury(node_id who, const claim& last) {
-  if (refuses(who, last)) return;
-  remove(who);
-  stones_.emplace(who, stone{last, next_number_});
-  by_age_.emplace(next_number_++, who);
-  if (stones_.size() > stones_max_) remove(by_age_.begin()->second);
+void tombstones::add(node_id node, const claim& last_claim) {
+  if (is_stale(node, last_claim)) return;
+  remove(node);
+  entries_.emplace(node, entry{last_claim, next_sequence_});
+  by_age_.emplace(next_sequence_++, node);
+  if (entries_.size() > max_entries_) remove(by_age_.begin()->second);
 }
 
-bool tombstones::refuses(node_id who, const claim& news) const {
-  const auto found = stones_.find(who);
-  return found != stones_.end() && !supersedes(news, found->second.last);
+bool tombstones::is_stale(node_id node, const claim& incoming) const {
+  const auto found = entries_.find(node);
+  return found != entries_.end() && !supersedes(incoming, found->second.last_claim);
 }
 
-std::optional<claim> tombstones::find(node_id who) const {
-  const auto found = stones_.find(who);
-  if (found == stones_.end()) return std::nullopt;
-  return found->second.last;
+std::optional<claim> tombstones::find(node_id node) const {
+  const auto found = entries_.find(node);
+  if (found == entries_.end()) return std::nullopt;
+  return found->second.last_claim;
 }
 
-void tombstones::remove(node_id who) {
-  const auto found = stones_.find(who);
-  if (found == stones_.end()) return;
-  by_age_.erase(found->second.number);
-  stones_.erase(found);
+void tombstones::remove(node_id node) {
+  const auto found = entries_.find(node);
+  if (found == entries_.end()) return;
+  by_age_.erase(found->second.sequence);
+  entries_.erase(found);
 }
 
 }  // namespace troupe::membership

@@ -1,7 +1,8 @@
-// What is remembered of forgotten members: enough to refuse old news about them.
+// Tombstones: the last known state of members that were removed from the member list, kept in order to reject
+// stale updates about them.
 //
-// A process that slept for a day wakes up with a view in which they live. Without a trace of the death the
-// cluster would believe it. Bounded by number, the oldest goes first; each is about 100 bytes.
+// Without them, a process that resumes after a long pause could reintroduce members that died in the
+// meantime. The number of tombstones is bounded and the oldest is evicted first. Each takes about 100 bytes.
 #pragma once
 
 #include <cstddef>
@@ -15,29 +16,32 @@ namespace troupe::membership {
 
 class tombstones {
  public:
-  explicit tombstones(std::size_t stones_max) : stones_max_(stones_max) {}
+  explicit tombstones(std::size_t max_entries) : max_entries_(max_entries) {}
 
-  /// Keeps the later of what is known and `last`.
-  void bury(node_id who, const claim& last);
+  /// Stores `last_claim` as the last known state of the removed member `node`, unless the state already
+  /// stored for it is at least as new.
+  void add(node_id node, const claim& last_claim);
 
-  /// True when `news` about `who` is older than, or as old as, its tombstone.
-  bool refuses(node_id who, const claim& news) const;
+  /// Returns true if `node` was removed from the member list and `incoming` is no newer than its last known
+  /// state (its tombstone).
+  bool is_stale(node_id node, const claim& incoming) const;
 
-  /// What is engraved; nothing without one.
-  std::optional<claim> find(node_id who) const;
+  /// Returns the last known start timestamp (epoch), SWIM incarnation number and state of the removed member
+  /// `node`, or `std::nullopt` if no record of it (tombstone) is kept.
+  std::optional<claim> find(node_id node) const;
 
-  void remove(node_id who);
-  std::size_t size() const { return stones_.size(); }
+  void remove(node_id node);
+  std::size_t size() const { return entries_.size(); }
 
  private:
-  struct stone {
-    claim last;
-    std::uint64_t number;
+  struct entry {
+    claim last_claim;
+    std::uint64_t sequence;
   };
-  std::size_t stones_max_;
-  std::map<node_id, stone> stones_;
+  std::size_t max_entries_;
+  std::map<node_id, entry> entries_;
   std::map<std::uint64_t, node_id> by_age_;
-  std::uint64_t next_number_ = 0;
+  std::uint64_t next_sequence_ = 0;
 };
 
 }  // namespace troupe::membership

@@ -1,4 +1,4 @@
-// How a fact reached this node: by whom, which way, and whether it is told on.
+// The origin of a membership update: its sender, its transport, and whether it should be rebroadcast.
 #pragma once
 
 #include <cstdint>
@@ -8,16 +8,17 @@
 
 namespace troupe::membership {
 
-/// A packet tells what is new. A stream may tell what is old: it never kills.
+/// How an update arrived: in a UDP `packet`, or on the TCP `stream` of a full state exchange with a peer
+/// (sync). A sync may carry stale state, so a death received that way is first treated as a suspicion.
 enum class channel : std::uint8_t { packet, stream };
 
-enum class retelling : std::uint8_t { announce, keep };
+enum class propagation_mode : std::uint8_t { rebroadcast, local_only };
 
 struct update_source {
-  channel by = channel::packet;
-  retelling then = retelling::announce;
-  identity teller;
-  endpoint address;  // the teller's
+  channel transport = channel::packet;
+  propagation_mode propagation = propagation_mode::rebroadcast;
+  identity sender;
+  endpoint sender_address;
 };
 
 }  // namespace troupe::membership

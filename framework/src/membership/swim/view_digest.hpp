@@ -1,8 +1,9 @@
-// Sums over what is settled: two nodes whose sums are equal hold the same view.
+// The view digest: an incremental, order-independent hash of the live members. If two nodes have equal
+// digests, their member lists almost certainly agree.
 //
-// The members are spread over buckets by a hash of their ids, and each bucket has a sum of the hashes of its
-// members. A change costs O(1); the total is the digest in pings and acks, and sums of ranges of buckets tell
-// where two views differ (sync.hpp).
+// Members are hashed by node id into buckets, and each bucket holds the sum of its members' hashes, so a
+// change costs O(1). Pings and acks carry the total. When two nodes reconcile their member lists (sync.hpp),
+// they compare the sums over ranges of buckets to locate the differences.
 #pragma once
 
 #include <array>
@@ -15,40 +16,47 @@
 
 namespace troupe::membership {
 
-/// What is claimed of one node, without what it is: 40 bytes on the wire.
+/// A summary of one member's state, without its name, address or services. It takes 40 bytes on the wire.
 struct sync_digest {
   identity subject;
   std::uint64_t incarnation = 0;
-  std::uint64_t version = 0;  // of its document
+  std::uint64_t registration_version = 0;
   membership::state state = membership::state::alive;
   friend bool operator==(const sync_digest&, const sync_digest&) = default;
 };
 
-inline claim claim_of(const sync_digest& what) { return {what.subject.epoch, what.incarnation, what.state}; }
+inline claim claim_of(const sync_digest& entry) {
+  return {entry.subject.epoch, entry.incarnation, entry.state};
+}
 
-/// What a digest adds to the sums. 0 for the dead and those who left: each node forgets them at a time of its
-/// own. A suspicion is not settled, so alive and suspect count the same.
-std::uint64_t settled_hash(const sync_digest& what);
+/// Returns the hash that one member adds to the `view_digest`. Dead and left members hash to 0, because each
+/// node removes them at a different time. Suspicions are transient, so `alive` and `suspect` hash to the same
+/// value.
+std::uint64_t member_hash(const sync_digest& entry);
 
-/// Sums, modulo 2^64, of the settled hashes of members, by bucket: 8 KB, each change costs O(1).
+/// A hash of the live members, with which two nodes find where their member lists differ. Members are divided
+/// into buckets, and each bucket stores the sum of its members' `member_hash` values, modulo 2^64. The
+/// buckets take 8 KiB.
 class view_digest {
  public:
-  static constexpr int bits_min = 4, bits_max = 10;
+  static constexpr int min_bits = 4, max_bits = 10;
 
-  void add(const sync_digest& what);
-  void remove(const sync_digest& what);
+  void add(const sync_digest& entry);
+  void remove(const sync_digest& entry);
 
-  /// Over everybody: what an ack carries.
+  /// Returns the hash of the whole member list, which is sent in pings and acks.
   std::uint64_t total() const { return total_; }
-  /// Over range `index` of the 2^bits equal ones; `bits` from 0 to bits_max.
-  std::uint64_t at(int bits, std::size_t index) const;
-  /// Which of 2^bits ranges a node is in.
-  static std::uint16_t range_of(node_id who, int bits);
-  /// About 16 members a bucket.
-  static int bits_for(std::size_t members);
+  /// Members are hashed into buckets by node id. This divides the buckets into 2^`bits` equal ranges, and
+  /// returns the sum of the hashes of the members in range `index`. REQUIRES: `bits` is from 0 to `max_bits`.
+  std::uint64_t range_sum(int bits, std::size_t index) const;
+  /// Returns the index of the range that `node` hashes to, if the buckets are divided into 2^`bits` equal
+  /// ranges.
+  static std::uint16_t range_of(node_id node, int bits);
+  /// Returns log2 of the number of buckets that gives about 16 members per bucket.
+  static int bits_for(std::size_t member_count);
 
  private:
-  std::array<std::uint64_t, std::size_t{1} << bits_max> sums_{};
+  std::array<std::uint64_t, std::size_t{1} << max_bits> sums_{};
   std::uint64_t total_ = 0;
 };
 

@@ -7,71 +7,76 @@
 namespace troupe::router {
 
 std::optional<balancing::picked_replica> pick_replica(const call_state& call,
-                                                      balancing::pick_args::reuse_policy tried,
+                                                      balancing::pick_args::reuse_policy reuse,
                                                       service_state& service, random_source& random,
                                                       time_point now) {
-  std::array<balancing::replica_index, call_state::attempts_recorded_max> before{};
+  std::array<balancing::replica_index, call_state::max_recorded_attempts> tried{};
   std::size_t count = 0;
   for (std::size_t i = 0; i < call.states.size(); ++i) {
-    // Where it bounced, nothing was tried: with what is known now, that may still be the best.
+    // A replica that returned the request unexecuted because it was busier than expected (a redirect) may be
+    // picked again. It may still be the best choice, even with the load that it reported.
     if (call.records[i].outcome == retry::attempt_outcome::redirected) continue;
-    if (is_replica_there(call.states[i], service)) before[count++] = call.states[i].picked.replica;
+    if (is_replica_present(call.states[i], service)) tried[count++] = call.states[i].picked.replica;
   }
-  balancing::pick_args wanted;
-  wanted.group = call.group();
-  wanted.key = call.spec.affinity;
-  wanted.pinned_node = call.spec.pinned_node;
-  wanted.tried = {before.data(), count};
-  if (!call.is_pinned()) wanted.subset = service.availability.only_with(call.method_key());
-  wanted.reuse_tried = tried;
-  return service.replicas.pick(*service.policy, wanted, random, now);
+  balancing::pick_args args;
+  args.group = call.group();
+  args.key = call.spec.affinity;
+  args.pinned_node = call.spec.pinned_node;
+  args.tried = {tried.data(), count};
+  if (!call.is_pinned()) args.subset = service.availability.replicas_with(call.method_key());
+  args.reuse_tried = reuse;
+  return service.replicas.pick(*service.policy, args, random, now);
 }
 
 std::size_t begin_attempt(call_state& call, const balancing::picked_replica& picked, service_state& service,
                           time_point now) {
-  const std::size_t attempt = call.open(picked, service.replicas.node_of(picked.replica), now);
-  note_terms(call, attempt, service);  // before this one counts as in flight
-  service.replicas.began(picked, now);
-  // After one that bounced or was excused it is still the same request.
-  const bool is_the_same =
-      attempt > 0 && ((call.bounced && attempt == 1) || call.states[attempt - 1].excused);
-  if (!call.is_pinned() && !is_the_same)
-    service.throttle_for(call.spec).sent(call.spec.traits.criticality_or_normal(), now);
+  const std::size_t attempt = call.open_attempt(picked, service.replicas.node_of(picked.replica), now);
+  capture_score_terms(call, attempt, service);  // first, because `on_attempt_start` changes the score
+  service.replicas.on_attempt_start(picked, now);
+  // The client-side throttle does not count this attempt as a new request if a busy replica returned the
+  // previous attempt unexecuted (a redirect), or if the previous attempt did not count toward `max_attempts`
+  // (for example, because the replica was restarting).
+  const bool is_continuation =
+      attempt > 0 && ((call.redirected && attempt == 1) || call.states[attempt - 1].exempt);
+  if (!call.is_pinned() && !is_continuation)
+    service.throttle_for(call.spec).on_sent(call.spec.traits.criticality_or_normal(), now);
   return attempt;
 }
 
 void end_attempt(call_state& call, std::size_t attempt, balancing::outcome outcome,
                  const rpc::load_report* load, service_state& service, time_point now) {
-  call.close(attempt, now);
+  call.close_attempt(attempt, now);
   const balancing::picked_replica& picked = call.states[attempt].picked;
-  balancing::attempt_result completion;
-  completion.group = call.group();
-  completion.started = call.records[attempt].started;
-  completion.depth = picked.depth;
-  completion.outcome = outcome;
-  completion.load = load;
-  completion.key = call.spec.affinity;
-  service.replicas.ended(picked.replica, picked.generation, completion, now);
+  balancing::attempt_result report;
+  report.group = call.group();
+  report.started = call.records[attempt].started;
+  report.depth = picked.depth;
+  report.outcome = outcome;
+  report.load = load;
+  report.key = call.spec.affinity;
+  service.replicas.on_attempt_end(picked.replica, picked.generation, report, now);
 }
 
-void note_overload(const call_state& call, std::size_t attempt, const attempt_response& said,
-                   service_state& service, time_point now) {
+void record_overload(const call_state& call, std::size_t attempt, const attempt_response& response,
+                     service_state& service, time_point now) {
   const bool overloaded =
-      said.outcome == retry::attempt_outcome::rejected && said.code == code::resource_exhausted;
-  if (overloaded && !call.is_pinned() && service.repeating.throttle)
-    service.throttle_for(call.spec).refused(call.spec.traits.criticality_or_normal(),
-                                            call.records[attempt].started, now);
-  if (!is_replica_there(call.states[attempt], service)) return;
-  rpc::load_report load = said.load != nullptr ? *said.load : rpc::load_report{};
+      response.outcome == retry::attempt_outcome::rejected && response.code == code::resource_exhausted;
+  if (overloaded && !call.is_pinned() && service.retry_options.throttle)
+    service.throttle_for(call.spec).on_rejected(call.spec.traits.criticality_or_normal(),
+                                                call.records[attempt].started, now);
+  if (!is_replica_present(call.states[attempt], service)) return;
+  rpc::load_report load = response.load != nullptr ? *response.load : rpc::load_report{};
   if (overloaded) load.flags = rpc::load_flag::overloaded;
-  service.hedges.note(call.states[attempt].picked.replica, load, now);
+  service.hedges.record_load(call.states[attempt].picked.replica, load, now);
 }
 
-balancing::outcome outcome_of(const attempt_response& said) {
-  if (said.outcome == retry::attempt_outcome::redirected) return balancing::outcome::bounced;
-  if (said.owner) return balancing::outcome::expired;  // not begun, and no fault of the replica's
-  const bool executed = said.outcome == retry::attempt_outcome::responded;
-  switch (said.code) {
+balancing::outcome classify_response(const attempt_response& response) {
+  if (response.outcome == retry::attempt_outcome::redirected) return balancing::outcome::redirected;
+  // The replica does not own the virtual actor. Like an expired request, that is not a failure of the
+  // replica.
+  if (response.owner) return balancing::outcome::expired;
+  const bool executed = response.outcome == retry::attempt_outcome::responded;
+  switch (response.code) {
     case code::unknown:
     case code::internal:
     case code::unavailable:
@@ -98,8 +103,8 @@ balancing::outcome outcome_of(const attempt_response& said) {
   return executed ? balancing::outcome::error : balancing::outcome::failure;
 }
 
-bool will_be_back(const attempt_record& refused) {
-  return refused.outcome == retry::attempt_outcome::rejected && refused.code == code::unavailable;
+bool is_temporarily_unavailable(const attempt_record& record) {
+  return record.outcome == retry::attempt_outcome::rejected && record.code == code::unavailable;
 }
 
 }  // namespace troupe::router

@@ -1,5 +1,6 @@
-// One attempt of a call, from the choice of its replica to what came of it: what the statistics, the throttle
-// and the hedges' gate of its service are told on the way. What follows is the call manager's business.
+// Per-attempt bookkeeping. These functions pick a replica for an attempt and report the attempt's start and
+// outcome to the service's load-balancing statistics, client-side throttle and hedging limiter.
+// `call_manager` decides whether another attempt follows.
 #pragma once
 
 #include <cstddef>
@@ -15,35 +16,41 @@
 
 namespace troupe::router {
 
-/// The replica that the call's next attempt should go to, by the service's policy. Nothing where none can be
-/// reached, or, with reuse_policy::no, where all of these have been tried by this call.
+/// Picks the replica for the call's next attempt, using the service's load-balancing policy. Returns
+/// `nullopt` if no replica is reachable, or if `reuse` is `no` and the call has already tried every reachable
+/// replica.
 std::optional<balancing::picked_replica> pick_replica(const call_state& call,
-                                                      balancing::pick_args::reuse_policy tried,
+                                                      balancing::pick_args::reuse_policy reuse,
                                                       service_state& service, random_source& random,
                                                       time_point now);
 
-/// The attempt at what was picked is under way from now on; its index in the call.
+/// Records the start of an attempt on the `picked` replica. Returns the attempt's index within the call.
 std::size_t begin_attempt(call_state& call, const balancing::picked_replica& picked, service_state& service,
                           time_point now);
 
-/// It is not any more. `load` is what the replica reported with its answer; null where it did not.
+/// Records the end of an attempt. `load` is the load report from the replica's response, or null if there was
+/// none.
 void end_attempt(call_state& call, std::size_t attempt, balancing::outcome outcome,
                  const rpc::load_report* load, service_state& service, time_point now);
 
-/// What an answer says about overload, to those who hold back for it: the throttle and the hedges' gate.
-void note_overload(const call_state& call, std::size_t attempt, const attempt_response& said,
-                   service_state& service, time_point now);
+/// Records whether a response shows that the replica is overloaded, so that the router can throttle new calls
+/// and stop hedging.
+void record_overload(const call_state& call, std::size_t attempt, const attempt_response& response,
+                     service_state& service, time_point now);
 
-/// Whether the replica that the attempt was at is still there, and is still the same one.
-inline bool is_replica_there(const attempt_state& attempt, const service_state& service) {
-  return service.replicas.life_of(attempt.picked.replica) == attempt.picked.generation;
+/// Returns true if the replica that the attempt was sent to still exists. A removed replica's index can be
+/// reused, so this compares the generation counter of that index with its value when the replica was picked.
+inline bool is_replica_present(const attempt_state& attempt, const service_state& service) {
+  return service.replicas.generation_of(attempt.picked.replica) == attempt.picked.generation;
 }
 
-/// How an answer of the replica's reflects on it. What an application declines on purpose is no illness.
-balancing::outcome outcome_of(const attempt_response& said);
+/// Classifies a response for the replica's health statistics. An error that the application returns on
+/// purpose, such as NOT_FOUND, does not count as a failure of the replica.
+balancing::outcome classify_response(const attempt_response& response);
 
-/// A refusal for the replica's own state, not for load: it is starting, restarting, draining, or on its way
-/// out of membership. It took milliseconds, and says nothing about the next one.
-bool will_be_back(const attempt_record& refused);
+/// Returns true if the replica rejected the attempt because it is starting, restarting, draining or leaving
+/// the cluster, and not because of load. Such a rejection is fast and does not predict that the next attempt
+/// will fail.
+bool is_temporarily_unavailable(const attempt_record& record);
 
 }  // namespace troupe::router

@@ -9,47 +9,49 @@ namespace troupe::router {
 
 namespace {
 
-std::string reason_to_repeat(retry::retry_decision by, rpc::idempotency declared) {
-  switch (by) {
-    case retry::retry_decision::at_once:
-      return "it was never sent";
+std::string reason_to_retry(retry::retry_decision decision, rpc::idempotency idempotency) {
+  switch (decision) {
+    case retry::retry_decision::always_free:
+      return "the request was never sent";
     case retry::retry_decision::free_once:
-      return "it was not executed";
+      return "the request was not executed";
     case retry::retry_decision::from_budget:
-      return declared == rpc::idempotency::read_only ? "the method changes nothing"
-                                                     : "the method is idempotent";
-    case retry::retry_decision::not_repeatable:
-    case retry::retry_decision::final_answer:
+      return idempotency == rpc::idempotency::read_only ? "the method is read-only"
+                                                        : "the method is idempotent";
+    case retry::retry_decision::not_retryable:
+    case retry::retry_decision::final_response:
       break;
   }
   return "";
 }
 
-std::string reason_to_end(retry::retry_decision by) {
-  switch (by) {
-    case retry::retry_decision::at_once:
+std::string reason_not_to_retry(retry::retry_decision decision) {
+  switch (decision) {
+    case retry::retry_decision::always_free:
     case retry::retry_decision::free_once:
     case retry::retry_decision::from_budget:
-      return "not repeated: replicas, attempts, budget or time were used up";
-    case retry::retry_decision::not_repeatable:
-      return "not repeated: it may have been executed, and the method is non-idempotent";
-    case retry::retry_decision::final_answer:
-      return "its answer is the call's";
+      return "not retried: out of replicas, attempts, retry budget or time";
+    case retry::retry_decision::not_retryable:
+      return "not retried: the request may have been executed, and the method is non-idempotent";
+    case retry::retry_decision::final_response:
+      return "this response is the result of the call";
   }
   return "";
 }
 
-const attempt_record* find_fate(std::span<const attempt_record> attempts, retry::attempt_outcome fate) {
-  const auto found = std::find_if(attempts.begin(), attempts.end(),
-                                  [fate](const attempt_record& attempt) { return attempt.outcome == fate; });
+const attempt_record* find_by_outcome(std::span<const attempt_record> attempts,
+                                      retry::attempt_outcome outcome) {
+  const auto found = std::find_if(attempts.begin(), attempts.end(), [outcome](const attempt_record& attempt) {
+    return attempt.outcome == outcome;
+  });
   return found != attempts.end() ? &*found : nullptr;
 }
 
 }  // namespace
 
-std::string outcome_text(const attempt_record& of) {
+std::string describe_outcome(const attempt_record& record) {
   std::string text;
-  switch (of.outcome) {
+  switch (record.outcome) {
     case retry::attempt_outcome::never_sent:
       text = "not sent";
       break;
@@ -63,44 +65,48 @@ std::string outcome_text(const attempt_record& of) {
       text = "no response";
       break;
     case retry::attempt_outcome::responded:
-      text = to_string(of.code);
+      text = to_string(record.code);
       break;
   }
-  if (!of.note.empty()) text += ": " + of.note;
+  if (!record.note.empty()) text += ": " + record.note;
   return text;
 }
 
-std::string sequel_text(const attempt_record& of, const attempt_record* next, rpc::idempotency declared) {
-  const auto verdict = retry::decide(of.outcome, declared);
-  const bool final = verdict == retry::retry_decision::final_answer;
-  if (final) return reason_to_end(verdict);
-  if (next != nullptr && next->started < of.ended)
-    return "a backup was started elsewhere while it did not answer";
-  if (of.code == code::cancelled) return "nobody waits for it any more";
-  if (next == nullptr) return reason_to_end(verdict);
-  if (of.outcome == retry::attempt_outcome::redirected)
-    return next->node == of.node ? "let in there: by its news it is still the best"
-                                 : "sent elsewhere: by its news another replica is the better one";
-  const auto where = next->node == of.node ? "tried again there: " : "tried elsewhere: ";
-  return where + reason_to_repeat(verdict, declared);
+std::string describe_next_step(const attempt_record& record, const attempt_record* next,
+                               rpc::idempotency idempotency) {
+  const auto decision = retry::decide(record.outcome, idempotency);
+  const bool is_final = decision == retry::retry_decision::final_response;
+  if (is_final) return reason_not_to_retry(decision);
+  if (next != nullptr && next->started < record.ended)
+    return "hedged on another replica while waiting for a response";
+  if (record.code == code::cancelled) return "the response is no longer needed";
+  if (next == nullptr) return reason_not_to_retry(decision);
+  if (record.outcome == retry::attempt_outcome::redirected)
+    return next->node == record.node
+               ? "resent to the same replica: it reported a higher load than expected, but is still the best "
+                 "choice"
+               : "sent to another replica: this one reported a higher load than expected";
+  const auto prefix =
+      next->node == record.node ? "retried on the same replica: " : "retried on another replica: ";
+  return prefix + reason_to_retry(decision, idempotency);
 }
 
 bool may_have_executed(std::span<const attempt_record> attempts) {
-  return find_fate(attempts, retry::attempt_outcome::lost) != nullptr ||
-         find_fate(attempts, retry::attempt_outcome::responded) != nullptr;
+  return find_by_outcome(attempts, retry::attempt_outcome::lost) != nullptr ||
+         find_by_outcome(attempts, retry::attempt_outcome::responded) != nullptr;
 }
 
-void note_unknown_outcome(std::string& text, std::span<const attempt_record> attempts,
-                          rpc::idempotency declared) {
+void append_unknown_outcome_warning(std::string& message, std::span<const attempt_record> attempts,
+                                    rpc::idempotency idempotency) {
   constexpr std::string_view warning = "may or may not have been executed";
-  const auto* const lost = find_fate(attempts, retry::attempt_outcome::lost);
-  if (lost == nullptr || text.find(warning) != std::string::npos) return;
-  if (declared == rpc::idempotency::read_only &&
-      find_fate(attempts, retry::attempt_outcome::responded) != nullptr)
+  const auto* const lost = find_by_outcome(attempts, retry::attempt_outcome::lost);
+  if (lost == nullptr || message.find(warning) != std::string::npos) return;
+  if (idempotency == rpc::idempotency::read_only &&
+      find_by_outcome(attempts, retry::attempt_outcome::responded) != nullptr)
     return;
-  if (!text.empty()) text += text.ends_with('.') ? " " : ". ";
-  text += "The outcome of attempt " + std::to_string(lost - attempts.data() + 1) +
-          " is unknown, so the call " + std::string(warning) + ".";
+  if (!message.empty()) message += message.ends_with('.') ? " " : ". ";
+  message += "The outcome of attempt " + std::to_string(lost - attempts.data() + 1) +
+             " is unknown, so the call " + std::string(warning) + ".";
 }
 
 }  // namespace troupe::router

@@ -1,5 +1,5 @@
-// What became of an attempt and why another one followed or not, in words: errors, `troupe explain` and logs
-// say the same thing in the same way.
+// Human-readable descriptions of an attempt's outcome and of the retry decision that followed. Errors, logs
+// and `troupe explain` all use these functions, so that their wording matches.
 #pragma once
 
 #include <span>
@@ -10,21 +10,22 @@
 
 namespace troupe::router {
 
-/// "rejected, not executed: overloaded", "no response: connection lost after sending", "OK".
-std::string outcome_text(const attempt_record& of);
+/// Describes the outcome of an attempt, for example "OK" or "rejected, not executed: overloaded".
+std::string describe_outcome(const attempt_record& record);
 
-/// Why one attempt was needed after `of`, or why none followed: "tried elsewhere: it was not executed", "not
-/// repeated: it may have been executed, and the method is non-idempotent". `next` is the following attempt,
-/// null after the last one.
-std::string sequel_text(const attempt_record& of, const attempt_record* next, rpc::idempotency declared);
+/// Explains why the call was or was not retried after `record`, for example "retried on another replica: the
+/// request was not executed". `next` is the following attempt, or null if `record` is the last one.
+std::string describe_next_step(const attempt_record& record, const attempt_record* next,
+                               rpc::idempotency idempotency);
 
-/// False only if every attempt was either never sent or rejected before its handler started.
+/// Returns true if a handler may have run for any of the attempts. That is the case if an attempt received
+/// the handler's response, or was sent but never answered.
 bool may_have_executed(std::span<const attempt_record> attempts);
 
-/// Adds a sentence to the error text of a call if one of its attempts has an unknown outcome, because the
-/// text itself describes only how the call ended. An error from the handler of a read-only method is left as
-/// it is: the other attempt cannot have changed anything.
-void note_unknown_outcome(std::string& text, std::span<const attempt_record> attempts,
-                          rpc::idempotency declared);
+/// Appends a warning to a failed call's error `message` if one of the attempts may have been executed without
+/// a response. The warning is omitted if the method is read-only and the error came from its handler, because
+/// the lost attempt cannot have modified anything.
+void append_unknown_outcome_warning(std::string& message, std::span<const attempt_record> attempts,
+                                    rpc::idempotency idempotency);
 
 }  // namespace troupe::router

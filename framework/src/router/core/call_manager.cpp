@@ -13,18 +13,19 @@ namespace troupe::router {
 
 namespace {
 
-// A new router's links come up one by one, and the first one would get all calls that were made meanwhile. So
-// only the very first call is sent at once. The next ones wait for the other links, for at most a tenth of
-// their timeout. Returns until when the call waits, or `now`.
-time_point wait_for_links_until(const call_state& call, const service_state& service,
-                                const peer_manager& peers, duration patience, time_point now) {
+// Returns the time until which the call should wait for more replicas to connect, or `now` if it need not
+// wait. A new router's connections come up one by one, so without waiting, the first replica to connect would
+// receive all calls. The first call to a service never waits, and later calls wait for at most a tenth of
+// their timeout.
+time_point connect_wait_deadline(const call_state& call, const service_state& service,
+                                 const peer_manager& peers, duration max_wait, time_point now) {
   if (!peers.is_dialing() || service.first_attempt == never) return now;
   if (call.spec.affinity || call.spec.pinned_node || !call.records.empty()) return now;
   const time_point until =
-      std::min(service.first_attempt + patience, call.began + (call.spec.deadline - call.began) / 10);
+      std::min(service.first_attempt + max_wait, call.started + (call.spec.deadline - call.started) / 10);
   if (until <= now) return now;
   for (const auto& [id, node] : peers.nodes())
-    if (node.is_dialled_first() && node.serves(call.spec.service)) return until;
+    if (node.is_on_first_dial() && node.serves(call.spec.service)) return until;
   return now;
 }
 
@@ -39,39 +40,39 @@ call_manager::call_manager(const options& settings, service_table& services, pee
       slab_(settings.max_calls),
       wheel_(now) {}
 
-// --- Beginning ----------------------------------------------------------------------------------------
+// --- Starting attempts ------------------------------------------------------------------------------
 
 call_id call_manager::begin(const call_spec& spec, time_point now, actions& out) {
   TROUPE_INVARIANT(spec.service < services_.size());
-  ++counted_.calls;
+  ++counters_.calls;
   const std::uint32_t method_index = services_[spec.service].methods.intern(spec.method);
   call_state* call = slab_.acquire();
   if (call == nullptr) {
-    ++counted_.failed;
-    services_[spec.service].totals.count_refused(method_index, spec.method_name);
-    const call_state& refused = slab_.refuse();
-    out.push_back(finish{refused.id, {}, too_many_calls(slab_.live())});
-    return refused.id;
+    ++counters_.failed;
+    services_[spec.service].metrics.record_rejected_call(method_index, spec.method_name);
+    const call_state& rejected = slab_.acquire_overflow_slot();
+    out.push_back(finish{rejected.id, {}, too_many_calls_error(slab_.live_count())});
+    return rejected.id;
   }
   const call_id id = call->id;
   call->spec = spec;
   call->method_index = method_index;
-  call->began = now;
+  call->started = now;
   call->sampled = spec.trace.is_sampled();
   service_state& service = service_of(*call);
   call->has_owner = service.owners && spec.affinity && !spec.pinned_node;
-  ++service.calls;
-  ++service.parked;  // as every call is until its first attempt
+  ++service.calls_in_flight;
+  ++service.parked_calls;  // every call counts as parked (waiting for a replica) until its first attempt
   if (spec.pinned_node) {
-    if (node_state* node = peers_.find(spec.pinned_node)) peers_.subsets().reach_out(*node, now, out);
-  } else if (service.used == service_state::use::not_yet) {
-    peers_.subsets().open(spec.service, out);
+    if (node_state* node = peers_.find(spec.pinned_node)) peers_.subsets().connect_on_demand(*node, now, out);
+  } else if (service.usage == service_state::use::never_called) {
+    peers_.subsets().activate(spec.service, out);
   }
-  if (!call->is_pinned() &&
-      service.throttle_for(spec).refuses(spec.traits.criticality_or_normal(), spec.shedding_priority, now)) {
-    ++counted_.throttled;
+  if (!call->is_pinned() && service.throttle_for(spec).should_reject(spec.traits.criticality_or_normal(),
+                                                                     spec.shedding_priority, now)) {
+    ++counters_.throttled;
     call->advice = rpc::retry_advice::do_not_retry;
-    finish_call(*call, {}, throttled(view_of(*call, now)), now, out);
+    finish_call(*call, {}, throttled_error(view_of(*call, now)), now, out);
     return id;
   }
   service.budget.earn(now);
@@ -82,18 +83,18 @@ call_id call_manager::begin(const call_spec& spec, time_point now, actions& out)
 
 void call_manager::start(call_state& call, time_point now, actions& out) {
   if (now >= call.spec.deadline) return expire(call, now, out);
-  if (call.has_owner) return seek_owner(call, now, out);
+  if (call.has_owner) return send_to_owner(call, now, out);
   if (waits_for_affinity_peer(call, now, out)) {
     set_phase(call, phase::parked);
-    call.wake = call.began + settings_.connect_wait_timeout;
-    return arm(call);
+    call.wake_at = call.started + settings_.connect_wait_timeout;
+    return arm_timer(call);
   }
   const time_point until =
-      wait_for_links_until(call, service_of(call), peers_, settings_.connect_wait_timeout, now);
+      connect_wait_deadline(call, service_of(call), peers_, settings_.connect_wait_timeout, now);
   if (until > now) {
     set_phase(call, phase::parked);
-    call.wake = until;
-    return arm(call);
+    call.wake_at = until;
+    return arm_timer(call);
   }
   const auto picked =
       pick_replica(call, balancing::pick_args::reuse_policy::last_resort, service_of(call), random_, now);
@@ -104,32 +105,33 @@ void call_manager::start(call_state& call, time_point now, actions& out) {
   }
 }
 
-void call_manager::seek_owner(call_state& call, time_point now, actions& out) {
-  const duration patience = settings_.connect_wait_timeout;
-  const auto route = route_to_owner(call, service_of(call), peers_, patience, random_, now, out);
+void call_manager::send_to_owner(call_state& call, time_point now, actions& out) {
+  const duration max_wait = settings_.connect_wait_timeout;
+  const auto route = route_to_owner(call, service_of(call), peers_, max_wait, random_, now, out);
   if (route.replica) return launch(call, *route.replica, now, out);
   park(call, now, out);
   if (route.waits_for_connection && call.phase == phase::parked) {
-    call.wake = now + patience;
-    arm(call);
+    call.wake_at = now + max_wait;
+    arm_timer(call);
   }
 }
 
-// The key's owner may be a replica whose first link is still being made, in a router that has just started,
-// or one beyond the aperture, to which there was no reason to make one.
+// Returns true if the call should wait for the first connection to the replica that its affinity key maps to.
+// That replica may have no connection yet, either because this router has just started or because it connects
+// to only a subset of the replicas.
 bool call_manager::waits_for_affinity_peer(const call_state& call, time_point now, actions& out) {
   if (!call.spec.affinity || call.spec.pinned_node || !call.records.empty()) return false;
-  if (now >= call.began + settings_.connect_wait_timeout) return false;
+  if (now >= call.started + settings_.connect_wait_timeout) return false;
   service_state& service = service_of(call);
-  if (!peers_.is_dialing() && !service.windowed) return false;
-  const auto home = service.replicas.home_of(*call.spec.affinity);
-  if (!home) return false;
-  node_state& owner = *peers_.find(service.replicas.node_of(*home));
-  if (service.windowed) peers_.subsets().reach_out(owner, now, out);
-  return owner.is_dialled_first();
+  if (!peers_.is_dialing() && !service.uses_subset) return false;
+  const auto preferred = service.replicas.owner_of(*call.spec.affinity);
+  if (!preferred) return false;
+  node_state& owner = *peers_.find(service.replicas.node_of(*preferred));
+  if (service.uses_subset) peers_.subsets().connect_on_demand(owner, now, out);
+  return owner.is_on_first_dial();
 }
 
-call_manager::launched call_manager::try_fresh(call_state& call, time_point now, actions& out) {
+call_manager::launched call_manager::try_untried_replica(call_state& call, time_point now, actions& out) {
   const auto picked =
       pick_replica(call, balancing::pick_args::reuse_policy::no, service_of(call), random_, now);
   if (!picked) return launched::no;
@@ -141,124 +143,129 @@ void call_manager::launch(call_state& call, const balancing::picked_replica& pic
                           actions& out) {
   service_state& service = service_of(call);
   const std::size_t index = begin_attempt(call, picked, service, now);
-  ++counted_.attempts;
+  ++counters_.attempts;
   service.first_attempt = std::min(service.first_attempt, now);
-  if (call.outstanding == 1) {
-    const first_look look = first_look_at(settings_, call, service, now);
-    call.wake = look.at;
-    if (look.is_for_hedge) call.hedge = call_state::hedge::awaited;
+  if (call.attempts_in_flight == 1) {
+    const hedge_check check = first_hedge_check(settings_, call, service, now);
+    call.wake_at = check.time;
+    if (check.is_p95_hedge) call.hedge = call_state::hedge::scheduled;
   }
-  set_phase(call, phase::under_way);
-  arm(call);
-  // Once a call, and only at first: a further attempt has waited enough.
-  auto& bounce_at = call.states[index].picked.redirect_threshold;
-  if (index > 0) bounce_at = 0;
+  set_phase(call, phase::in_flight);
+  arm_timer(call);
+  // Only the first attempt allows a busy replica to return the request unexecuted (a redirect), so that a
+  // call loses at most one round trip to redirects.
+  auto& redirect_threshold = call.states[index].picked.redirect_threshold;
+  if (index > 0) redirect_threshold = 0;
   out.push_back(send_attempt{call.id, call.attempt(index), call.records[index].node,
-                             static_cast<std::uint8_t>(index + (call.bounced ? 0 : 1)),
-                             call.spec.deadline - now, bounce_at});
+                             static_cast<std::uint8_t>(index + (call.redirected ? 0 : 1)),
+                             call.spec.deadline - now, redirect_threshold});
   if (index == 0) send_probes(call.spec.service, now, out);
 }
 
-// --- Load probes --------------------------------------------------------------------------------------
+// --- Load probes ------------------------------------------------------------------------------------
 
-// With first attempts, so that the rate of probes follows the rate of calls: further attempts, of which there
-// are more when replicas are in trouble, add none.
+// Asks replicas for their current load. Only first attempts trigger these probes, not retries or hedges,
+// which become more frequent when the replicas are already struggling.
 void call_manager::send_probes(service_ref service, time_point now, actions& out) {
   balancing::replica_set& replicas = services_[service].replicas;
-  while (const auto due = replicas.probe_due(random_, now)) {
-    ++counted_.probes;
+  while (const auto due = replicas.next_probe_target(random_, now)) {
+    ++counters_.probes;
     out.push_back(probe{replicas.node_of(*due), service});
   }
 }
 
-void call_manager::load_told(node_id by, service_ref service, const rpc::load_report& load, time_point now) {
-  const auto* replica = peers_.find_replica(by, service);
+void call_manager::on_probe_response(node_id node, service_ref service, const rpc::load_report& load,
+                                     time_point now) {
+  const auto* replica = peers_.find_replica(node, service);
   if (replica == nullptr) return;
-  ++counted_.probe_responses;
+  ++counters_.probe_responses;
   balancing::replica_set& replicas = services_[service].replicas;
-  replicas.probed(replica->index, replicas.life_of(replica->index), load, now);
+  replicas.on_probe_response(replica->index, replicas.generation_of(replica->index), load, now);
 }
 
-// --- Backups and hedges -------------------------------------------------------------------------------
+// --- Hedging ----------------------------------------------------------------------------------------
 
-void call_manager::look_at_stalled(call_state& call, time_point now, actions& out) {
+void call_manager::check_stalled(call_state& call, time_point now, actions& out) {
   const service_state& service = service_of(call);
-  const duration lately = stall_after(settings_, call, service, now);
-  if (is_long_work(call, service, lately, now)) {
-    call.wake = now + lately;
-    return arm(call);
+  const duration stall_threshold = stall_delay(settings_, call, service, now);
+  if (is_slow_work(call, service, stall_threshold, now)) {
+    call.wake_at = now + stall_threshold;
+    return arm_timer(call);
   }
-  call.backup = call_state::backup::wanted;
-  back_up(call, now, out);
+  call.stall_hedge = call_state::stall_hedge::needed;
+  try_stall_hedge(call, now, out);
 }
 
-void call_manager::back_up(call_state& call, time_point now, actions& out) {
+void call_manager::try_stall_hedge(call_state& call, time_point now, actions& out) {
   if (now >= call.spec.deadline) return expire(call, now, out);
-  const auto planned = plan_backup(settings_, call, service_of(call), peers_.nodes(), random_, now);
-  if (planned.budget_exhausted) ++counted_.budget_exhausted;
-  if (!planned.replica) return arm(call);
-  ++counted_.stall_hedges;
+  const auto planned = plan_stall_hedge(settings_, call, service_of(call), peers_.nodes(), random_, now);
+  if (planned.budget_exhausted) ++counters_.budget_exhausted;
+  if (!planned.replica) return arm_timer(call);
+  ++counters_.stall_hedges;
   launch(call, *planned.replica, now, out);
 }
 
-void call_manager::hedge(call_state& call, time_point now, actions& out) {
+void call_manager::try_hedge(call_state& call, time_point now, actions& out) {
   const auto planned = plan_hedge(settings_, call, service_of(call), random_, now);
-  if (planned.budget_exhausted) ++counted_.budget_exhausted;
-  if (!planned.replica) return arm(call);
-  ++counted_.hedges;
+  if (planned.budget_exhausted) ++counters_.budget_exhausted;
+  if (!planned.replica) return arm_timer(call);
+  ++counters_.hedges;
   launch(call, *planned.replica, now, out);
 }
 
-void call_manager::back_up_attempts_on(node_id node, time_point now, actions& out) {
+void call_manager::hedge_attempts_on(node_id node, time_point now, actions& out) {
   for (std::uint32_t slot = 1; slot < slab_.size(); ++slot) {
     call_state& call = slab_.at(slot);
-    if (!needs_backup(call, node, peers_.nodes())) continue;
+    if (!needs_stall_hedge(call, node, peers_.nodes())) continue;
     if (call.has_owner) {
-      // Nobody else would execute it while its owner is only silent.
+      // Only the node that owns a virtual actor may execute its calls, so this call cannot be hedged. Keep
+      // waiting unless that node has left the cluster.
       if (peers_.find(node)->status != node_status::gone) continue;
       const auto last = call.attempt(call.states.size() - 1);
       out.push_back(cancel_attempt{last, node});
-      answered(last, {retry::attempt_outcome::lost, code::unavailable, "its node is gone"}, now, out);
+      on_response(last,
+                  {retry::attempt_outcome::lost, code::unavailable, "the node is no longer in the cluster"},
+                  now, out);
       continue;
     }
-    call.backup = call_state::backup::wanted;
-    back_up(call, now, out);
+    call.stall_hedge = call_state::stall_hedge::needed;
+    try_stall_hedge(call, now, out);
   }
 }
 
-// --- Parked -------------------------------------------------------------------------------------------
+// --- Parked calls -----------------------------------------------------------------------------------
 
 void call_manager::park(call_state& call, time_point now, actions& out) {
-  bool offered = false;
-  bool full = false;
-  bool may_come = false;
+  bool is_served = false;
+  bool is_congested = false;
+  bool is_connecting = false;
   for (const auto& [id, node] : peers_.nodes()) {
     if (call.spec.pinned_node && id != call.spec.pinned_node) continue;
     const auto* const replica = node.find(call.spec.service);
     if (replica == nullptr) continue;
-    if (!call.is_pinned() && service_of(call).availability.passes_over(replica->index, call.method_key()))
+    if (!call.is_pinned() && service_of(call).availability.should_skip(replica->index, call.method_key()))
       continue;
-    offered = true;
-    full |= node.link == link_state::up && node.congested;
-    may_come |= node.link == link_state::dialing;
+    is_served = true;
+    is_congested |= node.link == link_state::up && node.congested;
+    is_connecting |= node.link == link_state::dialing;
   }
-  if (!full && !may_come && !call.spec.pinned_node)
-    may_come = peers_.subsets().reach_beyond(call.spec.service, call.method_key(), now, out);
-  if (full && !may_come && call.waiting_bytes == 0) {
-    if (waiting_bytes_ + call.spec.bytes > settings_.max_pending_bytes)
-      return finish_call(call, {}, all_congested(view_of(call, now)), now, out);
-    call.waiting_bytes = call.spec.bytes;
-    waiting_bytes_ += call.waiting_bytes;
+  if (!is_congested && !is_connecting && !call.spec.pinned_node)
+    is_connecting = peers_.subsets().connect_outside_subset(call.spec.service, call.method_key(), now, out);
+  if (is_congested && !is_connecting && call.pending_bytes == 0) {
+    if (pending_bytes_ + call.spec.bytes > settings_.max_pending_bytes)
+      return finish_call(call, {}, congested_error(view_of(call, now)), now, out);
+    call.pending_bytes = call.spec.bytes;
+    pending_bytes_ += call.pending_bytes;
   }
   set_phase(call, phase::parked);
-  call.wake =
-      offered ? never : std::max(call.began + settings_.wait_for_ready_timeout, now + timer_wheel::tick);
-  arm(call);
+  call.wake_at =
+      is_served ? never : std::max(call.started + settings_.wait_for_ready_timeout, now + timer_wheel::tick);
+  arm_timer(call);
 }
 
-bool call_manager::is_awaited(node_id node) const {
+bool call_manager::has_parked_call_for(node_id node) const {
   const bool any_parked = std::any_of(services_.begin(), services_.end(),
-                                      [](const auto& service) { return service->parked > 0; });
+                                      [](const auto& service) { return service->parked_calls > 0; });
   for (std::uint32_t slot = 1; any_parked && slot < slab_.size(); ++slot)
     if (const call_state& call = slab_.at(slot); call.phase == phase::parked && call.spec.pinned_node == node)
       return true;
@@ -267,118 +274,121 @@ bool call_manager::is_awaited(node_id node) const {
 
 void call_manager::restart_parked(node_id id, time_point now, actions& out) {
   const node_state* node = peers_.find(id);
-  if (node == nullptr || !node->takes_calls()) return;
-  const bool any_parked =
-      std::any_of(node->replicas.begin(), node->replicas.end(),
-                  [&](const node_state::replica& replica) { return services_[replica.service].parked > 0; });
+  if (node == nullptr || !node->accepts_calls()) return;
+  const bool any_parked = std::any_of(
+      node->replicas.begin(), node->replicas.end(),
+      [&](const node_state::replica& replica) { return services_[replica.service].parked_calls > 0; });
   if (!any_parked) return;
   for (std::uint32_t slot = 1; slot < slab_.size(); ++slot)
     if (call_state& call = slab_.at(slot); call.phase == phase::parked) start(call, now, out);
 }
 
-// --- Timers -------------------------------------------------------------------------------------------
+// --- Timers -----------------------------------------------------------------------------------------
 
-void call_manager::set_phase(call_state& call, phase to) {
-  if (call.phase == to) return;
-  if (call.phase == phase::parked) leave_parking(call);
-  if (to == phase::parked) ++service_of(call).parked;
-  call.phase = to;
+void call_manager::set_phase(call_state& call, phase new_phase) {
+  if (call.phase == new_phase) return;
+  if (call.phase == phase::parked) unpark(call);
+  if (new_phase == phase::parked) ++service_of(call).parked_calls;
+  call.phase = new_phase;
 }
 
-void call_manager::leave_parking(call_state& call) {
-  --service_of(call).parked;
-  waiting_bytes_ -= std::exchange(call.waiting_bytes, 0);
+void call_manager::unpark(call_state& call) {
+  --service_of(call).parked_calls;
+  pending_bytes_ -= std::exchange(call.pending_bytes, 0);
 }
 
-void call_manager::arm(call_state& call) {
-  wheel_.arm(call_slab::slot_of(call.id), std::min(call.wake, call.spec.deadline));
+void call_manager::arm_timer(call_state& call) {
+  wheel_.arm(call_slab::slot_of(call.id), std::min(call.wake_at, call.spec.deadline));
 }
 
-void call_manager::wake(call_state& call, time_point now, actions& out) {
+void call_manager::on_timer(call_state& call, time_point now, actions& out) {
   if (now >= call.spec.deadline) return expire(call, now, out);
-  if (now < call.wake) return arm(call);
+  if (now < call.wake_at) return arm_timer(call);
   switch (call.phase) {
     case phase::parked: {
-      const bool expected = call.spec.pinned_node ? peers_.find(call.spec.pinned_node) != nullptr
-                                                  : service_of(call).offered_by > 0;
-      if (!expected) return finish_call(call, {}, nobody_offers(view_of(call, now)), now, out);
+      const bool is_served = call.spec.pinned_node ? peers_.find(call.spec.pinned_node) != nullptr
+                                                   : service_of(call).replica_count > 0;
+      if (!is_served) return finish_call(call, {}, no_replicas_error(view_of(call, now)), now, out);
       return start(call, now, out);
     }
-    case phase::waiting:
+    case phase::backoff:
       return start(call, now, out);
-    case phase::under_way:
-      if (call.hedge == call_state::hedge::awaited) return hedge(call, now, out);
-      return look_at_stalled(call, now, out);
+    case phase::in_flight:
+      if (call.hedge == call_state::hedge::scheduled) return try_hedge(call, now, out);
+      return check_stalled(call, now, out);
     case phase::ended:
       return;
   }
 }
 
 void call_manager::tick(time_point now, actions& out) {
-  due_.clear();
-  wheel_.advance(now, due_);
-  for (const std::uint32_t slot : due_)
-    if (call_state& call = slab_.at(slot); call.phase != phase::ended) wake(call, now, out);
+  due_slots_.clear();
+  wheel_.advance(now, due_slots_);
+  for (const std::uint32_t slot : due_slots_)
+    if (call_state& call = slab_.at(slot); call.phase != phase::ended) on_timer(call, now, out);
 }
 
-// --- Ending -------------------------------------------------------------------------------------------
+// --- Finishing calls --------------------------------------------------------------------------------
 
 void call_manager::expire(call_state& call, time_point now, actions& out) {
-  const bool reached = call.reached() > 0 || call.bounced;
-  const bool refused = !reached && call.excused > 0;
+  const bool reached_replica = call.counted_attempts() > 0 || call.redirected;
+  const bool was_only_rejected = !reached_replica && call.exempt_attempts > 0;
   service_state& service = service_of(call);
   for (std::size_t i = 0; i < call.states.size(); ++i) {
-    if (!call.states[i].under_way) continue;
+    if (!call.states[i].in_flight) continue;
     call.records[i].code = code::deadline_exceeded;
-    call.records[i].note = "no answer by the deadline";
-    const bool had_time = had_enough_time(call, i, service, now);
+    call.records[i].note = "deadline exceeded";
+    const bool is_replica_failure = had_enough_time(call, i, service, now);
     if (!call.is_pinned())
-      service.throttle_for(call.spec).unanswered(call.spec.traits.criticality_or_normal(),
+      service.throttle_for(call.spec).on_timeout(call.spec.traits.criticality_or_normal(),
                                                  call.records[i].started, now);
     out.push_back(cancel_attempt{call.attempt(i), call.records[i].node});
-    end_attempt(call, i, had_time ? balancing::outcome::failure : balancing::outcome::withdrawn, nullptr,
-                service, now);
+    end_attempt(call, i, is_replica_failure ? balancing::outcome::failure : balancing::outcome::cancelled,
+                nullptr, service, now);
   }
   const failure_view view = view_of(call, now);
-  if (call.waiting_bytes > 0) return finish_call(call, {}, all_congested(view), now, out);
-  if (refused) return finish_call(call, {}, still_refused(view), now, out);
-  const bool timed_out = reached || call.spec.deadline <= call.began;
-  finish_call(call, {}, timed_out ? out_of_time(view) : nobody_reachable(view), now, out);
+  if (call.pending_bytes > 0) return finish_call(call, {}, congested_error(view), now, out);
+  if (was_only_rejected) return finish_call(call, {}, still_unavailable_error(view), now, out);
+  const bool timed_out = reached_replica || call.spec.deadline <= call.started;
+  finish_call(call, {}, timed_out ? deadline_exceeded_error(view) : unreachable_error(view), now, out);
 }
 
 void call_manager::cancel(call_id id, time_point now, actions& out) {
-  if (call_state* call = slab_.find(id)) finish_call(*call, {}, cancelled(view_of(*call, now)), now, out);
+  if (call_state* call = slab_.find(id))
+    finish_call(*call, {}, cancelled_error(view_of(*call, now)), now, out);
 }
 
 void call_manager::finish_call(call_state& call, attempt_id winner, error failure, time_point now,
                                actions& out) {
   service_state& service = service_of(call);
-  for (std::size_t i = 0; i < call.states.size() && call.outstanding > 0; ++i) {
-    if (!call.states[i].under_way) continue;
+  for (std::size_t i = 0; i < call.states.size() && call.attempts_in_flight > 0; ++i) {
+    if (!call.states[i].in_flight) continue;
     call.records[i].code = code::cancelled;
-    call.records[i].note = winner ? "withdrawn: another attempt answered first" : "withdrawn: the call ended";
+    call.records[i].note =
+        winner ? "cancelled: another attempt responded first" : "cancelled: the call ended";
     out.push_back(cancel_attempt{call.attempt(i), call.records[i].node});
-    end_attempt(call, i, balancing::outcome::withdrawn, nullptr, service, now);
+    end_attempt(call, i, balancing::outcome::cancelled, nullptr, service, now);
   }
-  if (!winner && failure.code != code::cancelled) ++counted_.failed;
-  if (call.phase == phase::parked) leave_parking(call);
-  --service.calls;
+  if (!winner && failure.code != code::cancelled) ++counters_.failed;
+  if (call.phase == phase::parked) unpark(call);
+  --service.calls_in_flight;
   wheel_.disarm(call_slab::slot_of(call.id));
-  auto why = worth_remembering(call, winner, failure.code, service, now);
-  if (!why && recent_.is_tapped(service.name, call.spec.method_name, now - call.began, now))
-    why = recent_call::reason::tapped;
-  if (why) remember(recent_, *why, call, winner, failure, service, peers_.nodes(), now);
-  service.totals.count(call, winner ? call.records[call_state::index_of(winner)].code : failure.code, now);
+  auto reason = reason_to_record(call, winner, failure.code, service, now);
+  if (!reason && recent_.is_tapped(service.name, call.spec.method_name, now - call.started, now))
+    reason = recent_call::reason::tapped;
+  if (reason) record_call(recent_, *reason, call, winner, failure, service, peers_.nodes(), now);
+  service.metrics.record_call(call, winner ? call.records[call_state::index_of(winner)].code : failure.code,
+                              now);
   slab_.release(call);
-  auto& done = std::get<finish>(out.emplace_back(std::in_place_type<finish>));
-  done.call = call.id;
-  done.winner = winner;
-  done.failure = std::move(failure);
-  if (!winner) done.advice = call.advice;
+  auto& finished = std::get<finish>(out.emplace_back(std::in_place_type<finish>));
+  finished.call = call.id;
+  finished.winner = winner;
+  finished.failure = std::move(failure);
+  if (!winner) finished.advice = call.advice;
 }
 
 std::span<const attempt_record> call_manager::history(call_id id) const {
-  const call_state* call = slab_.find_ended(id);
+  const call_state* call = slab_.find_including_ended(id);
   return call != nullptr ? std::span<const attempt_record>(call->records) : std::span<const attempt_record>{};
 }
 

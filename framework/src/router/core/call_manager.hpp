@@ -1,17 +1,16 @@
-// The life of every call that this node makes, from `begin` to its one `finish`: which attempt, when to try
-// elsewhere, when to give up.
+// The state machine for all outgoing calls of a node. It starts attempts, retries and hedges them, and
+// enforces deadlines.
 //
-// A call is parked (no replica can take it yet), in flight (one attempt, or two when the first has stalled),
-// or waiting for a backoff: a slot of call_slab in one of the phases of call_state. All its timers are one
-// entry of timer_wheel: `wake`, or the deadline if that is earlier. Whatever happens, it ends exactly once,
-// at its deadline at the latest.
+// A call is either parked (waiting for a usable replica), in flight (one attempt, or more if it was hedged),
+// or in backoff before a retry. Each call occupies one slot of a `call_slab` and has one timer in a
+// `timer_wheel`, set to the earlier of its `wake_at` time and its deadline. Every call emits exactly one
+// `finish` action, no later than its deadline.
 //
-// Nodes and connections belong to peer_manager. Their events are reported here by node. These are rare, so
-// they scan every slot: a list per node would add a cost to every attempt.
+// When a node or connection fails or recovers, this class finds the affected calls by scanning all calls.
+// Such events are rare, whereas maintaining a list of calls per node would slow down every attempt.
 //
 // This class holds the state transitions. The decisions are free functions in hedging.hpp, owner_routing.hpp
-// and router/retry. Retries are not a separate class: they have no state of their own, and can lead to every
-// other transition.
+// and router/retry.
 #pragma once
 
 #include <cstddef>
@@ -42,114 +41,128 @@ namespace troupe::router {
 
 class call_manager {
  public:
-  /// `settings`, `services`, `peers` and `random` must outlive it.
+  /// `settings`, `services`, `peers` and `random` must outlive this object.
   call_manager(const options& settings, service_table& services, peer_manager& peers, random_source& random,
                time_point now);
   call_manager(const call_manager&) = delete;
   call_manager& operator=(const call_manager&) = delete;
 
-  // --- Calls: as in router_core.hpp ---------------------------------------------------------------------
+  // --- Calls (documented in router_core.hpp) ----------------------------------------------------------
 
   call_id begin(const call_spec& spec, time_point now, actions& out);
   void cancel(call_id id, time_point now, actions& out);
-  void answered(attempt_id attempt, const attempt_response& said, time_point now, actions& out);
-  void unsent(attempt_id attempt, std::string_view why, time_point now, actions& out);
-  void load_told(node_id by, service_ref service, const rpc::load_report& load, time_point now);
+  void on_response(attempt_id attempt, const attempt_response& response, time_point now, actions& out);
+  void on_send_failed(attempt_id attempt, std::string_view reason, time_point now, actions& out);
+  void on_probe_response(node_id node, service_ref service, const rpc::load_report& load, time_point now);
 
-  // --- What became of a node -----------------------------------------------------------------------
+  // --- Node events ------------------------------------------------------------------------------------
 
-  /// Whether a call that is parked is for this node alone.
-  bool is_awaited(node_id node) const;
-  /// The node may take calls: whoever is parked begins anew, where any of these is for a service of its.
+  /// Returns true if a call that only `node` may execute is waiting for that node to become usable.
+  bool has_parked_call_for(node_id node) const;
+  /// Handles a node that may have become usable. If any call is waiting for a replica of one of the node's
+  /// services, tries again to send all waiting (parked) calls.
   void restart_parked(node_id id, time_point now, actions& out);
-  /// The node is silent or gone: safe calls whose only attempts are there get a backup elsewhere at once.
-  void back_up_attempts_on(node_id node, time_point now, actions& out);
-  /// The link to the node broke, and with it all attempts there are lost.
-  void lose_attempts_on(node_id node, std::string_view why, time_point now, actions& out);
+  /// Handles a node that is unresponsive or has left. Immediately hedges the idempotent calls that have an
+  /// attempt on it and none on a responsive node.
+  void hedge_attempts_on(node_id node, time_point now, actions& out);
+  /// Handles a broken connection by marking all attempts in flight on `node` as lost.
+  void lose_attempts_on(node_id node, std::string_view reason, time_point now, actions& out);
   std::vector<attempt_id> attempts_on(node_id node) const;
   bool is_in_flight(attempt_id attempt, node_id node) const;
-  void lose_attempt(attempt_id attempt, node_id node, std::string_view why, time_point now, actions& out);
+  void lose_attempt(attempt_id attempt, node_id node, std::string_view reason, time_point now, actions& out);
 
-  // --- Time ----------------------------------------------------------------------------------------
+  // --- Timers -----------------------------------------------------------------------------------------
 
   void tick(time_point now, actions& out);
   time_point next_deadline() const { return wheel_.next_deadline(); }
 
-  // --- Seeing --------------------------------------------------------------------------------------
+  // --- Introspection ----------------------------------------------------------------------------------
 
   std::span<const attempt_record> history(call_id id) const;
-  std::uint32_t under_way() const { return slab_.live(); }
+  std::uint32_t calls_in_flight() const { return slab_.live_count(); }
   const recent_calls& recent() const { return recent_; }
-  void open(tap wanted, time_point now) { recent_.open_tap(std::move(wanted), now); }
+  void open_tap(tap filter, time_point now) { recent_.open_tap(std::move(filter), now); }
 
   struct counters {
     std::uint64_t calls = 0, attempts = 0, failovers = 0, stall_hedges = 0, hedges = 0, throttled = 0,
                   failed = 0, budget_exhausted = 0, probes = 0, probe_responses = 0, redirects = 0,
                   misrouted_responses = 0;
   };
-  const counters& counted() const { return counted_; }
+  const counters& stats() const { return counters_; }
 
  private:
-  /// Who pays for a repeat: nobody, as nothing happened anywhere; nobody, if it is the call's first; or else
-  /// the service's budget.
-  enum class payment : std::uint8_t { free, first_free, budget };
+  /// Whether a retry takes a token from the service's retry budget:
+  /// - `free`: never. For requests that were not sent, or that a replica returned to be sent elsewhere.
+  /// - `first_free`: yes, except for the call's first retry of this kind.
+  /// - `budget`: always.
+  enum class retry_cost : std::uint8_t { free, first_free, budget };
   enum class launched : bool { no, yes };
 
-  // Beginning, also anew
-  /// An attempt at any replica that may take it; where there is none, the call is parked.
+  // --- Starting attempts ------------------------------------------------------------------------------
+  /// Starts an attempt on any eligible replica. If no replica is eligible, parks the call until one is.
   void start(call_state& call, time_point now, actions& out);
-  /// Whether the replica that its key prefers gets its link within a moment. Reaches out for it.
+  /// Returns true if the call should wait briefly because the replica that its affinity key maps to is still
+  /// connecting. Starts that connection if the replica is not among those that this node normally connects
+  /// to.
   bool waits_for_affinity_peer(const call_state& call, time_point now, actions& out);
-  /// An attempt at a replica that this call has not tried.
-  launched try_fresh(call_state& call, time_point now, actions& out);
+  /// Starts an attempt on a replica that the call has not tried yet, if there is one.
+  launched try_untried_replica(call_state& call, time_point now, actions& out);
   void launch(call_state& call, const balancing::picked_replica& picked, time_point now, actions& out);
-  /// Waits for somebody who can take it, if anybody may come; else the call ends.
+  /// Makes the call wait for a usable replica. Calls that wait because send buffers are full may hold at most
+  /// `max_pending_bytes` of parameters in total; a call that would exceed this limit fails instead.
   void park(call_state& call, time_point now, actions& out);
 
-  // Virtual actors
-  /// An attempt at its key's owner, or at a replica that knows who that is.
-  void seek_owner(call_state& call, time_point now, actions& out);
+  /// Sends a call for a virtual actor to the node that is believed to own the actor. If that node is
+  /// unusable, sends the call to another replica, which can report the current owner.
+  void send_to_owner(call_state& call, time_point now, actions& out);
 
-  // Probes
-  /// Sends the probes that the service's picks have earned.
+  /// Sends the load probes that are due for the service.
   void send_probes(service_ref service, time_point now, actions& out);
 
-  // Timers
-  /// Keeps the services' counts of parked calls.
-  void set_phase(call_state& call, phase to);
-  void leave_parking(call_state& call);
-  /// The call is looked at again at its `wake`, or at its deadline if that is earlier.
-  void arm(call_state& call);
-  /// What its phase says is to be done at that time.
-  void wake(call_state& call, time_point now, actions& out);
+  // --- Timers -----------------------------------------------------------------------------------------
+  /// Changes the call's phase, and updates its service's count of calls that are waiting for a replica.
+  void set_phase(call_state& call, phase new_phase);
+  void unpark(call_state& call);
+  /// Sets the call's timer to the earlier of `wake_at` and the deadline.
+  void arm_timer(call_state& call);
+  /// Handles the call's timer. Depending on the call's state, this fails the call, starts an attempt, or
+  /// considers hedging.
+  void on_timer(call_state& call, time_point now, actions& out);
 
-  // Ending
-  /// Ends it for its deadline, and says as much of the attempts under way.
+  // --- Finishing calls --------------------------------------------------------------------------------
+  /// Fails a call whose deadline has passed, and records its in-flight attempts as timed out.
   void expire(call_state& call, time_point now, actions& out);
-  /// Ends it, withdraws the attempts under way, and frees its slot.
+  /// Ends the call: cancels its in-flight attempts, frees its state and appends a `finish` action to `out`.
   void finish_call(call_state& call, attempt_id winner, error failure, time_point now, actions& out);
 
-  // Second attempts beside the first
-  /// Attempts have taken several times as long as is usual: they are backed up, unless that is their work.
-  void look_at_stalled(call_state& call, time_point now, actions& out);
-  /// A further attempt for a call whose attempts have stalled or were lost, if there is somebody to make it
-  /// at and it can be paid for; else it is tried again in a while.
-  void back_up(call_state& call, time_point now, actions& out);
-  /// A second attempt for a call that is slower than usual.
-  void hedge(call_state& call, time_point now, actions& out);
+  // --- Hedging ----------------------------------------------------------------------------------------
+  /// Handles a call whose attempts have gone unusually long without a response. Sends another attempt (a
+  /// stall hedge), unless the replica is responsive and this request merely seems to be expensive.
+  void check_stalled(call_state& call, time_point now, actions& out);
+  /// Sends an extra attempt to another replica, because the call's current attempts seem stuck or were lost.
+  /// If no replica or no retry budget is available, tries again later.
+  void try_stall_hedge(call_state& call, time_point now, actions& out);
+  /// Sends a hedged attempt for a call that has exceeded the method's p95 latency, unless the hedge budget is
+  /// exhausted or the service is overloaded.
+  void try_hedge(call_state& call, time_point now, actions& out);
 
-  // Attempts in place of one that failed (call_manager_retries.cpp)
-  /// The attempt has ended without an answer: whether there may be another one, and at whose cost.
-  void failed(call_state& call, std::size_t attempt, time_point now, actions& out);
-  /// Makes that one, at once or after a wait; or ends the call.
-  void repeat(call_state& call, const attempt_record& last, payment by, time_point now, actions& out);
-  /// The attempt was refused as UNIMPLEMENTED: another replica is asked, where one may have the method.
-  void seek_method(call_state& call, std::size_t attempt, time_point now, actions& out);
-  /// The attempt was not executed, and `owner` is said to have the key; nobody: that is not known there.
+  // --- Retries (call_manager_retries.cpp) -------------------------------------------------------------
+  /// Handles an attempt that ended without a result. Decides whether the call may be retried, and whether the
+  /// retry is charged to the retry budget.
+  void on_attempt_failed(call_state& call, std::size_t attempt, time_point now, actions& out);
+  /// Retries the call, immediately or after a backoff. Fails the call if a limit prevents the retry.
+  void retry_call(call_state& call, const attempt_record& last, retry_cost cost, time_point now,
+                  actions& out);
+  /// Handles an UNIMPLEMENTED rejection by trying another replica, if one may have the method.
+  void retry_unimplemented(call_state& call, std::size_t attempt, time_point now, actions& out);
+  /// Retries a call that a replica rejected because `owner` owns the virtual actor. `owner` is 0 if the
+  /// replica does not know the owner.
   void follow_owner(call_state& call, std::size_t attempt, node_id owner, time_point now, actions& out);
-  /// False where the repeat may not be made; then the call has ended.
-  bool pay_for_repeat(call_state& call, const attempt_record& last, payment by, time_point now, actions& out);
-  void wait_to_repeat(call_state& call, const attempt_record& last, payment by, time_point now);
+  /// Checks the call's attempt limit and charges the retry to the service's retry budget. If the retry is not
+  /// allowed, fails the call and returns false.
+  bool charge_retry(call_state& call, const attempt_record& last, retry_cost cost, time_point now,
+                    actions& out);
+  void schedule_retry(call_state& call, const attempt_record& last, retry_cost cost, time_point now);
 
   service_state& service_of(const call_state& call) { return services_[call.spec.service]; }
   failure_view view_of(const call_state& call, time_point now) const {
@@ -161,10 +174,10 @@ class call_manager {
   peer_manager& peers_;
   random_source& random_;
   call_slab slab_;
-  timer_wheel wheel_;              // by slot
-  std::size_t waiting_bytes_ = 0;  // of calls for which every connection was full
-  std::vector<std::uint32_t> due_;
-  counters counted_;
+  timer_wheel wheel_;              // one timer for each call in `slab_`
+  std::size_t pending_bytes_ = 0;  // total parameter size of the calls waiting for send buffer space
+  std::vector<std::uint32_t> due_slots_;
+  counters counters_;
   recent_calls recent_;
 };
 

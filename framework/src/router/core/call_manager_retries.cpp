@@ -1,4 +1,5 @@
-// What follows an attempt's outcome: the end of its call, or another attempt in its place.
+// The part of `call_manager` that handles the outcome of an attempt, by either finishing the call or retrying
+// it.
 #include <algorithm>
 
 #include "router/core/attempt.hpp"
@@ -11,13 +12,14 @@ namespace troupe::router {
 
 namespace {
 
-// Replicas that were lost while they executed a call: so many, and it may be what ends them. It gets one
-// further attempt, after a pause: where they were ended by something else, that is over by then.
-constexpr std::uint32_t lost_suspected = 2;
-constexpr duration suspect_pause = 500ms;
+// If this many replicas were lost while executing a call, the call itself may be crashing them (a poison
+// call). It then gets only one more attempt, after a pause in case the cause was an unrelated outage.
+constexpr std::uint32_t poison_call_losses = 2;
+constexpr duration poison_call_pause = 500ms;
 
-/// Whether the whole service is overloaded, so that a retry would only add load. One replica's rejection or
-/// advice does not show that. The router must also be throttling the service, or have no other replica.
+/// Returns true if the whole service seems overloaded, so that a retry would only add load. One replica's
+/// rejection or do-not-retry advice is not enough: the router must also be throttling calls to the service,
+/// or have no other replica to try.
 bool is_service_overloaded(const call_state& call, const attempt_record& last, service_state& service,
                            random_source& random, time_point now) {
   const auto is_throttling = [&] {
@@ -32,221 +34,234 @@ bool is_service_overloaded(const call_state& call, const attempt_record& last, s
 }
 
 struct found_attempt {
-  call_state* call = nullptr;  // null: nobody waits for it any more
+  call_state* call = nullptr;  // null if the attempt is no longer in flight
   std::size_t index = 0;
 };
 
-found_attempt find_attempt(call_slab& among, attempt_id attempt) {
-  call_state* call = among.find(call_state::call_of(attempt));
+found_attempt find_attempt(call_slab& slab, attempt_id attempt) {
+  call_state* call = slab.find(call_state::call_of(attempt));
   const std::size_t index = call_state::index_of(attempt);
-  if (call == nullptr || index >= call->states.size() || !call->states[index].under_way) return {};
+  if (call == nullptr || index >= call->states.size() || !call->states[index].in_flight) return {};
   return {call, index};
 }
 
 }  // namespace
 
-// --- What comes back ----------------------------------------------------------------------------------
+// --- Attempt outcomes -------------------------------------------------------------------------------
 
-void call_manager::answered(attempt_id attempt, const attempt_response& said, time_point now, actions& out) {
+void call_manager::on_response(attempt_id attempt, const attempt_response& response, time_point now,
+                               actions& out) {
   const auto [call, index] = find_attempt(slab_, attempt);
   if (call == nullptr) return;
-  if (said.from && said.from != call->records[index].node) {
-    ++counted_.misrouted_responses;
+  if (response.from && response.from != call->records[index].node) {
+    ++counters_.misrouted_responses;
     return;
   }
-  attempt_response counted = said;
-  // Who was not asked to, and says it all the same, refuses.
-  if (said.outcome == retry::attempt_outcome::redirected &&
+  attempt_response effective = response;
+  // A replica may send a request back unexecuted for another replica to handle (a redirect), but only if the
+  // request allowed that. Otherwise, treat the response as a rejection.
+  if (response.outcome == retry::attempt_outcome::redirected &&
       call->states[index].picked.redirect_threshold == 0)
-    counted.outcome = retry::attempt_outcome::rejected;
+    effective.outcome = retry::attempt_outcome::rejected;
   attempt_record& record = call->records[index];
-  record.outcome = counted.outcome;
-  record.code = counted.code;
+  record.outcome = effective.outcome;
+  record.code = effective.code;
   const attempt_state& state = call->states[index];
   service_state& service = service_of(*call);
-  if (is_replica_there(state, service) &&
-      service.replicas.is(state.picked.replica, balancing::health_flag::unresponsive))
-    peers_.heard_from(record.node);
-  note_overload(*call, index, counted, service, now);
-  end_attempt(*call, index, outcome_of(counted), counted.load, service, now);
+  if (is_replica_present(state, service) &&
+      service.replicas.has_flag(state.picked.replica, balancing::health_flag::unresponsive))
+    peers_.mark_responsive(record.node);
+  record_overload(*call, index, effective, service, now);
+  end_attempt(*call, index, classify_response(effective), effective.load, service, now);
   if (record.outcome == retry::attempt_outcome::responded) {
-    if (call->has_owner) service.owners->note(*call->spec.affinity, record.node);
+    if (call->has_owner) service.owners->set_owner(*call->spec.affinity, record.node);
     return finish_call(*call, attempt, {}, now, out);
   }
-  record.note = counted.message;
-  if (call->has_owner && will_be_back(record)) return follow_owner(*call, index, said.owner, now, out);
-  if (call->spec.pinned_node && said.owner && said.owner != record.node)
+  record.note = effective.message;
+  if (call->has_owner && is_temporarily_unavailable(record))
+    return follow_owner(*call, index, response.owner, now, out);
+  if (call->spec.pinned_node && response.owner && response.owner != record.node)
     return finish_call(*call, {}, {code::failed_precondition, record.note}, now, out);
-  if (record.outcome == retry::attempt_outcome::redirected) call->bounced = true, ++counted_.redirects;
-  if (counted.advice == rpc::retry_advice::do_not_retry) call->advice = counted.advice;
-  failed(*call, index, now, out);
+  if (record.outcome == retry::attempt_outcome::redirected) call->redirected = true, ++counters_.redirects;
+  if (effective.advice == rpc::retry_advice::do_not_retry) call->advice = effective.advice;
+  on_attempt_failed(*call, index, now, out);
 }
 
-void call_manager::unsent(attempt_id attempt, std::string_view why, time_point now, actions& out) {
+void call_manager::on_send_failed(attempt_id attempt, std::string_view reason, time_point now, actions& out) {
   const auto [call, index] = find_attempt(slab_, attempt);
   if (call == nullptr) return;
   call->records[index].outcome = retry::attempt_outcome::never_sent;
   call->records[index].code = code::unavailable;
-  call->records[index].note = why;
+  call->records[index].note = reason;
   end_attempt(*call, index, balancing::outcome::lost, nullptr, service_of(*call), now);
-  failed(*call, index, now, out);
+  on_attempt_failed(*call, index, now, out);
 }
 
-void call_manager::lose_attempts_on(node_id node, std::string_view why, time_point now, actions& out) {
+void call_manager::lose_attempts_on(node_id node, std::string_view reason, time_point now, actions& out) {
   for (std::uint32_t slot = 1; slot < slab_.size(); ++slot) {
     call_state& call = slab_.at(slot);
-    if (call.phase != phase::under_way || !call.may_have_attempt_on(node)) continue;
+    if (call.phase != phase::in_flight || !call.may_have_attempt_on(node)) continue;
     for (std::size_t i = 0; i < call.states.size(); ++i) {
-      if (!call.states[i].under_way || call.records[i].node != node) continue;
-      lose_attempt(call.attempt(i), node, why, now, out);
-      break;  // the call has moved on; another attempt of it on the same link cannot exist
+      if (!call.states[i].in_flight || call.records[i].node != node) continue;
+      lose_attempt(call.attempt(i), node, reason, now, out);
+      break;  // a call has at most one attempt in flight on a node
     }
   }
 }
 
-void call_manager::lose_attempt(attempt_id attempt, node_id node, std::string_view why, time_point now,
+void call_manager::lose_attempt(attempt_id attempt, node_id node, std::string_view reason, time_point now,
                                 actions& out) {
   const auto [call, index] = find_attempt(slab_, attempt);
   if (call == nullptr || call->records[index].node != node) return;
   call->records[index].outcome = retry::attempt_outcome::lost;
   call->records[index].code = code::unavailable;
-  call->records[index].note = why.empty() ? "connection lost after sending" : std::string(why);
+  call->records[index].note = reason.empty() ? "connection lost after sending" : std::string(reason);
   end_attempt(*call, index, balancing::outcome::lost, nullptr, service_of(*call), now);
-  failed(*call, index, now, out);
+  on_attempt_failed(*call, index, now, out);
 }
 
 std::vector<attempt_id> call_manager::attempts_on(node_id node) const {
   std::vector<attempt_id> attempts;
   for (std::uint32_t slot = 1; slot < slab_.size(); ++slot) {
     const call_state& call = slab_.at(slot);
-    if (call.phase != phase::under_way) continue;
+    if (call.phase != phase::in_flight) continue;
     for (std::size_t i = 0; i < call.states.size(); ++i)
-      if (call.states[i].under_way && call.records[i].node == node) attempts.push_back(call.attempt(i));
+      if (call.states[i].in_flight && call.records[i].node == node) attempts.push_back(call.attempt(i));
   }
   return attempts;
 }
 
 bool call_manager::is_in_flight(attempt_id attempt, node_id node) const {
-  const call_state* call = slab_.find_ended(call_state::call_of(attempt));
+  const call_state* call = slab_.find_including_ended(call_state::call_of(attempt));
   const std::size_t index = call_state::index_of(attempt);
-  return call != nullptr && index < call->states.size() && call->states[index].under_way &&
+  return call != nullptr && index < call->states.size() && call->states[index].in_flight &&
          call->records[index].node == node;
 }
 
-// --- In place of an attempt that failed ---------------------------------------------------------------
+// --- Retries ----------------------------------------------------------------------------------------
 
-void call_manager::failed(call_state& call, std::size_t attempt, time_point now, actions& out) {
-  if (call.outstanding > 0) {
-    // The other attempt may still answer. If that one had stalled, this one was its backup: get another.
-    if (call.backup == call_state::backup::none) return;
-    call.backup = call_state::backup::wanted;
-    return back_up(call, now, out);
+void call_manager::on_attempt_failed(call_state& call, std::size_t attempt, time_point now, actions& out) {
+  if (call.attempts_in_flight > 0) {
+    // Another attempt is still in flight, so no retry is needed. If the call was already hedged because it
+    // seemed stuck, send a new hedge to replace the failed attempt.
+    if (call.stall_hedge == call_state::stall_hedge::none) return;
+    call.stall_hedge = call_state::stall_hedge::needed;
+    return try_stall_hedge(call, now, out);
   }
   const attempt_record last = call.records[attempt];
   switch (retry::decide(last.outcome, call.spec.traits.idempotency)) {
-    case retry::retry_decision::at_once:
-      return repeat(call, last, payment::free, now, out);
+    case retry::retry_decision::always_free:
+      return retry_call(call, last, retry_cost::free, now, out);
     case retry::retry_decision::free_once:
-      if (last.code == code::unimplemented) return seek_method(call, attempt, now, out);
-      if (will_be_back(last)) call.exempt_from_attempt_limit(attempt);
-      return repeat(call, last, payment::first_free, now, out);
+      if (last.code == code::unimplemented) return retry_unimplemented(call, attempt, now, out);
+      if (is_temporarily_unavailable(last)) call.exempt_from_attempt_limit(attempt);
+      return retry_call(call, last, retry_cost::first_free, now, out);
     case retry::retry_decision::from_budget:
-      // All calls of a dead owner are lost at once, and for the next one they are no repeats.
-      return repeat(call, last, call.has_owner ? payment::first_free : payment::budget, now, out);
-    case retry::retry_decision::not_repeatable:
-      return finish_call(call, {}, not_repeated(view_of(call, now), last), now, out);
-    case retry::retry_decision::final_answer:
+      // When a node that owns virtual actors dies, all calls to those actors are lost at once. Retrying them
+      // is not extra load for the next owner, so the first retry is not charged to the retry budget.
+      return retry_call(call, last, call.has_owner ? retry_cost::first_free : retry_cost::budget, now, out);
+    case retry::retry_decision::not_retryable:
+      return finish_call(call, {}, non_idempotent_error(view_of(call, now), last), now, out);
+    case retry::retry_decision::final_response:
       return;
   }
 }
 
-// A redirect is not a failure, so it uses neither an attempt nor the retry budget.
+// Resends a call that reached a replica that does not own its virtual actor. That is not a failure, so the
+// new attempt counts against neither `max_attempts` nor the retry budget.
 void call_manager::follow_owner(call_state& call, std::size_t attempt, node_id owner, time_point now,
                                 actions& out) {
-  constexpr std::uint8_t immediate_redirects = 3;
-  service_of(call).owners->note(*call.spec.affinity, owner);
+  constexpr std::uint8_t max_immediate_redirects = 3;
+  service_of(call).owners->set_owner(*call.spec.affinity, owner);
   call.exempt_from_attempt_limit(attempt);
   const attempt_record last = call.records[attempt];
-  if (call.excused <= immediate_redirects && owner != last.node) return start(call, now, out);
-  wait_to_repeat(call, last, payment::free, now);
-  call.wake = redirect_retry_time(call, last, call.wake, now);
-  arm(call);
+  if (call.exempt_attempts <= max_immediate_redirects && owner != last.node) return start(call, now, out);
+  schedule_retry(call, last, retry_cost::free, now);
+  call.wake_at = redirect_retry_time(call, last, call.wake_at, now);
+  arm_timer(call);
 }
 
-// A replica that lacks a method lacks it in a moment, too: only links to others are waited for. Neither
-// attempts nor budget are spent, as an upgrade is no failure; what bounds it is how many a call remembers to
-// have asked.
-void call_manager::seek_method(call_state& call, std::size_t attempt, time_point now, actions& out) {
+// Retries on another replica without a backoff, because a replica that lacks a method will still lack it
+// later. Missing methods are normal during a rolling upgrade, so these retries count against neither
+// `max_attempts` nor the retry budget. `max_uncounted_attempts` bounds them instead.
+void call_manager::retry_unimplemented(call_state& call, std::size_t attempt, time_point now, actions& out) {
   if (now >= call.spec.deadline) return expire(call, now, out);
   call.exempt_from_attempt_limit(attempt);
-  const bool may_find = !call.is_pinned() && call.excused < call_state::uncounted_recorded_max &&
-                        !service_of(call).availability.all_lack(call.method_key());
-  if (may_find && try_fresh(call, now, out) == launched::yes) return;
-  if (may_find && peers_.is_dialing()) {
+  const bool may_exist_elsewhere = !call.is_pinned() &&
+                                   call.exempt_attempts < call_state::max_uncounted_attempts &&
+                                   !service_of(call).availability.is_missing_everywhere(call.method_key());
+  if (may_exist_elsewhere && try_untried_replica(call, now, out) == launched::yes) return;
+  if (may_exist_elsewhere && peers_.is_dialing()) {
     set_phase(call, phase::parked);
-    call.wake = now + settings_.connect_wait_timeout;
-    return arm(call);
+    call.wake_at = now + settings_.connect_wait_timeout;
+    return arm_timer(call);
   }
-  finish_call(call, {}, method_missing(view_of(call, now), call.records[attempt]), now, out);
+  finish_call(call, {}, unimplemented_error(view_of(call, now), call.records[attempt]), now, out);
 }
 
-void call_manager::repeat(call_state& call, const attempt_record& last, payment by, time_point now,
-                          actions& out) {
+void call_manager::retry_call(call_state& call, const attempt_record& last, retry_cost cost, time_point now,
+                              actions& out) {
   if (now >= call.spec.deadline) return expire(call, now, out);
   if (is_service_overloaded(call, last, service_of(call), random_, now)) {
     call.advice = rpc::retry_advice::do_not_retry;
-    return finish_call(call, {}, told_not_to_retry(view_of(call, now), last), now, out);
+    return finish_call(call, {}, service_overloaded_error(view_of(call, now), last), now, out);
   }
-  if (call.advice == rpc::retry_advice::do_not_retry && by == payment::first_free) by = payment::budget;
-  if (by != payment::free) {
-    if (!pay_for_repeat(call, last, by, now, out)) return;
-  } else if (last.outcome == retry::attempt_outcome::never_sent && call.unsent < 100) {
-    ++call.unsent;
+  if (call.advice == rpc::retry_advice::do_not_retry && cost == retry_cost::first_free)
+    cost = retry_cost::budget;
+  if (cost != retry_cost::free) {
+    if (!charge_retry(call, last, cost, now, out)) return;
+  } else if (last.outcome == retry::attempt_outcome::never_sent && call.consecutive_unsent < 100) {
+    ++call.consecutive_unsent;
   }
-  const bool immediate = !call.has_owner && (by == payment::free || call.failovers == 1);
-  if (immediate && try_fresh(call, now, out) == launched::yes) return;
+  const bool immediate = !call.has_owner && (cost == retry_cost::free || call.failovers == 1);
+  if (immediate && try_untried_replica(call, now, out) == launched::yes) return;
   if (!pick_replica(call, balancing::pick_args::reuse_policy::last_resort, service_of(call), random_, now))
     return park(call, now, out);
-  wait_to_repeat(call, last, by, now);
+  schedule_retry(call, last, cost, now);
 }
 
-bool call_manager::pay_for_repeat(call_state& call, const attempt_record& last, payment by, time_point now,
-                                  actions& out) {
+bool call_manager::charge_retry(call_state& call, const attempt_record& last, retry_cost cost, time_point now,
+                                actions& out) {
   service_state& service = service_of(call);
-  const bool suspected = call.lost() >= lost_suspected;
-  if (call.reached() >= service.repeating.max_attempts || call.lost() > lost_suspected) {
-    const auto why = suspected ? ends_replicas : attempts_used;
-    finish_call(call, {}, why(view_of(call, now), last), now, out);
+  const bool may_be_poison = call.lost_attempts() >= poison_call_losses;
+  if (call.counted_attempts() >= service.retry_options.max_attempts ||
+      call.lost_attempts() > poison_call_losses) {
+    const auto make_error = may_be_poison ? poison_call_error : attempts_exhausted_error;
+    finish_call(call, {}, make_error(view_of(call, now), last), now, out);
     return false;
   }
-  if (by == payment::first_free && call.free == call_state::free_failover::unused) {
-    call.free = call_state::free_failover::used;
+  if (cost == retry_cost::first_free && call.free_retry == call_state::free_retry_state::unused) {
+    call.free_retry = call_state::free_retry_state::used;
   } else if (!service.budget.spend(now)) {
-    ++counted_.budget_exhausted;
-    finish_call(call, {}, budget_empty(view_of(call, now), last), now, out);
+    ++counters_.budget_exhausted;
+    finish_call(call, {}, budget_exhausted_error(view_of(call, now), last), now, out);
     return false;
   }
   if (call.failovers < 255) ++call.failovers;
-  ++counted_.failovers;
-  call.unsent = 0;
+  ++counters_.failovers;
+  call.consecutive_unsent = 0;
   return true;
 }
 
-// Only replicas that have been tried are left, or it is not the first failover: not in step, not at once.
-void call_manager::wait_to_repeat(call_state& call, const attempt_record& last, payment by, time_point now) {
-  set_phase(call, phase::waiting);
+// Schedules a retry after a backoff. Only a call's first retry skips the backoff, and only if an untried
+// replica is left. The delay has jitter, so that calls that failed together do not retry together.
+void call_manager::schedule_retry(call_state& call, const attempt_record& last, retry_cost cost,
+                                  time_point now) {
+  set_phase(call, phase::backoff);
   const duration remaining = call.spec.deadline - now;
   const service_state& service = service_of(call);
-  if (call.lost() >= lost_suspected) {
-    call.wake = now + std::min(suspect_pause, remaining / 2);
-  } else if (will_be_back(last)) {
-    call.wake = now + retry::wait_for_return(service.repeating, call.excused, remaining, random_);
+  if (call.lost_attempts() >= poison_call_losses) {
+    call.wake_at = now + std::min(poison_call_pause, remaining / 2);
+  } else if (is_temporarily_unavailable(last)) {
+    call.wake_at =
+        now + retry::unavailable_backoff(service.retry_options, call.exempt_attempts, remaining, random_);
   } else {
-    const std::uint32_t failover = std::max(2u, by == payment::free ? call.unsent + 1u : call.failovers);
+    const std::uint32_t failover =
+        std::max(2u, cost == retry_cost::free ? call.consecutive_unsent + 1u : call.failovers);
     const duration median = service.replicas.median_round_trip(call.group());
-    call.wake = now + retry::backoff(service.repeating, failover, median, remaining, random_);
+    call.wake_at = now + retry::backoff(service.retry_options, failover, median, remaining, random_);
   }
-  arm(call);
+  arm_timer(call);
 }
 
 }  // namespace troupe::router

@@ -1,4 +1,5 @@
-// What is noted of a call for whoever asks later (recent_calls.hpp): whether it is worth keeping, and what.
+// Tail-based sampling of calls. Decides which finished calls are worth keeping for diagnostics, and copies
+// them into `recent_calls`.
 #pragma once
 
 #include <cstddef>
@@ -15,17 +16,19 @@
 
 namespace troupe::router {
 
-/// The terms of the attempt's score, as they are now that its replica has been picked; of calls that will be
-/// remembered, since the terms cost as much again as the pick.
-void note_terms(call_state& call, std::size_t attempt, service_state& service);
+/// Saves the breakdown of the picked replica's score in the attempt, for `troupe explain`. Computing it costs
+/// as much as picking the replica, so it is skipped for a first attempt unless the call's trace is sampled.
+void capture_score_terms(call_state& call, std::size_t attempt, service_state& service);
 
-/// Of a call that has just ended; nothing for one that went as nearly all do. `winner` is as in `finish`.
-/// `ended_as`: where there is none.
-std::optional<recent_call::reason> worth_remembering(const call_state& call, attempt_id winner, code ended_as,
-                                                     const service_state& service, time_point now);
+/// Returns why a call that has just finished should be kept in the log of recent calls, or `nullopt` if it
+/// should not. `winner` is the attempt that produced the result. If `winner` is 0, `failure_code` is the
+/// call's status.
+std::optional<recent_call::reason> reason_to_record(const call_state& call, attempt_id winner,
+                                                    code failure_code, const service_state& service,
+                                                    time_point now);
 
-/// Keeps the call that has just ended.
-void remember(recent_calls& kept, recent_call::reason why, const call_state& call, attempt_id winner,
-              const error& failure, const service_state& service, const node_table& nodes, time_point now);
+/// Adds a call that has just finished to `recent`.
+void record_call(recent_calls& recent, recent_call::reason reason, const call_state& call, attempt_id winner,
+                 const error& failure, const service_state& service, const node_table& nodes, time_point now);
 
 }  // namespace troupe::router

@@ -1,7 +1,7 @@
-// Where the calls under way are kept: slots that are reused, so that a call costs no allocation and an id
-// that comes back from the wire finds its call in O(1), or nothing when the call has ended.
+// A slab allocator for the state of outgoing calls. Slots are reused, so a call normally allocates no memory.
+// Looking up a call by ID is O(1), and the generation in the ID detects a call that has already ended:
 //
-// call_id = generation << 24 | slot.
+//   call_id = generation << 24 | slot
 #pragma once
 
 #include <cstdint>
@@ -13,33 +13,37 @@ namespace troupe::router {
 
 class call_slab {
  public:
-  /// Slot 0 is for calls that end at once for lack of a slot; so `max_calls` - 1 can be under way.
+  /// Creates a slab that holds up to `max_calls - 1` calls. The remaining entry, slot 0, is reserved for
+  /// calls that are rejected because the slab is full.
   explicit call_slab(std::uint32_t max_calls);
 
-  /// A fresh call in a free slot, parked; null when all are taken.
+  /// Allocates the state for a new call, initially `parked` (waiting for a replica). Returns null if the slab
+  /// is full.
   call_state* acquire();
-  /// The call in slot 0, under a new id.
-  call_state& refuse();
-  /// REQUIRES: the call has not ended, and no attempt of it is under way.
+  /// Returns the reserved slot 0 with a new call ID, for a call that is rejected because the slab is full.
+  call_state& acquire_overflow_slot();
+  /// Marks the call as ended and frees its slot. REQUIRES: the call has not ended and has no attempt in
+  /// flight.
   void release(call_state& call);
 
-  /// Null when it has ended.
+  /// Returns null if the call has ended.
   call_state* find(call_id id) {
     const std::uint32_t slot = slot_of(id);
-    const bool is_there = slot < calls_.size() && calls_[slot].id == id;
-    return is_there && calls_[slot].phase != phase::ended ? &calls_[slot] : nullptr;
+    const bool is_match = slot < calls_.size() && calls_[slot].id == id;
+    return is_match && calls_[slot].phase != phase::ended ? &calls_[slot] : nullptr;
   }
-  /// By id, also when it has just ended.
-  const call_state* find_ended(call_id id) const {
+  /// Like `find`, but also returns a call that has ended, until its slot is reused.
+  const call_state* find_including_ended(call_id id) const {
     const std::uint32_t slot = slot_of(id);
     return slot < calls_.size() && calls_[slot].id == id ? &calls_[slot] : nullptr;
   }
   call_state& at(std::uint32_t slot) { return calls_[slot]; }
   const call_state& at(std::uint32_t slot) const { return calls_[slot]; }
 
-  /// Slots ever used, 0 included: what a scan has to look at.
+  /// The number of call slots allocated so far, including the reserved slot 0. A scan over all calls must
+  /// cover the indices below this number.
   std::uint32_t size() const { return static_cast<std::uint32_t>(calls_.size()); }
-  std::uint32_t live() const { return live_; }
+  std::uint32_t live_count() const { return live_count_; }
 
   static std::uint32_t slot_of(call_id id) { return static_cast<std::uint32_t>(id.value & slot_mask); }
 
@@ -47,13 +51,14 @@ class call_slab {
   static constexpr unsigned slot_bits = 24;
   static constexpr std::uint64_t slot_mask = (std::uint64_t{1} << slot_bits) - 1;
 
-  /// What stands in the slot becomes a call that has just begun, under the slot's next id.
-  void renew(std::uint32_t slot);
+  /// Resets the slot for a new call, and increments the generation in its call ID so that old IDs no longer
+  /// match.
+  void reset_slot(std::uint32_t slot);
 
-  std::uint32_t calls_max_;
-  std::uint32_t live_ = 0;
+  std::uint32_t max_calls_;
+  std::uint32_t live_count_ = 0;
   std::vector<call_state> calls_;
-  std::vector<std::uint32_t> free_;
+  std::vector<std::uint32_t> free_slots_;
 };
 
 }  // namespace troupe::router

@@ -2,37 +2,38 @@
 
 namespace troupe::router {
 
-std::uint32_t call_state::reached() const {
-  std::uint32_t sum = 0;
-  for (std::size_t i = 0; i < records.size(); ++i) sum += counts(i) ? 1 : 0;
-  return sum;
+std::uint32_t call_state::counted_attempts() const {
+  std::uint32_t count = 0;
+  for (std::size_t i = 0; i < records.size(); ++i) count += counts_against_limit(i) ? 1 : 0;
+  return count;
 }
 
-std::uint32_t call_state::lost() const {
-  std::uint32_t sum = 0;
+std::uint32_t call_state::lost_attempts() const {
+  std::uint32_t count = 0;
   for (std::size_t i = 0; i < records.size(); ++i)
-    sum += !states[i].under_way && records[i].outcome == retry::attempt_outcome::lost &&
-           records[i].code == code::unavailable;
-  return sum;
+    count += !states[i].in_flight && records[i].outcome == retry::attempt_outcome::lost &&
+             records[i].code == code::unavailable;
+  return count;
 }
 
-std::size_t call_state::open(const balancing::picked_replica& picked, node_id node, time_point now) {
-  // So a call may go on trying until its deadline with four bits of attempt number.
-  if (!records.empty() && !counts(records.size() - 1) &&
-      records.size() - reached() >= uncounted_recorded_max) {
+std::size_t call_state::open_attempt(const balancing::picked_replica& picked, node_id node, time_point now) {
+  // Attempt numbers have only four bits, but attempts that do not count against `max_attempts` may repeat
+  // until the call's deadline. Once there are too many of those, overwrite the last one and reuse its number.
+  if (!records.empty() && !counts_against_limit(records.size() - 1) &&
+      records.size() - counted_attempts() >= max_uncounted_attempts) {
     records.pop_back();
     states.pop_back();
   }
-  TROUPE_INVARIANT(records.size() < attempts_recorded_max);
+  TROUPE_INVARIANT(records.size() < max_recorded_attempts);
   attempt_record& record = records.emplace_back();
   record.node = node;
   record.score = picked.score;
   record.started = record.ended = now;
-  // Until something better is known, it may have been executed.
+  // Until an outcome is reported, assume that the attempt may have been executed.
   record.outcome = retry::attempt_outcome::lost;
   states.push_back({picked, true, {}});
-  marks |= mark_of(node);
-  ++outstanding;
+  node_filter |= filter_bit(node);
+  ++attempts_in_flight;
   return records.size() - 1;
 }
 

@@ -1,7 +1,8 @@
-// One call under way, and its attempts.
+// The state of one outgoing call and its attempts.
 //
-// attempt_id = call_id << 4 | attempt number (1 to 15). So an id that comes back from the wire says which
-// call and which of its attempts it belongs to.
+// The attempt ID in a response identifies both the call and the attempt:
+//
+//   attempt_id = call_id << 4 | attempt number (1 to 15)
 #pragma once
 
 #include <cstddef>
@@ -20,91 +21,100 @@
 namespace troupe::router {
 
 enum class phase : std::uint8_t {
-  ended,      // the slot is free; its history stays readable until it is used again
-  parked,     // nobody reachable may take it
-  waiting,    // for its backoff
-  under_way,  // one attempt or more without an outcome
+  ended,      // finished; its attempts stay readable until this object is reused
+  parked,     // waiting for a usable replica
+  backoff,    // waiting for the retry delay to pass
+  in_flight,  // at least one attempt is in flight
 };
 
-/// What is known of an attempt beside its record.
+/// The internal state of an attempt, which complements its public `attempt_record`.
 struct attempt_state {
   balancing::picked_replica picked;
-  bool under_way = false;
-  std::optional<balancing::term_values> terms;  // of the score at the pick, where they were worth computing
-  bool excused =
-      false;  // refused by a replica that will be back, or lacks the method: not one of `max_attempts`
+  bool in_flight = false;
+  /// The components of the chosen replica's load-balancing score, if they were recorded for diagnostics.
+  std::optional<balancing::term_values> terms;
+  /// True if the attempt does not count against `max_attempts`, because the replica was temporarily
+  /// unavailable or lacked the method.
+  bool exempt = false;
 };
 
 struct call_state {
-  static constexpr std::uint32_t attempts_recorded_max = 15;  // four bits of the attempt id
-  static constexpr std::uint32_t uncounted_recorded_max =
-      attempts_recorded_max - retry::options::max_attempts_limit;
+  /// An `attempt_id` has only four bits for the attempt's number within its call.
+  static constexpr std::uint32_t max_recorded_attempts = 15;
+  static constexpr std::uint32_t max_uncounted_attempts =
+      max_recorded_attempts - retry::options::max_attempts_limit;
 
   call_id id;
   call_spec spec;
-  std::uint32_t method_index = 0;  // of spec.method in its service's method_table
-  time_point began{};
-  time_point wake{};  // when a stalled attempt is to be looked at, or a backoff ends
+  std::uint32_t method_index = 0;  // index of `spec.method` in the service's `method_table`
+  time_point started{};
+  time_point wake_at{};  // when to hedge, retry, or look for a usable replica again
   router::phase phase = phase::ended;
-  std::uint8_t outstanding = 0;  // attempts under way
-  std::uint8_t failovers = 0;    // attempts after a refusal or a loss
-  std::uint8_t unsent = 0;       // attempts that never left, in a row
-  std::uint8_t excused = 0;      // attempts that were
-  bool bounced = false;          // one attempt has, and no other may
-  bool sampled = false;          // as its trace is: remembered anyhow
-  bool has_owner = false;        // it is for a virtual actor
-  enum class free_failover : bool { unused, used } free = free_failover::unused;
-  enum class backup : std::uint8_t { none, wanted, made } backup = backup::none;
-  enum class hedge : std::uint8_t { none, awaited, settled } hedge = hedge::none;
+  std::uint8_t attempts_in_flight = 0;
+  std::uint8_t failovers = 0;           // retries after a rejected or lost attempt
+  std::uint8_t consecutive_unsent = 0;  // consecutive attempts that could not be sent
+  std::uint8_t exempt_attempts = 0;     // attempts that do not count against `max_attempts`
+  bool redirected = false;              // a busy replica has returned the request unexecuted
+  bool sampled = false;                 // the trace is sampled, so the call is always recorded
+  bool has_owner = false;               // the call targets a virtual actor
+  enum class free_retry_state : bool { unused, used } free_retry = free_retry_state::unused;
+  enum class stall_hedge : std::uint8_t { none, needed, sent } stall_hedge = stall_hedge::none;
+  enum class hedge : std::uint8_t { none, scheduled, decided } hedge = hedge::none;
   rpc::retry_advice advice = rpc::retry_advice::may_retry;
-  std::size_t waiting_bytes = 0;  // parked as every connection was full: its parameters
-  std::uint64_t marks = 0;  // of the nodes of its attempts: a scan for a node's calls skips most others by it
-  std::vector<attempt_record> records;  // parallel to `states`
+  std::size_t pending_bytes = 0;        // parameter size while waiting for send buffer space; otherwise 0
+  std::uint64_t node_filter = 0;        // Bloom filter of the attempts' nodes, to speed up scans by node
+  std::vector<attempt_record> records;  // one per attempt, in the same order as `states`
   std::vector<attempt_state> states;
 
   attempt_id attempt(std::size_t index) const { return {id.value << 4 | (index + 1)}; }
   static call_id call_of(attempt_id attempt) { return {attempt.value >> 4}; }
-  /// Of an attempt of a call; ids that came from elsewhere may have an index that no attempt has.
+  /// Returns the attempt's index within its call. The index is out of range if a peer sent an invalid ID.
   static std::size_t index_of(attempt_id attempt) { return static_cast<std::size_t>(attempt.value & 15) - 1; }
 
-  /// The group of methods that the call's counts for in the statistics.
+  /// Returns the index under which the load balancer keeps the statistics of this call's method.
   std::uint32_t group() const { return balancing::replica_set::group_of(method_index); }
-  /// The method as replicas advertise it.
+  /// Returns the hash that identifies this call's method in the method lists that replicas advertise.
   std::uint64_t method_key() const { return method_set::key_of(spec.method); }
-  /// One replica alone may execute it: what that one says tells nothing of the service.
+  /// Returns true if only one replica may execute the call, because the call names a node or targets a
+  /// virtual actor. A rejection of such a call does not indicate that the whole service is overloaded.
   bool is_pinned() const { return spec.pinned_node || has_owner; }
-  /// False where it certainly has no attempt on `node`; true now and then where it has none either.
-  bool may_have_attempt_on(node_id node) const { return (marks & mark_of(node)) != 0; }
-  /// Whether the attempt is one of those that retry::options::max_attempts bounds: it reached a replica, or
-  /// may have.
-  bool counts(std::size_t index) const {
+  /// Returns true if the call may have an attempt on `node`. False positives are possible, but false
+  /// negatives are not.
+  bool may_have_attempt_on(node_id node) const { return (node_filter & filter_bit(node)) != 0; }
+  /// Returns true if the attempt counts against `max_attempts`. It does not count if it was never sent, if
+  /// the replica returned it unexecuted for another replica to run (`redirected`), or if it is marked
+  /// `exempt`.
+  bool counts_against_limit(std::size_t index) const {
     return records[index].outcome != retry::attempt_outcome::never_sent &&
-           records[index].outcome != retry::attempt_outcome::redirected && !states[index].excused;
+           records[index].outcome != retry::attempt_outcome::redirected && !states[index].exempt;
   }
-  /// Attempts that count.
-  std::uint32_t reached() const;
-  /// Attempts whose link broke while they were under way. Two: it may be this call that ends its replicas.
-  std::uint32_t lost() const;
+  /// The number of attempts that count against `max_attempts`.
+  std::uint32_t counted_attempts() const;
+  /// The number of attempts whose connection broke while they were in flight. Two or more suggest that this
+  /// call crashes replicas.
+  std::uint32_t lost_attempts() const;
 
-  /// Notes an attempt at `node` that begins now; its index. Where many attempts never left or were excused,
-  /// the last of them lends its number to this one: no answer to it will come.
-  /// REQUIRES: fewer than attempts_recorded_max are recorded, or the last one does not count.
-  std::size_t open(const balancing::picked_replica& picked, node_id node, time_point now);
-  /// The attempt does not count.
+  /// Records a new attempt on `node` and returns its index.
+  /// A call can record only a limited number of attempts. Some attempts do not count against `max_attempts`.
+  /// If there are already `max_uncounted_attempts` of those, and the last attempt is one of them, the new
+  /// attempt overwrites it. That is safe because the overwritten attempt can get no further response.
+  /// REQUIRES: fewer than `max_recorded_attempts` are recorded, or the last attempt can be overwritten.
+  std::size_t open_attempt(const balancing::picked_replica& picked, node_id node, time_point now);
+  /// Excludes the attempt from the count that `max_attempts` limits.
   void exempt_from_attempt_limit(std::size_t index) {
-    states[index].excused = true;
-    if (excused < 100) ++excused;
+    states[index].exempt = true;
+    if (exempt_attempts < 100) ++exempt_attempts;
   }
-  /// Notes that nobody waits for the attempt any more.
-  /// REQUIRES: it is under way.
-  void close(std::size_t index, time_point now) {
-    states[index].under_way = false;
-    --outstanding;
+  /// Marks the attempt as no longer in flight.
+  /// REQUIRES: the attempt is in flight.
+  void close_attempt(std::size_t index, time_point now) {
+    states[index].in_flight = false;
+    --attempts_in_flight;
     records[index].ended = now;
   }
 
  private:
-  static std::uint64_t mark_of(node_id node) { return std::uint64_t{1} << (mix(node.value) % 64); }
+  static std::uint64_t filter_bit(node_id node) { return std::uint64_t{1} << (mix(node.value) % 64); }
 };
 
 }  // namespace troupe::router

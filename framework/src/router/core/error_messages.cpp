@@ -6,187 +6,192 @@ namespace troupe::router {
 
 namespace {
 
-std::string many(std::uint64_t count, const char* what) {
-  return std::to_string(count) + " " + what + (count == 1 ? "" : "s");
+std::string pluralize(std::uint64_t count, const char* noun) {
+  return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
 }
 
 std::string reason_of(const attempt_record& last) {
   return last.note.empty() ? std::string(to_string(last.outcome)) : last.note;
 }
 
-std::string label(node_id id, const node_table& nodes) {
+std::string node_label(node_id id, const node_table& nodes) {
   const node_state* node = nodes.find(id);
   if (node == nullptr) return "node " + to_hex(id.value);
   return node->address.empty() ? node->name : node->name + " (" + node->address + ")";
 }
 
-/// "shop.Cart: overloaded, on cart-2 (127.0.0.1:7102)"
-std::string what_came_last(const failure_view& view, const attempt_record& last) {
-  return view.service().name + ": " + reason_of(last) + ", on " + label(last.node, view.nodes);
+/// Describes why and where the last attempt failed, for example "shop.Cart: overloaded, on cart-2
+/// (127.0.0.1:7102)".
+std::string describe_last_attempt(const failure_view& view, const attempt_record& last) {
+  return view.service().name + ": " + reason_of(last) + ", on " + node_label(last.node, view.nodes);
 }
 
-std::string time_since_begun(const failure_view& view) { return format_duration(view.now - view.call.began); }
+std::string format_elapsed(const failure_view& view) { return format_duration(view.now - view.call.started); }
 
-/// "3 replicas are known, 2 connected, 1 silent or suspected (cart-2 (127.0.0.1:7102): connection refused)."
-std::string known_replicas(const failure_view& view) {
-  std::uint32_t all = 0;
+/// Summarizes the state of the service's replicas, for example "3 replicas are known, 2 connected (cart-2
+/// (127.0.0.1:7102): connection refused)."
+std::string describe_replicas(const failure_view& view) {
+  std::uint32_t total = 0;
   std::uint32_t connected = 0;
   std::uint32_t suspected = 0;
-  std::string broken;
+  std::string connect_error;
   for (const auto& [id, node] : view.nodes) {
     if (node.find(view.call.spec.service) == nullptr ||
         (view.call.spec.pinned_node && id != view.call.spec.pinned_node))
       continue;
-    ++all;
-    suspected += node.suspected || node.silent;
+    ++total;
+    suspected += node.suspected || node.unresponsive;
     if (node.link == link_state::up) {
       ++connected;
-    } else if (broken.empty()) {
-      broken =
-          label(id, view.nodes) + ": " + (node.broken_why.empty() ? "still connecting" : node.broken_why);
+    } else if (connect_error.empty()) {
+      connect_error = node_label(id, view.nodes) + ": " +
+                      (node.last_error.empty() ? "still connecting" : node.last_error);
     }
   }
-  std::string text = many(all, "replica") + (all == 1 ? " is" : " are") + " known, " +
+  std::string text = pluralize(total, "replica") + (total == 1 ? " is" : " are") + " known, " +
                      std::to_string(connected) + " connected";
-  if (suspected > 0) text += ", " + std::to_string(suspected) + " silent or suspected";
-  if (const auto able = view.service().availability.only_with(view.call.method_key());
-      !able.empty() && !view.call.spec.pinned_node)
-    text += ", " + std::to_string(able.size()) + " with this method";
-  if (!broken.empty()) text += " (" + broken + ")";
+  if (suspected > 0) text += ", " + std::to_string(suspected) + " unresponsive or suspected";
+  if (const auto with_method = view.service().availability.replicas_with(view.call.method_key());
+      !with_method.empty() && !view.call.spec.pinned_node)
+    text += ", " + std::to_string(with_method.size()) + " with this method";
+  if (!connect_error.empty()) text += " (" + connect_error + ")";
   return text + ".";
 }
 
 }  // namespace
 
-error nobody_offers(const failure_view& view) {
+error no_replicas_error(const failure_view& view) {
   const std::string& name = view.service().name;
-  const std::string waited = time_since_begun(view);
-  if (const node_id only = view.call.spec.pinned_node)
-    return {code::unavailable, "The call to " + name + " is for " + label(only, view.nodes) +
-                                   " alone, which " +
-                                   (view.nodes.find(only) == nullptr ? "is not there" : "does not serve it") +
+  const std::string waited = format_elapsed(view);
+  if (const node_id pinned_node = view.call.spec.pinned_node)
+    return {code::unavailable, "The call to " + name + " is pinned to " +
+                                   node_label(pinned_node, view.nodes) + ", which " +
+                                   (view.nodes.find(pinned_node) == nullptr ? "is not a known cluster member"
+                                                                            : "does not serve that service") +
                                    "; waited " + waited + " for it."};
-  if (const auto& lost = view.service().lost; !lost.empty()) {
-    std::string who;
-    for (const auto& each : lost)
-      who +=
-          (who.empty() ? "" : ", ") + each.node + " has been gone for " + format_duration(view.now - each.at);
+  if (const auto& lost = view.service().lost_replicas; !lost.empty()) {
+    std::string departures;
+    for (const auto& replica : lost)
+      departures += (departures.empty() ? "" : ", ") + replica.node + " has been gone for " +
+                    format_duration(view.now - replica.lost_at);
     return {code::unavailable,
-            "No replica of " + name + " is left: " + who + "; waited " + waited + " for another one."};
+            "No replica of " + name + " is left: " + departures + "; waited " + waited + " for another one."};
   }
-  std::string others;
-  for (const auto& [other, ref] : view.services.by_name())
-    if (view.services[ref].offered_by > 0 && others.size() < 200)
-      others += (others.empty() ? "" : ", ") + other;
-  return {
-      code::unavailable,
-      "No replica of " + name + " is known; waited " + waited + " for one to appear. " +
-          (others.empty() ? "No service at all is known: check that this node has joined the cluster."
-                          : "Known services: " + others + ". Check the name, and that a node serves it.")};
-}
-
-error nobody_reachable(const failure_view& view) {
-  const node_id only = view.call.spec.pinned_node;
-  const auto* const node = only ? view.nodes.find(only) : nullptr;
-  const bool is_offered =
-      only ? node != nullptr && node->find(view.call.spec.service) != nullptr : view.service().offered_by > 0;
-  if (!is_offered) return nobody_offers(view);
+  std::string known_services;
+  for (const auto& [other_name, ref] : view.services.by_name())
+    if (view.services[ref].replica_count > 0 && known_services.size() < 200)
+      known_services += (known_services.empty() ? "" : ", ") + other_name;
   return {code::unavailable,
-          (only ? label(only, view.nodes) : "No replica of " + view.service().name) +
-              (only ? " could not be reached: " : " could be reached: ") + known_replicas(view) +
-              " Check that the nodes run and that their addresses can be reached from here."};
+          "No replica of " + name + " is known; waited " + waited + " for one to appear. " +
+              (known_services.empty() ? "No services are known. Check that this node has joined the cluster."
+                                      : "Known services: " + known_services +
+                                            ". Check the service name, and that a node serves it.")};
 }
 
-error all_congested(const failure_view& view) {
-  const bool waited = view.now > view.call.began;
+error unreachable_error(const failure_view& view) {
+  const node_id pinned_node = view.call.spec.pinned_node;
+  const auto* const node = pinned_node ? view.nodes.find(pinned_node) : nullptr;
+  const bool is_served = pinned_node ? node != nullptr && node->find(view.call.spec.service) != nullptr
+                                     : view.service().replica_count > 0;
+  if (!is_served) return no_replicas_error(view);
+  return {code::unavailable,
+          (pinned_node ? node_label(pinned_node, view.nodes) : "No replica of " + view.service().name) +
+              (pinned_node ? " could not be reached: " : " could be reached: ") + describe_replicas(view) +
+              " Check that the nodes are running and that their addresses are reachable from this node."};
+}
+
+error congested_error(const failure_view& view) {
+  const bool has_waited = view.now > view.call.started;
   return {code::resource_exhausted,
-          "Every connection to " + view.service().name + " holds as much unsent data as it may, and " +
-              (waited ? "the call waited " + time_since_begun(view) + " for room. "
-                      : "so do the calls that wait for room. ") +
-              known_replicas(view) + " Send less, send smaller requests, or add replicas."};
+          "The send buffer of every connection to " + view.service().name + " is full, and " +
+              (has_waited ? "the call waited " + format_elapsed(view) + " for buffer space. "
+                          : "the calls waiting for buffer space have reached routing.max_pending_bytes. ") +
+              describe_replicas(view) + " Reduce the request rate or size, or add replicas."};
 }
 
-error throttled(const failure_view& view) {
+error throttled_error(const failure_view& view) {
   return {code::resource_exhausted,
           "overloaded (client_throttle): the replicas of " + view.service().name +
-              " have rejected more than half of the recent calls of this method for this caller, so this "
-              "call was not sent. Send "
-              "less or add replicas. To protect important calls, give them a higher $Troupe.criticality."};
+              " have rejected more than half of this caller's recent calls to this method, so this call was "
+              "not sent. Reduce the request rate or add replicas. To protect important calls, give them a "
+              "higher $Troupe.criticality."};
 }
 
-error too_many_calls(std::uint32_t under_way) {
-  return {code::resource_exhausted, many(under_way, "call") +
-                                        " are under way on this node, as many as it may have (max_calls). "
-                                        "Wait for answers before calling again, or raise max_calls."};
+error too_many_calls_error(std::uint32_t in_flight) {
+  return {code::resource_exhausted, pluralize(in_flight, "call") +
+                                        " in flight on this node, which is the limit. Wait for responses "
+                                        "before making more calls, or raise routing.max_calls."};
 }
 
-error out_of_time(const failure_view& view) {
+error deadline_exceeded_error(const failure_view& view) {
   const std::string& name = view.service().name;
   if (view.call.records.empty())
-    return {code::deadline_exceeded,
-            "The deadline of the call to " + name + " had passed before it began. Allow it more time."};
-  return {code::deadline_exceeded, "No answer from " + name + " came in time. " + known_replicas(view) +
-                                       " If the method may take longer, raise its timeout."};
+    return {code::deadline_exceeded, "The deadline of the call to " + name +
+                                         " had passed before the call started. Use a longer timeout."};
+  return {code::deadline_exceeded, "No response from " + name + " before the deadline. " +
+                                       describe_replicas(view) +
+                                       " If the method needs more time, raise its timeout."};
 }
 
-error still_refused(const failure_view& view) {
-  // The sentence names the service, because handlers pass such errors on to their own callers.
+error still_unavailable_error(const failure_view& view) {
+  // The message names the service because handlers often propagate such errors to their own callers.
   const auto execution = view.call.spec.resumption.empty()
                              ? "The call to " + view.service().name + " was not executed. "
                              : "The stream had already started and could not be resumed. ";
   return {code::unavailable,
-          what_came_last(view, view.call.records.back()) + ", and nobody else took the call within " +
-              time_since_begun(view) + " (" +
-              many(std::max<unsigned>(view.call.failovers + 1, view.call.excused), "refusal") + " in all). " +
-              execution + known_replicas(view)};
+          describe_last_attempt(view, view.call.records.back()) +
+              ", and no other replica accepted the call within " + format_elapsed(view) + " (" +
+              pluralize(std::max<unsigned>(view.call.failovers + 1, view.call.exempt_attempts), "rejection") +
+              " in total). " + execution + describe_replicas(view)};
 }
 
-error cancelled(const failure_view& view) {
+error cancelled_error(const failure_view& view) {
   return {code::cancelled, view.service().name + ": the caller cancelled the call."};
 }
 
-error not_repeated(const failure_view& view, const attempt_record& last) {
-  return {code::unavailable,
-          what_came_last(view, last) +
-              ", after the request had been sent; not repeated: the method is not declared "
-              "safe. It may or may not have been executed. If repeating is harmless, declare "
-              "$Troupe.idempotency(idempotent) in the IDL."};
+error non_idempotent_error(const failure_view& view, const attempt_record& last) {
+  return {code::unavailable, describe_last_attempt(view, last) +
+                                 ", after the request had been sent. The call was not retried because the "
+                                 "method is non-idempotent. It may or may not have been executed. If "
+                                 "retrying is safe, declare $Troupe.idempotency(idempotent) in the IDL."};
 }
 
-error attempts_used(const failure_view& view, const attempt_record& last) {
+error attempts_exhausted_error(const failure_view& view, const attempt_record& last) {
   const auto code = last.code == code::ok ? code::unavailable : last.code;
-  return {code, view.service().name + ": all " + many(view.call.reached(), "attempt") +
-                    " failed, the last on " + label(last.node, view.nodes) + ": " + reason_of(last) + ". " +
-                    known_replicas(view) +
-                    (code == code::resource_exhausted ? " Send less, or add replicas."
-                                                      : " Look at the logs of these nodes.")};
+  return {code, view.service().name + ": all " + pluralize(view.call.counted_attempts(), "attempt") +
+                    " failed, the last on " + node_label(last.node, view.nodes) + ": " + reason_of(last) +
+                    ". " + describe_replicas(view) +
+                    (code == code::resource_exhausted ? " Reduce the request rate or add replicas."
+                                                      : " Check the logs of these nodes.")};
 }
 
-error method_missing(const failure_view& view, const attempt_record& last) {
-  return {code::unimplemented, what_came_last(view, last) + ". " + known_replicas(view) +
-                                   " See what differs by troupe idl check FILE --running."};
+error unimplemented_error(const failure_view& view, const attempt_record& last) {
+  return {code::unimplemented,
+          describe_last_attempt(view, last) + ". " + describe_replicas(view) +
+              " Run 'troupe idl check FILE --running' to compare your schema with the running replicas."};
 }
 
-error ends_replicas(const failure_view& view, const attempt_record& last) {
-  return {code::unavailable,
-          view.service().name + ": " + many(view.call.lost(), "replica") +
-              " were lost while they executed this call, the last " + label(last.node, view.nodes) +
-              ", so it is not repeated: it may be what ends them (a poison call). Look at the logs of these "
-              "nodes, and at what the call asks for. " +
-              known_replicas(view)};
+error poison_call_error(const failure_view& view, const attempt_record& last) {
+  return {code::unavailable, view.service().name + ": " + pluralize(view.call.lost_attempts(), "replica") +
+                                 " were lost while executing this call, most recently " +
+                                 node_label(last.node, view.nodes) +
+                                 ". The call was not retried because it may be crashing them (a poison "
+                                 "call). Check the logs of these nodes and the call's parameters. " +
+                                 describe_replicas(view)};
 }
 
-error budget_empty(const failure_view& view, const attempt_record& last) {
+error budget_exhausted_error(const failure_view& view, const attempt_record& last) {
   const auto code = last.code == code::ok ? code::unavailable : last.code;
-  return {code, what_came_last(view, last) +
-                    "; not repeated: the retry budget of the service is empty: about a tenth of its recent "
-                    "calls may be repeated, and these are. " +
-                    known_replicas(view)};
+  return {code, describe_last_attempt(view, last) +
+                    "; not retried, because the service's retry budget is exhausted. Retries are limited to "
+                    "a fraction of recent calls (retry.budget_ratio). " +
+                    describe_replicas(view)};
 }
 
-error told_not_to_retry(const failure_view& view, const attempt_record& last) {
+error service_overloaded_error(const failure_view& view, const attempt_record& last) {
   return {code::resource_exhausted,
-          what_came_last(view, last) + "; not retried, because no replica is likely to have more room."};
+          describe_last_attempt(view, last) +
+              "; not retried, because no other replica is likely to have spare capacity."};
 }
 
 }  // namespace troupe::router

@@ -1,5 +1,6 @@
-// What a caller is told when a call fails: what happened, what is known, what to do. Whole sentences. The
-// attempts are not told here: `history` has them, and whoever prints an error adds them.
+// Error messages for failed calls. Each message states in full sentences what happened, what is known about
+// the replicas, and what to do. The individual attempts are not included, because `call_error` lists them
+// separately.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +14,7 @@
 
 namespace troupe::router {
 
-/// A call that fails, and what this node knows at that moment.
+/// A failing call and the router state that is needed to describe the failure.
 struct failure_view {
   const call_state& call;
   const service_table& services;
@@ -23,31 +24,33 @@ struct failure_view {
   const service_state& service() const { return services[call.spec.service]; }
 };
 
-// Calls that reached nobody.
+// Errors for calls that reached no replica.
 
-/// No node is known to serve it; or the node that the call is pinned to is not known.
-error nobody_offers(const failure_view& view);
-error nobody_reachable(const failure_view& view);
-error all_congested(const failure_view& view);
-error throttled(const failure_view& view);
-error too_many_calls(std::uint32_t under_way);
+/// Returns the error for a call whose service no known node serves. Also used if the call requires one
+/// specific node, and that node is unknown or does not serve the service.
+error no_replicas_error(const failure_view& view);
+error unreachable_error(const failure_view& view);
+error congested_error(const failure_view& view);
+error throttled_error(const failure_view& view);
+error too_many_calls_error(std::uint32_t in_flight);
 
-// Calls that ran out of time, or were cancelled.
+// Calls that timed out or were cancelled.
 
-error out_of_time(const failure_view& view);
-/// Whoever was reached was on its way back, and nobody was in time.
-/// REQUIRES: the call has an attempt.
-error still_refused(const failure_view& view);
-error cancelled(const failure_view& view);
+error deadline_exceeded_error(const failure_view& view);
+/// Returns the error for a call whose replicas were all starting, restarting or draining until its deadline.
+/// REQUIRES: the call has at least one attempt.
+error still_unavailable_error(const failure_view& view);
+error cancelled_error(const failure_view& view);
 
-// Calls whose `last` attempt failed, and why there is no further one.
+// Errors for calls that the router did not retry. `last` is the call's final, failed attempt.
 
-error not_repeated(const failure_view& view, const attempt_record& last);
-error attempts_used(const failure_view& view, const attempt_record& last);
-error method_missing(const failure_view& view, const attempt_record& last);
-/// Two replicas or more were lost while they executed it.
-error ends_replicas(const failure_view& view, const attempt_record& last);
-error budget_empty(const failure_view& view, const attempt_record& last);
-error told_not_to_retry(const failure_view& view, const attempt_record& last);
+error non_idempotent_error(const failure_view& view, const attempt_record& last);
+error attempts_exhausted_error(const failure_view& view, const attempt_record& last);
+error unimplemented_error(const failure_view& view, const attempt_record& last);
+/// Returns the error for a call that may be crashing its replicas, because two or more were lost while
+/// executing it.
+error poison_call_error(const failure_view& view, const attempt_record& last);
+error budget_exhausted_error(const failure_view& view, const attempt_record& last);
+error service_overloaded_error(const failure_view& view, const attempt_record& last);
 
 }  // namespace troupe::router

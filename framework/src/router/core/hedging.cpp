@@ -12,29 +12,32 @@ namespace troupe::router {
 
 namespace {
 
-/// Whether an attempt is under way on a node that is heard from, that one apart.
-bool may_be_answered(const call_state& call, node_id apart, const node_table& nodes) {
+/// Returns true if the call has an attempt in flight on a responsive node other than `excluded`.
+bool has_responsive_attempt(const call_state& call, node_id excluded, const node_table& nodes) {
   for (std::size_t i = 0; i < call.states.size(); ++i) {
-    const node_id on = call.records[i].node;
-    if (!call.states[i].under_way || on == apart) continue;
-    if (const node_state* node = nodes.find(on); node != nullptr && !node->silent) return true;
+    const node_id attempt_node = call.records[i].node;
+    if (!call.states[i].in_flight || attempt_node == excluded) continue;
+    if (const node_state* node = nodes.find(attempt_node); node != nullptr && !node->unresponsive)
+      return true;
   }
   return false;
 }
 
-// A replica that has fallen silent refuses nothing: beside three of them the fourth may be well. Only one
-// more: it may be the call that silences them.
-bool may_reach_another(const call_state& call, const service_state& service, const node_table& nodes) {
-  const auto reached = call.reached();
-  const auto most = service.repeating.max_attempts;
-  if (reached < most) return true;
-  const bool has_one_more = most > 1 && most < retry::options::max_attempts_limit;
-  return reached == most && has_one_more && !may_be_answered(call, {}, nodes);
+// Returns true if the call may start another attempt. A call gets one attempt beyond `max_attempts` if all
+// its attempts in flight are on unresponsive nodes, because an unresponsive node does not suggest that the
+// next replica will fail too. It gets only one extra attempt, because the call itself may be what hangs the
+// replicas.
+bool has_attempts_left(const call_state& call, const service_state& service, const node_table& nodes) {
+  const auto attempts = call.counted_attempts();
+  const auto max_attempts = service.retry_options.max_attempts;
+  if (attempts < max_attempts) return true;
+  const bool allows_extra_attempt = max_attempts > 1 && max_attempts < retry::options::max_attempts_limit;
+  return attempts == max_attempts && allows_extra_attempt && !has_responsive_attempt(call, {}, nodes);
 }
 
 /// Picks a replica that the call has not tried, and pays for the attempt from the retry budget.
-parallel_attempt pick_within_budget(const call_state& call, service_state& service, random_source& random,
-                                    time_point now) {
+hedge_plan pick_within_budget(const call_state& call, service_state& service, random_source& random,
+                              time_point now) {
   const auto picked = pick_replica(call, balancing::pick_args::reuse_policy::no, service, random, now);
   if (picked && !service.budget.spend(now)) return {.replica = std::nullopt, .budget_exhausted = true};
   return {.replica = picked};
@@ -42,38 +45,39 @@ parallel_attempt pick_within_budget(const call_state& call, service_state& servi
 
 }  // namespace
 
-parallel_attempt plan_backup(const options& settings, call_state& call, service_state& service,
-                             const node_table& nodes, random_source& random, time_point now) {
-  call.wake = never;
-  if (!may_reach_another(call, service, nodes) || call.advice != rpc::retry_advice::may_retry) return {};
-  const auto planned = pick_within_budget(call, service, random, now);
-  call.wake =
-      now + (planned.replica ? stall_after(settings, call, service, now) : settings.min_stall_hedge_delay);
-  if (planned.replica) call.backup = call_state::backup::made;
-  return planned;
+hedge_plan plan_stall_hedge(const options& settings, call_state& call, service_state& service,
+                            const node_table& nodes, random_source& random, time_point now) {
+  call.wake_at = never;
+  if (!has_attempts_left(call, service, nodes) || call.advice != rpc::retry_advice::may_retry) return {};
+  const auto plan = pick_within_budget(call, service, random, now);
+  call.wake_at =
+      now + (plan.replica ? stall_delay(settings, call, service, now) : settings.min_stall_hedge_delay);
+  if (plan.replica) call.stall_hedge = call_state::stall_hedge::sent;
+  return plan;
 }
 
-parallel_attempt plan_hedge(const options& settings, call_state& call, service_state& service,
-                            random_source& random, time_point now) {
-  call.hedge = call_state::hedge::settled;
+hedge_plan plan_hedge(const options& settings, call_state& call, service_state& service,
+                      random_source& random, time_point now) {
+  call.hedge = call_state::hedge::decided;
   const auto first = std::find_if(call.states.begin(), call.states.end(),
-                                  [](const attempt_state& each) { return each.under_way; });
+                                  [](const attempt_state& state) { return state.in_flight; });
   const time_point since = call.records[static_cast<std::size_t>(first - call.states.begin())].started;
-  call.wake = std::max(now + timer_wheel::tick, since + stall_after(settings, call, service, since));
-  if (call.reached() >= service.repeating.max_attempts || !service.hedges.is_open(service.offered_by, now))
+  call.wake_at = std::max(now + timer_wheel::tick, since + stall_delay(settings, call, service, since));
+  if (call.counted_attempts() >= service.retry_options.max_attempts ||
+      !service.hedges.is_open(service.replica_count, now))
     return {};
-  const auto planned = pick_within_budget(call, service, random, now);
-  if (planned.replica) service.hedges.spend(now);
-  return planned;
+  const auto plan = pick_within_budget(call, service, random, now);
+  if (plan.replica) service.hedges.spend(now);
+  return plan;
 }
 
-bool needs_backup(const call_state& call, node_id node, const node_table& nodes) {
-  if (call.phase != phase::under_way || !retry::may_overlap(call.spec.traits.idempotency)) return false;
+bool needs_stall_hedge(const call_state& call, node_id node, const node_table& nodes) {
+  if (call.phase != phase::in_flight || !retry::may_overlap(call.spec.traits.idempotency)) return false;
   if (!call.may_have_attempt_on(node)) return false;
   bool is_on_node = false;
   for (std::size_t i = 0; i < call.states.size(); ++i)
-    is_on_node |= call.states[i].under_way && call.records[i].node == node;
-  return is_on_node && !may_be_answered(call, node, nodes);
+    is_on_node |= call.states[i].in_flight && call.records[i].node == node;
+  return is_on_node && !has_responsive_attempt(call, node, nodes);
 }
 
 }  // namespace troupe::router

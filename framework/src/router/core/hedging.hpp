@@ -1,7 +1,8 @@
-// Hedging: decides whether a call gets another attempt while an earlier one is still in flight.
+// Request hedging: decides whether a call gets another attempt while an earlier one is still in flight.
 //
-// A hedge is sent for a call that is slower than usual. A backup is sent if the attempts have stalled, or if
-// their node has stopped responding. hedge_delay.hpp has the delays, and call_manager sends the attempts.
+// There are two kinds. A regular hedge is sent when a call exceeds the method's p95 latency. A stall hedge is
+// sent when the call's attempts take several times the p99, or when their node becomes unresponsive.
+// hedge_delay.hpp computes the delays, and `call_manager` sends the attempts.
 #pragma once
 
 #include <optional>
@@ -18,23 +19,27 @@
 
 namespace troupe::router {
 
-struct parallel_attempt {
-  std::optional<balancing::picked_replica> replica;  // already paid for; none: no attempt now
-  bool budget_exhausted = false;                     // a replica was available, but the retry budget refused
+struct hedge_plan {
+  /// The replica to send the hedged attempt to, or empty if none should be sent now. The retry budget has
+  /// already been charged for the attempt.
+  std::optional<balancing::picked_replica> replica;
+  bool budget_exhausted = false;  // a replica was available, but the retry budget was empty
 };
 
-/// Sets `call.wake` to the next check: a backup that stalls gets a backup too, and one that finds no replica
-/// or no budget is tried again.
-parallel_attempt plan_backup(const options& settings, call_state& call, service_state& service,
-                             const node_table& nodes, random_source& random, time_point now);
+/// Decides whether to send another attempt for a call that seems stuck (a stall hedge). Sets `call.wake_at`
+/// to the time of the next check, which hedges again if the new attempt gets stuck too, or if no replica or
+/// no retry budget was available now.
+hedge_plan plan_stall_hedge(const options& settings, call_state& call, service_state& service,
+                            const node_table& nodes, random_source& random, time_point now);
 
-/// Call this at most once for a call. Sets `call.wake` to the time at which the call counts as stalled.
-/// REQUIRES: an attempt is in flight.
-parallel_attempt plan_hedge(const options& settings, call_state& call, service_state& service,
-                            random_source& random, time_point now);
+/// Decides whether to hedge a call that has exceeded the method's p95 latency. Also sets the call's timer,
+/// `call.wake_at`, to when the call will be presumed stuck if it still has no response. Call this function at
+/// most once per RPC. REQUIRES: an attempt is in flight.
+hedge_plan plan_hedge(const options& settings, call_state& call, service_state& service,
+                      random_source& random, time_point now);
 
-/// Whether the call may run twice at once, has an attempt in flight on `node`, and has none on another node
-/// that still responds.
-bool needs_backup(const call_state& call, node_id node, const node_table& nodes);
+/// Returns true if the call needs a hedged attempt because `node` has stopped responding. That is the case if
+/// the call is safe to hedge, has an attempt in flight on `node`, and has none on any other responsive node.
+bool needs_stall_hedge(const call_state& call, node_id node, const node_table& nodes);
 
 }  // namespace troupe::router

@@ -4,40 +4,45 @@
 
 namespace troupe::router {
 
-void method_availability::note(balancing::replica_index replica, const method_set& has) {
+void method_availability::set_methods(balancing::replica_index replica, const method_set& methods) {
   remove(replica);
-  const auto same = std::find_if(all_.begin(), all_.end(), [&](const auto& each) { return each.has == has; });
-  if (same == all_.end()) return all_.push_back({has, {replica}});
-  same->replicas.insert(std::lower_bound(same->replicas.begin(), same->replicas.end(), replica), replica);
+  const auto match = std::find_if(groups_.begin(), groups_.end(),
+                                  [&](const auto& group) { return group.methods == methods; });
+  if (match == groups_.end()) return groups_.push_back({methods, {replica}});
+  match->replicas.insert(std::lower_bound(match->replicas.begin(), match->replicas.end(), replica), replica);
 }
 
 void method_availability::remove(balancing::replica_index replica) {
-  for (auto& each : all_) {
-    const auto [first, end] = std::equal_range(each.replicas.begin(), each.replicas.end(), replica);
-    each.replicas.erase(first, end);
+  for (auto& group : groups_) {
+    const auto [first, end] = std::equal_range(group.replicas.begin(), group.replicas.end(), replica);
+    group.replicas.erase(first, end);
   }
-  std::erase_if(all_, [](const auto& each) { return each.replicas.empty(); });
+  std::erase_if(groups_, [](const auto& group) { return group.replicas.empty(); });
 }
 
-std::span<const balancing::replica_index> method_availability::gather(std::uint64_t method) const {
-  if (std::none_of(all_.begin(), all_.end(), [&](const auto& each) { return each.has.lacks(method); }))
+std::span<const balancing::replica_index> method_availability::collect_replicas(std::uint64_t method) const {
+  if (std::none_of(groups_.begin(), groups_.end(),
+                   [&](const auto& group) { return group.methods.lacks(method); }))
     return {};
-  gathered_.clear();
-  for (const auto& each : all_)
-    if (!each.has.lacks(method))
-      gathered_.insert(gathered_.end(), each.replicas.begin(), each.replicas.end());
-  std::sort(gathered_.begin(), gathered_.end());
-  return gathered_;
+  scratch_.clear();
+  for (const auto& group : groups_)
+    if (!group.methods.lacks(method))
+      scratch_.insert(scratch_.end(), group.replicas.begin(), group.replicas.end());
+  std::sort(scratch_.begin(), scratch_.end());
+  return scratch_;
 }
 
-bool method_availability::passes_over(balancing::replica_index replica, std::uint64_t method) const {
-  return !all_lack(method) && std::any_of(all_.begin(), all_.end(), [&](const auto& each) {
-    return each.has.lacks(method) && std::binary_search(each.replicas.begin(), each.replicas.end(), replica);
-  });
+bool method_availability::should_skip(balancing::replica_index replica, std::uint64_t method) const {
+  return !is_missing_everywhere(method) &&
+         std::any_of(groups_.begin(), groups_.end(), [&](const auto& group) {
+           return group.methods.lacks(method) &&
+                  std::binary_search(group.replicas.begin(), group.replicas.end(), replica);
+         });
 }
 
-bool method_availability::all_lack(std::uint64_t method) const {
-  return std::all_of(all_.begin(), all_.end(), [&](const auto& each) { return each.has.lacks(method); });
+bool method_availability::is_missing_everywhere(std::uint64_t method) const {
+  return std::all_of(groups_.begin(), groups_.end(),
+                     [&](const auto& group) { return group.methods.lacks(method); });
 }
 
 }  // namespace troupe::router

@@ -1,5 +1,8 @@
-// The replicas of a service by the methods that they have: all of one release, but for the time of an
-// upgrade. Only then does a call pay for more than one comparison (decision 22).
+// Tracks which replicas of a service implement which methods, so that during a rolling upgrade a call goes
+// only to replicas that implement its method.
+//
+// Replicas that implement the same methods form a group. Outside an upgrade there is only one group, and the
+// check takes a single comparison per call. See framework/docs/internals/decisions/0022-schema-evolution.md.
 #pragma once
 
 #include <cstdint>
@@ -11,32 +14,34 @@
 
 namespace troupe::router {
 
-/// A method is named by its key. A replica that has not told its methods counts as having all.
+/// Records which methods each replica implements. A method is identified by its `method_set::key_of` hash. A
+/// replica that has not advertised its methods is assumed to have all of them.
 class method_availability {
  public:
-  /// Of a new replica, or anew.
-  void note(balancing::replica_index replica, const method_set& has);
+  /// Sets or replaces the methods of a replica.
+  void set_methods(balancing::replica_index replica, const method_set& methods);
   void remove(balancing::replica_index replica);
 
-  /// Those that have the method, ascending, where some do and some do not; else empty: any is as good as
-  /// another. Valid until the next question.
-  std::span<const balancing::replica_index> only_with(std::uint64_t method) const {
-    return all_.size() > 1 ? gather(method) : std::span<const balancing::replica_index>();
+  /// Returns the replicas that have the method, in ascending order. Returns an empty span if all replicas or
+  /// none have it, since there is then nothing to filter. The span is valid until the next call on this
+  /// object.
+  std::span<const balancing::replica_index> replicas_with(std::uint64_t method) const {
+    return groups_.size() > 1 ? collect_replicas(method) : std::span<const balancing::replica_index>();
   }
-  /// Whether it lacks the method while another one has it.
-  bool passes_over(balancing::replica_index replica, std::uint64_t method) const;
-  bool all_lack(std::uint64_t method) const;
+  /// Returns true if `replica` lacks the method but another replica has it.
+  bool should_skip(balancing::replica_index replica, std::uint64_t method) const;
+  bool is_missing_everywhere(std::uint64_t method) const;
 
  private:
-  struct release {
-    method_set has;
-    std::vector<balancing::replica_index> replicas;  // ascending; never empty
+  struct version_group {
+    method_set methods;
+    std::vector<balancing::replica_index> replicas;  // sorted and never empty
   };
 
-  std::span<const balancing::replica_index> gather(std::uint64_t method) const;
+  std::span<const balancing::replica_index> collect_replicas(std::uint64_t method) const;
 
-  std::vector<release> all_;
-  mutable std::vector<balancing::replica_index> gathered_;
+  std::vector<version_group> groups_;
+  mutable std::vector<balancing::replica_index> scratch_;
 };
 
 }  // namespace troupe::router

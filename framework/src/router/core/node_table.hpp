@@ -1,4 +1,5 @@
-// The nodes that membership has reported, the links to them, and which replicas they are.
+// The router's table of known nodes. Each entry holds the node's membership status, the state of the
+// connection to it, and the service replicas that it hosts.
 #pragma once
 
 #include <algorithm>
@@ -20,15 +21,15 @@ namespace troupe::router {
 
 enum class node_status : std::uint8_t { serving, draining, gone };
 
-/// One remote node (or this one) as membership reports it.
+/// A node (possibly the local one) as reported by cluster membership.
 struct node_view {
   identity self;
   std::string name;
-  std::string address;  // for explanations only
+  std::string address;  // for diagnostics only
   std::string zone;
   node_status status = node_status::serving;
-  bool suspected = false;  // a score term, never an exclusion
-  bool degraded = false;   // likewise, half as much: packets to it get lost, or its workers lag
+  bool suspected = false;  // the node may have failed; the load balancer avoids it but never excludes it
+  bool degraded = false;   // packet loss or slow workers; worsens its score half as much as `suspected`
   struct service {
     std::string name;
     std::uint32_t weight = 100;
@@ -38,14 +39,14 @@ struct node_view {
 };
 
 enum class link_state : std::uint8_t {
-  idle,     // not wanted so far
-  dialing,  // asked for
+  idle,     // no connection has been requested
+  dialing,  // a connection is being established
   up,
-  broken,  // asked for again at `dial_at`
+  broken,  // waiting to reconnect at `redial_at`
 };
 
-/// Whether a node understands the question for its load.
-enum class probes : bool { ignored, answered };
+/// Whether a node responds to load probes, which are requests for its current load.
+enum class probe_support : bool { unsupported, supported };
 
 struct node_state {
   identity self;
@@ -54,28 +55,30 @@ struct node_state {
   node_status status = node_status::serving;
   link_state link = link_state::idle;
   bool congested = false;
-  bool silent = false;
-  router::probes probes = router::probes::answered;  // as its link last said
+  bool unresponsive = false;
+  /// Whether the node supports load probes, as reported when the connection was established.
+  router::probe_support probe_support = router::probe_support::supported;
   bool suspected = false;
   bool degraded = false;
   time_point up_since{};
-  time_point dial_at = never;
-  std::uint32_t dials_failed = 0;  // in a row
-  std::string broken_why;          // of the last link_down
-  time_point wanted_until{};       // by calls that had to go there, though it is in no window
+  time_point redial_at = never;
+  std::uint32_t failed_dials = 0;  // consecutive failures; determines the reconnect backoff
+  std::string last_error;          // why the connection last failed
+  time_point needed_until{};       // stay connected until then, because a call needed this particular node
 
   struct replica {
     service_ref service = 0;
     balancing::replica_index index = 0;
-    enum class place : bool { outside, window } in = place::window;  // of the service's aperture here
-    bool is_outside() const { return in == place::outside; }
+    // Whether the replica is in the subset of the service's replicas that this router connects to.
+    enum class subset_position : bool { outside, inside } position = subset_position::inside;
+    bool is_outside_subset() const { return position == subset_position::outside; }
   };
-  std::vector<replica> replicas;  // of each service at most one
+  std::vector<replica> replicas;  // at most one per service
 
-  /// Null where the node does not serve it.
+  /// Returns null if the node does not host the service.
   replica* find(service_ref service) {
     const auto found = std::find_if(replicas.begin(), replicas.end(),
-                                    [&](const replica& each) { return each.service == service; });
+                                    [&](const replica& hosted) { return hosted.service == service; });
     return found != replicas.end() ? &*found : nullptr;
   }
   const replica* find(service_ref service) const { return const_cast<node_state*>(this)->find(service); }
@@ -83,14 +86,15 @@ struct node_state {
     return status == node_status::serving && find(service) != nullptr;
   }
 
-  bool takes_calls() const { return link == link_state::up && !congested; }
-  /// Then a call that belongs there waits a moment: nothing speaks against it yet.
-  bool is_dialled_first() const { return link == link_state::dialing && broken_why.empty(); }
+  bool accepts_calls() const { return link == link_state::up && !congested; }
+  /// Returns true if the node is being dialed and no connection to it has failed yet. A call that prefers
+  /// this node then waits briefly for it.
+  bool is_on_first_dial() const { return link == link_state::dialing && last_error.empty(); }
 };
 
 class node_table {
  public:
-  /// Null where it is not known.
+  /// Returns null if the node is unknown.
   node_state* find(node_id id);
   const node_state* find(node_id id) const;
   node_state& add(node_id id);
@@ -102,10 +106,12 @@ class node_table {
   auto end() const { return nodes_.end(); }
 
  private:
-  std::unordered_map<node_id, node_state> nodes_;  // references stay valid while others come and go
+  /// Insertions and erasures do not invalidate references to other nodes.
+  std::unordered_map<node_id, node_state> nodes_;
 };
 
-/// "eu/a" and "eu/b" are two zones of the region "eu". An unknown zone counts as the same.
-balancing::distance distance_between(std::string_view one_zone, std::string_view other_zone);
+/// Returns whether two zones are the same, in the same region, or remote. The part of a name before the slash
+/// is the region, so "eu/a" and "eu/b" are in the same region. An empty name matches every zone.
+balancing::distance distance_between(std::string_view zone_a, std::string_view zone_b);
 
 }  // namespace troupe::router

@@ -7,20 +7,22 @@ namespace troupe::router {
 namespace {
 
 constexpr std::array router_option_table = {
-    option_of<&options::max_calls>("max_calls", between(2, 1 << 24),
-                                   "Calls under way at once; beyond, a call ends at once."),
-    option_of<&options::max_pending_bytes>(
-        "max_pending_bytes", at_least(0).with_unit("bytes"),
-        "Of parameters that wait for room on a connection; beyond, a call that finds none ends at once."),
-    option_of<&options::wait_for_ready_timeout>("wait_for_ready_timeout", at_least(0s),
-                                                "How long a call to a service that nobody is known to serve "
-                                                "may wait for somebody to appear."),
-    option_of<&options::aperture>("aperture", at_least(0).with_unit("replicas"),
-                                  "Of a service, that this node keeps links to, and chooses among; 0: all."),
+    option_of<&options::max_calls>(
+        "max_calls", between(2, 1 << 24),
+        "Maximum number of outgoing calls in flight. Further calls fail immediately."),
+    option_of<&options::max_pending_bytes>("max_pending_bytes", at_least(0).with_unit("bytes"),
+                                           "Maximum total size of requests waiting for buffer space on a "
+                                           "connection. A call that would exceed it fails immediately."),
+    option_of<&options::wait_for_ready_timeout>(
+        "wait_for_ready_timeout", at_least(0s),
+        "How long a call waits for a replica to appear if its service has no known replica."),
+    option_of<&options::aperture>(
+        "aperture", at_least(0).with_unit("replicas"),
+        "Number of replicas per service that this node connects to and balances over. 0 means all replicas."),
     option_of<&options::stream_rebalance_window>(
         "stream_rebalance_window", at_least(0s),
-        "Over so long a replica that was added gets its share of the open streams that can go on elsewhere; "
-        "0: it gets new ones alone."),
+        "Period over which a new replica takes over its share of the open resumable streams. If the period "
+        "is 0, the replica receives only new streams."),
 };
 
 constexpr std::array router_internal_table = {
@@ -29,7 +31,8 @@ constexpr std::array router_internal_table = {
     internal_option<&options::default_stall_hedge_delay>("default_stall_hedge_delay", above(0s)),
     internal_option<&options::max_reconnect_backoff>("max_reconnect_backoff", at_least(50ms)),
 };
-// The other members are balancing, retry, services and policy (an option of the node).
+// Checks that every member of `options` has a table entry, except for four that are configured elsewhere:
+// `balancing`, `retry`, `services` and `policy`.
 static_assert(covers_all_members<options>(router_option_table, router_internal_table.size() + 4));
 
 }  // namespace
@@ -39,35 +42,35 @@ balancing::policy_kind options::policy_of(std::string_view service) const {
 }
 
 std::uint32_t options::aperture_of(std::string_view service) const {
-  const auto own = services.find(service);
-  return own != services.end() ? own->second.aperture.value_or(aperture) : aperture;
+  const auto entry = services.find(service);
+  return entry != services.end() ? entry->second.aperture.value_or(aperture) : aperture;
 }
 
 bool options::has_own_policy(std::string_view service) const {
-  const auto own = services.find(service);
-  return own != services.end() && own->second.policy;
+  const auto entry = services.find(service);
+  return entry != services.end() && entry->second.policy;
 }
 
 balancing::options options::balancing_options_of(std::string_view service) const {
-  const auto own = services.find(service);
-  return own == services.end() ? balancing : own->second.apply_to(balancing).value();
+  const auto entry = services.find(service);
+  return entry == services.end() ? balancing : entry->second.apply_to(balancing).value();
 }
 
 retry::options options::retry_options_of(std::string_view service) const {
-  const auto own = services.find(service);
-  return own == services.end() ? retry : own->second.apply_to(retry).value();
+  const auto entry = services.find(service);
+  return entry == services.end() ? retry : entry->second.apply_to(retry).value();
 }
 
 result<void> options::validate() const {
-  if (auto sound = balancing.validate(); !sound) return sound;
-  if (auto sound = retry.validate(); !sound) return sound;
-  if (auto sound = list().check(*this); !sound) return sound;
-  for (const auto& [name, own] : services) {
-    const auto at_fault = [&of = name](const error& problem) {
-      return error{problem.code, "service " + of + ": " + problem.message};
+  if (auto status = balancing.validate(); !status) return status;
+  if (auto status = retry.validate(); !status) return status;
+  if (auto status = list().check(*this); !status) return status;
+  for (const auto& [name, overrides] : services) {
+    const auto with_service_name = [&service_name = name](const error& cause) {
+      return error{cause.code, "service " + service_name + ": " + cause.message};
     };
-    if (const auto changed = own.apply_to(balancing); !changed) return at_fault(changed.error());
-    if (const auto changed = own.apply_to(retry); !changed) return at_fault(changed.error());
+    if (const auto merged = overrides.apply_to(balancing); !merged) return with_service_name(merged.error());
+    if (const auto merged = overrides.apply_to(retry); !merged) return with_service_name(merged.error());
   }
   if (default_stall_hedge_delay < min_stall_hedge_delay)
     return option_error("routing.default_stall_hedge_delay", format_duration(default_stall_hedge_delay),

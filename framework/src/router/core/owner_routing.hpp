@@ -1,5 +1,6 @@
 // Routing of calls to virtual actors. Only the replica that owns a key executes its calls, so they are never
-// hedged. The router guesses the owner, and any other replica redirects it. A wrong guess costs a round trip.
+// hedged. The router guesses the owner. If the guess is wrong, the replica rejects the call and names the
+// actual owner, which costs one round trip.
 #pragma once
 
 #include <cstdint>
@@ -13,38 +14,43 @@
 
 #include "balancing/replica_set.hpp"
 #include "router/core/call_state.hpp"
-#include "virtual_actors/sharding/shards.hpp"
+#include "virtual_actors/sharding/shard_placement.hpp"
 
 namespace troupe::router {
 
 class peer_manager;
 struct service_state;
 
-/// The presumed owner of each shard: the highest bidder, until a replica names another one. Keys are hashes
-/// of affinity keys.
+/// Caches which node is believed to own each shard of a service's virtual actors. The initial guess comes
+/// from rendezvous hashing, and is replaced when a replica reports another owner. In the functions below, the
+/// parameter `key` is the hash of the key that identifies an actor.
 class owner_hints {
  public:
-  /// Nobody where there is no replica, or the last one did not know.
-  node_id of(std::uint64_t key, const balancing::replica_set& among);
-  void note(std::uint64_t key, node_id owner);
+  /// Returns the node that is believed to own the virtual actor with `key`. Returns 0 if there are no
+  /// replicas, or if the last replica contacted did not know the owner.
+  node_id owner_of(std::uint64_t key, const balancing::replica_set& replicas);
+  void set_owner(std::uint64_t key, node_id owner);
 
  private:
   std::vector<std::optional<node_id>> by_shard_{sharding::shard_count};
 };
 
 struct owner_route {
-  std::optional<balancing::picked_replica> replica;  // none: the call must wait
-  bool waits_for_connection = false;                 // the owner's connection is full, or is being opened
+  std::optional<balancing::picked_replica> replica;  // empty if the call must wait
+  /// True if the call waits because the connection to the replica that owns its virtual actor is congested or
+  /// still being established.
+  bool waits_for_connection = false;
 };
 
-/// Picks the presumed owner of the call's key. If that replica is unusable, picks one that can name the
-/// current owner. A call waits at most `patience` for the first connection to the owner. May append a dial
-/// to `out`.
+/// Picks the replica that is believed to own the call's virtual actor. If that replica is unusable, picks
+/// another one, which can report the current owner. A call waits at most `max_wait` for the first connection
+/// to the owner. May append a `dial` action to `out`.
 owner_route route_to_owner(const call_state& call, service_state& service, peer_manager& peers,
-                           duration patience, random_source& random, time_point now, actions& out);
+                           duration max_wait, random_source& random, time_point now, actions& out);
 
-/// When to retry a call that keeps being redirected: at `earliest` or later, or `never` if too little time
-/// would remain.
+/// Returns the time at which to retry a virtual actor call that keeps reaching replicas that do not own the
+/// actor. The result is no earlier than `earliest`. It is `never` if too little time would remain before the
+/// deadline.
 time_point redirect_retry_time(const call_state& call, const attempt_record& last, time_point earliest,
                                time_point now);
 

@@ -1,6 +1,8 @@
-// The nodes that this router knows, the links to them, and what the statistics are told of both: who can take
-// a call, and whom to be connected to. What a change means for calls under way, it only says: that is the
-// call manager's business.
+// Tracks the nodes that the router knows and the connections to them, similar to gRPC's subchannels. It
+// applies membership and connection events to each service's replica set, and decides which nodes to connect
+// to.
+//
+// This class does not touch calls. Its return values indicate when `call_manager` has to react to an event.
 #pragma once
 
 #include <algorithm>
@@ -14,7 +16,7 @@
 #include <troupe/router/core/call.hpp>
 #include <troupe/router/core/options.hpp>
 
-#include "router/core/dialler.hpp"
+#include "router/core/dialer.hpp"
 #include "router/core/node_table.hpp"
 #include "router/core/service_table.hpp"
 #include "router/core/subsetting.hpp"
@@ -23,54 +25,57 @@ namespace troupe::router {
 
 class peer_manager {
  public:
-  /// `zone` is this node's own. `settings`, `services` and `random` must outlive it.
+  /// `zone` is the local node's zone. `settings`, `services` and `random` must outlive this object.
   peer_manager(const options& settings, node_id self, std::string zone, service_table& services,
                random_source& random);
   peer_manager(const peer_manager&) = delete;
   peer_manager& operator=(const peer_manager&) = delete;
 
-  // --- What happens to nodes and links -------------------------------------------------------------
+  // --- Membership and connection events ---------------------------------------------------------------
 
-  enum class news : std::uint8_t {
-    none,     // it is not known, or the view is of an older life
-    present,  // it may take parked calls
-    gone,     // its calls are to move away; then `forget` it
+  enum class update_result : std::uint8_t {
+    ignored,  // about an earlier run (epoch) of the node, or an unknown node leaving
+    present,  // the node is in the cluster, so waiting calls may now be sent to it
+    gone,     // the node has left; fail over its calls, then call `forget`
   };
-  news node_changed(const node_view& view, time_point now, actions& out);
-  /// Where its link is still up, it is forgotten when that ends.
+  update_result on_node_changed(const node_view& view, time_point now, actions& out);
+  /// Removes a node that has left. If its connection is still up, the node is removed when the connection
+  /// closes.
   void forget(node_id id);
 
-  /// False of a link that was up, or is nobody's.
-  bool link_up(node_id id, time_point now, probes what = probes::answered);
-  /// Whether it was up: then attempts on it are lost.
-  bool link_down(node_id id, std::string_view why, time_point now);
-  /// The link takes no more requests, or takes them again.
-  void link_congested(node_id id, bool congested);
-  void heard_from(node_id id);
-  /// False where it was silent, or is nobody.
-  bool fell_silent(node_id id);
+  /// Records that the connection to the node is established. Returns false if the node is unknown or was
+  /// already connected.
+  bool on_link_up(node_id id, time_point now, probe_support probes = probe_support::supported);
+  /// Records that the connection broke or could not be established. Returns true if it had been up, in which
+  /// case its in-flight attempts are lost.
+  bool on_link_down(node_id id, std::string_view reason, time_point now);
+  /// Records whether the connection's send buffer is too full for new requests.
+  void set_congested(node_id id, bool congested);
+  void mark_responsive(node_id id);
+  /// Marks the node as unresponsive. Returns false if the node is unknown, is the local node, or was already
+  /// marked.
+  bool mark_unresponsive(node_id id);
 
-  // --- What calls need -----------------------------------------------------------------------------
+  // --- Queries ----------------------------------------------------------------------------------------
 
   const node_table& nodes() const { return nodes_; }
-  /// Null where it is not known.
+  /// Returns null if the node is unknown.
   node_state* find(node_id id) { return nodes_.find(id); }
-  /// Null where no such node offers the service.
+  /// Returns null if the node is unknown or does not host the service.
   const node_state::replica* find_replica(node_id id, service_ref service) const;
-  bool is_dialing() const { return dialler_.is_dialing(); }
-  /// See subsetting, for these.
+  bool is_dialing() const { return dialer_.is_dialing(); }
   subsetting& subsets() { return subsets_; }
 
-  // --- Time ----------------------------------------------------------------------------------------
+  // --- Timers -----------------------------------------------------------------------------------------
 
   void tick(time_point now, actions& out);
-  time_point next_deadline() const { return std::min(dialler_.next_deadline(), subsets_.next_deadline()); }
+  time_point next_deadline() const { return std::min(dialer_.next_deadline(), subsets_.next_deadline()); }
 
  private:
-  void take_view(node_state& node, const node_view& view);
+  void apply_view(node_state& node, const node_view& view);
   void update_replicas(node_state& node, const node_view& view, time_point now, actions& out);
-  void remove_unoffered(node_state& node, const node_view& view, time_point now);
-  void add_replica(node_state& node, service_ref ref, balancing::replica_info facts, time_point now,
+  void remove_stale_replicas(node_state& node, const node_view& view, time_point now);
+  void add_replica(node_state& node, service_ref ref, balancing::replica_info info, time_point now,
                    actions& out);
   void remove_replicas(node_state& node);
 
@@ -78,7 +83,7 @@ class peer_manager {
   const std::string zone_;
   service_table& services_;
   node_table nodes_;
-  dialler dialler_;
+  dialer dialer_;
   subsetting subsets_;
 };
 

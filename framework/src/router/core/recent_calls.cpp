@@ -11,7 +11,7 @@ namespace troupe::router {
 
 namespace {
 
-std::string two_digits(double score) {
+std::string format_score(double score) {
   std::array<char, 32> text{};
   std::snprintf(text.data(), text.size(), "%.2f", score);
   return text.data();
@@ -20,24 +20,25 @@ std::string two_digits(double score) {
 }  // namespace
 
 std::string recent_call::pick_reason(std::size_t attempt) const {
-  const recorded_attempt& tried = attempt_storage[attempt];
-  if (pinned) return "the call was pinned to it";
+  const recorded_attempt& entry = attempt_storage[attempt];
+  if (pinned) return "the call was pinned to this node";
   if (policy == rpc::owner_policy)
-    return tried.candidates == 0 ? "taken for the key's owner" : "asked who the owner is";
-  if (tried.candidates == 1) return "nobody else could take it";
-  if (tried.candidates == 0) return "by " + policy;
-  const std::string many = std::to_string(tried.candidates);
-  if (policy != to_string(balancing::policy_kind::dynamic_score)) return policy + " among " + many;
-  if (tried.record.score < 0) return "on trial, as little is known of it, among " + many;
-  const std::string next = tried.runner_up_score > 0 ? ", next " + two_digits(tried.runner_up_score) : "";
-  // Scores next to the lowest share its calls.
-  const bool lowest = tried.runner_up_score <= 0 || tried.record.score <= tried.runner_up_score;
-  return (lowest ? "lowest of " : "next to the lowest of ") + many + " scores" + next;
+    return entry.candidates == 0 ? "presumed owner of the key" : "contacted to find the key's owner";
+  if (entry.candidates == 1) return "the only eligible replica";
+  if (entry.candidates == 0) return "picked by " + policy;
+  const std::string count = std::to_string(entry.candidates);
+  if (policy != to_string(balancing::policy_kind::dynamic_score)) return policy + " among " + count;
+  if (entry.record.score < 0)
+    return "picked in order to measure it (it has few measurements), among " + count;
+  const std::string next = entry.runner_up_score > 0 ? ", next " + format_score(entry.runner_up_score) : "";
+  // Replicas whose score is close to the lowest share the traffic, so the picked score may not be the lowest.
+  const bool is_lowest = entry.runner_up_score <= 0 || entry.record.score <= entry.runner_up_score;
+  return (is_lowest ? "lowest of " : "close to the lowest of ") + count + " scores" + next;
 }
 
 std::string recent_call::next_step(std::size_t attempt) const {
   const attempt_record* next = attempt + 1 < attempt_count ? &attempt_storage[attempt + 1].record : nullptr;
-  return sequel_text(attempt_storage[attempt].record, next, idempotency);
+  return describe_next_step(attempt_storage[attempt].record, next, idempotency);
 }
 
 std::string_view to_string(recent_call::reason value) {
@@ -60,35 +61,35 @@ std::string_view to_string(recent_call::reason value) {
   return "?";
 }
 
-recent_call& recent_calls::add(recent_call::reason why) {
-  recent_call& place = kept_[static_cast<std::size_t>(why)].add();
-  place.record_reason = why;
-  place.sequence = ++added_;
-  return place;
+recent_call& recent_calls::add(recent_call::reason reason) {
+  recent_call& entry = buffers_[static_cast<std::size_t>(reason)].add();
+  entry.record_reason = reason;
+  entry.sequence = ++last_sequence_;
+  return entry;
 }
 
-void recent_calls::open_tap(tap wanted, time_point now) {
-  constexpr std::size_t taps_max = 16;
-  std::erase_if(taps_, [now](const auto& each) { return each.second <= now; });
-  if (taps_.size() < taps_max || taps_.contains(wanted)) taps_[std::move(wanted)] = tapped_until_ = now + 2s;
+void recent_calls::open_tap(tap filter, time_point now) {
+  constexpr std::size_t max_taps = 16;
+  std::erase_if(taps_, [now](const auto& entry) { return entry.second <= now; });
+  if (taps_.size() < max_taps || taps_.contains(filter)) taps_[std::move(filter)] = tapped_until_ = now + 2s;
 }
 
-bool recent_calls::matches_tap(std::string_view service, std::string_view method, duration took,
+bool recent_calls::matches_tap(std::string_view service, std::string_view method, duration elapsed,
                                time_point now) const {
-  return std::any_of(taps_.begin(), taps_.end(), [&](const auto& each) {
-    const auto& [wanted, until] = each;
-    return now < until && took >= wanted.min_duration &&
-           (wanted.service.empty() || wanted.service == service) &&
-           (wanted.method.empty() || wanted.method == method);
+  return std::any_of(taps_.begin(), taps_.end(), [&](const auto& entry) {
+    const auto& [filter, until] = entry;
+    return now < until && elapsed >= filter.min_duration &&
+           (filter.service.empty() || filter.service == service) &&
+           (filter.method.empty() || filter.method == method);
   });
 }
 
-template <class Which>
-std::vector<const recent_call*> recent_calls::collect(Which which) const {
+template <class Predicate>
+std::vector<const recent_call*> recent_calls::collect(Predicate predicate) const {
   std::vector<const recent_call*> found;
-  for (const circle& kept : kept_)
-    kept.for_each([&](const recent_call& each) {
-      if (which(each)) found.push_back(&each);
+  for (const call_ring& buffer : buffers_)
+    buffer.for_each([&](const recent_call& entry) {
+      if (predicate(entry)) found.push_back(&entry);
     });
   std::sort(found.begin(), found.end(),
             [](const auto* a, const auto* b) { return a->sequence < b->sequence; });
@@ -96,25 +97,26 @@ std::vector<const recent_call*> recent_calls::collect(Which which) const {
 }
 
 const recent_call* recent_calls::find(call_id call) const {
-  const auto found = collect([&](const recent_call& each) { return each.id == call; });
+  const auto found = collect([&](const recent_call& entry) { return entry.id == call; });
   return found.empty() ? nullptr : found.front();
 }
 
-std::vector<const recent_call*> recent_calls::list(std::string_view service, std::size_t most) const {
-  auto found = collect([&](const recent_call& each) { return service.empty() || each.service == service; });
+std::vector<const recent_call*> recent_calls::list(std::string_view service, std::size_t limit) const {
+  auto found = collect([&](const recent_call& entry) { return service.empty() || entry.service == service; });
   std::reverse(found.begin(), found.end());
-  if (found.size() > most) found.resize(most);
+  if (found.size() > limit) found.resize(limit);
   return found;
 }
 
-std::vector<const recent_call*> recent_calls::find_by_trace(const rpc::trace_context& which) const {
-  return collect(
-      [&](const recent_call& each) { return each.trace.high == which.high && each.trace.low == which.low; });
+std::vector<const recent_call*> recent_calls::find_by_trace(const rpc::trace_context& trace) const {
+  return collect([&](const recent_call& entry) {
+    return entry.trace.high == trace.high && entry.trace.low == trace.low;
+  });
 }
 
-std::vector<const recent_call*> recent_calls::since(std::uint64_t order, std::size_t most) const {
-  auto found = collect([&](const recent_call& each) { return each.sequence > order; });
-  if (found.size() > most) found.resize(most);
+std::vector<const recent_call*> recent_calls::since(std::uint64_t after_sequence, std::size_t limit) const {
+  auto found = collect([&](const recent_call& entry) { return entry.sequence > after_sequence; });
+  if (found.size() > limit) found.resize(limit);
   return found;
 }
 

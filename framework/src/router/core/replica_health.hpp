@@ -1,4 +1,4 @@
-// What speaks for and against a node, as the statistics of its services are told: they keep it a replica.
+// Maps the state of a node to the health flags of its replicas, which the load balancer keeps per service.
 #pragma once
 
 #include "router/core/node_table.hpp"
@@ -6,7 +6,8 @@
 
 namespace troupe::router {
 
-/// To be called after any change of the node's link, status, silence, suspicion, or place in a window.
+/// Copies the node's state to the health flags of all replicas that it hosts. Call this after any change to
+/// `node` that affects whether it should receive calls.
 void update_replica_health(const node_state& node, service_table& services);
 
 }  // namespace troupe::router

@@ -15,49 +15,51 @@ router_core::router_core(options settings, node_id self, std::string zone, std::
       peers_(settings_, self, std::move(zone), services_, random_),
       calls_(settings_, services_, peers_, random_, now) {}
 
-// --- What a node's fate means for calls ---------------------------------------------------------------
+// --- Membership and connection events ---------------------------------------------------------------
 
-void router_core::node_changed(const node_view& view, time_point now, actions& out) {
+void router_core::on_node_changed(const node_view& view, time_point now, actions& out) {
   now = advance_clock(now);
   const node_id id = view.self.node;
-  switch (peers_.node_changed(view, now, out)) {
-    case peer_manager::news::none:
+  switch (peers_.on_node_changed(view, now, out)) {
+    case peer_manager::update_result::ignored:
       return;
-    case peer_manager::news::gone:
-      // While it is still known: what is told of its attempts has its name.
-      calls_.back_up_attempts_on(id, now, out);
+    case peer_manager::update_result::gone:
+      // Fail over the node's calls before removing it, so that errors and call records can still include its
+      // name.
+      calls_.hedge_attempts_on(id, now, out);
       return peers_.forget(id);
-    case peer_manager::news::present:
+    case peer_manager::update_result::present:
       break;
   }
-  // A call for one node may have come before the news of that node.
+  // Connect to the node if a call that requires it started before the node was known and is still waiting.
   node_state& node = *peers_.find(id);
-  if (node.link == link_state::idle && calls_.is_awaited(id)) peers_.subsets().reach_out(node, now, out);
+  if (node.link == link_state::idle && calls_.has_parked_call_for(id))
+    peers_.subsets().connect_on_demand(node, now, out);
   calls_.restart_parked(id, now, out);
 }
 
-void router_core::link_up(node_id node, time_point now, actions& out, probes what) {
+void router_core::on_link_up(node_id node, time_point now, actions& out, probe_support probes) {
   now = advance_clock(now);
-  if (peers_.link_up(node, now, what)) calls_.restart_parked(node, now, out);
+  if (peers_.on_link_up(node, now, probes)) calls_.restart_parked(node, now, out);
 }
 
-void router_core::link_down(node_id node, std::string_view why, time_point now, actions& out) {
+void router_core::on_link_down(node_id node, std::string_view reason, time_point now, actions& out) {
   now = advance_clock(now);
-  if (peers_.link_down(node, why, now)) calls_.lose_attempts_on(node, why, now, out);
+  if (peers_.on_link_down(node, reason, now)) calls_.lose_attempts_on(node, reason, now, out);
 }
 
-void router_core::link_congested(node_id node, congested is, time_point now, actions& out) {
+void router_core::on_link_congested(node_id node, congested state, time_point now, actions& out) {
   now = advance_clock(now);
-  peers_.link_congested(node, is == congested::yes);
-  if (is == congested::no) calls_.restart_parked(node, now, out);
+  peers_.set_congested(node, state == congested::yes);
+  if (state == congested::no) calls_.restart_parked(node, now, out);
 }
 
-void router_core::fell_silent(node_id node, time_point now, actions& out) {
+void router_core::on_keepalive_timeout(node_id node, time_point now, actions& out) {
   now = advance_clock(now);
-  if (peers_.fell_silent(node)) calls_.back_up_attempts_on(node, now, out);
+  if (peers_.mark_unresponsive(node)) calls_.hedge_attempts_on(node, now, out);
 }
 
-// --- Time ---------------------------------------------------------------------------------------------
+// --- Timers -----------------------------------------------------------------------------------------
 
 void router_core::tick(time_point now, actions& out) {
   now = advance_clock(now);
@@ -69,7 +71,7 @@ time_point router_core::next_deadline() const {
   return std::min(calls_.next_deadline(), peers_.next_deadline());
 }
 
-// --- Seeing and steering ------------------------------------------------------------------------------
+// --- Introspection and runtime configuration --------------------------------------------------------
 
 std::vector<std::string> router_core::services() const {
   std::vector<std::string> names;
@@ -77,37 +79,38 @@ std::vector<std::string> router_core::services() const {
   return names;
 }
 
-bool router_core::is_served_beside(node_id than, std::string_view service) const {
-  const auto known = peers_.nodes().find(than);
-  return replicas_of(service) > (known != nullptr && is_served_by(known->self, service) ? 1 : 0);
+bool router_core::is_served_by_other(node_id excluded, std::string_view service) const {
+  const auto entry = peers_.nodes().find(excluded);
+  return replica_count(service) > (entry != nullptr && is_served_by(entry->self, service) ? 1 : 0);
 }
 
 bool router_core::is_served_by(identity node, std::string_view service) const {
-  const auto* const known = peers_.nodes().find(node.node);
-  const auto wanted = find_service(service);
-  return known != nullptr && known->self == node && wanted && known->serves(*wanted);
+  const auto* const entry = peers_.nodes().find(node.node);
+  const auto ref = find_service(service);
+  return entry != nullptr && entry->self == node && ref && entry->serves(*ref);
 }
 
-std::uint32_t router_core::replicas_of(std::string_view service) const {
-  const auto wanted = find_service(service);
-  if (!wanted) return 0;
+std::uint32_t router_core::replica_count(std::string_view service) const {
+  const auto ref = find_service(service);
+  if (!ref) return 0;
   return static_cast<std::uint32_t>(
       std::count_if(peers_.nodes().begin(), peers_.nodes().end(),
-                    [&](const auto& each) { return each.second.serves(*wanted); }));
+                    [&](const auto& entry) { return entry.second.serves(*ref); }));
 }
 
 result<void> router_core::set_policy(std::string_view service, balancing::policy_kind kind) {
   return services_.set_policy(service, kind);
 }
 
-result<void> router_core::set_policy(std::string_view service, std::unique_ptr<balancing::policy> own) {
-  return services_.set_policy(service, std::move(own));
+result<void> router_core::set_policy(std::string_view service,
+                                     std::unique_ptr<balancing::policy> custom_policy) {
+  return services_.set_policy(service, std::move(custom_policy));
 }
 
-result<void> router_core::set_options(std::string_view service, const service_options& wanted) {
-  auto applied = services_.set_options(service, wanted);
-  if (applied && wanted.aperture) peers_.subsets().move_at_once();
-  return applied;
+result<void> router_core::set_options(std::string_view service, const service_options& overrides) {
+  auto status = services_.set_options(service, overrides);
+  if (status && overrides.aperture) peers_.subsets().update_on_next_tick();
+  return status;
 }
 
 }  // namespace troupe::router

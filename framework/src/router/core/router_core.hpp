@@ -1,18 +1,19 @@
-// The life of every call that this node makes: which replica, which attempt, when to try elsewhere, when to
-// give up. Sans-IO: the router's actor (router/router_actor.hpp) translates.
+// The client-side router as a sans-I/O state machine. For every outgoing call, it picks replicas, retries and
+// hedges attempts, and enforces the deadline. The router's actor (router/router_actor.hpp) feeds it events
+// and does the I/O.
 //
-// What is here only wires three types, each of which knows only those before it:
+// This class only connects three components, each of which depends only on those listed before it:
 //
-//   service_table   the services: names, statistics, policies, budgets
-//   peer_manager       the nodes and the links to them: who can take a call (dialler, subsetting)
-//   call_manager       the calls: attempts, timers, failover (call_slab, timer_wheel)
+//   service_table   per-service state: names, statistics, policies and budgets
+//   peer_manager    nodes and connections (uses dialer and subsetting)
+//   call_manager    calls, attempts, timers and failover (uses call_slab and timer_wheel)
 //
-// The caller of this class performs the actions in order; what fails while performing (a full link) comes
-// back through `unsent`, into the same list.
+// Methods append actions to `out`, and the caller performs them in order. If an attempt cannot be sent, for
+// example because a send buffer is full, the caller reports that through `on_send_failed` with the same list.
 //
 // Callers read the clock once per batch of events, and batches nest, so `now` may be earlier than in a
-// previous call. The router then uses the latest time that it has seen. Its parts rely on that and do not
-// check again.
+// previous call. The router then uses the latest time that it has seen. Its components rely on that and do
+// not check again.
 #pragma once
 
 #include <algorithm>
@@ -45,132 +46,149 @@ namespace troupe::router {
 
 class router_core {
  public:
-  /// `settings` must be valid (options::validate). `zone` is this node's own.
+  /// `zone` is the local node's zone.
+  /// REQUIRES: `settings.validate()` succeeds.
   router_core(options settings, node_id self, std::string zone, std::uint64_t seed, time_point now);
   router_core(const router_core&) = delete;
   router_core& operator=(const router_core&) = delete;
 
-  // --- What is there -----------------------------------------------------------------------------
+  // --- Services, nodes and connections ----------------------------------------------------------------
 
   service_ref intern(std::string_view service) { return services_.intern(service); }
   std::string_view name_of(service_ref service) const { return services_[service].name; }
 
-  /// This node, too, is reported here when it serves anything; its link is always up, and never dialled.
-  /// A lower epoch than the known one is ignored, a higher one is a new replica without history.
-  void node_changed(const node_view& view, time_point now, actions& out);
-  /// `what`: with probes::ignored the node is never asked for its load.
-  void link_up(node_id node, time_point now, actions& out, probes what = probes::answered);
-  /// Every attempt under way on it is lost; a new dial follows after a backoff while it is needed.
-  void link_down(node_id node, std::string_view why, time_point now, actions& out);
-  /// The link took as much as it may hold: no new attempts until `congested::no`. When every link that is
-  /// up is congested, calls wait, up to options::max_pending_bytes, and end as RESOURCE_EXHAUSTED beyond.
+  /// Applies a cluster membership update about one node. An update about an earlier run of the node (a lower
+  /// epoch) is ignored, and one about a later run resets the statistics of the node's replicas. The local
+  /// node is also reported here if it hosts a service. It is never dialed and always counts as connected.
+  void on_node_changed(const node_view& view, time_point now, actions& out);
+  /// Reports an established connection. If `probes` is `unsupported`, the router never sends the node load
+  /// probes (requests for its current load).
+  void on_link_up(node_id node, time_point now, actions& out,
+                  probe_support probes = probe_support::supported);
+  /// Tells the router that the connection to `node` broke or could not be established. All attempts in flight
+  /// to the node count as lost. If the node is still needed, the router reconnects after a backoff.
+  void on_link_down(node_id node, std::string_view reason, time_point now, actions& out);
+  /// Whether a connection's send buffer is full. A congested connection gets no new attempts until
+  /// `congested::no` is reported. If all established connections are congested, calls wait. Once the waiting
+  /// calls reach `options::max_pending_bytes`, further calls fail with RESOURCE_EXHAUSTED.
   enum class congested : bool { no, yes };
-  void link_congested(node_id node, congested is, time_point now, actions& out);
-  /// Any frame arrived from the node (an answer or a keep-alive): it is not silent.
-  void heard_from(node_id node, time_point now) {
+  void on_link_congested(node_id node, congested state, time_point now, actions& out);
+  /// Reports that a frame (a response or a keepalive) arrived from the node, which shows that it is
+  /// responsive.
+  void on_frame_received(node_id node, time_point now) {
     advance_clock(now);
-    peers_.heard_from(node);
+    peers_.mark_responsive(node);
   }
-  /// The link's keep-alive had no answer in time: barred until it is heard from again; safe attempts
-  /// under way on it go elsewhere at once.
-  void fell_silent(node_id node, time_point now, actions& out);
+  /// Reports a keepalive timeout. The node's replicas are treated as ejected until it responds again, and
+  /// idempotent calls in flight on it are hedged immediately.
+  void on_keepalive_timeout(node_id node, time_point now, actions& out);
 
-  /// The attempts that are in flight on the node. O(calls).
+  /// Returns the attempts in flight on the node. O(calls).
   std::vector<attempt_id> attempts_on(node_id node) const { return calls_.attempts_on(node); }
   bool is_in_flight(attempt_id attempt, node_id node) const { return calls_.is_in_flight(attempt, node); }
-  /// The link that carried the attempt has closed, but the node has another link. Does nothing if the attempt
-  /// is not in flight on that node.
-  void lose_attempt(attempt_id attempt, node_id node, std::string_view why, time_point now, actions& out) {
-    calls_.lose_attempt(attempt, node, why, advance_clock(now), out);
+  /// Marks one attempt as lost because its connection closed while the node still has another connection.
+  /// Does nothing if the attempt is not in flight on that node.
+  void lose_attempt(attempt_id attempt, node_id node, std::string_view reason, time_point now, actions& out) {
+    calls_.lose_attempt(attempt, node, reason, advance_clock(now), out);
   }
 
-  // --- Calls ---------------------------------------------------------------------------------------
+  // --- Calls ------------------------------------------------------------------------------------------
 
-  /// At most options::max_calls - 1 at once: beyond, the call ends at once as RESOURCE_EXHAUSTED.
+  /// Starts a call. If `options::max_calls - 1` calls are already in flight, it fails immediately with
+  /// RESOURCE_EXHAUSTED.
   call_id begin(const call_spec& spec, time_point now, actions& out) {
     return calls_.begin(spec, advance_clock(now), out);
   }
-  /// The call ends as CANCELLED, with its `finish`. Of a call that has ended: nothing.
+  /// Finishes the call with CANCELLED. Does nothing if the call has already ended.
   void cancel(call_id call, time_point now, actions& out) { calls_.cancel(call, advance_clock(now), out); }
-  /// Of an attempt that nobody waits for any more, or by another node than was asked: nothing.
-  void answered(attempt_id attempt, const attempt_response& said, time_point now, actions& out) {
-    calls_.answered(attempt, said, advance_clock(now), out);
+  /// Handles the response to an attempt. Ignored if the attempt is no longer in flight, or if the response
+  /// comes from a node other than the attempt's.
+  void on_response(attempt_id attempt, const attempt_response& response, time_point now, actions& out) {
+    calls_.on_response(attempt, response, advance_clock(now), out);
   }
-  /// A probe's answer. Of a replica that is not there any more: nothing.
-  void load_told(node_id by, service_ref service, const rpc::load_report& load, time_point now) {
-    calls_.load_told(by, service, load, advance_clock(now));
+  /// Records the response to a load probe. Ignored if the replica has been removed.
+  void on_probe_response(node_id node, service_ref service, const rpc::load_report& load, time_point now) {
+    calls_.on_probe_response(node, service, load, advance_clock(now));
   }
-  /// The transmit could not be done: nothing was sent.
-  void unsent(attempt_id attempt, std::string_view why, time_point now, actions& out) {
-    calls_.unsent(attempt, why, advance_clock(now), out);
+  /// Reports that a `send_attempt` action failed before anything was sent.
+  void on_send_failed(attempt_id attempt, std::string_view reason, time_point now, actions& out) {
+    calls_.on_send_failed(attempt, reason, advance_clock(now), out);
   }
 
-  /// The latest time that any member was given.
+  /// Returns the latest time that was passed to any method.
   time_point now() const { return clock_; }
   void tick(time_point now, actions& out);
   time_point next_deadline() const;
 
-  /// Where a call's slot is: dense, reused, below options::max_calls. For the actor's own tables. Slot 0 is
-  /// shared by the calls that ended at once because max_calls was reached.
+  /// Returns a small index for the call (its slot), which the caller can use to index its own per-call
+  /// tables. The index is below `options::max_calls` and is reused after the call ends. All calls that were
+  /// rejected because of that limit share index 0.
   static std::uint32_t slot_of(call_id call) { return call_slab::slot_of(call); }
   static call_id call_of(attempt_id attempt) { return call_state::call_of(attempt); }
-  /// Of a call under way, or of one that ended since the actor's last call in here; else empty.
+  /// Returns the attempts of a call that is in flight or has just ended. Returns an empty span once the
+  /// call's storage has been reused for another call.
   std::span<const attempt_record> history(call_id call) const { return calls_.history(call); }
-  std::uint32_t calls_under_way() const { return calls_.under_way(); }
+  std::uint32_t calls_in_flight() const { return calls_.calls_in_flight(); }
 
-  // --- Seeing and steering -------------------------------------------------------------------------
+  // --- Introspection and runtime configuration --------------------------------------------------------
 
   std::vector<std::string> services() const;
-  /// Nothing where it is not interned.
+  /// Looks up a service by name. Returns `nullopt` if the router has no entry for that name yet.
   std::optional<service_ref> find_service(std::string_view name) const { return services_.find(name); }
-  /// Whether a node but that one serves it, and takes calls.
-  bool is_served_beside(node_id than, std::string_view service) const;
-  /// Whether this life of that node serves it, and takes calls.
+  /// Returns true if a node other than `excluded` serves the service and is not draining.
+  bool is_served_by_other(node_id excluded, std::string_view service) const;
+  /// Returns true if the process that `node` identifies (by node ID and start timestamp) serves the service
+  /// and is not draining.
   bool is_served_by(identity node, std::string_view service) const;
-  /// How many nodes serve it, and take calls.
-  std::uint32_t replicas_of(std::string_view service) const;
-  bool knows(std::string_view service) const { return find_service(service).has_value(); }
-  /// The replicas as the next call of `method` would see them, with this affinity key if it has one. If the
-  /// method's interface id is 0, its ordinal alone selects the statistics and every replica counts as having
-  /// it. Before the first call, the result assumes that all links are up and that the `declared` policy
-  /// applies.
+  /// Returns the number of nodes that serve the service and are not draining.
+  std::uint32_t replica_count(std::string_view service) const;
+  bool has_service(std::string_view service) const { return find_service(service).has_value(); }
+  /// Describes the replicas as the load balancer would see them for the next call of `method`, with the
+  /// affinity `key` if one is given.
+  ///
+  /// If the method's interface ID is 0, the method is looked up by ordinal alone, and every replica is
+  /// assumed to have it. If the service has not been called yet, the result assumes that all connections are
+  /// up and that `declared`, the policy named in the IDL, applies.
   balancing::explanation explain(service_ref service, time_point now, method_id method = {},
                                  std::optional<std::uint64_t> key = {},
                                  std::string_view declared = {}) const {
     return services_.explain(service, method, key, advance_clock(now), declared);
   }
-  using method_times = router::method_times;
-  /// Of those that were measured.
-  std::vector<method_times> times_of(service_ref service) const { return services_.times_of(service); }
-  /// Of every service that was called.
-  std::vector<service_account> accounts(time_point now) const {
-    return services_.accounts(advance_clock(now));
+  using method_latency = router::method_latency;
+  /// Returns the recent latency of the service's methods, omitting those that have no measurements.
+  std::vector<method_latency> method_latencies(service_ref service) const {
+    return services_.method_latencies(service);
+  }
+  /// Returns the metrics of every service that has been called.
+  std::vector<service_snapshot> snapshot_metrics(time_point now) const {
+    return services_.snapshot_metrics(advance_clock(now));
   }
   const recent_calls& recent() const { return calls_.recent(); }
-  void open(tap wanted, time_point now) { calls_.open(std::move(wanted), advance_clock(now)); }
+  void open_tap(tap filter, time_point now) { calls_.open_tap(std::move(filter), advance_clock(now)); }
 
-  // As in service_table.
+  // Runtime overrides of a service's load balancing. These methods forward to `service_table`, which
+  // documents them.
   result<void> set_policy(std::string_view service, balancing::policy_kind kind);
-  result<void> set_policy(std::string_view service, std::unique_ptr<balancing::policy> own);
-  result<void> set_options(std::string_view service, const service_options& wanted);
+  result<void> set_policy(std::string_view service, std::unique_ptr<balancing::policy> custom_policy);
+  result<void> set_options(std::string_view service, const service_options& overrides);
   result<void> restore(std::string_view service) { return services_.restore(service); }
   void declare_policy(service_ref service, std::string_view policy) {
     services_.declare_policy(service, policy);
   }
-  /// What the service may still repeat, in attempts.
+  /// Returns the balance of the service's retry budget, in attempts.
   double retry_budget(service_ref service, time_point now) const {
     return services_[service].budget.balance(advance_clock(now));
   }
 
   using counters = call_manager::counters;
-  const counters& counted() const { return calls_.counted(); }
+  const counters& stats() const { return calls_.stats(); }
 
  private:
-  /// Every `now` that a caller passes goes through this function, so no part of the router sees time step
-  /// back.
+  /// Returns the latest time seen so far, including `now`. Every time that a caller passes goes through this
+  /// function, so time never runs backward inside the router.
   time_point advance_clock(time_point now) const { return clock_ = std::max(clock_, now); }
 
-  mutable time_point clock_;  // const queries also refresh cached scores, so they advance it too
+  mutable time_point clock_;  // the latest time seen; mutable because const queries advance it too
   const options settings_;
   random_source random_;
   service_table services_;

@@ -1,4 +1,5 @@
-// What became of a service's calls since the start, and of the attempts at each of its replicas.
+// Cumulative client-side metrics of one service: the status and latency of calls per method, and the outcomes
+// of attempts per replica.
 #pragma once
 
 #include <array>
@@ -16,46 +17,47 @@
 
 namespace troupe::router {
 
-/// How many attempts ended so, by retry::attempt_outcome.
-using fate_totals = std::array<std::uint64_t, 5>;
+/// Attempt counts, indexed by `retry::attempt_outcome`.
+using outcome_totals = std::array<std::uint64_t, 5>;
 
 class service_metrics {
  public:
-  /// At a call's end, while its attempts are known.
-  void count(const call_state& call, code how, time_point now);
-  /// Of a call that there was no room for.
-  void count_refused(std::uint32_t method_index, std::string_view method_name) {
-    calls_.of(method_index, method_name).end(code::resource_exhausted);
+  /// Records a finished call and its attempts. Call this before `call` is reused for another call.
+  void record_call(const call_state& call, code status, time_point now);
+  /// Records a call that was rejected because `max_calls` was reached.
+  void record_rejected_call(std::uint32_t method_index, std::string_view method_name) {
+    calls_.totals_for(method_index, method_name).record_status(code::resource_exhausted);
   }
 
   const std::vector<method_totals>& methods() const { return calls_.methods(); }
-  /// Of a replica that is there: `life` is that of its index.
-  fate_totals attempts_at(balancing::replica_index replica, std::uint32_t life) const;
+  /// Returns the attempt counts of a replica. `generation` distinguishes it from earlier replicas with the
+  /// same index.
+  outcome_totals attempts_at(balancing::replica_index replica, std::uint32_t generation) const;
 
  private:
   struct entry {
-    std::uint32_t life = 0;
-    fate_totals ended{};
+    std::uint32_t generation = 0;
+    outcome_totals outcomes{};
   };
 
   method_metrics calls_;
   std::vector<entry> replicas_;
 };
 
-/// A service as metrics show it.
-struct service_account {
+/// A snapshot of one service's client-side metrics.
+struct service_snapshot {
   struct replica {
     std::string name;
-    std::uint32_t in_flight = 0;  // own attempts
-    fate_totals attempts{};
+    std::uint32_t in_flight = 0;  // attempts from this node only
+    outcome_totals attempts{};
   };
 
   std::string service;
   std::vector<method_totals> methods;
   std::vector<replica> replicas;
   std::uint64_t ejections = 0;
-  std::uint32_t calls = 0;  // under way
-  double retry_budget = 0;  // attempts
+  std::uint32_t calls_in_flight = 0;
+  double retry_budget = 0;  // the current balance, in attempts
 };
 
 }  // namespace troupe::router

@@ -1,4 +1,5 @@
-// What the router keeps for one service: its replicas' statistics, how it chooses, what it may repeat.
+// The router's per-service state: replica statistics, the load-balancing policy, retry and hedge budgets,
+// client-side throttles, and metrics.
 #pragma once
 
 #include <algorithm>
@@ -28,28 +29,30 @@
 
 namespace troupe::router {
 
-/// Gives the methods of one service small consecutive indices, by which the router keeps their statistics.
+/// Assigns small consecutive indices to the methods of one service. The router indexes its per-method
+/// statistics by them.
 class method_table {
  public:
-  /// Indices are assigned in the order of first use. Methods beyond `method_metrics::methods_max` share the
-  /// last index. O(methods).
+  /// Returns the method's index. Indices are assigned in order of first use. Once the table is full, further
+  /// methods share the last index. O(methods).
   std::uint32_t intern(method_id method) {
     auto found = std::find(methods_.begin(), methods_.end(), method);
     if (found == methods_.end()) {
-      if (methods_.size() < method_metrics::methods_max) methods_.push_back(method);
+      if (methods_.size() < method_metrics::max_methods) methods_.push_back(method);
       found = methods_.end() - 1;
     }
     return static_cast<std::uint32_t>(found - methods_.begin());
   }
-  /// `size()` if the method has no index. An interface id of 0 matches the first method with that ordinal.
+  /// Returns the method's index in this table, or `size()` if the method is not in it. If `method` has the
+  /// interface ID 0, it matches the first entry with the same ordinal.
   std::uint32_t find(method_id method) const {
-    const auto found = std::find_if(methods_.begin(), methods_.end(), [method](method_id known) {
-      return method.interface_id == 0 ? known.ordinal == method.ordinal : known == method;
+    const auto found = std::find_if(methods_.begin(), methods_.end(), [method](method_id candidate) {
+      return method.interface_id == 0 ? candidate.ordinal == method.ordinal : candidate == method;
     });
     return static_cast<std::uint32_t>(found - methods_.begin());
   }
   std::uint32_t size() const { return static_cast<std::uint32_t>(methods_.size()); }
-  /// Requires `index < size()`.
+  /// REQUIRES: `index < size()`.
   method_id operator[](std::uint32_t index) const { return methods_[index]; }
 
  private:
@@ -57,22 +60,22 @@ class method_table {
 };
 
 struct service_state {
-  /// `settings` must be valid.
-  service_state(std::string of, const options& settings, std::uint64_t salt, time_point now)
-      : name(std::move(of)),
+  /// REQUIRES: `settings.validate()` succeeds.
+  service_state(std::string service_name, const options& settings, std::uint64_t salt, time_point now)
+      : name(std::move(service_name)),
         balancing(settings.balancing_options_of(name)),
         replicas(balancing, salt, now),
         policy(balancing::make_policy(settings.policy_of(name))),
         aperture(settings.aperture_of(name)),
-        repeating(settings.retry_options_of(name)),
-        budget(repeating.retry_budget(), now),
-        hedges(repeating.hedge_budget(), now),
+        retry_options(settings.retry_options_of(name)),
+        budget(retry_options.retry_budget(), now),
+        hedges(retry_options.hedge_budget(), now),
         throttles(throttle_count, retry::throttle(now)) {
-    if (settings.has_own_policy(name)) chosen = balancing::policy_source::options;
+    if (settings.has_own_policy(name)) policy_source = balancing::policy_source::options;
   }
 
-  /// Each flow (original caller and method) is throttled separately. Otherwise the rejections that one greedy
-  /// flow causes would throttle all others. Flows with the same hash share a throttle.
+  /// The number of client-side throttles per service. Each pair of original caller and method is hashed to
+  /// one of them, so that rejections caused by one heavy caller do not throttle the other callers.
   static constexpr std::size_t throttle_count = 128;
   retry::throttle& throttle_for(const call_spec& call) {
     return throttles[mix(call.origin ^ mix(mix(call.method.interface_id) + call.method.ordinal)) %
@@ -80,37 +83,41 @@ struct service_state {
   }
 
   std::string name;
-  balancing::options balancing;  // the replica set reads it: weights may be changed while it runs
+  /// `replicas` points to these options; their score weights can change at runtime.
+  balancing::options balancing;
   balancing::replica_set replicas;
   router::method_availability availability;
   method_table methods;
   std::unique_ptr<balancing::policy> policy;
-  std::uint32_t aperture;  // as options::aperture
-  bool windowed = false;   // there are more replicas than that
-  balancing::policy_source chosen = balancing::policy_source::built_in_default;
-  std::optional<owner_hints> owners;  // where it has virtual actors: they go before any policy
-  retry::options repeating;
+  std::uint32_t aperture;    // the number of replicas to connect to, or 0 for all
+  bool uses_subset = false;  // true if `aperture` limits this router to only some of the replicas
+  balancing::policy_source policy_source = balancing::policy_source::built_in_default;
+  std::optional<owner_hints> owners;  // set only for virtual actors, whose calls go to their owner
+  retry::options retry_options;
   retry::budget budget;
   hedge_gate hedges;
   std::vector<retry::throttle> throttles;
-  enum class use : bool { not_yet, called } used = use::not_yet;  // links are dialled at the first call
-  std::uint32_t offered_by = 0;                                   // nodes
+  /// Whether this node has called the service yet. The router connects to the replicas only on the first
+  /// call.
+  enum class use : bool { never_called, called } usage = use::never_called;
+  std::uint32_t replica_count = 0;
   time_point first_attempt = never;  // when this router first sent a call to the service
-  /// Nodes that offered it and have gone, the latest last. Few are kept.
-  struct gone {
+  /// A node that hosted the service and has left the cluster. The last few are kept for error messages,
+  /// oldest first.
+  struct lost_replica {
     std::string node;
-    time_point at;
+    time_point lost_at;
   };
-  std::vector<gone> lost;
-  void note_lost(const std::string& node, time_point now) {
-    constexpr std::size_t kept = 3;
-    std::erase_if(lost, [&](const gone& each) { return each.node == node; });
-    if (lost.size() == kept) lost.erase(lost.begin());
-    lost.push_back({node, now});
+  std::vector<lost_replica> lost_replicas;
+  void record_lost_replica(const std::string& node, time_point now) {
+    constexpr std::size_t max_lost_replicas = 3;
+    std::erase_if(lost_replicas, [&](const lost_replica& entry) { return entry.node == node; });
+    if (lost_replicas.size() == max_lost_replicas) lost_replicas.erase(lost_replicas.begin());
+    lost_replicas.push_back({node, now});
   }
-  service_metrics totals;
-  std::uint32_t calls = 0;   // under way
-  std::uint32_t parked = 0;  // of them
+  service_metrics metrics;
+  std::uint32_t calls_in_flight = 0;
+  std::uint32_t parked_calls = 0;  // calls waiting for a usable replica; included in `calls_in_flight`
 };
 
 }  // namespace troupe::router

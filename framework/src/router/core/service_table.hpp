@@ -1,5 +1,5 @@
-// The services that this node calls or has heard of: their names, interned, and what is kept for each; and
-// what people may choose for one of them while it runs.
+// The registry of the services that this node calls or has discovered. It maps each service name to a numeric
+// handle, owns the `service_state` of each service, and applies settings that are overridden at runtime.
 #pragma once
 
 #include <cstdint>
@@ -23,77 +23,85 @@
 
 namespace troupe::router {
 
-/// How long calls of a group of methods took lately.
-struct method_times {
-  method_id
-      method;  // the last of replica_set::groups_max also covers all methods that were first called later
+/// The recent round-trip latency of a method.
+struct method_latency {
+  /// The method that was measured. If a service has more than `replica_set::max_groups` methods, the last
+  /// entry also covers all the remaining ones.
+  method_id method;
   duration median{0};
   duration p99{0};
 };
 
 class service_table {
  public:
-  /// `settings` must be valid, and outlive the table. `salt` differs from router to router.
+  /// `settings` must be valid and must outlive the table. `salt` seeds the jitter of ejection times, and
+  /// should differ between routers.
   service_table(const options& settings, std::uint64_t salt, time_point now);
 
-  /// The service of that name. Beyond `names_usual` a reference may pass to another name, once nobody serves
-  /// it, no call of it is under way, and no order was given for it.
+  /// Returns the handle of the service `name`, adding the service if necessary. Once the table has
+  /// `reuse_threshold` entries, a new service may take over the handle of one that has no replicas, no calls
+  /// in flight and no runtime policy override.
   service_ref intern(std::string_view name);
-  static constexpr std::uint32_t names_usual = 1'000;
-  /// Nothing where it is not interned.
+  static constexpr std::uint32_t reuse_threshold = 1'000;
+  /// Returns the handle of the service `name`, or `nullopt` if the service is not in the table.
   std::optional<service_ref> find(std::string_view name) const;
   std::uint32_t size() const { return static_cast<std::uint32_t>(states_.size()); }
   const std::map<std::string, service_ref, std::less<>>& by_name() const { return by_name_; }
 
-  // REQUIRES, here and below: `service` was interned.
+  // REQUIRES: every `service_ref` passed to a method of this class was returned by `intern`.
   service_state& operator[](service_ref service) { return *states_[service]; }
   const service_state& operator[](service_ref service) const { return *states_[service]; }
 
-  /// Every service, in the order of its reference.
+  /// Iterates over all services in the order of their `service_ref` indices.
   auto begin() const { return states_.begin(); }
   auto end() const { return states_.end(); }
 
-  // Errors of all three: not_found when no such service is interned.
+  // The following four methods return `not_found` if the service is not in this table.
   result<void> set_policy(std::string_view service, balancing::policy_kind kind);
-  result<void> set_policy(std::string_view service, std::unique_ptr<balancing::policy> own);
-  /// Errors, too: invalid_argument for weights that make no sense; then nothing has changed. An aperture that
-  /// has changed is acted upon when the windows are moved.
-  result<void> set_options(std::string_view service, const service_options& wanted);
-  /// Takes back what was ordered: options and declarations hold again. Errors: not_found.
+  result<void> set_policy(std::string_view service, std::unique_ptr<balancing::policy> custom_policy);
+  /// Overrides the service's score weights, policy and number of replicas to connect to (`aperture`). Returns
+  /// `invalid_argument` and changes nothing if the weights are invalid. A new `aperture` takes effect when
+  /// the replica subsets are next recomputed.
+  result<void> set_options(std::string_view service, const service_options& overrides);
+  /// Removes all runtime overrides, so that the node's options and the IDL annotations apply again.
   result<void> restore(std::string_view service);
-  /// What the interface's author declared. Counts where nobody has chosen yet; a name that is no policy's
-  /// does not.
+  /// Applies the load-balancing policy that the service's IDL declares, unless an option or a runtime
+  /// override has already set one. The policy for virtual actors, which routes each call to the actor's
+  /// owner, cannot be overridden. Unknown policy names are ignored.
   void declare_policy(service_ref service, std::string_view policy) {
     service_state& state = *states_[service];
     if (state.owners) return;
     if (policy == rpc::owner_policy)
       state.owners.emplace();
-    else if (state.chosen == balancing::policy_source::built_in_default)
-      take_declared(service, policy);
+    else if (state.policy_source == balancing::policy_source::built_in_default)
+      apply_declared_policy(service, policy);
   }
 
-  /// See router_core::explain.
+  /// Describes the service's replicas as the load balancer would see them for the next call of `method`. See
+  /// `router_core::explain` for the parameters.
   balancing::explanation explain(service_ref service, method_id method, std::optional<std::uint64_t> key,
                                  time_point now, std::string_view declared = {}) const;
-  /// Of those that were measured.
-  std::vector<method_times> times_of(service_ref service) const;
-  /// Of every service that was called.
-  std::vector<service_account> accounts(time_point now) const;
+  /// Returns the recent latency of the service's methods, omitting those that have no measurements.
+  std::vector<method_latency> method_latencies(service_ref service) const;
+  /// Returns the metrics of every service that has been called.
+  std::vector<service_snapshot> snapshot_metrics(time_point now) const;
 
  private:
-  /// A service that was never called, as it will be with links. No policy where that is a user's own.
-  std::unique_ptr<service_state> foresee(const service_state& real, std::string_view declared,
-                                         time_point now) const;
-  /// Whose state may go to another name, if there is one among the next few.
+  /// For a service that has not been called yet, returns a simulated state in which all its replicas are
+  /// connected. The result's `policy` is null if the service uses a custom policy.
+  std::unique_ptr<service_state> preview_state(const service_state& actual, std::string_view declared,
+                                               time_point now) const;
+  /// Returns a service without replicas, calls in flight or a policy override, so that its entry can be
+  /// reused. Each call scans at most 32 more entries, and returns `nullopt` if none of them qualifies.
   std::optional<service_ref> find_idle();
-  void take_declared(service_ref service, std::string_view policy);
+  void apply_declared_policy(service_ref service, std::string_view policy);
 
   const options& settings_;
   const std::uint64_t salt_;
-  const time_point born_;
+  const time_point created_at_;
   std::vector<std::unique_ptr<service_state>> states_;
   std::map<std::string, service_ref, std::less<>> by_name_;
-  service_ref next_look_ = 0;
+  service_ref idle_scan_cursor_ = 0;
 };
 
 }  // namespace troupe::router

@@ -10,102 +10,108 @@ namespace troupe::router {
 
 namespace {
 
-constexpr duration moves_apart = 100ms;  // so that a crowd that joins together moves them once or twice
-constexpr duration kept_outside = 1min;
-constexpr duration busy_for = 1s;  // until it is asked again whether a link may go
-constexpr int reached_beyond = 8;  // replicas at a time
+// The delay before recomputing which replicas to connect to, so that many joins cause only one update.
+constexpr duration update_delay = 100ms;
+constexpr duration on_demand_lifetime = 1min;
+constexpr duration busy_recheck_interval = 1s;  // how soon to retry closing a connection that is still in use
+constexpr int fallback_dial_count = 8;          // replicas dialed at a time if the subset is unreachable
 
 }  // namespace
 
-void subsetting::open(service_ref service, actions& out) {
-  services_[service].used = service_state::use::called;
-  move(service, out);
+void subsetting::activate(service_ref service, actions& out) {
+  services_[service].usage = service_state::use::called;
+  update_subset(service, out);
 }
 
-void subsetting::move_soon(time_point now) {
-  if (windowed_ > 0) alarms_.set_by(alarm::move, now + moves_apart);
+void subsetting::schedule_update(time_point now) {
+  if (subsetted_services_ > 0) alarms_.set_no_later_than(alarm::update, now + update_delay);
 }
 
-void subsetting::move_all(actions& out) {
+void subsetting::update_all(actions& out) {
   for (service_ref service = 0; service < services_.size(); ++service)
-    if (services_[service].used == service_state::use::called) move(service, out);
+    if (services_[service].usage == service_state::use::called) update_subset(service, out);
 }
 
-void subsetting::move(service_ref ref, actions& out) {
+void subsetting::update_subset(service_ref ref, actions& out) {
   service_state& service = services_[ref];
-  const balancing::aperture window(service.offered_by, place_among_callers(ref), service.aperture);
-  windowed_ -= service.windowed;
-  service.windowed = service.aperture > 0 && service.offered_by > service.aperture;
-  windowed_ += service.windowed;
-  for (std::uint32_t position = 0; position < service.offered_by; ++position) {
+  const balancing::aperture subset(service.replica_count, rank_among_callers(ref), service.aperture);
+  subsetted_services_ -= service.uses_subset;
+  service.uses_subset = service.aperture > 0 && service.replica_count > service.aperture;
+  subsetted_services_ += service.uses_subset;
+  for (std::uint32_t position = 0; position < service.replica_count; ++position) {
     const balancing::replica_index index = service.replicas.nth_by_hash(position);
     node_state& node = *nodes_.find(service.replicas.node_of(index));
     node_state::replica& replica = *node.find(ref);
-    replica.in = node_state::replica::place{window.includes(position)};
-    service.replicas.set(index, balancing::health_flag::outside_aperture, replica.is_outside());
-    if (!replica.is_outside()) dialler_.want(node, out);
+    replica.position = node_state::replica::subset_position{subset.includes(position)};
+    service.replicas.set_flag(index, balancing::health_flag::outside_aperture, replica.is_outside_subset());
+    if (!replica.is_outside_subset()) dialer_.ensure_connected(node, out);
   }
 }
 
-// Who calls a service, nobody tells. But callers are mostly of one kind: nodes of its own kind, or nodes of
-// others; so windows are spread evenly over each of the two.
-balancing::router_place subsetting::place_among_callers(service_ref service) const {
-  const node_state* mine = nodes_.find(self_);
-  const bool of_its_kind = mine != nullptr && mine->find(service) != nullptr;
-  const std::uint64_t place = hash_of(&self_.value, sizeof self_.value);
-  balancing::router_place found{0, 1};
+// Returns this node's rank among the nodes that call `service`, which determines its subset of the replicas.
+// Cluster membership does not report who calls a service, so the callers are a guess: all nodes that host the
+// service if this node hosts it, and otherwise all nodes that do not. The subsets are thus spread evenly
+// within each of these two groups.
+balancing::router_position subsetting::rank_among_callers(service_ref service) const {
+  const node_state* local_node = nodes_.find(self_);
+  const bool hosts_service = local_node != nullptr && local_node->find(service) != nullptr;
+  const std::uint64_t own_hash = hash_of(&self_.value, sizeof self_.value);
+  balancing::router_position place{0, 1};
   for (const auto& [id, node] : nodes_) {
-    if (id == self_ || node.status == node_status::gone || (node.find(service) != nullptr) != of_its_kind)
+    if (id == self_ || node.status == node_status::gone || (node.find(service) != nullptr) != hosts_service)
       continue;
-    ++found.routers;
-    found.rank += hash_of(&id.value, sizeof id.value) < place;
+    ++place.routers;
+    place.rank += hash_of(&id.value, sizeof id.value) < own_hash;
   }
-  return found;
+  return place;
 }
 
-void subsetting::reach_out(node_state& node, time_point now, actions& out) {
-  node.wanted_until = now + kept_outside;
-  alarms_.set_by(alarm::hang_up, node.wanted_until);
-  dialler_.want(node, out);
+void subsetting::connect_on_demand(node_state& node, time_point now, actions& out) {
+  node.needed_until = now + on_demand_lifetime;
+  alarms_.set_no_later_than(alarm::disconnect, node.needed_until);
+  dialer_.ensure_connected(node, out);
 }
 
-bool subsetting::reach_beyond(service_ref ref, std::uint64_t method, time_point now, actions& out) {
+bool subsetting::connect_outside_subset(service_ref ref, std::uint64_t method, time_point now, actions& out) {
   service_state& service = services_[ref];
-  if (!service.windowed) return false;
-  const auto among = service.availability.only_with(method);
-  bool found = false;
-  for (int i = 0; i < reached_beyond; ++i) {
-    const auto index = among.empty() ? service.replicas.nth_by_hash(random_.below(service.offered_by))
-                                     : among[random_.below(static_cast<std::uint32_t>(among.size()))];
+  if (!service.uses_subset) return false;
+  const auto with_method = service.availability.replicas_with(method);
+  bool is_dialing = false;
+  for (int i = 0; i < fallback_dial_count; ++i) {
+    const auto index = with_method.empty()
+                           ? service.replicas.nth_by_hash(random_.below(service.replica_count))
+                           : with_method[random_.below(static_cast<std::uint32_t>(with_method.size()))];
     node_state& node = *nodes_.find(service.replicas.node_of(index));
-    reach_out(node, now, out);
-    found |= node.link == link_state::dialing;
+    connect_on_demand(node, now, out);
+    is_dialing |= node.link == link_state::dialing;
   }
-  return found;
+  return is_dialing;
 }
 
 void subsetting::tick(time_point now, actions& out) {
-  const bool moved = alarms_.take(alarm::move, now);
-  if (moved) move_all(out);
-  if (moved || alarms_.due(alarm::hang_up, now)) hang_up_unneeded(now, out);
+  const bool update_due = alarms_.take_if_due(alarm::update, now);
+  if (update_due) update_all(out);
+  if (update_due || alarms_.is_due(alarm::disconnect, now)) disconnect_unneeded(now, out);
 }
 
-void subsetting::hang_up_unneeded(time_point now, actions& out) {
-  alarms_.clear(alarm::hang_up);
+void subsetting::disconnect_unneeded(time_point now, actions& out) {
+  alarms_.clear(alarm::disconnect);
   for (auto& [id, node] : nodes_) {
-    if (now < node.wanted_until) alarms_.set_by(alarm::hang_up, node.wanted_until);
-    const bool may_go = id != self_ && node.link == link_state::up && node.status != node_status::gone;
-    if (!may_go || dialler_.is_needed(node, now)) continue;
-    const bool busy =
+    if (now < node.needed_until) alarms_.set_no_later_than(alarm::disconnect, node.needed_until);
+    const bool can_disconnect =
+        id != self_ && node.link == link_state::up && node.status != node_status::gone;
+    if (!can_disconnect || dialer_.is_needed(node, now)) continue;
+    const bool is_busy =
         std::any_of(node.replicas.begin(), node.replicas.end(), [&](const node_state::replica& replica) {
-          return services_[replica.service].replicas.own_in_flight(replica.index) > 0;
+          return services_[replica.service].replicas.local_in_flight(replica.index) > 0;
         });
-    if (busy) {
-      alarms_.set_by(alarm::hang_up, now + busy_for);
+    if (is_busy) {
+      alarms_.set_no_later_than(alarm::disconnect, now + busy_recheck_interval);
       continue;
     }
-    // Retired before it breaks: that it does is no failure of the replica's.
-    dialler_.retire(node);
+    // Mark the connection as no longer needed before closing it, so that the close does not count as a
+    // failure of the replica.
+    dialer_.retire(node);
     update_replica_health(node, services_);
     out.push_back(disconnect{id});
   }

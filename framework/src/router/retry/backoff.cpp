@@ -7,14 +7,15 @@ namespace troupe::retry {
 namespace {
 
 /// The upper bound of the exponential backoff between retries.
-constexpr duration backoff_longest = 1s;
+constexpr duration max_backoff = 1s;
 
-/// Uniform in [0, base * 2^doublings), below `longest`, and at most half of `remaining`.
-duration jittered(duration base, std::uint32_t doublings, duration longest, duration remaining,
-                  random_source& random) {
-  const duration span = std::min(base * (std::int64_t{1} << std::min(doublings, 10u)), longest);
-  const duration wait{static_cast<duration::rep>(static_cast<double>(span.count()) * random.uniform())};
-  return std::max(duration{0}, std::min(wait, remaining / 2));
+/// Returns a delay that is uniform in [0, min(base * 2^doublings, max_delay)), capped at half of `remaining`.
+duration jittered_delay(duration base, std::uint32_t doublings, duration max_delay, duration remaining,
+                        random_source& random) {
+  const duration upper_bound = std::min(base * (std::int64_t{1} << std::min(doublings, 10u)), max_delay);
+  const duration delay{
+      static_cast<duration::rep>(static_cast<double>(upper_bound.count()) * random.uniform())};
+  return std::max(duration{0}, std::min(delay, remaining / 2));
 }
 
 }  // namespace
@@ -23,13 +24,13 @@ duration backoff(const options& settings, std::uint32_t failover, duration media
                  random_source& random) {
   if (failover <= 1) return duration{0};
   const duration base = std::clamp(median, settings.min_initial_backoff, settings.max_initial_backoff);
-  return jittered(base, failover - 2, backoff_longest, remaining, random);
+  return jittered_delay(base, failover - 2, max_backoff, remaining, random);
 }
 
-duration wait_for_return(const options& settings, std::uint32_t times, duration remaining,
-                         random_source& random) {
-  return jittered(settings.initial_unavailable_backoff, std::max(1u, times) - 1,
-                  settings.max_unavailable_backoff, remaining, random);
+duration unavailable_backoff(const options& settings, std::uint32_t rejections, duration remaining,
+                             random_source& random) {
+  return jittered_delay(settings.initial_unavailable_backoff, std::max(1u, rejections) - 1,
+                        settings.max_unavailable_backoff, remaining, random);
 }
 
 }  // namespace troupe::retry

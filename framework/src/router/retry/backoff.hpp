@@ -1,9 +1,9 @@
-// How long to wait before another attempt.
+// Exponential backoff with full jitter for retries.
 //
-// The first failover is immediate: another replica is most likely fine. What fails again waits with full
-// jitter, so that callers that failed together do not return together.
+// The first retry is immediate, because another replica is most likely healthy. Later retries wait for a
+// random time, so that callers that failed together do not retry together.
 //
-// Source: Brooker, "Exponential Backoff and Jitter" (2015); balancing research for the bounds.
+// Source: Brooker, "Exponential Backoff and Jitter" (2015).
 #pragma once
 
 #include <cstdint>
@@ -14,14 +14,15 @@
 
 namespace troupe::retry {
 
-/// The wait before failover number `failover` (1 is the first, and waits 0). `median` is the service's usual
-/// round trip, 0 if unknown. At most half of `remaining`, so that there is time left to use it.
+/// Returns the delay before retry number `failover`. The first retry is number 1 and has no delay. `median`
+/// is the median round-trip time, or 0 if it is unknown. The delay is at most half of `remaining`, which
+/// leaves time for the attempt itself.
 duration backoff(const options& settings, std::uint32_t failover, duration median, duration remaining,
                  random_source& random);
 
-/// The `times`-th wait (from 1) for a replica that refused because it is starting, restarting or leaving. At
-/// most half of `remaining`.
-duration wait_for_return(const options& settings, std::uint32_t times, duration remaining,
-                         random_source& random);
+/// Returns the delay before retrying a replica that is starting, restarting or leaving. `rejections` is the
+/// number of such rejections so far. The delay is at most half of `remaining`.
+duration unavailable_backoff(const options& settings, std::uint32_t rejections, duration remaining,
+                             random_source& random);
 
 }  // namespace troupe::retry

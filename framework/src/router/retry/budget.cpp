@@ -4,31 +4,31 @@
 
 namespace troupe::retry {
 
-budget::budget(const budget_params& terms, time_point now)
-    : terms_(terms), tokens_(terms.initial), counted_(now) {}
+budget::budget(const budget_params& params, time_point now)
+    : params_(params), tokens_(params.initial), updated_at_(now) {}
 
 double budget::balance(time_point now) const {
-  const double passed = to_seconds(now - counted_);
-  const double memory = to_seconds(terms_.half_life);
-  // Whoever hardly calls may repeat as well: time grants one at least.
-  const double granted = terms_.per_second > 0 ? std::max(1., memory * terms_.per_second) : 0;
-  const double quiet = std::min(terms_.max_balance, granted);
-  if (tokens_ <= quiet) return std::min(quiet, tokens_ + passed * terms_.per_second);
-  return quiet + (tokens_ - quiet) / (1 + passed / memory);
+  const double elapsed = to_seconds(now - updated_at_);
+  const double half_life = to_seconds(params_.half_life);
+  // Let the time-based refill reach at least one token, so that a client with very few calls can still retry.
+  const double refill_limit = params_.per_second > 0 ? std::max(1., half_life * params_.per_second) : 0;
+  const double idle_balance = std::min(params_.max_balance, refill_limit);
+  if (tokens_ <= idle_balance) return std::min(idle_balance, tokens_ + elapsed * params_.per_second);
+  return idle_balance + (tokens_ - idle_balance) / (1 + elapsed / half_life);
 }
 
-void budget::pass(time_point now) {
+void budget::update_balance(time_point now) {
   tokens_ = balance(now);
-  counted_ = now;
+  updated_at_ = now;
 }
 
 void budget::earn(time_point now) {
-  pass(now);
-  tokens_ = std::min(terms_.max_balance, tokens_ + terms_.per_call);
+  update_balance(now);
+  tokens_ = std::min(params_.max_balance, tokens_ + params_.per_call);
 }
 
 bool budget::spend(time_point now) {
-  pass(now);
+  update_balance(now);
   if (tokens_ < 1) return false;
   tokens_ -= 1;
   return true;

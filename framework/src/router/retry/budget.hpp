@@ -1,15 +1,16 @@
-// What keeps repeats from becoming a storm: a service's calls earn the right to them, a tenth each.
+// The retry budget: a token bucket that prevents retry storms. Each call adds a fraction of a token (a tenth
+// by default), and each extra attempt costs one token.
 //
-// When a whole service is sick, every call wants to be repeated, and three attempts each would triple the
-// load on what is left. With a budget, the load rises by a tenth. It is charged when an extra attempt is
-// scheduled, not when it is sent: otherwise all calls in backoff pass the gate together (Envoy issue 30205).
-// Failovers, repeats, backups and hedges draw on the same budget; hedges on a small one of their own as
-// well.
+// If a whole service is failing, three attempts per call would triple its load. With the budget, the load
+// rises by only a tenth. An attempt is charged when it is scheduled, not when it is sent, because otherwise
+// all calls in backoff would pass the check together (Envoy issue 30205). Retries and hedges share this
+// budget. Hedges that only cut tail latency, as opposed to those for a call that seems stuck, also need a
+// token from a smaller budget of their own.
 //
-// Earnings fade: to what time alone grants, with `budget_params::half_life`. What is saved up in good times
-// is what a whole service's callers have in hand when half of it freezes.
+// Earned tokens decay with `budget_params::half_life`, down to the balance that the bucket's constant refill
+// per second sustains. This bounds the burst of retries that the callers can send at the start of an outage.
 //
-// Source: Finagle's RetryBudget, which forgets after 10 s; gRPC's retry throttling (gRFC A6).
+// Sources: Finagle's RetryBudget, whose deposits expire after 10 s, and gRPC's retry throttling (gRFC A6).
 #pragma once
 
 #include <troupe/base/time.hpp>
@@ -19,20 +20,20 @@ namespace troupe::retry {
 
 class budget {
  public:
-  budget(const budget_params& terms, time_point now);
+  budget(const budget_params& params, time_point now);
 
-  /// A call made its first attempt.
+  /// Adds `budget_params::per_call` tokens to the retry budget. Call it once for each new call.
   void earn(time_point now);
-  /// True when an extra attempt may be scheduled; it is then paid for.
+  /// Takes one token for an extra attempt. Returns false if the balance is less than one token.
   bool spend(time_point now);
   double balance(time_point now) const;
 
  private:
-  void pass(time_point now);
+  void update_balance(time_point now);
 
-  budget_params terms_;
+  budget_params params_;
   double tokens_;
-  time_point counted_;
+  time_point updated_at_;
 };
 
 }  // namespace troupe::retry

@@ -1,5 +1,5 @@
-// Whether one failed attempt may be followed by another: one table over how far it got and what the
-// interface's author promised. Everything else (budget, backoff, counts) only ever says "not now".
+// The retry policy: decides from an attempt's outcome and the method's idempotency whether a retry is safe.
+// The retry budget, backoff and attempt limit can only delay or prevent a retry that this policy allows.
 #pragma once
 
 #include <cstdint>
@@ -10,38 +10,42 @@
 namespace troupe::retry {
 
 enum class retry_decision : std::uint8_t {
-  at_once,         // nothing happened anywhere: try again, free, until the deadline
-  free_once,       // not executed: the first such failover of a call is free, later ones cost budget
-  from_budget,     // maybe executed, and repeating is harmless: costs budget
-  not_repeatable,  // maybe executed, and repeating might do harm: the call fails
-  final_answer,    // executed: what came back is the result
+  /// The attempt was never sent, or a busy replica returned it unexecuted. Retry until the deadline, without
+  /// using the retry budget.
+  always_free,
+  /// The replica rejected the attempt unexecuted. The call's first such retry is free, and later ones use the
+  /// retry budget.
+  free_once,
+  from_budget,     // possibly executed, but the method is idempotent; the retry uses the budget
+  not_retryable,   // possibly executed, and the method is non-idempotent; the call fails
+  final_response,  // executed; the response is the result of the call
 };
 
-constexpr retry_decision decide(attempt_outcome reached, rpc::idempotency declared) {
-  switch (reached) {
+constexpr retry_decision decide(attempt_outcome outcome, rpc::idempotency idempotency) {
+  switch (outcome) {
     case attempt_outcome::never_sent:
     case attempt_outcome::redirected:
-      return retry_decision::at_once;
+      return retry_decision::always_free;
     case attempt_outcome::rejected:
       return retry_decision::free_once;
     case attempt_outcome::responded:
-      return retry_decision::final_answer;
+      return retry_decision::final_response;
     case attempt_outcome::lost:
       break;
   }
-  switch (declared) {
+  switch (idempotency) {
     case rpc::idempotency::idempotent:
     case rpc::idempotency::read_only:
       return retry_decision::from_budget;
     case rpc::idempotency::none:
       break;
   }
-  return retry_decision::not_repeatable;  // also for a number from the wire that is none of these
+  return retry_decision::not_retryable;  // also covers an unknown idempotency value received from a peer
 }
 
-/// May two attempts of one call be under way at once?
-constexpr bool may_overlap(rpc::idempotency declared) {
-  return decide(attempt_outcome::lost, declared) == retry_decision::from_budget;
+/// Returns true if two attempts of one call may be in flight at the same time.
+constexpr bool may_overlap(rpc::idempotency idempotency) {
+  return decide(attempt_outcome::lost, idempotency) == retry_decision::from_budget;
 }
 
 }  // namespace troupe::retry

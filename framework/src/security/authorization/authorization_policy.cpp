@@ -14,7 +14,7 @@ namespace {
 
 constexpr std::string_view role_prefix = "role:";
 
-/// The non-empty parts of `text`.
+/// Splits `text` at `separator`, dropping empty parts.
 std::vector<std::string> split(std::string_view text, std::string_view separator) {
   std::vector<std::string> parts;
   while (!text.empty()) {
@@ -31,14 +31,15 @@ std::string trim(std::string_view text) {
   return std::string(text.substr(first, text.find_last_not_of(' ') + 1 - first));
 }
 
-/// Empty if `pattern` is not "role:NAME".
+/// Returns NAME if `pattern` is "role:NAME", and an empty string otherwise.
 std::string_view role_name(std::string_view pattern) {
   return pattern.starts_with(role_prefix) ? pattern.substr(role_prefix.size()) : std::string_view();
 }
 
 bool is_name_pattern(std::string_view text) {
-  return !text.empty() && std::all_of(text.begin(), text.end(),
-                                      [](char each) { return each == '*' || is_name_character(each); });
+  return !text.empty() && std::all_of(text.begin(), text.end(), [](char character) {
+    return character == '*' || is_name_character(character);
+  });
 }
 
 bool is_principal_pattern(std::string_view text) {
@@ -54,7 +55,8 @@ bool is_node_pattern(std::string_view text) {
   return text.starts_with("node:") && is_principal_pattern(text);
 }
 
-/// Cap'n Proto's method names begin with a lower-case letter, and its interface names do not.
+/// Returns true if `text` can match "SERVICE.METHOD". Its last component must contain `*` or begin with a
+/// lower-case letter, which is how Cap'n Proto method names differ from interface names.
 bool is_method_pattern(std::string_view text) {
   const auto last = text.substr(text.rfind('.') + 1);
   return is_name_pattern(text) &&
@@ -62,17 +64,19 @@ bool is_method_pattern(std::string_view text) {
           (last.size() < text.size() && !last.empty() && last[0] >= 'a' && last[0] <= 'z'));
 }
 
-/// `method` is "SERVICE.METHOD".
+/// Returns true if the rule pattern `subject` matches `method`, which has the form "SERVICE.METHOD". Admin
+/// methods match only patterns that begin with "troupe.".
 bool subject_matches(std::string_view subject, std::string_view method) {
   const bool is_admin = method.substr(0, method.rfind('.')) == admin_service_name;
-  return matches(subject, method) && (!is_admin || subject.starts_with("troupe."));
+  return glob_matches(subject, method) && (!is_admin || subject.starts_with("troupe."));
 }
 
-/// "shop.Cart.*", the form of an allow rule, also matches the service itself. Otherwise it would silently
+/// Returns true if the rule pattern `subject` matches `service`. The pattern "shop.Cart.*", which is the form
+/// used in `allow` rules, also matches the service "shop.Cart"; otherwise that easy mistake would silently
 /// match nothing.
 bool matches_service(std::string_view subject, std::string_view service) {
-  return matches(subject, service) ||
-         (subject.ends_with(".*") && matches(subject.substr(0, subject.size() - 2), service));
+  return glob_matches(subject, service) ||
+         (subject.ends_with(".*") && glob_matches(subject.substr(0, subject.size() - 2), service));
 }
 
 result<std::vector<std::string>> parse_principals(std::string_view text) {
@@ -88,7 +92,7 @@ result<std::vector<std::string>> parse_principals(std::string_view text) {
 }
 
 struct rule_syntax {
-  std::string text;  // without the comment
+  std::string text;  // The rule without its comment.
   std::string subject;
   std::vector<std::string> patterns;
   std::string comment;
@@ -111,12 +115,14 @@ result<rule_syntax> parse_syntax(std::string_view option, std::string_view line)
                      trim(line.substr(std::min(text.size() + comment_mark.size(), line.size())))};
 }
 
-/// What is wrong with a rule of this option; empty if nothing is. `patterns` have their roles expanded.
-std::string problem_of_rule(std::string_view option, std::string_view subject,
-                            const std::vector<std::string>& patterns) {
+/// Checks the authorization rule "`subject`: `patterns`" of the configuration option named `option`, such as
+/// "allow". Returns an error message, or an empty string if the rule is valid. Role names in `patterns` must
+/// already be expanded.
+std::string validate_rule(std::string_view option, std::string_view subject,
+                          const std::vector<std::string>& patterns) {
   const auto is_anonymous = [](const std::string& pattern) { return pattern == principal_kind::anonymous; };
   if (option == "allow" && !is_method_pattern(subject))
-    return "it matches no method; begin it with SERVICE.* or SERVICE.METHOD";
+    return "the text before the colon cannot match a method; begin the rule with SERVICE.* or SERVICE.METHOD";
   if (option == "impersonate" &&
       (!is_node_pattern(subject) || std::any_of(patterns.begin(), patterns.end(), is_node_pattern) ||
        std::any_of(patterns.begin(), patterns.end(), is_anonymous)))
@@ -132,14 +138,14 @@ std::string problem_of_rule(std::string_view option, std::string_view subject,
 
 bool principal_list::contains(std::string_view principal) const {
   return std::any_of(patterns.begin(), patterns.end(), [&](const std::string& pattern) {
-    return pattern == principal_kind::anonymous || matches(pattern, principal);
+    return pattern == principal_kind::anonymous || glob_matches(pattern, principal);
   });
 }
 
 bool method_policy::allows(std::string_view principal) const {
-  const auto lists_it = [&](const principal_list& list) { return list.contains(principal); };
-  return match_ == match::any_list ? std::any_of(lists_.begin(), lists_.end(), lists_it)
-                                   : std::all_of(lists_.begin(), lists_.end(), lists_it);
+  const auto has_principal = [&](const principal_list& list) { return list.contains(principal); };
+  return match_ == match::any_list ? std::any_of(lists_.begin(), lists_.end(), has_principal)
+                                   : std::all_of(lists_.begin(), lists_.end(), has_principal);
 }
 
 std::string method_policy::explain(std::string_view principal) const {
@@ -167,8 +173,8 @@ result<authorization_policy> authorization_policy::parse(const authorization_rul
   return policy;
 }
 
-result<void> authorization_policy::add_roles(const std::vector<std::string>& texts) {
-  for (const auto& text : texts) {
+result<void> authorization_policy::add_roles(const std::vector<std::string>& lines) {
+  for (const auto& text : lines) {
     const auto role = parse_syntax("roles", text);
     if (!role) return role.error();
     for (const auto& pattern : role->patterns) {
@@ -181,17 +187,18 @@ result<void> authorization_policy::add_roles(const std::vector<std::string>& tex
 }
 
 result<std::vector<authorization_policy::rule>> authorization_policy::parse_rules(
-    std::string_view option, const std::vector<std::string>& texts) const {
+    std::string_view option, const std::vector<std::string>& lines) const {
   std::vector<rule> rules;
-  for (const auto& text : texts) {
+  for (const auto& text : lines) {
     const auto syntax = parse_syntax(option, text);
     if (!syntax) return syntax.error();
     for (const auto& pattern : syntax->patterns)
       if (const auto role = role_name(pattern); !role.empty() && !roles_.contains(role))
-        return invalid_rule(option, syntax->text,
-                            "role '" + std::string(role) + "' is not defined; define it in the option roles");
+        return invalid_rule(
+            option, syntax->text,
+            "role '" + std::string(role) + "' is not defined; define it in the 'roles' option");
     auto patterns = expand_roles(syntax->patterns);
-    if (const auto problem = problem_of_rule(option, syntax->subject, patterns); !problem.empty())
+    if (const auto problem = validate_rule(option, syntax->subject, patterns); !problem.empty())
       return invalid_rule(option, syntax->text, problem);
     auto source = "the " + std::string(option) + " rule '" + syntax->text + "'";
     if (!syntax->comment.empty()) source += " (" + syntax->comment + ")";
@@ -218,8 +225,8 @@ result<void> authorization_policy::check_annotation(std::string_view annotation)
 
 method_policy authorization_policy::policy_for(std::string_view method, std::string_view annotations) const {
   method_policy policy;
-  for (const auto& each : allow_)
-    if (subject_matches(each.subject, method)) policy.lists_.push_back(each.principals);
+  for (const auto& entry : allow_)
+    if (subject_matches(entry.subject, method)) policy.lists_.push_back(entry.principals);
   if (policy.is_restricted()) return policy;
   policy.match_ = method_policy::match::every_list;
   for (const auto& annotation : split(annotations, annotation_separator)) {
@@ -231,17 +238,17 @@ method_policy authorization_policy::policy_for(std::string_view method, std::str
 }
 
 bool authorization_policy::may_impersonate(std::string_view node, std::string_view principal) const {
-  return std::any_of(impersonate_.begin(), impersonate_.end(), [&](const rule& each) {
-    return matches(each.subject, node) && each.principals.contains(principal);
+  return std::any_of(impersonate_.begin(), impersonate_.end(), [&](const rule& entry) {
+    return glob_matches(entry.subject, node) && entry.principals.contains(principal);
   });
 }
 
 bool authorization_policy::may_serve(std::string_view node, std::string_view service) const {
   if (service == admin_service_name) return true;
   bool is_restricted = false;
-  for (const auto& each : served_by_) {
-    if (!matches_service(each.subject, service)) continue;
-    if (each.principals.contains(node)) return true;
+  for (const auto& entry : served_by_) {
+    if (!matches_service(entry.subject, service)) continue;
+    if (entry.principals.contains(node)) return true;
     is_restricted = true;
   }
   return !is_restricted;
@@ -250,20 +257,20 @@ bool authorization_policy::may_serve(std::string_view node, std::string_view ser
 std::vector<std::string> authorization_policy::unused_subjects(
     const std::vector<std::string>& methods) const {
   std::vector<std::string> unused;
-  for (const auto& each : allow_)
+  for (const auto& entry : allow_)
     if (std::none_of(methods.begin(), methods.end(),
-                     [&](const std::string& method) { return subject_matches(each.subject, method); }))
-      unused.push_back(each.subject);
+                     [&](const std::string& method) { return subject_matches(entry.subject, method); }))
+      unused.push_back(entry.subject);
   return unused;
 }
 
 std::vector<std::string> authorization_policy::unused_service_subjects(
     const std::vector<std::string>& services) const {
   std::vector<std::string> unused;
-  for (const auto& each : served_by_)
+  for (const auto& entry : served_by_)
     if (std::none_of(services.begin(), services.end(),
-                     [&](const std::string& service) { return matches_service(each.subject, service); }))
-      unused.push_back(each.subject);
+                     [&](const std::string& service) { return matches_service(entry.subject, service); }))
+      unused.push_back(entry.subject);
   return unused;
 }
 

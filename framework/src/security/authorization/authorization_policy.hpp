@@ -1,17 +1,17 @@
-// The authorization policy of a node: its parsed rules. framework/docs/security.md describes them for users.
+// The authorization policy of a node: its parsed access rules. See framework/docs/guides/security.md.
 //
 // A principal is "node:NAME", "client:NAME", "operator:NAME" or "anonymous". Every rule has the form
 // "SUBJECT: PRINCIPAL ...", where `*` matches any characters and "role:NAME" stands for the role's members:
 //
 //   roles        "clerk: client:ann client:bob"               defines a role
-//   allow        "shop.Payment.*: node:cart-* role:clerk"     who may call these methods
-//   impersonate  "node:gateway-*: client:*"                   on whose behalf these nodes may call
-//   served_by    "shop.Payment: node:payment-*"               which nodes may serve these services
+//   allow        "shop.Payment.*: node:cart-* role:clerk"     lists the allowed callers of these methods
+//   impersonate  "node:gateway-*: client:*"                   lists the principals these nodes may act for
+//   served_by    "shop.Payment: node:payment-*"               lists the nodes that may serve these services
 //
-// A rule may end with " # comment". Errors show the comment, so rules from a file get the file and line
-// there.
+// A rule may end with " # comment". Error messages include the comment, so rules loaded from a file use it to
+// record their file and line.
 //
-// All classes here are immutable after construction, and safe to use from any thread.
+// All classes here are immutable after construction, and therefore thread-safe.
 #pragma once
 
 #include <map>
@@ -23,11 +23,11 @@
 
 namespace troupe::security {
 
-/// The service that every node hosts. Only rules that begin with "troupe." apply to it, so that a rule for
-/// `*` does not decide who may stop a node.
+/// The name of the admin service, which every node hosts. Only access rules that begin with "troupe." apply
+/// to this service, so that a rule for `*` does not grant permission to stop a node.
 inline constexpr std::string_view admin_service_name = "troupe.Admin";
 
-/// The text of the rules, as the options of the same names hold it.
+/// The unparsed rules. Each field holds the value of the configuration option with the same name.
 struct authorization_rules {
   std::vector<std::string> allow;
   std::vector<std::string> roles;
@@ -38,19 +38,21 @@ struct authorization_rules {
 /// The principals that one rule lists, with roles expanded.
 struct principal_list {
   std::vector<std::string> patterns;
-  std::string source;  // for messages: "the allow rule 'shop.Cart.*: client:web' (cluster.toml:4)"
+  /// Names the rule in messages: "the allow rule 'shop.Cart.*: client:web' (cluster.toml:4)".
+  std::string source;
 
-  /// A list with "anonymous" contains every principal, because any caller could omit its credentials.
+  /// Returns true if a pattern matches `principal`. The pattern "anonymous" matches everyone, because any
+  /// caller could omit its credentials.
   bool contains(std::string_view principal) const;
 };
 
 /// The rules that apply to one method.
 class method_policy {
  public:
-  /// Whether any rule applies. If none does, every principal may call the method.
+  /// Returns true if any rule applies. Otherwise every principal may call the method.
   bool is_restricted() const { return !lists_.empty(); }
   bool allows(std::string_view principal) const;
-  /// The reason for the result of `allows`: "not listed in the allow rule '...'".
+  /// Explains the result of `allows`, for example "not listed in the allow rule '...'".
   std::string explain(std::string_view principal) const;
 
  private:
@@ -63,29 +65,33 @@ class method_policy {
 
 class authorization_policy {
  public:
-  /// Separates the `$Troupe.allow` annotations of a method in its descriptor. An inherited method can have
-  /// several, and a caller must satisfy all of them.
+  /// Separates the `$Troupe.allow` annotations of one method when they are joined into a single string. An
+  /// inherited method can have several, and a caller must satisfy all of them.
   static constexpr std::string_view annotation_separator = " & ";
 
-  /// Errors: invalid_argument, with the rule and its expected form.
+  /// Parses and validates the rules. Returns invalid_argument, naming the rule and its expected form, if one
+  /// is invalid.
   static result<authorization_policy> parse(const authorization_rules& rules);
-  /// Checks the text of one `$Troupe.allow` annotation: "node:cart-* role:clerk". Errors: invalid_argument.
+  /// Validates one `$Troupe.allow` annotation, such as "node:cart-* role:clerk". Returns invalid_argument if
+  /// it is malformed.
   static result<void> check_annotation(std::string_view annotation);
 
-  /// If any `allow` rule matches `method` ("shop.Payment.charge"), a caller must be listed in one of the
-  /// matching rules. Otherwise `annotations` apply. A malformed annotation or an undefined role lists no
-  /// principal.
+  /// Returns the policy for `method`, such as "shop.Payment.charge". If any `allow` rule matches the method,
+  /// a caller must be listed in one of the matching rules. Otherwise `annotations` apply. A malformed
+  /// annotation or an undefined role matches no principal.
   method_policy policy_for(std::string_view method, std::string_view annotations) const;
-  /// Whether `node` ("node:gateway-1") may call on behalf of `principal`. False unless a rule says so.
+  /// Returns true if an `impersonate` rule lets `node`, such as "node:gateway-1", call on behalf of
+  /// `principal`.
   bool may_impersonate(std::string_view node, std::string_view principal) const;
-  /// Whether `node` may serve `service`. True if no `served_by` rule matches the service.
+  /// Returns true if `node` may serve `service`. Any node may serve a service that no `served_by` rule
+  /// matches.
   bool may_serve(std::string_view node, std::string_view service) const;
 
-  /// The subjects of the `allow` rules that match none of `methods`. They may be misspelled.
+  /// Returns the method patterns of the `allow` rules that match none of `methods`, and so may be misspelled.
   std::vector<std::string> unused_subjects(const std::vector<std::string>& methods) const;
-  /// The same for the `served_by` rules and `services`.
+  /// Returns the service patterns of the `served_by` rules that match none of `services`.
   std::vector<std::string> unused_service_subjects(const std::vector<std::string>& services) const;
-  /// The roles that `annotations` use and the option `roles` does not define.
+  /// Returns the roles that `annotations` use but the option `roles` does not define.
   std::vector<std::string> undefined_roles(std::string_view annotations) const;
 
  private:
@@ -94,8 +100,8 @@ class authorization_policy {
     principal_list principals;
   };
 
-  result<void> add_roles(const std::vector<std::string>& texts);
-  result<std::vector<rule>> parse_rules(std::string_view option, const std::vector<std::string>& texts) const;
+  result<void> add_roles(const std::vector<std::string>& lines);
+  result<std::vector<rule>> parse_rules(std::string_view option, const std::vector<std::string>& lines) const;
   std::vector<std::string> expand_roles(const std::vector<std::string>& patterns) const;
 
   std::map<std::string, std::vector<std::string>, std::less<>> roles_;

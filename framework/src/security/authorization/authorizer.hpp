@@ -1,5 +1,5 @@
-// The authorization check. The node that executes a call runs it for every request, whatever path the request
-// took: a connection, the same process, or a gateway.
+// The per-request authorization check. The node that executes a call runs the check for every request,
+// whether the request came over a connection, from the same process or through a gateway.
 //
 // An authorizer is built from a service's descriptor before the service starts. It is immutable and caches
 // nothing, so the result for a request cannot depend on earlier requests or on the state of the service.
@@ -18,55 +18,60 @@
 
 namespace troupe::security {
 
-/// The process that sent a request, as its connection has authenticated it.
+/// The process that sent a request, as authenticated by its connection.
 struct peer {
   enum class authentication : std::uint8_t {
-    none,        // on another machine, and admitted without credentials because the node is insecure
-    shared_key,  // has the cluster key; on a node without a key, runs on the same machine
-    certified,   // has proven that it is `principal`
+    none,        // A remote peer that an insecure node admitted without credentials.
+    shared_key,  // The peer has the cluster key or, if this node has none, is on the same machine.
+    certified,   // The peer presented a valid certificate for `principal`.
   };
 
   authentication authenticated_by = authentication::none;
-  std::string principal;  // "node:cart-1"; empty without a certificate
-  bool is_local = false;  // the node itself, including its own gateway
+  std::string principal;  // For example "node:cart-1". Empty if the peer has no certificate.
+  bool is_local = false;  // True for the node itself, including its own gateway.
 };
 
 class authorizer {
  public:
-  /// A method as its descriptor declares it.
+  /// A method as the service's schema declares it.
   struct method_declaration {
     std::uint64_t interface_id = 0;
     std::uint16_t ordinal = 0;
     std::string_view name;
-    std::string_view annotations;  // its `$Troupe.allow`; see authorization_policy::policy_for
+    // The method's `$Troupe.allow` annotations, which say who may call it. See
+    // `authorization_policy::policy_for`.
+    std::string_view annotations;
     rpc::criticality criticality = rpc::criticality::normal;
   };
   struct method {
     std::uint64_t interface_id = 0;
     std::uint16_t ordinal = 0;
-    std::string full_name;  // "shop.Payment.charge"
+    std::string full_name;  // For example "shop.Payment.charge".
     method_policy policy;
     rpc::criticality criticality = rpc::criticality::normal;
   };
 
-  /// Knows no method, so no request passes.
+  /// Creates an authorizer with no methods, so that every request is rejected.
   authorizer() = default;
-  /// `policy` is not null.
+  /// Creates an authorizer that applies `policy` to the `methods` of `service`. REQUIRES: `policy` is not
+  /// null.
   authorizer(std::shared_ptr<const authorization_policy> policy, std::string_view service,
              const std::vector<method_declaration>& methods);
 
-  /// Null if the service has no such method. The request must then be rejected.
+  /// Looks up a method of the service. Returns null if there is no such method, in which case the request
+  /// must be rejected.
   const method* find(std::uint64_t interface_id, std::uint16_t ordinal) const;
-  /// The position of `called`, which `find` returned, among the declared methods, counted from 1. The
-  /// server's statistics identify a method by this number, and use 0 for all unknown methods.
-  std::uint32_t number_of(const method& called) const {
-    return static_cast<std::uint32_t>(&called - methods_.data()) + 1;
+  /// Returns the 1-based position of `target` among the declared methods. Server statistics identify methods
+  /// by this number, and use 0 for unknown methods. REQUIRES: `target` was returned by `find`.
+  std::uint32_t number_of(const method& target) const {
+    return static_cast<std::uint32_t>(&target - methods_.data()) + 1;
   }
 
-  /// Whether `sender` may call `called`, which `find` returned. If `on_behalf_of` is not empty, the sender is
-  /// a gateway that claims to have authenticated this principal, and the rules apply to the principal
-  /// instead. Errors: permission_denied, with the principal, the method and the rule.
-  result<void> authorize(const method& called, const peer& sender, std::string_view on_behalf_of) const;
+  /// Checks that `sender` may call `target`, a method returned by `find`. If `on_behalf_of` is not empty, the
+  /// sender is a gateway that claims to have authenticated that principal, and the rules are applied to that
+  /// principal instead. Returns permission_denied, naming the principal, method and rule, if the call is
+  /// denied.
+  result<void> authorize(const method& target, const peer& sender, std::string_view on_behalf_of) const;
 
  private:
   result<void> authorize_impersonation(const peer& sender, std::string_view principal) const;

@@ -23,23 +23,23 @@ using prometheus::MetricType;
 using families = std::vector<MetricFamily>;
 using labels = std::vector<ClientMetric::Label>;
 
-/// What the parts say of themselves at one moment.
-struct reports {
-  server::server_actor::report served;
-  router::router_actor::report called;
-  std::vector<router::service_account> calls;
+/// The statistics of the node's components, collected for one scrape.
+struct node_snapshot {
+  server::server_actor::report server_report;
+  router::router_actor::stats_snapshot router_report;
+  std::vector<router::service_snapshot> calls;
   membership::gossip_actor::report gossip;
-  event_counts own;
-  net::event_loop::traffic carried;
+  event_counts node_counters;
+  net::event_loop::traffic traffic;
   duration loop_delay{0};
 };
 
-// --- One family -----------------------------------------------------------------------------------------
+// --- Metric family helpers -----------------------------------------------------------------------------
 
 MetricFamily gauge(const std::string& name, std::string help) {
   return {"troupe_" + name, std::move(help), MetricType::Gauge, {}};
 }
-/// `name` without its _total.
+/// Creates a counter family named "troupe_<name>_total".
 MetricFamily counter(const std::string& name, std::string help) {
   return {"troupe_" + name + "_total", std::move(help), MetricType::Counter, {}};
 }
@@ -48,209 +48,242 @@ MetricFamily histogram(const std::string& name, std::string help) {
 }
 
 template <class Number>
-void add(MetricFamily& to, labels of, Number value) {
-  ClientMetric one;
-  one.label = std::move(of);
-  (to.type == MetricType::Counter ? one.counter.value : one.gauge.value) = static_cast<double>(value);
-  to.metric.push_back(std::move(one));
+void add(MetricFamily& family, labels label_set, Number value) {
+  ClientMetric metric;
+  metric.label = std::move(label_set);
+  (family.type == MetricType::Counter ? metric.counter.value : metric.gauge.value) =
+      static_cast<double>(value);
+  family.metric.push_back(std::move(metric));
 }
 
-void add_times(MetricFamily& to, labels of, const method_totals& from) {
-  ClientMetric one;
-  one.label = std::move(of);
-  auto& shown = one.histogram;
-  shown.sample_sum = to_seconds(from.total);
-  for (std::size_t i = 0; i < from.took.size(); ++i) {
-    shown.sample_count += from.took[i];
-    const bool is_last = i == method_totals::bounds.size();
-    shown.bucket.push_back({shown.sample_count, is_last ? std::numeric_limits<double>::infinity()
-                                                        : to_seconds(method_totals::bounds[i])});
+void add_histogram(MetricFamily& family, labels label_set, const method_totals& totals) {
+  ClientMetric metric;
+  metric.label = std::move(label_set);
+  auto& distribution = metric.histogram;
+  distribution.sample_sum = to_seconds(totals.total_duration);
+  for (std::size_t i = 0; i < totals.bucket_counts.size(); ++i) {
+    distribution.sample_count += totals.bucket_counts[i];
+    const bool is_last = i == method_totals::bucket_bounds.size();
+    distribution.bucket.push_back(
+        {distribution.sample_count,
+         is_last ? std::numeric_limits<double>::infinity() : to_seconds(method_totals::bucket_bounds[i])});
   }
-  to.metric.push_back(std::move(one));
+  family.metric.push_back(std::move(metric));
 }
 
-/// Calls as one of their sides sees them: how they ended, and how long they took.
-struct sides_view {
-  MetricFamily ended, took;
+/// The request count by status code and the latency histogram, for either the client or the server side.
+struct rpc_families {
+  MetricFamily counts, durations;
 
-  void add(const std::string& service, const std::string& method, const method_totals& from) {
-    for (std::size_t i = 0; i < from.ended.size(); ++i)
-      if (from.ended[i] > 0)
-        troupe::add(ended,
+  void add(const std::string& service, const std::string& method, const method_totals& totals) {
+    for (std::size_t i = 0; i < totals.counts_by_code.size(); ++i)
+      if (totals.counts_by_code[i] > 0)
+        troupe::add(counts,
                     {{"service", service}, {"method", method}, {"code", to_string(static_cast<code>(i))}},
-                    from.ended[i]);
-    if (from.took != decltype(from.took){}) add_times(took, {{"service", service}, {"method", method}}, from);
+                    totals.counts_by_code[i]);
+    if (totals.bucket_counts != decltype(totals.bucket_counts){})
+      add_histogram(durations, {{"service", service}, {"method", method}}, totals);
   }
 };
 
-/// "gossip_pings": "Gossip pings".
-std::string words_of(std::string name) {
+/// Derives a help text from a metric name: "gossip_pings" becomes "Gossip pings".
+std::string help_from_name(std::string name) {
   std::replace(name.begin(), name.end(), '_', ' ');
   name[0] = static_cast<char>(name[0] - 'a' + 'A');
   return name;
 }
 
-// --- What belongs together --------------------------------------------------------------------------------
+// --- Metrics by component ------------------------------------------------------------------------------
 
-families of_calls(const std::vector<router::service_account>& from) {
-  sides_view calls{counter("client_calls", "Calls by this node, by how they ended"),
-                   histogram("client_call_duration_seconds", "From a call's start to its end")};
-  auto attempts = counter("client_attempts", "Attempts at replicas, by what became of them");
-  auto waiting = gauge("client_attempts_in_flight", "Attempts that a replica has not answered yet");
-  auto under_way = gauge("client_calls_in_flight", "Calls under way");
-  auto budget = gauge("client_retry_budget", "How many further attempts the service's calls may make now");
-  auto ejections = counter("client_ejections", "How often a replica was left out for its failures");
-  for (const auto& service : from) {
-    const ClientMetric::Label which{"service", service.service};
-    for (const auto& each : service.methods)
-      calls.add(service.service, each.name.empty() ? std::to_string(each.method) : each.name, each);
+families client_families(const std::vector<router::service_snapshot>& services) {
+  rpc_families calls{counter("client_calls", "Calls made by this node, by status code"),
+                     histogram("client_call_duration_seconds", "Call latency, including all attempts")};
+  auto attempts = counter("client_attempts", "Attempts sent to each replica, by outcome");
+  auto attempts_in_flight =
+      gauge("client_attempts_in_flight", "Attempts that are waiting for a response from the replica");
+  auto calls_in_flight = gauge("client_calls_in_flight", "Calls in flight");
+  auto budget =
+      gauge("client_retry_budget", "Retries currently available in the retry budget for the service");
+  auto ejections = counter("client_ejections", "Replica ejections by outlier detection");
+  for (const auto& service : services) {
+    const ClientMetric::Label service_label{"service", service.service};
+    for (const auto& method : service.methods)
+      calls.add(service.service, method.name.empty() ? std::to_string(method.method) : method.name, method);
     for (const auto& replica : service.replicas) {
-      const ClientMetric::Label there{"replica", replica.name};
-      add(waiting, {which, there}, replica.in_flight);
+      const ClientMetric::Label replica_label{"replica", replica.name};
+      add(attempts_in_flight, {service_label, replica_label}, replica.in_flight);
       for (std::size_t i = 0; i < replica.attempts.size(); ++i)
         if (replica.attempts[i] > 0)
           add(attempts,
-              {which, there, {"outcome", std::string(to_string(static_cast<retry::attempt_outcome>(i)))}},
+              {service_label,
+               replica_label,
+               {"outcome", std::string(to_string(static_cast<retry::attempt_outcome>(i)))}},
               replica.attempts[i]);
     }
-    add(under_way, {which}, service.calls);
-    add(budget, {which}, service.retry_budget);
-    add(ejections, {which}, service.ejections);
+    add(calls_in_flight, {service_label}, service.calls_in_flight);
+    add(budget, {service_label}, service.retry_budget);
+    add(ejections, {service_label}, service.ejections);
   }
-  return {std::move(calls.ended), std::move(calls.took), std::move(attempts), std::move(waiting),
-          std::move(under_way),   std::move(budget),     std::move(ejections)};
+  return {std::move(calls.counts),       std::move(calls.durations), std::move(attempts),
+          std::move(attempts_in_flight), std::move(calls_in_flight), std::move(budget),
+          std::move(ejections)};
 }
 
-families of_services(const server::server_actor::report& from, const managed_node& of) {
-  sides_view requests{counter("server_requests", "Requests to this node, by how they were answered"),
-                      histogram("server_request_duration_seconds",
-                                "From a request's arrival to its answer, of those that were executed")};
-  auto in_flight = gauge("server_requests_in_flight", "Requests let in and not yet answered");
-  auto limit = gauge("server_requests_limit", "The limit on requests in flight: hosting.max_in_flight");
+families server_families(const server::server_actor::report& report, const managed_node& node) {
+  rpc_families requests{counter("server_requests", "Requests handled by this node, by status code"),
+                        histogram("server_request_duration_seconds",
+                                  "Latency of executed requests, from arrival to completion")};
+  auto in_flight = gauge("server_requests_in_flight", "Admitted requests that have not completed");
+  auto limit = gauge("server_requests_limit", "The limit on requests in flight (hosting.max_in_flight)");
   auto queued = gauge("server_requests_queued", "Requests in flight that have not started");
-  auto congested = gauge("server_congested", "1 while overload control is acting on the queue");
-  auto rejected = counter("server_rejected_requests", "Requests that were rejected unexecuted, by reason");
-  auto overdue = gauge("server_requests_overdue", "Handlers that are busy beyond their deadline");
-  auto streams = gauge("server_streams", "Answers by streams that have not ended");
-  auto queue = gauge("server_queue_delay_seconds", "How long requests lately waited for their turn");
-  auto redirected = counter("server_redirected_requests", "Sent back to callers that know a better replica");
-  auto restarts = counter("server_restarts", "How often the service died and was started again");
-  for (const auto& service : from.services) {
-    const labels which{{"service", service.name}};
-    const auto* const interface = of.interface_of(service.name);
-    for (const auto& each : service.methods) {
-      const auto* const method = interface != nullptr ? interface->find_by_number(each.method) : nullptr;
-      requests.add(service.name, method != nullptr ? std::string(method->name) : "unknown", each);
+  auto congested =
+      gauge("server_congested", "1 while overload control is acting on the request queue, otherwise 0");
+  auto rejected = counter("server_rejected_requests", "Requests rejected without being executed, by reason");
+  auto overdue =
+      gauge("server_requests_overdue", "Requests whose handlers are still running after the deadline");
+  auto streams = gauge("server_streams", "Open streams");
+  auto queue_delay =
+      gauge("server_queue_delay_seconds", "Recent average time that requests waited in the queue");
+  auto redirected =
+      counter("server_redirected_requests",
+              "Requests returned unexecuted because the replica was busier than the caller expected");
+  auto restarts = counter("server_restarts", "Restarts of the service after a crash");
+  for (const auto& service : report.services) {
+    const labels service_labels{{"service", service.name}};
+    const auto* const interface = node.interface_of(service.name);
+    for (const auto& totals : service.methods) {
+      const auto* const method = interface != nullptr ? interface->find_by_number(totals.method) : nullptr;
+      requests.add(service.name, method != nullptr ? std::string(method->name) : "unknown", totals);
     }
-    add(in_flight, which, service.in_flight);
-    add(limit, which, service.limit);
-    add(queued, which, service.queued);
-    add(congested, which, service.congested ? 1 : 0);
+    add(in_flight, service_labels, service.in_flight);
+    add(limit, service_labels, service.limit);
+    add(queued, service_labels, service.queued);
+    add(congested, service_labels, service.congested ? 1 : 0);
     for (std::size_t i = 0; i < admission::reject_reason_count; ++i) {
       const std::string reason(to_string(static_cast<admission::reject_reason>(i)));
-      add(rejected, {{"service", service.name}, {"reason", reason}}, service.counted.rejected[i].count);
+      add(rejected, {{"service", service.name}, {"reason", reason}}, service.counters.rejected[i].count);
     }
-    add(overdue, which, service.overdue);
-    add(streams, which, service.streams);
-    add(queue, which, to_seconds(service.queue_delay));
-    add(redirected, which, service.counted.redirected);
-    add(restarts, which, service.restarts);
+    add(overdue, service_labels, service.overdue);
+    add(streams, service_labels, service.streams);
+    add(queue_delay, service_labels, to_seconds(service.queue_delay));
+    add(redirected, service_labels, service.counters.redirected);
+    add(restarts, service_labels, service.restarts);
   }
-  return {std::move(requests.ended), std::move(requests.took), std::move(in_flight), std::move(limit),
-          std::move(overdue),        std::move(streams),       std::move(queue),     std::move(redirected),
-          std::move(restarts),       std::move(queued),        std::move(congested), std::move(rejected)};
+  return {std::move(requests.counts), std::move(requests.durations),
+          std::move(in_flight),       std::move(limit),
+          std::move(overdue),         std::move(streams),
+          std::move(queue_delay),     std::move(redirected),
+          std::move(restarts),        std::move(queued),
+          std::move(congested),       std::move(rejected)};
 }
 
-families of_actors(const server::server_actor::report& from, const managed_node& of) {
-  using virtual_actors::totals;
-  families all;
-  const auto tell = [&](MetricFamily family, std::uint64_t totals::*what) {
-    for (const auto& service : from.services)
-      if (const auto port = of.find_virtual_actors(service.name))
-        add(family, {{"service", service.name}}, port->counted().*what);
-    all.push_back(std::move(family));
+families actor_families(const server::server_actor::report& report, const managed_node& node) {
+  using virtual_actors::actor_totals;
+  families output;
+  const auto export_field = [&](MetricFamily family, std::uint64_t actor_totals::*field) {
+    for (const auto& service : report.services)
+      if (const auto handle = node.find_virtual_actors(service.name))
+        add(family, {{"service", service.name}}, handle->counters().*field);
+    output.push_back(std::move(family));
   };
-  tell(gauge("actors", "Virtual actors in this node's memory"), &totals::live);
-  tell(gauge("actor_bytes", "What their objects, keys and states take"), &totals::bytes);
-  tell(gauge("actor_shards", "Shards of keys that this node holds, of 1024"), &totals::shards);
-  tell(counter("actor_activations", "Virtual actors that were made"), &totals::activations);
-  tell(counter("actor_saves", "States that were committed"), &totals::saves);
-  tell(counter("actor_save_conflicts", "Saves refused as another owner had saved"), &totals::save_conflicts);
-  tell(counter("actor_failed_saves", "Saves at which the store failed"), &totals::failed_saves);
-  tell(counter("actor_reminders", "Reminders that were fired"), &totals::reminders);
-  tell(counter("actor_handoffs", "Actors that left for another replica"), &totals::handoffs);
-  tell(counter("actor_redirected_requests", "Calls for keys that this node did not answer for"),
-       &totals::redirected);
-  return all;
+  export_field(gauge("actors", "Active virtual actors on this node"), &actor_totals::live);
+  export_field(gauge("actor_bytes", "Memory used by the objects, keys and state of active virtual actors"),
+               &actor_totals::bytes);
+  export_field(
+      gauge("actor_shards", "Shards (partitions of the actor keys) that this node owns, out of 1024"),
+      &actor_totals::shards);
+  export_field(counter("actor_activations", "Virtual actors loaded into memory"), &actor_totals::activations);
+  export_field(counter("actor_saves", "Actor states saved to the store"), &actor_totals::saves);
+  export_field(
+      counter("actor_save_conflicts", "Saves rejected because another owner had saved the actor's state"),
+      &actor_totals::save_conflicts);
+  export_field(counter("actor_failed_saves", "Saves that failed because of a store error"),
+               &actor_totals::failed_saves);
+  export_field(counter("actor_reminders", "Reminders (persistent actor timers) fired"),
+               &actor_totals::reminders);
+  export_field(counter("actor_handoffs", "Virtual actors handed off to another replica"),
+               &actor_totals::handoffs);
+  export_field(
+      counter("actor_redirected_requests", "Requests redirected because this node did not own the actor"),
+      &actor_totals::redirected);
+  return output;
 }
 
-families of_cluster(const reports& from) {
-  auto members = gauge("members", "Nodes of the cluster as this one sees them");
+families cluster_families(const node_snapshot& snapshot) {
+  auto members = gauge("members", "Cluster members known to this node, by state");
   for (const auto state : {membership::state::alive, membership::state::suspect, membership::state::dead,
                            membership::state::left})
     add(members, {{"state", std::string(to_string(state))}},
-        std::count_if(from.gossip.members.begin(), from.gossip.members.end(),
-                      [&](const auto& each) { return each.state == state; }));
-  auto links = gauge("connections", "Connections to other nodes");
-  auto queued = gauge("connection_queued_bytes", "Bytes that wait to be written to links");
-  const auto add_links = [&](const char* direction, const std::vector<runtime::connection_stats>& all) {
+        std::count_if(snapshot.gossip.members.begin(), snapshot.gossip.members.end(),
+                      [&](const auto& member) { return member.state == state; }));
+  auto connections = gauge("connections", "Connections with other nodes, by direction");
+  auto queued = gauge("connection_queued_bytes", "Bytes queued for writing on connections");
+  const auto add_connections = [&](const char* direction,
+                                   const std::vector<runtime::connection_stats>& stats) {
     std::uint64_t bytes = 0;
-    for (const auto& each : all) bytes += each.queued_bytes;
-    add(links, {{"direction", direction}}, all.size());
+    for (const auto& connection : stats) bytes += connection.queued_bytes;
+    add(connections, {{"direction", direction}}, stats.size());
     add(queued, {{"direction", direction}}, bytes);
   };
-  add_links("out", from.called.links);
-  add_links("in", from.served.links);
-  auto carried = counter("connection_bytes", "Bytes over links");
-  add(carried, {{"direction", "out"}}, from.carried.sent);
-  add(carried, {{"direction", "in"}}, from.carried.received);
-  return {std::move(members), std::move(links), std::move(queued), std::move(carried)};
+  add_connections("out", snapshot.router_report.connections);
+  add_connections("in", snapshot.server_report.connections);
+  auto transferred = counter("connection_bytes", "Bytes transferred over connections, by direction");
+  add(transferred, {{"direction", "out"}}, snapshot.traffic.sent);
+  add(transferred, {{"direction", "in"}}, snapshot.traffic.received);
+  return {std::move(members), std::move(connections), std::move(queued), std::move(transferred)};
 }
 
-families of_node(const reports& from, const managed_node& of) {
-  auto build = gauge("build_info", "Which release this is");
+families node_families(const node_snapshot& snapshot, const managed_node& node) {
+  auto build = gauge("build_info", "Always 1; the version label gives the Troupe release");
   add(build, {{"version", TROUPE_VERSION}}, 1);
-  auto up = gauge("uptime_seconds", "Since the node's start");
-  add(up, {}, to_seconds(runtime::now() - of.started()));
-  auto delay = gauge("event_loop_delay_seconds", "How long this scrape waited for the event loop");
-  add(delay, {}, to_seconds(from.loop_delay));
-  families all{std::move(build), std::move(up), std::move(delay)};
-  for (const auto& [name, value] : from.own) add(all.emplace_back(gauge(name, words_of(name))), {}, value);
-  for (const auto* list : {&from.served.counted, &from.called.counted, &from.gossip.counted})
-    for (const auto& [name, value] : *list) add(all.emplace_back(counter(name, words_of(name))), {}, value);
-  return all;
+  auto uptime = gauge("uptime_seconds", "Time since the node started");
+  add(uptime, {}, to_seconds(runtime::now() - node.started()));
+  auto delay = gauge("event_loop_delay_seconds", "Time that this scrape waited for the event loop");
+  add(delay, {}, to_seconds(snapshot.loop_delay));
+  families output{std::move(build), std::move(uptime), std::move(delay)};
+  for (const auto& [name, value] : snapshot.node_counters)
+    add(output.emplace_back(gauge(name, help_from_name(name))), {}, value);
+  for (const auto* list :
+       {&snapshot.server_report.counters, &snapshot.router_report.counters, &snapshot.gossip.counters})
+    for (const auto& [name, value] : *list)
+      add(output.emplace_back(counter(name, help_from_name(name))), {}, value);
+  return output;
 }
 
-std::string write(const reports& from, const managed_node& of) {
-  families all;
-  for (auto part : {of_node(from, of), of_cluster(from), of_services(from.served, of),
-                    of_actors(from.served, of), of_calls(from.calls)})
-    std::move(part.begin(), part.end(), std::back_inserter(all));
-  std::erase_if(all, [](const auto& each) { return each.metric.empty(); });
-  return prometheus::TextSerializer().Serialize(all);
+std::string render_metrics(const node_snapshot& snapshot, const managed_node& node) {
+  families output;
+  for (auto group : {node_families(snapshot, node), cluster_families(snapshot),
+                     server_families(snapshot.server_report, node),
+                     actor_families(snapshot.server_report, node), client_families(snapshot.calls)})
+    std::move(group.begin(), group.end(), std::back_inserter(output));
+  std::erase_if(output, [](const auto& family) { return family.metric.empty(); });
+  return prometheus::TextSerializer().Serialize(output);
 }
 
 }  // namespace
 
-void ask_metrics(managed_node& of, std::function<void(std::function<std::string()>)> told) {
-  const auto seen = std::make_shared<reports>();
-  const auto finish = [&of, seen, told = std::move(told)](const membership::gossip_actor::report& gossip) {
-    seen->gossip = gossip;
-    of.count(seen->own);
-    seen->carried = of.shared->engine.loop().carried();
-    told([&of, seen] { return write(*seen, of); });
+void collect_metrics(managed_node& node, std::function<void(std::function<std::string()>)> on_ready) {
+  const auto snapshot = std::make_shared<node_snapshot>();
+  const auto finish = [&node, snapshot,
+                       on_ready = std::move(on_ready)](const membership::gossip_actor::report& gossip) {
+    snapshot->gossip = gossip;
+    node.collect_counters(snapshot->node_counters);
+    snapshot->traffic = node.shared->engine.loop().total_traffic();
+    on_ready([&node, snapshot] { return render_metrics(*snapshot, node); });
   };
-  const auto asked = runtime::now();
-  of.server().inspect([&of, seen, asked, finish](server::server_actor::report served) {
-    seen->loop_delay = runtime::now() - asked;
-    seen->served = std::move(served);
-    of.router().inspect([&of, seen, finish](router::router_actor::report called) {
-      seen->called = std::move(called);
-      of.router().account([&of, seen, finish](std::vector<router::service_account> calls) {
-        seen->calls = std::move(calls);
-        of.gossip().inspect(finish);
-      });
-    });
+  const auto start_time = runtime::now();
+  node.server().inspect([&node, snapshot, start_time, finish](server::server_actor::report server_report) {
+    snapshot->loop_delay = runtime::now() - start_time;
+    snapshot->server_report = std::move(server_report);
+    node.router().collect_stats(
+        [&node, snapshot, finish](router::router_actor::stats_snapshot router_report) {
+          snapshot->router_report = std::move(router_report);
+          node.router().collect_service_metrics(
+              [&node, snapshot, finish](std::vector<router::service_snapshot> calls) {
+                snapshot->calls = std::move(calls);
+                node.gossip().inspect(finish);
+              });
+        });
   });
 }
 

@@ -1,15 +1,17 @@
-// What a node has counted, as Prometheus reads it.
+// The Prometheus exporter for a node's metrics.
 //
-// Nothing is kept for it: at each scrape the parts are asked for what they know anyhow. Names and units
-// follow https://prometheus.io/docs/practices/naming; labels are services, their methods, codes, and the
-// nodes of the cluster.
+// The exporter keeps no state: each scrape queries the server, the router and the membership protocol for
+// statistics that they maintain anyway. Names and units follow https://prometheus.io/docs/practices/naming.
+// Label values are mainly services, methods, status codes and node names.
 #pragma once
 
 #include "admin/managed_node.hpp"
 
 namespace troupe {
 
-/// `told` gets what writes the answer, which takes its time, and must run before `of` ends.
-void ask_metrics(managed_node& of, std::function<void(std::function<std::string()>)> told);
+/// Collects a snapshot of the metrics asynchronously, and passes `on_ready` a function that renders it in the
+/// Prometheus text format. Rendering can be slow, so run that function off the event loop, and before `node`
+/// is destroyed.
+void collect_metrics(managed_node& node, std::function<void(std::function<std::string()>)> on_ready);
 
 }  // namespace troupe

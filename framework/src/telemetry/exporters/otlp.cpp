@@ -22,10 +22,10 @@ std::string double_json(double number) {
 
 std::string attribute_json(std::string_view key, const span::value& value) {
   json_object typed;
-  if (const auto* const text = std::get_if<std::string>(&value))
-    typed.add("stringValue", *text);
+  if (const auto* const text = std::get_if<std::string>(&value)) typed.add("stringValue", *text);
+  // Protobuf's JSON mapping encodes 64-bit integers as strings.
   else if (const auto* const number = std::get_if<std::int64_t>(&value))
-    typed.add("intValue", std::to_string(*number));  // Protobuf's JSON writes 64-bit integers as strings
+    typed.add("intValue", std::to_string(*number));
   else
     typed.add_json("doubleValue", double_json(std::get<double>(value)));
   return json_object().add("key", key).add_json("value", typed.text()).text();
@@ -36,28 +36,29 @@ std::string span_json(const span& source) {
   json.add("traceId", source.trace.id()).add("spanId", to_hex(source.id));
   if (source.trace.span != 0) json.add("parentSpanId", to_hex(source.trace.span));
   json.add("name", source.name);
-  json.add_json("kind", std::to_string(static_cast<int>(source.what)));
-  json.add("startTimeUnixNano", std::to_string(source.begin * 1000));
-  json.add("endTimeUnixNano", std::to_string(source.end * 1000));
+  json.add_json("kind", std::to_string(static_cast<int>(source.span_kind)));
+  json.add("startTimeUnixNano", std::to_string(source.start_micros * 1000));
+  json.add("endTimeUnixNano", std::to_string(source.end_micros * 1000));
   std::vector<std::string> attributes;
   for (const auto& [key, value] : source.attributes) attributes.push_back(attribute_json(key, value));
   json.add_json("attributes", json_array(attributes));
   if (source.failed) {
     constexpr std::string_view status_error = "2";
     json_object status;
-    json.add_json("status", status.add_json("code", status_error).add("message", source.problem).text());
+    json.add_json("status",
+                  status.add_json("code", status_error).add("message", source.error_message).text());
   }
   return json.text();
 }
 
 }  // namespace
 
-std::string otlp_of(const std::vector<span>& spans, const span_origin& from) {
-  const auto attributes = json_array({attribute_json("service.name", from.service),
-                                      attribute_json("service.namespace", from.cluster),
-                                      attribute_json("service.instance.id", from.node)});
+std::string encode_otlp(const std::vector<span>& spans, const span_origin& origin) {
+  const auto attributes = json_array({attribute_json("service.name", origin.service),
+                                      attribute_json("service.namespace", origin.cluster),
+                                      attribute_json("service.instance.id", origin.node)});
   std::vector<std::string> encoded;
-  for (const auto& each : spans) encoded.push_back(span_json(each));
+  for (const auto& source : spans) encoded.push_back(span_json(source));
   json_object scope_spans;
   scope_spans.add_json("scope", R"({"name":"troupe"})").add_json("spans", json_array(encoded));
   json_object resource_spans;

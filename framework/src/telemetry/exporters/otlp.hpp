@@ -1,6 +1,6 @@
-// Spans as OpenTelemetry's collectors take them: OTLP/HTTP, ExportTraceServiceRequest as JSON.
+// Encodes spans for an OpenTelemetry collector, as an OTLP/HTTP `ExportTraceServiceRequest` in JSON.
 //
-// Source: https://opentelemetry.io/docs/specs/otlp; names of attributes by the semantic conventions for RPC.
+// Source: https://opentelemetry.io/docs/specs/otlp. Attribute names follow the semantic conventions for RPC.
 #pragma once
 
 #include <string>
@@ -10,16 +10,17 @@
 
 namespace troupe::telemetry {
 
-/// Whose spans they are. `service` is what tools group by.
+/// The OpenTelemetry resource that produced the spans. Tracing tools group spans by `service`.
 struct span_origin {
   std::string cluster;
   std::string service;
   std::string node;
 };
 
-std::string otlp_of(const std::vector<span>& spans, const span_origin& from);
+/// Returns the JSON body of an export request.
+std::string encode_otlp(const std::vector<span>& spans, const span_origin& origin);
 
-/// Where a collector takes them: `url`, with OTLP's own path where it has none.
+/// Returns the URL to which spans are posted: `url`, with the default path "/v1/traces" if it has no path.
 std::string traces_url(const std::string& url);
 
 }  // namespace troupe::telemetry

@@ -1,4 +1,4 @@
-// A part of a trace, as it leaves the cluster.
+// A trace span in the form in which it is exported, and the interface through which the exporter reads spans.
 #pragma once
 
 #include <cstdint>
@@ -13,22 +13,24 @@
 namespace troupe::telemetry {
 
 struct span {
-  /// OpenTelemetry's numbers. `internal`: of a call that took several attempts, each of which has its own.
+  /// The values match OpenTelemetry's `SpanKind`. A call with several attempts is an `internal` span, with
+  /// one `client` span for each attempt.
   enum class kind : std::uint8_t { internal = 1, server = 2, client = 3 };
   using value = std::variant<std::string, std::int64_t, double>;
 
-  rpc::trace_context trace;  // its span is the parent; 0: there is none
+  rpc::trace_context trace;  // `trace.span` is the parent span, or 0 for a root span.
   std::uint64_t id = 0;
   std::string name;
-  kind what = kind::client;
-  std::uint64_t begin = 0;  // in us since 1970, as is the end
-  std::uint64_t end = 0;
+  kind span_kind = kind::client;
+  std::uint64_t start_micros = 0;  // Both times are in microseconds since the Unix epoch.
+  std::uint64_t end_micros = 0;
   std::vector<std::pair<std::string, value>> attributes;
   bool failed = false;
-  std::string problem{};  // where it failed
+  std::string error_message{};  // Set if `failed` is true.
 };
 
-/// How far somebody has read what a node remembers.
+/// The exporter's read position: the last sequence number that it has read from the node's log of outgoing
+/// calls, and from its log of served requests.
 struct span_position {
   std::uint64_t calls = 0;
   std::uint64_t requests = 0;
@@ -37,12 +39,13 @@ struct span_position {
 };
 struct span_batch {
   std::vector<span> spans;
-  span_position end;  // to go on from
-  bool more = false;  // than fitted: there is no need to wait
+  span_position next_position;  // The position from which to read the next batch.
+  bool has_more = false;  // True if the batch is full, so that the next one should be read without waiting.
 };
-/// Makes them: on the gateway's thread, as it may take its time.
+/// Builds a batch of spans. This can be slow, so the exporter calls it on its own thread (the HTTP gateway's)
+/// instead of the event loop.
 using span_writer = std::function<span_batch()>;
-/// Tells, on whatever thread, what has ended since.
-using span_source = std::function<void(span_position since, std::function<void(span_writer)> told)>;
+/// Fetches the calls and requests that completed after `since`. `on_ready` may be called on any thread.
+using span_source = std::function<void(span_position since, std::function<void(span_writer)> on_ready)>;
 
 }  // namespace troupe::telemetry

@@ -17,131 +17,140 @@ namespace {
 
 using telemetry::span;
 
-constexpr std::size_t batch_max = 512;  // calls, and requests
+// The maximum number of outgoing calls in one batch of spans. The same limit applies separately to incoming
+// requests.
+constexpr std::size_t max_batch_size = 512;
 
-/// Times of the node's clock as those of the day.
-class calendar {
+/// Converts time points of the node's clock to microseconds since the Unix epoch.
+class wall_clock_converter {
  public:
-  std::uint64_t micros(time_point when) const { return wall_ - to_micros(now_ - when); }
+  std::uint64_t micros(time_point time) const { return wall_ - to_micros(now_ - time); }
 
  private:
   time_point now_ = runtime::now();
   std::uint64_t wall_ = runtime::wall_micros();
 };
 
-span begin_span(const std::string& service, const std::string& method, code how) {
-  span made;
-  made.name = service + "/" + method;
-  made.attributes = {{"rpc.system", "troupe"}, {"rpc.service", service}, {"rpc.method", method}};
-  if (how != code::ok) {
-    made.failed = true;
-    made.problem = to_string(how);
+span make_span(const std::string& service, const std::string& method, code status) {
+  span new_span;
+  new_span.name = service + "/" + method;
+  new_span.attributes = {{"rpc.system", "troupe"}, {"rpc.service", service}, {"rpc.method", method}};
+  if (status != code::ok) {
+    new_span.failed = true;
+    new_span.error_message = to_string(status);
   }
-  return made;
+  return new_span;
 }
 
-std::int64_t number(std::uint64_t value) { return static_cast<std::int64_t>(value); }
+std::int64_t to_int64(std::uint64_t value) { return static_cast<std::int64_t>(value); }
 
-void tell_attempt(span& of, const router::recent_call& call, std::size_t which) {
-  const auto& tried = call.attempts()[which];
-  if (const auto where = split_host_port(tried.address)) {
-    of.attributes.emplace_back("server.address", where->host);
-    of.attributes.emplace_back("server.port", number(where->port));
+void add_attempt_attributes(span& target, const router::recent_call& call, std::size_t index) {
+  const auto& attempt = call.attempts()[index];
+  if (const auto address = split_host_port(attempt.address)) {
+    target.attributes.emplace_back("server.address", address->host);
+    target.attributes.emplace_back("server.port", to_int64(address->port));
   }
-  of.attributes.insert(of.attributes.end(), {{"troupe.replica", tried.name},
-                                             {"troupe.policy", call.policy},
-                                             {"troupe.score", tried.record.score},
-                                             {"troupe.candidates", number(tried.candidates)},
-                                             {"troupe.pick_reason", call.pick_reason(which)},
-                                             {"troupe.outcome", router::outcome_text(tried.record)}});
-  if (tried.runner_up_score > 0) of.attributes.emplace_back("troupe.runner_up_score", tried.runner_up_score);
-  if (const auto next = call.next_step(which); !next.empty())
-    of.attributes.emplace_back("troupe.next_step", next);
+  target.attributes.insert(target.attributes.end(),
+                           {{"troupe.replica", attempt.name},
+                            {"troupe.policy", call.policy},
+                            {"troupe.score", attempt.record.score},
+                            {"troupe.candidates", to_int64(attempt.candidates)},
+                            {"troupe.pick_reason", call.pick_reason(index)},
+                            {"troupe.outcome", router::describe_outcome(attempt.record)}});
+  if (attempt.runner_up_score > 0)
+    target.attributes.emplace_back("troupe.runner_up_score", attempt.runner_up_score);
+  if (const auto next = call.next_step(index); !next.empty())
+    target.attributes.emplace_back("troupe.next_step", next);
 }
 
-void add_call(std::vector<span>& to, const router::recent_call& call, const identity& caller,
-              const calendar& at) {
-  auto whole = begin_span(call.service, call.method, call.code);
-  whole.trace = call.trace;
-  whole.begin = at.micros(call.started);
-  whole.end = at.micros(call.started + call.elapsed);
-  whole.attributes.insert(whole.attributes.end(),
-                          {{"troupe.call_id", call_name(caller, call.id)},
-                           {"troupe.record_reason", std::string(to_string(call.record_reason))}});
-  if (!call.message.empty()) whole.problem = call.message;
-  const auto tries = call.attempts();
-  if (tries.size() == 1) {
-    whole.id = rpc::span_of(tries[0].id, caller);
-    tell_attempt(whole, call, 0);
-    return to.push_back(std::move(whole));
+void add_call(std::vector<span>& spans, const router::recent_call& call, const identity& caller,
+              const wall_clock_converter& clock) {
+  auto call_span = make_span(call.service, call.method, call.code);
+  call_span.trace = call.trace;
+  call_span.start_micros = clock.micros(call.started);
+  call_span.end_micros = clock.micros(call.started + call.elapsed);
+  call_span.attributes.insert(call_span.attributes.end(),
+                              {{"troupe.call_id", call_name(caller, call.id)},
+                               {"troupe.record_reason", std::string(to_string(call.record_reason))}});
+  if (!call.message.empty()) call_span.error_message = call.message;
+  const auto attempts = call.attempts();
+  if (attempts.size() == 1) {
+    call_span.id = rpc::span_of(attempts[0].id, caller);
+    add_attempt_attributes(call_span, call, 0);
+    return spans.push_back(std::move(call_span));
   }
-  whole.id = rpc::span_of(call.id, caller);
-  whole.what = span::kind::internal;
-  for (std::size_t i = 0; i < tries.size(); ++i) {
-    const auto& record = tries[i].record;
-    auto one = begin_span(call.service, call.method, record.code);
-    one.trace = call.trace;
-    one.trace.span = whole.id;
-    one.id = rpc::span_of(tries[i].id, caller);
-    one.begin = at.micros(record.started);
-    one.end = at.micros(record.ended);
-    tell_attempt(one, call, i);
-    to.push_back(std::move(one));
+  call_span.id = rpc::span_of(call.id, caller);
+  call_span.span_kind = span::kind::internal;
+  for (std::size_t i = 0; i < attempts.size(); ++i) {
+    const auto& record = attempts[i].record;
+    auto attempt_span = make_span(call.service, call.method, record.code);
+    attempt_span.trace = call.trace;
+    attempt_span.trace.span = call_span.id;
+    attempt_span.id = rpc::span_of(attempts[i].id, caller);
+    attempt_span.start_micros = clock.micros(record.started);
+    attempt_span.end_micros = clock.micros(record.ended);
+    add_attempt_attributes(attempt_span, call, i);
+    spans.push_back(std::move(attempt_span));
   }
-  to.push_back(std::move(whole));
+  spans.push_back(std::move(call_span));
 }
 
-void add_request(std::vector<span>& to, const server::served_request& from,
-                 const interface_descriptor* offers, const calendar& at) {
-  const auto* const method = offers != nullptr ? offers->find_by_number(from.method) : nullptr;
-  auto made = begin_span(from.service, method != nullptr ? std::string(method->name) : "?", from.code);
-  made.trace = from.trace;
-  made.id = rpc::server_span_of(from.trace.span);
-  made.what = span::kind::server;
-  made.begin = at.micros(from.arrived);
-  made.end = at.micros(from.completed);
-  made.attributes.insert(made.attributes.end(),
-                         {{"troupe.caller", from.caller},
-                          {"troupe.queue_time_us", number(to_micros(from.spent.waited))},
-                          {"troupe.execution_time_us", number(to_micros(from.spent.worked))}});
-  to.push_back(std::move(made));
+void add_request(std::vector<span>& spans, const server::served_request& request,
+                 const interface_descriptor* interface, const wall_clock_converter& clock) {
+  const auto* const method = interface != nullptr ? interface->find_by_number(request.method) : nullptr;
+  auto server_span =
+      make_span(request.service, method != nullptr ? std::string(method->name) : "?", request.code);
+  server_span.trace = request.trace;
+  server_span.id = rpc::server_span_of(request.trace.span);
+  server_span.span_kind = span::kind::server;
+  server_span.start_micros = clock.micros(request.arrived);
+  server_span.end_micros = clock.micros(request.completed);
+  server_span.attributes.insert(
+      server_span.attributes.end(),
+      {{"troupe.caller", request.caller},
+       {"troupe.queue_time_us", to_int64(to_micros(request.timings.queued))},
+       {"troupe.execution_time_us", to_int64(to_micros(request.timings.executing))}});
+  spans.push_back(std::move(server_span));
 }
 
-telemetry::span_batch write(const managed_node& of, telemetry::span_position since,
-                            const std::vector<router::recent_call>& calls,
-                            const std::vector<server::served_request>& requests) {
-  telemetry::span_batch made{.end = since, .more = std::max(calls.size(), requests.size()) == batch_max};
-  const calendar at;
-  const auto own = admin::AdminService::descriptor().service;
-  for (const auto& each : calls) {
-    made.end.calls = each.sequence;
-    if (each.service != own && each.trace && each.record_reason != router::recent_call::reason::tapped)
-      add_call(made.spans, each, of.shared->self, at);
+telemetry::span_batch make_batch(const managed_node& node, telemetry::span_position since,
+                                 const std::vector<router::recent_call>& calls,
+                                 const std::vector<server::served_request>& requests) {
+  telemetry::span_batch batch{.next_position = since,
+                              .has_more = std::max(calls.size(), requests.size()) == max_batch_size};
+  const wall_clock_converter clock;
+  const auto admin_name = admin::AdminService::descriptor().service;
+  for (const auto& call : calls) {
+    batch.next_position.calls = call.sequence;
+    if (call.service != admin_name && call.trace && call.record_reason != router::recent_call::reason::tapped)
+      add_call(batch.spans, call, node.shared->self, clock);
   }
-  for (const auto& each : requests) {
-    made.end.requests = each.order;
-    if (each.service != own) add_request(made.spans, each, of.interface_of(each.service), at);
+  for (const auto& request : requests) {
+    batch.next_position.requests = request.sequence;
+    if (request.service != admin_name)
+      add_request(batch.spans, request, node.interface_of(request.service), clock);
   }
-  return made;
+  return batch;
 }
 
 }  // namespace
 
-void ask_spans(managed_node& of, telemetry::span_position since,
-               std::function<void(telemetry::span_writer)> told) {
-  of.router().recall([since](const router::recent_calls& all) { return all.since(since.calls, batch_max); },
-                     [&of, since, told = std::move(told)](std::vector<router::recent_call> calls) {
-                       of.server().recall(since.requests, batch_max,
-                                          [&of, since, told, calls = std::move(calls)](
-                                              std::vector<server::served_request> requests) {
-                                            told([&of, since, calls, requests = std::move(requests)] {
-                                              return write(of, since, calls, requests);
-                                            });
-                                          });
-                     });
+void collect_spans(managed_node& node, telemetry::span_position since,
+                   std::function<void(telemetry::span_writer)> on_ready) {
+  node.router().list_calls(
+      [since](const router::recent_calls& history) { return history.since(since.calls, max_batch_size); },
+      [&node, since, on_ready = std::move(on_ready)](std::vector<router::recent_call> calls) {
+        node.server().read_request_log(
+            since.requests, max_batch_size,
+            [&node, since, on_ready, calls = std::move(calls)](std::vector<server::served_request> requests) {
+              on_ready([&node, since, calls, requests = std::move(requests)] {
+                return make_batch(node, since, calls, requests);
+              });
+            });
+      });
 }
 
-std::string group_of(const std::string& node) {
+std::string trace_service_name(const std::string& node) {
   const auto end = node.find_last_not_of("0123456789");
   const bool is_numbered = end != std::string::npos && end > 0 && end + 1 < node.size() && node[end] == '-';
   return is_numbered ? node.substr(0, end) : node;

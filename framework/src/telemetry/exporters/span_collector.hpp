@@ -1,8 +1,9 @@
-// What a node remembers of its calls and of the requests that it served, as spans of traces.
+// Converts a node's recent calls and requests into trace spans.
 //
-// A call is a client's span; where it took several attempts each of them is one, below that of the call. Each
-// says how its replica was chosen, and why it was repeated. A request that was executed is a server's span,
-// below its attempt. Calls of troupe.Admin are left out.
+// A call with one attempt becomes a client span. A call with several attempts becomes an internal span with
+// one client span for each attempt. An attempt's attributes record how its replica was picked and what the
+// router did next. An executed request becomes a server span whose parent is the attempt. Calls to
+// `troupe.Admin` are not exported.
 #pragma once
 
 #include <functional>
@@ -12,11 +13,13 @@
 
 namespace troupe {
 
-/// `told` gets what makes them, which must run before `of` ends.
-void ask_spans(managed_node& of, telemetry::span_position since,
-               std::function<void(telemetry::span_writer)> told);
+/// Fetches the calls and requests that completed after `since`, and passes `on_ready` a function that
+/// converts them into spans. That function must run before `node` is destroyed.
+void collect_spans(managed_node& node, telemetry::span_position since,
+                   std::function<void(telemetry::span_writer)> on_ready);
 
-/// "cart" for node "cart-1": what tools that draw traces take for one service.
-std::string group_of(const std::string& node);
+/// Returns the name under which tracing tools group a node's spans: the node name without its numeric suffix.
+/// For example, "cart-1" becomes "cart".
+std::string trace_service_name(const std::string& node);
 
 }  // namespace troupe

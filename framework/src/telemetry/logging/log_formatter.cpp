@@ -23,31 +23,33 @@ using spdlog::details::log_msg;
 
 std::string_view view_of(spdlog::string_view_t text) { return {text.data(), text.size()}; }
 
-/// 2026-12-24 14:05:09.123 info  [cart-1 0f3c91d2a7b4e865-1000001] 3 reserved
-class text_lines final : public spdlog::formatter {
+/// Formats lines for human readers:
+///
+///   2026-12-24 14:05:09.123 info  [cart-1 0f3c91d2a7b4e865-1000001] 3 reserved
+class text_formatter final : public spdlog::formatter {
  public:
-  void format(const log_msg& line, spdlog::memory_buf_t& to) override {
-    constexpr std::size_t before_text = 300;  // time, level, names
-    const auto name = rpc::log_context::parse(view_of(line.logger_name)).shown();
-    const auto text = printable_entry(view_of(line.payload));
-    auto shown = line;
-    shown.logger_name = name;
-    shown.payload = std::string_view(text).substr(0, log_line_bytes_max - before_text);
-    pattern_.format(shown, to);
-    line.color_range_start = shown.color_range_start;
-    line.color_range_end = shown.color_range_end;
+  void format(const log_msg& line, spdlog::memory_buf_t& buffer) override {
+    constexpr std::size_t max_prefix_bytes = 300;  // Reserved for the time, the level and the names.
+    const auto name = rpc::log_context::parse(view_of(line.logger_name)).display_name();
+    const auto text = escape_log_entry(view_of(line.payload));
+    auto sanitized = line;
+    sanitized.logger_name = name;
+    sanitized.payload = std::string_view(text).substr(0, max_log_line_bytes - max_prefix_bytes);
+    pattern_.format(sanitized, buffer);
+    line.color_range_start = sanitized.color_range_start;
+    line.color_range_end = sanitized.color_range_end;
   }
-  std::unique_ptr<spdlog::formatter> clone() const override { return std::make_unique<text_lines>(); }
+  std::unique_ptr<spdlog::formatter> clone() const override { return std::make_unique<text_formatter>(); }
 
  private:
   spdlog::pattern_formatter pattern_{"%Y-%m-%d %H:%M:%S.%e %^%-5l%$ [%n] %v"};
 };
 
-/// RFC 3339, in UTC.
-std::string text_of(spdlog::log_clock::time_point when) {
+/// Formats a time as RFC 3339, in UTC.
+std::string format_timestamp(spdlog::log_clock::time_point timestamp) {
   const auto micros =
-      std::chrono::duration_cast<std::chrono::microseconds>(when.time_since_epoch()).count() % 1'000'000;
-  const auto seconds = spdlog::log_clock::to_time_t(when);
+      std::chrono::duration_cast<std::chrono::microseconds>(timestamp.time_since_epoch()).count() % 1'000'000;
+  const auto seconds = spdlog::log_clock::to_time_t(timestamp);
   std::tm parts{};
   ::gmtime_r(&seconds, &parts);
   std::array<char, 64> text{};
@@ -56,34 +58,34 @@ std::string text_of(spdlog::log_clock::time_point when) {
   return text.data();
 }
 
-/// Names of fields as OpenTelemetry's log correlation has them, where it has any.
-class json_lines final : public spdlog::formatter {
+/// Formats each line as a JSON object. Trace fields use OpenTelemetry's names (`trace_id`, `span_id`).
+class json_formatter final : public spdlog::formatter {
  public:
-  void format(const log_msg& line, spdlog::memory_buf_t& to) override {
-    const auto from = rpc::log_context::parse(view_of(line.logger_name));
+  void format(const log_msg& line, spdlog::memory_buf_t& buffer) override {
+    const auto origin = rpc::log_context::parse(view_of(line.logger_name));
     json_object fields;
-    fields.add("time", text_of(line.time));
+    fields.add("time", format_timestamp(line.time));
     fields.add("level", view_of(spdlog::level::to_string_view(line.level)));
-    fields.add("node", from.node);
-    if (!from.call.empty()) fields.add("call_id", from.call);
-    if (from.trace) fields.add("trace_id", from.trace.id()).add("span_id", to_hex(from.trace.span));
+    fields.add("node", origin.node);
+    if (!origin.call.empty()) fields.add("call_id", origin.call);
+    if (origin.trace) fields.add("trace_id", origin.trace.id()).add("span_id", to_hex(origin.trace.span));
     auto message = view_of(line.payload);
     std::string text;
-    do {  // escaping can turn one byte into six
+    do {  // Halve the message until the line fits. Escaping can turn one byte into six.
       text = json_object(fields).add("message", message).text();
       message = message.substr(0, message.size() / 2);
-    } while (text.size() >= log_line_bytes_max);
+    } while (text.size() >= max_log_line_bytes);
     text += '\n';
-    to.append(text.data(), text.data() + text.size());
+    buffer.append(text.data(), text.data() + text.size());
   }
-  std::unique_ptr<spdlog::formatter> clone() const override { return std::make_unique<json_lines>(); }
+  std::unique_ptr<spdlog::formatter> clone() const override { return std::make_unique<json_formatter>(); }
 };
 
 }  // namespace
 
-std::unique_ptr<spdlog::formatter> formatter_of(log_format how) {
-  if (how == log_format::json) return std::make_unique<json_lines>();
-  return std::make_unique<text_lines>();
+std::unique_ptr<spdlog::formatter> make_log_formatter(log_format format) {
+  if (format == log_format::json) return std::make_unique<json_formatter>();
+  return std::make_unique<text_formatter>();
 }
 
 }  // namespace troupe

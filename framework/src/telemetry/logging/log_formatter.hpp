@@ -1,5 +1,7 @@
-// How a line of the log looks, by the option log_format. Lines may have texts in them that came from
-// elsewhere: none passes for a line of its own, or reaches a terminal as an order.
+// The text and JSON log formats, selected by the option `log_format`.
+//
+// Messages can contain untrusted strings. Both formats prevent log injection: a message cannot forge a log
+// line or send control sequences to a terminal.
 #pragma once
 
 #include <cstddef>
@@ -11,9 +13,9 @@
 
 namespace troupe {
 
-/// Bytes of a line, at most: so much a pipe takes without waiting, once it can be written to (PIPE_BUF).
-inline constexpr std::size_t log_line_bytes_max = 4096;
+/// The maximum size of a log line. It equals `PIPE_BUF`, so writing one line to a writable pipe never blocks.
+inline constexpr std::size_t max_log_line_bytes = 4096;
 
-std::unique_ptr<spdlog::formatter> formatter_of(log_format how);
+std::unique_ptr<spdlog::formatter> make_log_formatter(log_format format);
 
 }  // namespace troupe

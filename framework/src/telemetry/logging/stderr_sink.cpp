@@ -15,15 +15,17 @@ namespace troupe {
 
 namespace {
 
-constexpr int patience = 100;  // milliseconds
+constexpr int poll_timeout_ms = 100;
 
-/// Or an error to come, as of a pipe whose reader has gone.
-bool has_room() {
+/// Waits until a write to stderr would not block, which includes a write that would fail, as on a broken
+/// pipe. Returns false after `poll_timeout_ms`.
+bool wait_until_writable() {
   pollfd stream{.fd = STDERR_FILENO, .events = POLLOUT, .revents = 0};
-  return ::poll(&stream, 1, patience) != 0;
+  return ::poll(&stream, 1, poll_timeout_ms) != 0;
 }
 
-/// They are for the program's own threads, and that of a broken pipe for nobody.
+/// Blocks all signals on the writer thread. Signals should go to the application's threads, and a SIGPIPE
+/// from stderr must not kill the process.
 void block_signals() {
   sigset_t signals;
   ::sigfillset(&signals);
@@ -32,13 +34,13 @@ void block_signals() {
 
 }  // namespace
 
-stderr_sink::stderr_sink(log_format how) {
-  stream_.set_formatter(formatter_of(how));
-  writer_ = os::start_thread("log writer", [this] { write_all(); });
+stderr_sink::stderr_sink(log_format format) {
+  stream_.set_formatter(make_log_formatter(format));
+  writer_ = os::start_thread("log writer", [this] { run_writer(); });
 }
 
 stderr_sink::~stderr_sink() {
-  if (!process_.is_here()) {
+  if (!process_.is_same_process()) {
     writer_.detach();
     return;
   }
@@ -51,40 +53,41 @@ stderr_sink::~stderr_sink() {
 }
 
 void stderr_sink::log(const spdlog::details::log_msg& line) {
-  if (!process_.is_here()) return;
-  auto kept = line;
-  kept.payload = {line.payload.data(), std::min(line.payload.size(), log_line_bytes_max)};
+  if (!process_.is_same_process()) return;
+  auto truncated = line;
+  truncated.payload = {line.payload.data(), std::min(line.payload.size(), max_log_line_bytes)};
   const std::lock_guard lock(mutex_);
-  if (waiting_.size() == lines_max) {
-    ++left_out_;
+  if (pending_.size() == max_lines) {
+    ++dropped_;
     return;
   }
-  waiting_.emplace_back(kept);
-  if (waiting_.size() == 1) changed_.notify_one();
+  pending_.emplace_back(truncated);
+  if (pending_.size() == 1) changed_.notify_one();
 }
 
-void stderr_sink::write_all() {
+void stderr_sink::run_writer() {
   block_signals();
   for (;;) {
-    std::vector<spdlog::details::log_msg_buffer> taken;
-    std::uint64_t left_out = 0;
+    std::vector<spdlog::details::log_msg_buffer> batch;
+    std::uint64_t dropped = 0;
     {
       std::unique_lock lock(mutex_);
-      changed_.wait(lock, [this] { return closing_ || !waiting_.empty(); });
-      if (waiting_.empty()) return;
-      taken.swap(waiting_);
-      left_out = std::exchange(left_out_, 0);
+      changed_.wait(lock, [this] { return closing_ || !pending_.empty(); });
+      if (pending_.empty()) return;
+      batch.swap(pending_);
+      dropped = std::exchange(dropped_, 0);
     }
-    for (const auto& each : taken)
-      if (!write(each)) return;
-    if (left_out == 0) continue;
-    const auto text = std::to_string(left_out) + " lines were left out: more came than could be written";
-    if (!write({taken.back().logger_name, spdlog::level::warn, text})) return;
+    for (const auto& line : batch)
+      if (!write(line)) return;
+    if (dropped == 0) continue;
+    const auto text = std::to_string(dropped) +
+                      " log lines were dropped because they were logged faster than stderr accepted them";
+    if (!write({batch.back().logger_name, spdlog::level::warn, text})) return;
   }
 }
 
 bool stderr_sink::write(const spdlog::details::log_msg& line) {
-  while (!has_room())
+  while (!wait_until_writable())
     if (is_closing()) return false;
   stream_.log(line);
   return true;

@@ -1,8 +1,8 @@
-// Where a node's log goes: to stderr, in colour on a terminal, written by a thread of its own.
+// An asynchronous log sink that writes to stderr from a dedicated thread, in color if stderr is a terminal.
 //
-// Whoever logs never waits: an event loop would be held by a disk that is slow, a terminal that is stopped,
-// or a pipe that nobody reads. So many lines wait at most; what has no room among them is left out, and
-// counted in a line of its own.
+// Logging never waits for I/O, because a slow disk, a stopped terminal or an unread pipe would otherwise
+// block the event loop. At most `max_lines` lines are buffered. Further lines are dropped, and a warning
+// reports how many. Thread-safe.
 #pragma once
 
 #include <condition_variable>
@@ -20,16 +20,16 @@
 
 #include <troupe/config/options.hpp>
 
-#include "os/process_mark.hpp"
+#include "os/fork_detector.hpp"
 
 namespace troupe {
 
 class stderr_sink final : public spdlog::sinks::sink {
  public:
-  static constexpr std::size_t lines_max = 1000;
+  static constexpr std::size_t max_lines = 1000;
 
-  explicit stderr_sink(log_format how = log_format::text);
-  /// Once what waits is written, or nobody takes it.
+  explicit stderr_sink(log_format format = log_format::text);
+  /// Writes the buffered lines, but gives up if stderr is not writable for 100 ms.
   ~stderr_sink() override;
   stderr_sink(const stderr_sink&) = delete;
   stderr_sink& operator=(const stderr_sink&) = delete;
@@ -37,23 +37,24 @@ class stderr_sink final : public spdlog::sinks::sink {
   void log(const spdlog::details::log_msg& line) override;
   void flush() override {}
   void set_pattern(const std::string& pattern) override { stream_.set_pattern(pattern); }
-  void set_formatter(std::unique_ptr<spdlog::formatter> how) override {
-    stream_.set_formatter(std::move(how));
+  void set_formatter(std::unique_ptr<spdlog::formatter> formatter) override {
+    stream_.set_formatter(std::move(formatter));
   }
 
  private:
-  void write_all();
-  /// False: nobody takes it, and the node goes.
+  void run_writer();
+  /// Waits until stderr is writable, and writes `line`. Returns false if the sink is closing and stderr stays
+  /// blocked.
   bool write(const spdlog::details::log_msg& line);
   bool is_closing();
 
   spdlog::sinks::stderr_color_sink_mt stream_;
-  os::process_mark process_;  // a fork has no thread that would write
+  os::process_mark process_;  // Detects a forked child, which has no writer thread.
 
-  std::mutex mutex_;  // guards what follows
+  std::mutex mutex_;  // Guards the members below.
   std::condition_variable changed_;
-  std::vector<spdlog::details::log_msg_buffer> waiting_;
-  std::uint64_t left_out_ = 0;  // after those that wait
+  std::vector<spdlog::details::log_msg_buffer> pending_;
+  std::uint64_t dropped_ = 0;  // Lines dropped since `pending_` filled up.
   bool closing_ = false;
 
   std::thread writer_;

@@ -6,42 +6,43 @@
 namespace troupe::sharding {
 
 const replica* directory::find(node_id node) const {
-  for (const auto& each : replicas)
-    if (each.self.node == node) return &each;
+  for (const auto& entry : replicas)
+    if (entry.id.node == node) return &entry;
   return nullptr;
 }
 
-std::vector<bidder> directory::bidders() const {
-  std::vector<bidder> all;
-  for (const auto& each : replicas)
-    if (each.weight > 0) all.push_back({each.self.node, each.weight});
-  return all;
+std::vector<weighted_node> directory::eligible_nodes() const {
+  std::vector<weighted_node> nodes;
+  for (const auto& entry : replicas)
+    if (entry.weight > 0) nodes.push_back({entry.id.node, entry.weight});
+  return nodes;
 }
 
 void directory::evict(node_id node) {
   const auto* const evicted = find(node);
   if (evicted == nullptr) return;
-  for (auto& each : shards) {
-    if (each.holder != node) continue;
-    each.former = std::exchange(each.holder, {});
-    // It may itself have been waiting for a longer lease to end.
-    each.unexpired = std::max(each.unexpired, evicted->lease);
+  for (auto& assignment : shards) {
+    if (assignment.owner != node) continue;
+    assignment.previous_owner = std::exchange(assignment.owner, {});
+    // The next owner must wait until all earlier leases have expired. Keep the longer wait, because the lease
+    // of the owner before the evicted one may still be running.
+    assignment.lease_remaining = std::max(assignment.lease_remaining, evicted->lease);
   }
-  std::erase_if(replicas, [&](const replica& each) { return each.self.node == node; });
+  std::erase_if(replicas, [&](const replica& entry) { return entry.id.node == node; });
 }
 
-void directory::let_go(shard which) {
-  auto& freed = shards[which];
-  freed.former = std::exchange(freed.holder, {});
-  freed.unexpired = {};
+void directory::release(shard shard_id) {
+  auto& assignment = shards[shard_id];
+  assignment.previous_owner = std::exchange(assignment.owner, {});
+  assignment.lease_remaining = {};
 }
 
-void directory::assign(const std::vector<node_id>& placed, std::uint64_t wall) {
-  for (shard which = 0; which < shards.size(); ++which) {
-    auto& each = shards[which];
-    if (each.holder || !placed[which]) continue;
-    each.holder = placed[which];
-    each.term = std::max(each.term + 1, wall);
+void directory::assign(const std::vector<node_id>& target_owners, std::uint64_t wall_micros) {
+  for (shard shard_id = 0; shard_id < shards.size(); ++shard_id) {
+    auto& assignment = shards[shard_id];
+    if (assignment.owner || !target_owners[shard_id]) continue;
+    assignment.owner = target_owners[shard_id];
+    assignment.term = std::max(assignment.term + 1, wall_micros);
   }
 }
 

@@ -1,5 +1,6 @@
-// Which replicas keep a service's virtual actors, and which of them holds each shard: one row of the store,
-// changed by compare-and-set. Members' views differ; of this there is one.
+// The shard directory lists the replicas of a virtual actor service and the owner of each shard. It is a
+// single row in the store and is updated by compare-and-set. Gossip views can disagree, so the directory is
+// the source of truth for ownership.
 #pragma once
 
 #include <cstdint>
@@ -9,49 +10,56 @@
 #include <troupe/base/ids.hpp>
 #include <troupe/base/time.hpp>
 
-#include "virtual_actors/sharding/shards.hpp"
+#include "virtual_actors/sharding/shard_placement.hpp"
 
 namespace troupe::sharding {
 
-/// One holder's time with a shard. Each is higher than the one before, and else the microseconds since 1970
-/// at which it began: so it is higher, too, where the directory itself was lost. 0: none.
+/// A fencing token that identifies one owner's tenure of a shard. A new term is the wall-clock time in
+/// microseconds since the Unix epoch, or the previous term plus one if that is greater. Terms therefore keep
+/// increasing even if the directory is lost. 0 means no term.
 using term = std::uint64_t;
 
 struct replica {
-  identity self;
-  std::uint64_t life = 0;  // tells it from the one before it where a service is made anew within its node
+  identity id;
+  std::uint64_t generation = 0;  // distinguishes instances if the service restarts within one process
   std::string name;
-  std::uint32_t weight = 0;  // 0: it is leaving
-  duration lease{0};         // for how long it answers by what it has read here
+  std::uint32_t weight = 0;  // relative share of the shards; 0 while the replica is leaving
+  /// How long the replica may keep serving its shards after it last confirmed its ownership in the store.
+  duration lease{0};
 
   friend bool operator==(const replica&, const replica&) = default;
 };
 
-struct holding {
-  node_id holder;  // one of the replicas, or nobody
-  node_id former;
+struct shard_assignment {
+  node_id owner;  // one of the replicas; unset if the shard has no owner
+  node_id previous_owner;
   sharding::term term = 0;
-  duration unexpired{0};  // for so long after this was written a former holder may answer; 0: it has let go
+  /// How long the previous owner may still be serving the shard after this entry is written. It is 0 if that
+  /// owner released the shard voluntarily.
+  duration lease_remaining{0};
 
-  friend bool operator==(const holding&, const holding&) = default;
+  friend bool operator==(const shard_assignment&, const shard_assignment&) = default;
 };
 
 struct directory {
-  std::vector<replica> replicas;  // each node once
-  std::vector<holding> shards;
-  std::string cluster;  // of the replicas
+  std::vector<replica> replicas;  // at most one per node
+  std::vector<shard_assignment> shards;
+  std::string cluster;  // the cluster to which the replicas belong
 
-  /// Null where it is not enrolled.
+  /// Returns the replica on `node`, or null if the directory does not list the node.
   const replica* find(node_id node) const;
-  /// Those that stay.
-  std::vector<bidder> bidders() const;
+  /// Returns the replicas that can be assigned shards, which are those that are not leaving.
+  std::vector<weighted_node> eligible_nodes() const;
 
-  /// It is not enrolled any more, and what it held is nobody's. It may not know that.
+  /// Removes the replica on `node` and leaves its shards without an owner. The replica may not know this and
+  /// keep serving, so each shard records the replica's lease duration, for which the next owner must wait.
   void evict(node_id node);
-  /// By its holder, which does not answer for it any more.
-  void let_go(shard which);
-  /// What is nobody's goes where it should be. `wall`: microseconds since 1970.
-  void assign(const std::vector<node_id>& placed, std::uint64_t wall);
+  /// Marks a shard as unowned, on behalf of an owner that has stopped serving it. The next owner therefore
+  /// need not wait for a lease to expire.
+  void release(shard shard_id);
+  /// Assigns each unowned shard to the node that `target_owners` lists for it, and gives the shard a new
+  /// fencing token (`term`). `wall_micros` is the current time in microseconds since the Unix epoch.
+  void assign(const std::vector<node_id>& target_owners, std::uint64_t wall_micros);
 
   friend bool operator==(const directory&, const directory&) = default;
 };

@@ -1,4 +1,5 @@
-// What membership says to one replica of virtual actors. It may be late, and it may be wrong.
+// One replica's view of cluster membership, as used for shard placement. It comes from gossip, so it may be
+// stale or wrong.
 #pragma once
 
 #include <cstdint>
@@ -9,27 +10,27 @@
 
 namespace troupe::sharding {
 
-enum class presence : std::uint8_t { alive, suspect, dead, left };
+enum class member_state : std::uint8_t { alive, suspect, dead, left };
 
 struct peer {
   troupe::epoch epoch;
   std::string name;
-  presence is = presence::alive;
-  std::uint32_t weight = 0;  // 0: it is no replica of the service that is ready
+  member_state state = member_state::alive;
+  std::uint32_t weight = 0;  // 0 unless the member is a ready replica of the service
 };
 
 struct membership_snapshot {
-  std::map<node_id, peer> members;  // this node, too; none before it has joined
-  bool isolated = false;            // it reaches so few that it has stopped to suspect them
+  std::map<node_id, peer> members;  // includes this node; empty until it has joined
+  bool isolated = false;            // this node reaches so few members that it assumes it is cut off
 
-  /// Null where it is not known.
+  /// Returns null if `node` is not a known member.
   const peer* find(node_id node) const {
     const auto found = members.find(node);
     return found != members.end() ? &found->second : nullptr;
   }
-  bool reaches(node_id node) const {
-    const auto* const known = find(node);
-    return known != nullptr && known->is == presence::alive;
+  bool is_alive(node_id node) const {
+    const auto* const member = find(node);
+    return member != nullptr && member->state == member_state::alive;
   }
 };
 

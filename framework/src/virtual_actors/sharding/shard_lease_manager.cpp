@@ -7,246 +7,278 @@ namespace troupe::sharding {
 
 namespace {
 
-constexpr duration minority_grace = 1s;  // a wrong suspicion is refuted sooner
-constexpr duration stranger_grace = 5s;  // news of a member comes sooner
-constexpr duration leave_within = 1s;
+// How long a replica must seem to be on the minority side of a partition before it acts on that. This is long
+// enough for wrongly suspected members to announce that they are alive.
+constexpr duration minority_grace = 1s;
+constexpr duration unknown_replica_grace = 5s;  // long enough for gossip about a new member to arrive
+constexpr duration max_leave_window = 1s;
 
-/// So long the calls of a closing shard wait for a turn that is under way, which may itself wait for them.
-/// Balance is not worth a long wait; a replica that leaves has no choice.
-duration closes_for(unsigned reopened, bool is_leaving) {
-  return 25ms * (1 << 2 * std::min(reopened, is_leaving ? 4u : 2u));
+/// Returns how long a shard's handoff to another replica waits for the shard's running calls, before it gives
+/// up and admits new calls again. The wait is bounded because the running calls may depend on calls that the
+/// handoff is blocking. The wait quadruples with each attempt, up to 400 ms for rebalancing, or 6.4 s if the
+/// replica is leaving and must hand off.
+duration closing_timeout(unsigned reopen_count, bool is_leaving) {
+  return 25ms * (1 << 2 * std::min(reopen_count, is_leaving ? 4u : 2u));
 }
-duration reopens_for(unsigned reopened, bool is_leaving) {
-  return 250ms * (1 << std::min(reopened, is_leaving ? 0u : 4u));
+duration reopen_duration(unsigned reopen_count, bool is_leaving) {
+  return 250ms * (1 << std::min(reopen_count, is_leaving ? 0u : 4u));
 }
 
 }  // namespace
 
-shard_lease_manager::shard_lease_manager(node_id self, std::uint64_t life, const options& settings,
+shard_lease_manager::shard_lease_manager(node_id self, std::uint64_t generation, const options& settings,
                                          std::uint32_t shards)
-    : self_(self), life_(life), settings_(settings), placed_(shards), seats_(shards) {
-  known_.shards.resize(shards);
+    : self_(self),
+      generation_(generation),
+      settings_(settings),
+      target_owners_(shards),
+      shard_states_(shards) {
+  directory_.shards.resize(shards);
 }
 
-// --- What it learns ------------------------------------------------------------------------------------
+// --- Inputs --------------------------------------------------------------------------------------------
 
-void shard_lease_manager::see(membership_snapshot latest, time_point now) {
-  view_ = std::move(latest);
-  majority_.see(view_, now);
-  note_strangers(now);
+void shard_lease_manager::update_membership(membership_snapshot snapshot, time_point now) {
+  membership_ = std::move(snapshot);
+  resolver_.update(membership_, now);
+  track_unknown_replicas(now);
 }
 
-std::vector<shard> shard_lease_manager::learn(directory stored, time_point asked, time_point now) {
-  TROUPE_INVARIANT(stored.shards.size() == seats_.size());
+std::vector<shard> shard_lease_manager::update_directory(directory stored, time_point request_started,
+                                                         time_point now) {
+  TROUPE_INVARIANT(stored.shards.size() == shard_states_.size());
   const bool enrolled = is_enrolled_in(stored);
-  if (enrolled && evicted_) on_probation_until_ = now + 3s;
-  if (enrolled != is_enrolled()) evicted_ = enrolled ? std::nullopt : std::optional(now);
-  const bool reshuffled = stored.bidders() != known_.bidders();
-  known_ = std::move(stored);
-  if (reshuffled) placed_ = place(known_.bidders(), static_cast<std::uint32_t>(seats_.size()));
-  confirm(asked);
-  note_strangers(now);
+  if (enrolled && evicted_at_) on_probation_until_ = now + 3s;
+  if (enrolled != is_enrolled()) evicted_at_ = enrolled ? std::nullopt : std::optional(now);
+  const bool placement_changed = stored.eligible_nodes() != directory_.eligible_nodes();
+  directory_ = std::move(stored);
+  if (placement_changed)
+    target_owners_ =
+        place_shards(directory_.eligible_nodes(), static_cast<std::uint32_t>(shard_states_.size()));
+  renew_lease(request_started);
+  track_unknown_replicas(now);
 
-  std::vector<shard> over;
-  std::int64_t moving = 0;
-  for (shard which = 0; which < seats_.size(); ++which) {
-    const auto& said = known_.shards[which];
-    const term held = enrolled && said.holder == self_ ? said.term : 0;
-    moving += held != 0 && placed_[which] != self_;
-    if (held == seats_[which].term) continue;
-    if (seats_[which].term != 0) over.push_back(which);
-    const bool waits = said.unexpired > 0s;
-    seats_[which] = {.term = held, .usable = waits ? now + said.unexpired * 11 / 10 : time_point{}};
+  std::vector<shard> lost_shards;
+  std::int64_t shards_to_move = 0;
+  for (shard shard_id = 0; shard_id < shard_states_.size(); ++shard_id) {
+    const auto& assignment = directory_.shards[shard_id];
+    const term local_term = enrolled && assignment.owner == self_ ? assignment.term : 0;
+    shards_to_move += local_term != 0 && target_owners_[shard_id] != self_;
+    if (local_term == shard_states_[shard_id].term) continue;
+    if (shard_states_[shard_id].term != 0) lost_shards.push_back(shard_id);
+    const bool must_wait = assignment.lease_remaining > 0s;
+    shard_states_[shard_id] = {
+        .term = local_term,
+        .usable_at = must_wait ? now + assignment.lease_remaining * 11 / 10 : time_point{}};
   }
-  if (reshuffled) {
-    const auto within =
-        is_leaving_ ? std::min(settings_.rebalance_window, leave_within) : settings_.rebalance_window;
-    move_every_ = within / std::max<std::int64_t>(moving, 1);
+  if (placement_changed) {
+    const auto window =
+        is_leaving_ ? std::min(settings_.rebalance_window, max_leave_window) : settings_.rebalance_window;
+    move_interval_ = window / std::max<std::int64_t>(shards_to_move, 1);
     next_move_ = now;
   }
-  return over;
+  return lost_shards;
 }
 
 void shard_lease_manager::leave() {
   is_leaving_ = true;
-  for (auto& each : seats_) each.next = {};
+  for (auto& state : shard_states_) state.next_transition = {};
 }
 
-void shard_lease_manager::note_strangers(time_point now) {
-  const auto before = std::exchange(strangers_, {});
-  for (const auto& each : known_.replicas) {
-    // Those that have evicted this one are members, though it may never have met them.
-    if (evicted_) majority_.count(each.self.node);
-    const auto* const member = view_.find(each.self.node);
-    if (member != nullptr && member->epoch >= each.self.epoch) continue;
-    const auto noted = before.find(each.self);
-    strangers_[each.self] = noted != before.end() ? noted->second : now;
+void shard_lease_manager::track_unknown_replicas(time_point now) {
+  const auto previous = std::exchange(unknown_since_, {});
+  for (const auto& enrolled : directory_.replicas) {
+    // If this replica was evicted, count every replica in the directory toward the cluster size, even those
+    // that gossip never reported. Otherwise this node could wrongly conclude that it is in the majority.
+    if (evicted_at_) resolver_.add_known_member(enrolled.id.node);
+    const auto* const member = membership_.find(enrolled.id.node);
+    if (member != nullptr && member->epoch >= enrolled.id.epoch) continue;
+    const auto found = previous.find(enrolled.id);
+    unknown_since_[enrolled.id] = found != previous.end() ? found->second : now;
   }
 }
 
-// --- What it wants -------------------------------------------------------------------------------------
+// --- Decisions -----------------------------------------------------------------------------------------
 
-std::optional<directory> shard_lease_manager::proposal(time_point now, std::uint64_t wall) const {
-  auto next = known_;
+std::optional<directory> shard_lease_manager::propose_directory(time_point now,
+                                                                std::uint64_t wall_micros) const {
+  auto proposed = directory_;
   if (settings_.consistency == consistency::none)
-    follow_view(next);
+    derive_from_membership(proposed);
   else
-    amend(next, now);
-  // A store in which nothing was ever held, and in which others do not show up, is probably the wrong one.
-  const bool is_untried = next.shards.front().term == 0 && unenrolled() != nullptr;
-  if (!is_untried) {
-    const auto bidders = next.bidders();
-    next.assign(
-        bidders == known_.bidders() ? placed_ : place(bidders, static_cast<std::uint32_t>(seats_.size())),
-        wall);
+    apply_local_changes(proposed, now);
+  // If no shard has ever been assigned and another live replica is missing from the shard directory, the
+  // replicas may be using different stores. Assign no shards until that replica has added itself to the
+  // directory.
+  const bool may_be_wrong_store = proposed.shards.front().term == 0 && find_unenrolled_replica() != nullptr;
+  if (!may_be_wrong_store) {
+    const auto nodes = proposed.eligible_nodes();
+    proposed.assign(nodes == directory_.eligible_nodes()
+                        ? target_owners_
+                        : place_shards(nodes, static_cast<std::uint32_t>(shard_states_.size())),
+                    wall_micros);
   }
-  return next != known_ ? std::optional(std::move(next)) : std::nullopt;
+  return proposed != directory_ ? std::optional(std::move(proposed)) : std::nullopt;
 }
 
-void shard_lease_manager::amend(directory& next, time_point now) const {
+void shard_lease_manager::apply_local_changes(directory& proposed, time_point now) const {
   if (!is_enrolled()) {
-    if (!may_enrol(now)) return;
-    const auto& own = *view_.find(self_);
-    next.evict(self_);  // its former life
-    next.replicas.push_back({{self_, own.epoch}, life_, own.name, own.weight, settings_.lease});
+    if (!may_enroll(now)) return;
+    const auto& local = *membership_.find(self_);
+    // Remove the entry that an earlier instance of this replica may have left in the shard directory.
+    proposed.evict(self_);
+    proposed.replicas.push_back(
+        {{self_, local.epoch}, generation_, local.name, local.weight, settings_.lease});
   }
-  for (shard which = 0; which < seats_.size(); ++which)
-    if (seats_[which].phase == phase::released) next.let_go(which);
+  for (shard shard_id = 0; shard_id < shard_states_.size(); ++shard_id)
+    if (shard_states_[shard_id].phase == phase::released) proposed.release(shard_id);
   if (may_evict(now))
-    for (const auto& other : known_.replicas)
-      if (other.self.node != self_ && is_gone(other, now)) next.evict(other.self.node);
+    for (const auto& other : directory_.replicas)
+      if (other.id.node != self_ && should_evict(other, now)) proposed.evict(other.id.node);
   if (!is_leaving_) return;
-  for (auto& each : next.replicas)
-    if (each.self.node == self_) each.weight = 0;
-  if (std::none_of(next.shards.begin(), next.shards.end(),
-                   [&](const holding& each) { return each.holder == self_; }))
-    next.evict(self_);
+  for (auto& enrolled : proposed.replicas)
+    if (enrolled.id.node == self_) enrolled.weight = 0;
+  if (std::none_of(proposed.shards.begin(), proposed.shards.end(),
+                   [&](const shard_assignment& assignment) { return assignment.owner == self_; }))
+    proposed.evict(self_);
 }
 
-/// The directory is this replica's alone: others are taken to let go at once.
-void shard_lease_manager::follow_view(directory& next) const {
-  next.replicas.clear();
-  for (const auto& [node, member] : view_.members) {
+/// Rebuilds the shard directory `proposed` from the cluster's member list. Used only with
+/// `consistency::none`, in which each replica keeps its own directory and so assumes that the others release
+/// their shards immediately.
+void shard_lease_manager::derive_from_membership(directory& proposed) const {
+  proposed.replicas.clear();
+  for (const auto& [node, member] : membership_.members) {
     const auto weight = node == self_ && is_leaving_ ? 0 : member.weight;
-    if (node == self_ || (weight > 0 && member.is <= presence::suspect))
-      next.replicas.push_back({{node, member.epoch}, life_, member.name, weight});
+    if (node == self_ || (weight > 0 && member.state <= member_state::suspect))
+      proposed.replicas.push_back({{node, member.epoch}, generation_, member.name, weight});
   }
-  for (shard which = 0; which < seats_.size(); ++which) {
-    const auto holder = next.shards[which].holder;
-    if (holder == self_ ? seats_[which].phase == phase::released : holder && holder != placed_[which])
-      next.let_go(which);
+  for (shard shard_id = 0; shard_id < shard_states_.size(); ++shard_id) {
+    const auto owner = proposed.shards[shard_id].owner;
+    if (owner == self_ ? shard_states_[shard_id].phase == phase::released
+                       : owner && owner != target_owners_[shard_id])
+      proposed.release(shard_id);
   }
 }
 
-bool shard_lease_manager::may_enrol(time_point now) const {
-  const auto* const own = view_.find(self_);
-  if (is_leaving_ || own == nullptr || own->weight == 0 || is_outnumbered(now)) return false;
-  return !evicted_ || now >= *evicted_ + (majority_.is_strict() ? 1s : 5s);
+bool shard_lease_manager::may_enroll(time_point now) const {
+  const auto* const local = membership_.find(self_);
+  if (is_leaving_ || local == nullptr || local->weight == 0 || is_in_minority(now)) return false;
+  return !evicted_at_ || now >= *evicted_at_ + (resolver_.has_strict_majority() ? 1s : 5s);
 }
 
-// Equal sides that do not see each other must not evict each other by turns. A replica of the losing one
-// enrols now and then, and waits: if it is not evicted again, the winners are dead.
+// Returns true if this replica may remove other replicas from the directory. If a partition splits the
+// cluster in half, the two sides must not keep evicting each other. So without a strict majority, a replica
+// that was evicted must add itself again and stay listed for a probation period, which shows that the other
+// side is dead.
 bool shard_lease_manager::may_evict(time_point now) const {
-  if (majority_.lost_since() != never && settings_.minority == minority_policy::reject) return false;
-  return majority_.is_strict() || (!evicted_ && now >= on_probation_until_);
+  if (resolver_.minority_since() != never && settings_.minority == minority_policy::reject) return false;
+  return resolver_.has_strict_majority() || (!evicted_at_ && now >= on_probation_until_);
 }
 
-bool shard_lease_manager::is_gone(const replica& other, time_point now) const {
-  if (const auto unknown = strangers_.find(other.self); unknown != strangers_.end())
-    return now >= unknown->second + stranger_grace;
-  const auto& member = *view_.find(other.self.node);
-  return member.is >= presence::dead || member.epoch > other.self.epoch;
+bool shard_lease_manager::should_evict(const replica& other, time_point now) const {
+  if (const auto unknown = unknown_since_.find(other.id); unknown != unknown_since_.end())
+    return now >= unknown->second + unknown_replica_grace;
+  const auto& member = *membership_.find(other.id.node);
+  return member.state >= member_state::dead || member.epoch > other.id.epoch;
 }
 
-const peer* shard_lease_manager::unenrolled() const {
-  for (const auto& [node, member] : view_.members)
-    if (node != self_ && member.weight > 0 && member.is <= presence::suspect && known_.find(node) == nullptr)
+const peer* shard_lease_manager::find_unenrolled_replica() const {
+  for (const auto& [node, member] : membership_.members)
+    if (node != self_ && member.weight > 0 && member.state <= member_state::suspect &&
+        directory_.find(node) == nullptr)
       return &member;
   return nullptr;
 }
 
-bool shard_lease_manager::should_move(shard which) const {
-  return seats_[which].term != 0 && placed_[which] != self_ && (is_leaving_ || view_.reaches(placed_[which]));
+bool shard_lease_manager::should_move(shard shard_id) const {
+  return shard_states_[shard_id].term != 0 && target_owners_[shard_id] != self_ &&
+         (is_leaving_ || membership_.is_alive(target_owners_[shard_id]));
 }
 
-bool shard_lease_manager::pace(time_point now, const std::function<bool(shard)>& has_actors) {
-  bool any = false;
-  for (shard which = 0; which < seats_.size(); ++which) {
-    auto& held = seats_[which];
-    if (held.phase == phase::closing && now >= held.next) {
-      held.phase = phase::open;
-      held.next = now + reopens_for(held.reopened++, is_leaving_);
+bool shard_lease_manager::pace_handoffs(time_point now, const std::function<bool(shard)>& has_actors) {
+  bool has_pending_moves = false;
+  for (shard shard_id = 0; shard_id < shard_states_.size(); ++shard_id) {
+    auto& state = shard_states_[shard_id];
+    if (state.phase == phase::closing && now >= state.next_transition) {
+      state.phase = phase::open;
+      state.next_transition = now + reopen_duration(state.reopen_count++, is_leaving_);
     }
-    if (held.phase == phase::open && !should_move(which)) continue;
-    any = true;
-    if (held.phase != phase::open || now < std::max(held.usable, held.next)) continue;
-    if (has_actors(which)) {
+    if (state.phase == phase::open && !should_move(shard_id)) continue;
+    has_pending_moves = true;
+    if (state.phase != phase::open || now < std::max(state.usable_at, state.next_transition)) continue;
+    if (has_actors(shard_id)) {
       if (now < next_move_) continue;
-      next_move_ += move_every_;
+      next_move_ += move_interval_;
     }
-    held.phase = phase::closing;
-    held.next = now + closes_for(held.reopened, is_leaving_);
+    state.phase = phase::closing;
+    state.next_transition = now + closing_timeout(state.reopen_count, is_leaving_);
   }
-  if (!any) next_move_ = now;
-  return any;
+  if (!has_pending_moves) next_move_ = now;
+  return has_pending_moves;
 }
 
-void shard_lease_manager::advance(shard which) {
-  auto& at = seats_[which].phase;
-  TROUPE_INVARIANT(at == phase::closing || at == phase::emptying);
-  at = at == phase::closing ? phase::emptying : phase::released;
+void shard_lease_manager::advance_phase(shard shard_id) {
+  auto& current = shard_states_[shard_id].phase;
+  TROUPE_INVARIANT(current == phase::closing || current == phase::emptying);
+  current = current == phase::closing ? phase::emptying : phase::released;
 }
 
-// --- Seeing --------------------------------------------------------------------------------------------
+// --- Queries -------------------------------------------------------------------------------------------
 
-bool shard_lease_manager::is_enrolled_in(const directory& that) const {
-  const auto* const own = that.find(self_);
-  return own != nullptr && own->life == life_;
+bool shard_lease_manager::is_enrolled_in(const directory& candidate) const {
+  const auto* const local = candidate.find(self_);
+  return local != nullptr && local->generation == generation_;
 }
 
-bool shard_lease_manager::is_outnumbered(time_point now) const {
-  return now - minority_grace >= majority_.lost_since() && settings_.minority == minority_policy::reject &&
-         settings_.consistency != consistency::none;
+bool shard_lease_manager::is_in_minority(time_point now) const {
+  return now - minority_grace >= resolver_.minority_since() &&
+         settings_.minority == minority_policy::reject && settings_.consistency != consistency::none;
 }
 
-shard_status shard_lease_manager::standing_of(shard which, time_point now) const {
-  const auto& held = seats_[which];
-  const auto holder = known_.shards[which].holder;
-  if (held.term == 0) return holder && holder != self_ ? shard_status::elsewhere : shard_status::unsure;
-  if (is_outnumbered(now)) return shard_status::unsure;
-  const bool lets_in = held.phase == phase::open || (held.phase == phase::closing && held.allows_turns);
-  const bool is_open = lets_in && now >= held.usable && may_answer(access_mode::read, now);
+shard_status shard_lease_manager::status_of(shard shard_id, time_point now) const {
+  const auto& state = shard_states_[shard_id];
+  const auto owner = directory_.shards[shard_id].owner;
+  if (state.term == 0)
+    return owner && owner != self_ ? shard_status::owned_elsewhere : shard_status::uncertain;
+  if (is_in_minority(now)) return shard_status::uncertain;
+  const bool admits_turns =
+      state.phase == phase::open || (state.phase == phase::closing && state.allows_turns);
+  const bool is_open = admits_turns && now >= state.usable_at && may_respond(access_mode::read, now);
   return is_open ? shard_status::serving : shard_status::waiting;
 }
 
 bool shard_lease_manager::has_left() const {
   if (settings_.consistency != consistency::none) return is_leaving_ && !is_enrolled();
-  return is_leaving_ &&
-         std::all_of(seats_.begin(), seats_.end(), [](const seat& each) { return each.term == 0; });
+  return is_leaving_ && std::all_of(shard_states_.begin(), shard_states_.end(),
+                                    [](const shard_state& state) { return state.term == 0; });
 }
 
-std::string shard_lease_manager::trouble(time_point now) const {
-  if (is_outnumbered(now))
-    return "it reaches " + (view_.isolated ? "few" : std::to_string(majority_.reached())) + " of the " +
-           std::to_string(majority_.known()) +
-           " members that it knew; bring the others back, or see hosting.actors.minority";
-  if (const auto* const other = unenrolled(); other != nullptr && is_enrolled())
-    return other->name + " has not shown up in its store; all replicas need the same one";
+std::string shard_lease_manager::health_problem(time_point now) const {
+  if (is_in_minority(now))
+    return "this node can reach only " +
+           (membership_.isolated ? "a few" : std::to_string(resolver_.reachable_count())) + " of the " +
+           std::to_string(resolver_.known_count()) +
+           " known members, so it may be partitioned; restore the other members, or see the option "
+           "hosting.actors.minority";
+  if (const auto* const other = find_unenrolled_replica(); other != nullptr && is_enrolled())
+    return "replica " + other->name +
+           " is missing from this node's store; all replicas must use the same store";
   return "";
 }
 
-std::string shard_lease_manager::doubt(time_point now) const {
-  if (auto why = trouble(now); !why.empty()) return why;
-  if (is_leaving_) return "it is leaving";
-  const auto* const own = view_.find(self_);
-  if (own == nullptr) return "it has not found its cluster yet";
-  if (own->weight == 0) return "it has not said that it is ready (node::mark_ready)";
-  return "its store has not said so yet";
+std::string shard_lease_manager::uncertainty_reason(time_point now) const {
+  if (auto problem = health_problem(now); !problem.empty()) return problem;
+  if (is_leaving_) return "this node is leaving the cluster";
+  const auto* const local = membership_.find(self_);
+  if (local == nullptr) return "this node has not joined the cluster yet";
+  if (local->weight == 0) return "this node is not ready yet (see node::mark_ready)";
+  return "the actor's key has not been assigned to a replica yet";
 }
 
 std::string shard_lease_manager::name_of(node_id node) const {
-  if (const auto* const enrolled = known_.find(node)) return enrolled->name;
-  if (const auto* const member = view_.find(node)) return member->name;
+  if (const auto* const enrolled = directory_.find(node)) return enrolled->name;
+  if (const auto* const member = membership_.find(node)) return member->name;
   return node ? to_hex(node.value) : "";
 }
 

@@ -4,24 +4,24 @@
 
 namespace troupe::sharding {
 
-void split_brain_resolver::see(const membership_snapshot& latest, time_point now) {
-  constexpr duration dead_count_for = 20s;
+void split_brain_resolver::update(const membership_snapshot& snapshot, time_point now) {
+  constexpr duration forget_dead_after = 20s;
   std::size_t alive = 0, newcomers = 0;
-  for (const auto& [node, member] : latest.members) {
-    if (member.is == presence::alive) newcomers += known_.insert(node).second, ++alive;
-    if (member.is == presence::left) known_.erase(node);
+  for (const auto& [node, member] : snapshot.members) {
+    if (member.state == member_state::alive) newcomers += known_members_.insert(node).second, ++alive;
+    if (member.state == member_state::left) known_members_.erase(node);
   }
-  for (auto each = known_.begin(); newcomers > 0 && each != known_.end();)
-    if (latest.reaches(*each))
-      ++each;
+  for (auto position = known_members_.begin(); newcomers > 0 && position != known_members_.end();)
+    if (snapshot.is_alive(*position))
+      ++position;
     else
-      each = known_.erase(each), --newcomers;
-  const bool lost = latest.isolated || 2 * alive < known_.size();
-  if (lost || alive < reached_) calm_since_ = now;
-  reached_ = alive;
-  lost_since_ = lost ? std::min(lost_since_, now) : never;
-  if (now - calm_since_ >= dead_count_for)
-    std::erase_if(known_, [&](node_id each) { return !latest.reaches(each); });
+      position = known_members_.erase(position), --newcomers;
+  const bool is_minority = snapshot.isolated || 2 * alive < known_members_.size();
+  if (is_minority || alive < reachable_count_) stable_since_ = now;
+  reachable_count_ = alive;
+  minority_since_ = is_minority ? std::min(minority_since_, now) : never;
+  if (now - stable_since_ >= forget_dead_after)
+    std::erase_if(known_members_, [&](node_id node) { return !snapshot.is_alive(node); });
 }
 
 }  // namespace troupe::sharding

@@ -1,9 +1,14 @@
-// Is this node on the smaller side of a split? It counts whom it reaches among the members that it knew.
+// The split-brain resolver detects whether this node is on the minority side of a network partition, like
+// Akka's "keep majority" strategy. It compares the number of reachable members with the number of known
+// members.
 //
-// A member that has left is forgotten at once. The dead are forgotten when no member has been lost for a
-// while, and not by a minority: so a cluster may shrink one by one, and what is cut off never comes to take
-// itself for the whole. (Akka's "keep majority".) A newcomer takes the place of one that is missed: else a
-// program that crashes again and again, under a new name each time, would come to outvote the living.
+// The set of known members shrinks in three ways:
+// - A member that leaves gracefully is forgotten immediately.
+// - Dead members are forgotten once no member has been lost for 20 s, but never by a minority. A cluster can
+//   therefore shrink one node at a time, while a partitioned minority never mistakes itself for the whole
+//   cluster.
+// - A new member replaces an unreachable one. Otherwise a crash-looping program that gets a new name on each
+//   start would eventually outnumber the live members.
 #pragma once
 
 #include <cstddef>
@@ -17,22 +22,25 @@ namespace troupe::sharding {
 
 class split_brain_resolver {
  public:
-  void see(const membership_snapshot& latest, time_point now);
-  /// Of a member that it has heard of otherwise.
-  void count(node_id member) { known_.insert(member); }
+  void update(const membership_snapshot& snapshot, time_point now);
+  /// Counts `member` toward the cluster size from which a majority is computed, even though gossip has not
+  /// reported it. An example is a member that is listed in the shard directory.
+  void add_known_member(node_id member) { known_members_.insert(member); }
 
-  std::size_t reached() const { return reached_; }
-  std::size_t known() const { return known_.size(); }
-  /// Since when it reaches less than half; `never` while that is not so.
-  time_point lost_since() const { return lost_since_; }
-  /// More than half: no other side can say the same.
-  bool is_strict() const { return 2 * reached_ > known_.size(); }
+  std::size_t reachable_count() const { return reachable_count_; }
+  std::size_t known_count() const { return known_members_.size(); }
+  /// Returns the time since which this node has been isolated or has reached fewer than half of the known
+  /// members. Returns `never` if neither is the case.
+  time_point minority_since() const { return minority_since_; }
+  /// Returns true if more than half of the known members are reachable, which can hold for only one side of a
+  /// partition.
+  bool has_strict_majority() const { return 2 * reachable_count_ > known_members_.size(); }
 
  private:
-  std::set<node_id> known_;
-  std::size_t reached_ = 0;
-  time_point calm_since_{};
-  time_point lost_since_ = never;
+  std::set<node_id> known_members_;
+  std::size_t reachable_count_ = 0;
+  time_point stable_since_{};
+  time_point minority_since_ = never;
 };
 
 }  // namespace troupe::sharding

@@ -1,4 +1,5 @@
-// The database backends. Each is an optional component, so its function is null unless the program links it.
+// The functions that open each kind of database. Each backend is an optional library, and its function is a
+// weak symbol that is null unless the program links that library.
 #pragma once
 
 #include <memory>
@@ -9,13 +10,13 @@
 
 namespace troupe::storage {
 
-/// The component troupe::sqlite: a file with a write-ahead log. The processes of one machine share it and
-/// write one at a time, so a process that is frozen during a commit delays all saves. `place` is a path,
-/// optionally followed by "?synchronous=full". Errors: see `open`.
-[[gnu::weak]] result<std::unique_ptr<database>> open_sqlite(std::string_view place, if_missing then);
+/// Opens an SQLite database in WAL mode (component troupe::sqlite). The processes of one machine can share
+/// the file but write one at a time, so a process that freezes during a commit delays all saves. `location`
+/// is a path, optionally followed by "?synchronous=full". See `open` for the errors.
+[[gnu::weak]] result<std::unique_ptr<database>> open_sqlite(std::string_view location, if_missing on_missing);
 
-/// The component troupe::postgres. A batch is one statement, so a node that freezes or is cut off holds no
-/// lock. Errors: see `open`.
-[[gnu::weak]] result<std::unique_ptr<database>> open_postgres(std::string uri, if_missing then);
+/// Connects to PostgreSQL (component troupe::postgres). Each batch is a single statement, so a node that
+/// freezes or is partitioned away holds no locks. See `open` for the errors.
+[[gnu::weak]] result<std::unique_ptr<database>> open_postgres(std::string uri, if_missing on_missing);
 
 }  // namespace troupe::storage

@@ -10,173 +10,183 @@
 
 #include <signal.h>
 
-#include "os/process_mark.hpp"
+#include "os/fork_detector.hpp"
 #include "os/thread.hpp"
 
 namespace troupe::storage {
 
 namespace {
 
-constexpr std::size_t batch_rows_max = 1024;
-constexpr std::size_t batch_bytes_max = 16u << 20;
-constexpr auto gathers_for = std::chrono::milliseconds(1);  // at most, beside a large batch
+constexpr std::size_t max_batch_rows = 1024;
+constexpr std::size_t max_batch_bytes = 16u << 20;
+// While a large batch is committing, a small batch of saves waits at most this long for more saves to join
+// it.
+constexpr auto max_batching_delay = std::chrono::milliseconds(1);
 
-/// Loads, or saves, that wait.
-template <class Answer>
-using line = std::deque<std::pair<row, callback<Answer>>>;
+/// A queue of pending loads or saves.
+template <class Response>
+using request_queue = std::deque<std::pair<row, callback<Response>>>;
 
-/// The first of a line, up to a key that comes again.
-template <class Answer>
+/// A batch of loads or saves for the database. It takes requests from the front of a queue until it reaches a
+/// size limit, or until the next request is for a row that is already in the batch.
+template <class Response>
 class batch {
  public:
-  explicit batch(line<Answer>& from) {
+  explicit batch(request_queue<Response>& queue) {
     std::set<std::pair<std::string, std::string>> keys;
     std::size_t bytes = 0;
-    for (; !from.empty() && rows_.size() < batch_rows_max && bytes < batch_bytes_max; from.pop_front()) {
-      auto& [next, done] = from.front();
-      if (!keys.emplace(next.key, next.service).second) break;
-      bytes += next.bytes.size();
-      rows_.push_back(std::move(next));
-      waiting_.push_back(std::move(done));
+    for (; !queue.empty() && rows_.size() < max_batch_rows && bytes < max_batch_bytes; queue.pop_front()) {
+      auto& [next_row, on_done] = queue.front();
+      if (!keys.emplace(next_row.key, next_row.service).second) break;
+      bytes += next_row.bytes.size();
+      rows_.push_back(std::move(next_row));
+      callbacks_.push_back(std::move(on_done));
     }
   }
 
   std::span<const row> rows() const { return rows_; }
-  void answer(result<std::vector<Answer>> all) const {
-    for (std::size_t i = 0; i < waiting_.size(); ++i)
-      waiting_[i](all ? result<Answer>(std::move((*all)[i])) : result<Answer>(all.error()));
+  void complete(result<std::vector<Response>> responses) const {
+    for (std::size_t i = 0; i < callbacks_.size(); ++i)
+      callbacks_[i](responses ? result<Response>(std::move((*responses)[i]))
+                              : result<Response>(responses.error()));
   }
 
  private:
   std::vector<row> rows_;
-  std::vector<callback<Answer>> waiting_;
+  std::vector<callback<Response>> callbacks_;
 };
 
 class batching_store final : public store {
  public:
-  /// Every other one is for saves.
+  /// Connections with an even index are used for saves, and the others for loads and scans.
   explicit batching_store(std::vector<std::unique_ptr<database>> connections)
       : connections_(std::move(connections)) {}
 
-  /// Starts a thread for each connection. Errors: resource_exhausted.
+  /// Starts a thread for each connection. Fails with `resource_exhausted` if that is not possible.
   result<void> start() {
-    // A store may be older than whatever waits for the process's signals, and must not get them instead.
-    sigset_t all, before;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
+    // Block all signals in the new threads. The store may be opened before the program sets up its signal
+    // handling, and its threads must not receive signals that are meant for another thread.
+    sigset_t all_signals, previous_mask;
+    sigfillset(&all_signals);
+    pthread_sigmask(SIG_SETMASK, &all_signals, &previous_mask);
     result<void> started;
     try {
       for (std::size_t i = 0; i < connections_.size(); ++i)
-        threads_.push_back(
-            os::start_thread("storage thread", [this, &own = *connections_[i], writes = i % 2 == 0] {
-              while (writes ? write(own) : read(own)) continue;
+        threads_.push_back(os::start_thread(
+            "storage thread", [this, &connection = *connections_[i], is_writer = i % 2 == 0] {
+              while (is_writer ? write_batch(connection) : read_batch(connection)) continue;
             }));
     } catch (const os::thread_error& failure) {
       started = error{code::resource_exhausted, failure.what()};
     }
-    pthread_sigmask(SIG_SETMASK, &before, nullptr);
+    pthread_sigmask(SIG_SETMASK, &previous_mask, nullptr);
     return started;
   }
 
-  /// What waits is done first.
+  /// Completes all pending requests before it returns.
   ~batching_store() override {
     {
       const std::lock_guard lock(mutex_);
-      is_ending_ = true;
+      is_stopping_ = true;
     }
-    to_read_.notify_all();
-    to_write_.notify_all();
-    for (auto& each : threads_) each.join();
+    read_wakeup_.notify_all();
+    write_wakeup_.notify_all();
+    for (auto& thread : threads_) thread.join();
   }
 
-  void load(row known, callback<row> done) override {
-    add(loads_, {std::move(known), std::move(done)}, to_read_);
+  void load(row query, callback<row> on_done) override {
+    enqueue(loads_, {std::move(query), std::move(on_done)}, read_wakeup_);
   }
-  void save(row next, callback<save_result> done) override {
+  void save(row new_row, callback<save_result> on_done) override {
     std::unique_lock lock(mutex_);
-    saves_.emplace_back(std::move(next), std::move(done));
-    if (saves_.size() > 1 && !is_worth_a_commit()) return;
+    saves_.emplace_back(std::move(new_row), std::move(on_done));
+    if (saves_.size() > 1 && !has_enough_to_commit()) return;
     lock.unlock();
-    to_write_.notify_one();
+    write_wakeup_.notify_one();
   }
-  void scan(scan_range which, callback<std::vector<row>> done) override {
-    add(scans_, {std::move(which), std::move(done)}, to_read_);
+  void scan(scan_range range, callback<std::vector<row>> on_done) override {
+    enqueue(scans_, {std::move(range), std::move(on_done)}, read_wakeup_);
   }
 
  private:
-  template <class Line>
-  void add(Line& to, typename Line::value_type what, std::condition_variable& bell) {
+  template <class Queue>
+  void enqueue(Queue& queue, typename Queue::value_type request, std::condition_variable& wakeup) {
     {
       const std::lock_guard lock(mutex_);
-      to.push_back(std::move(what));
+      queue.push_back(std::move(request));
     }
-    bell.notify_one();
+    wakeup.notify_one();
   }
 
-  /// Else one connection commits single rows, and another all the rest.
-  bool is_worth_a_commit() const { return 2 * saves_.size() >= being_saved_; }
+  /// Returns true if enough saves are queued to start another commit: at least half as many as are being
+  /// committed now. Without this threshold, one connection would commit single rows while another commits all
+  /// the rest.
+  bool has_enough_to_commit() const { return 2 * saves_.size() >= rows_in_flight_; }
 
-  // Each waits for something to do, and does it. False: nothing comes any more.
+  // `write_batch` and `read_batch` each wait for one batch of requests and execute it. They return false once
+  // the store is stopping and their queues are empty.
 
-  bool write(database& to) {
+  bool write_batch(database& connection) {
     std::unique_lock lock(mutex_);
-    to_write_.wait(lock, [this] { return is_ending_ || !saves_.empty(); });
-    to_write_.wait_for(lock, gathers_for, [this] { return is_ending_ || is_worth_a_commit(); });
-    if (saves_.empty()) return !is_ending_;
-    const batch together(saves_);
-    being_saved_ += together.rows().size();
+    write_wakeup_.wait(lock, [this] { return is_stopping_ || !saves_.empty(); });
+    write_wakeup_.wait_for(lock, max_batching_delay,
+                           [this] { return is_stopping_ || has_enough_to_commit(); });
+    if (saves_.empty()) return !is_stopping_;
+    const batch requests(saves_);
+    rows_in_flight_ += requests.rows().size();
     lock.unlock();
-    together.answer(to.save(together.rows()));
+    requests.complete(connection.save(requests.rows()));
     lock.lock();
-    being_saved_ -= together.rows().size();
+    rows_in_flight_ -= requests.rows().size();
     return true;
   }
 
-  bool read(database& from) {
+  bool read_batch(database& connection) {
     std::unique_lock lock(mutex_);
-    to_read_.wait(lock, [this] { return is_ending_ || !loads_.empty() || !scans_.empty(); });
+    read_wakeup_.wait(lock, [this] { return is_stopping_ || !loads_.empty() || !scans_.empty(); });
     if (loads_.empty() && scans_.empty()) return false;
-    const batch together(loads_);
+    const batch requests(loads_);
     const auto scans = std::exchange(scans_, {});
     lock.unlock();
-    if (!together.rows().empty()) together.answer(from.load(together.rows()));
-    for (const auto& [which, done] : scans) done(from.scan(which));
+    if (!requests.rows().empty()) requests.complete(connection.load(requests.rows()));
+    for (const auto& [range, on_done] : scans) on_done(connection.scan(range));
     return true;
   }
 
   std::vector<std::unique_ptr<database>> connections_;
   std::vector<std::thread> threads_;
-  std::mutex mutex_;  // guards what follows
-  std::condition_variable to_read_, to_write_;
-  line<row> loads_;
-  line<save_result> saves_;
+  std::mutex mutex_;  // guards the members below
+  std::condition_variable read_wakeup_, write_wakeup_;
+  request_queue<row> loads_;
+  request_queue<save_result> saves_;
   std::vector<std::pair<scan_range, callback<std::vector<row>>>> scans_;
-  std::size_t being_saved_ = 0;  // rows
-  bool is_ending_ = false;
+  std::size_t rows_in_flight_ = 0;
+  bool is_stopping_ = false;
 };
 
 }  // namespace
 
-result<void> check_schema(std::int64_t version, const std::string& where) {
+result<void> check_schema(std::int64_t version, const std::string& store_name) {
   if (version == schema_version) return {};
-  return error{code::failed_precondition, where + " has tables of version " + std::to_string(version) +
-                                              ", and this release knows " + std::to_string(schema_version) +
-                                              ": use the release that has made them"};
+  return error{code::failed_precondition, store_name + " has schema version " + std::to_string(version) +
+                                              ", but this release supports version " +
+                                              std::to_string(schema_version) +
+                                              "; use the release that created the tables"};
 }
 
 result<std::shared_ptr<store>> with_group_commit(
     const std::function<result<std::unique_ptr<database>>()>& connect, unsigned connections) {
-  std::vector<std::unique_ptr<database>> all;
-  while (all.size() < 2 * connections) {
-    auto another = connect();
-    if (!another) return another.error();
-    all.push_back(std::move(*another));
+  std::vector<std::unique_ptr<database>> databases;
+  while (databases.size() < 2 * connections) {
+    auto connection = connect();
+    if (!connection) return connection.error();
+    databases.push_back(std::move(*connection));
   }
-  // A forked child must not close the connections: they are its parent's.
-  const auto destroy = [owner = os::process_mark()](batching_store* unused) {
-    if (owner.is_here()) delete unused;
+  // A forked child must not close the connections, because it shares them with its parent.
+  const auto destroy = [owner = os::process_mark()](batching_store* instance) {
+    if (owner.is_same_process()) delete instance;
   };
-  std::shared_ptr<batching_store> created(new batching_store(std::move(all)), destroy);
+  std::shared_ptr<batching_store> created(new batching_store(std::move(databases)), destroy);
   if (const auto started = created->start(); !started) return started.error();
   return std::shared_ptr<store>(std::move(created));
 }

@@ -1,6 +1,8 @@
-// A store of connections that block, with group commit: each has a thread, and what has come while that was
-// busy is its next transaction. So one save alone waits for nothing, and many share the cost of a commit.
-// Loads have connections of their own, and wait for no commit.
+// Group commit: adapts blocking database connections to the asynchronous `store` interface.
+//
+// Each connection has its own thread, and the saves that arrive while the thread is busy form its next
+// transaction. A lone save therefore starts immediately, while concurrent saves share the cost of one commit.
+// Loads and scans use separate connections, so they never queue behind a commit.
 #pragma once
 
 #include <functional>
@@ -13,27 +15,31 @@
 
 namespace troupe::storage {
 
-/// Of the tables that this release makes, and reads.
+/// The version of the table layout that this release creates and reads.
 inline constexpr std::int64_t schema_version = 1;
-/// Errors: failed_precondition for another one. `where` names the store.
-result<void> check_schema(std::int64_t version, const std::string& where);
+/// Fails with `failed_precondition` unless `version` is `schema_version`. `store_name` is used in the error
+/// message.
+result<void> check_schema(std::int64_t version, const std::string& store_name);
 
-/// A database that says nothing for so long has failed.
-inline constexpr duration database_patience = 5s;
+/// An operation fails if the database does not respond for this long.
+inline constexpr duration database_timeout = 5s;
 
-/// One connection, used by one thread. As `store`, of many rows at once: an answer for each, in their order.
-/// After an error it is asked again.
+/// A blocking connection to a database, used by one thread. The operations are batch versions of those of
+/// `store`: `load` and `save` return one result per row, in the same order. A connection must remain usable
+/// after an error.
 class database {
  public:
   virtual ~database() = default;
 
-  virtual result<std::vector<row>> load(std::span<const row> known) = 0;
-  /// REQUIRES: no two are of one service and key.
-  virtual result<std::vector<save_result>> save(std::span<const row> next) = 0;
-  virtual result<std::vector<row>> scan(const scan_range& which) = 0;
+  virtual result<std::vector<row>> load(std::span<const row> queries) = 0;
+  /// REQUIRES: no two rows have the same service and key.
+  virtual result<std::vector<save_result>> save(std::span<const row> new_rows) = 0;
+  virtual result<std::vector<row>> scan(const scan_range& range) = 0;
 };
 
-/// With so many connections for saves, and as many for the rest. Errors: those of `connect`.
+/// Returns a store that batches concurrent saves into one transaction. It calls `connect` to open
+/// `connections` database connections for saves, and as many again for loads and scans. Fails with the error
+/// of `connect`, or with `resource_exhausted` if a thread cannot be started.
 result<std::shared_ptr<store>> with_group_commit(
     const std::function<result<std::unique_ptr<database>>()>& connect, unsigned connections);
 

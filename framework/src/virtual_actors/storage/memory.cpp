@@ -12,50 +12,54 @@ namespace {
 
 class memory_store final : public store {
  public:
-  void load(row known, callback<row> done) override { done(find(known)); }
-  void save(row next, callback<save_result> done) override { done(replace(std::move(next))); }
-  void scan(scan_range which, callback<std::vector<row>> done) override {
-    done(which.due ? list_due(which) : list(which));
+  void load(row query, callback<row> on_done) override { on_done(find(query)); }
+  void save(row new_row, callback<save_result> on_done) override {
+    on_done(compare_and_set(std::move(new_row)));
+  }
+  void scan(scan_range range, callback<std::vector<row>> on_done) override {
+    on_done(range.due ? list_due(range) : list(range));
   }
 
  private:
-  static row without_bytes(const row& of) { return {of.service, of.key, of.version, of.shard, of.due}; }
-
-  row find(const row& known) const {
-    const std::lock_guard lock(mutex_);
-    const auto found = rows_.find({known.service, known.key});
-    if (found == rows_.end()) return {known.service, known.key};
-    return found->second.version == known.version ? without_bytes(found->second) : found->second;
+  static row without_bytes(const row& source) {
+    return {source.service, source.key, source.version, source.shard, source.due};
   }
 
-  save_result replace(row next) {
+  row find(const row& query) const {
     const std::lock_guard lock(mutex_);
-    auto& kept = rows_[{next.service, next.key}];
-    if (kept.version != 0 && kept.version + 1 != next.version) return save_result::conflict;
-    due_.erase({kept.service, kept.due, kept.key});
-    kept = std::move(next);
-    if (kept.due != 0) due_.emplace(kept.service, kept.due, kept.key);
+    const auto found = rows_.find({query.service, query.key});
+    if (found == rows_.end()) return {query.service, query.key};
+    return found->second.version == query.version ? without_bytes(found->second) : found->second;
+  }
+
+  save_result compare_and_set(row new_row) {
+    const std::lock_guard lock(mutex_);
+    auto& stored = rows_[{new_row.service, new_row.key}];
+    if (stored.version != 0 && stored.version + 1 != new_row.version) return save_result::conflict;
+    due_.erase({stored.service, stored.due, stored.key});
+    stored = std::move(new_row);
+    if (stored.due != 0) due_.emplace(stored.service, stored.due, stored.key);
     return save_result::ok;
   }
 
-  std::vector<row> list(const scan_range& which) const {
+  std::vector<row> list(const scan_range& range) const {
     const std::lock_guard lock(mutex_);
     std::vector<row> page;
-    auto next = rows_.upper_bound({which.after.service, which.after.key});
-    for (; next != rows_.end() && page.size() < which.limit; ++next) page.push_back(next->second);
+    auto position = rows_.upper_bound({range.after.service, range.after.key});
+    for (; position != rows_.end() && page.size() < range.limit; ++position) page.push_back(position->second);
     return page;
   }
 
-  std::vector<row> list_due(const scan_range& which) const {
+  std::vector<row> list_due(const scan_range& range) const {
     const std::lock_guard lock(mutex_);
-    const auto& wanted = *which.due;
+    const auto& filter = *range.due;
     std::vector<row> page;
-    auto next = due_.upper_bound({wanted.service, which.after.due, which.after.key});
-    for (; next != due_.end() && page.size() < which.limit; ++next) {
-      const auto& [service, due, key] = *next;
-      if (service != wanted.service || due > wanted.until) break;
+    auto position = due_.upper_bound({filter.service, range.after.due, range.after.key});
+    for (; position != due_.end() && page.size() < range.limit; ++position) {
+      const auto& [service, due, key] = *position;
+      if (service != filter.service || due > filter.until) break;
       const auto& found = rows_.at({service, key});
-      if (found.shard < wanted.shards.size() && wanted.shards[found.shard] == '1')
+      if (found.shard < filter.shards.size() && filter.shards[found.shard] == '1')
         page.push_back(without_bytes(found));
     }
     return page;

@@ -1,4 +1,4 @@
-// A store in this process: for tests, and for caches. It answers on the thread that asks, at once.
+// An in-memory store for tests and caches. It invokes callbacks synchronously, on the calling thread.
 #pragma once
 
 #include <memory>

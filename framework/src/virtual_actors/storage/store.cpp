@@ -16,22 +16,23 @@ error not_linked(const std::string& database, const std::string& component) {
 
 }  // namespace
 
-result<std::shared_ptr<store>> open(std::string_view place, if_missing then) {
-  constexpr std::string_view sqlite = "sqlite:";
-  if (place == "memory") return make_memory_store();
-  if (place.starts_with("postgresql://") || place.starts_with("postgres://")) {
+result<std::shared_ptr<store>> open(std::string_view location, if_missing on_missing) {
+  constexpr std::string_view sqlite_prefix = "sqlite:";
+  if (location == "memory") return make_memory_store();
+  if (location.starts_with("postgresql://") || location.starts_with("postgres://")) {
     if (open_postgres == nullptr) return not_linked("PostgreSQL", "postgres");
-    return with_group_commit([&] { return open_postgres(std::string(place), then); }, 2);
+    return with_group_commit([&] { return open_postgres(std::string(location), on_missing); }, 2);
   }
-  if (place.starts_with(sqlite)) place.remove_prefix(sqlite.size());
-  // What was meant for a server must not become a file's name. It is not repeated: it may hold a password.
-  const auto path = place.substr(0, place.find('?'));
+  if (location.starts_with(sqlite_prefix)) location.remove_prefix(sqlite_prefix.size());
+  // A mistyped connection string must not become a file name. The error does not quote it, because it may
+  // contain a password.
+  const auto path = location.substr(0, location.find('?'));
   if (path.empty() || path.find_first_of(":=") != std::string_view::npos)
-    return error{
-        code::invalid_argument,
-        "that is no store: say the path of a file for SQLite, postgresql://HOST/DATABASE, or memory"};
+    return error{code::invalid_argument,
+                 "invalid store location; expected the path of an SQLite file, postgresql://HOST/DATABASE, "
+                 "or 'memory'"};
   if (open_sqlite == nullptr) return not_linked("SQLite", "sqlite");
-  return with_group_commit([&] { return open_sqlite(place, then); }, 1);
+  return with_group_commit([&] { return open_sqlite(location, on_missing); }, 1);
 }
 
 }  // namespace troupe::storage

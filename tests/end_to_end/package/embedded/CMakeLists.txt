@@ -1,6 +1,6 @@
-# A project that has Troupe's sources in its own build, with things of its own that Troupe has, too.
+# A project that embeds Troupe with FetchContent, and whose own targets and packages overlap with Troupe's.
 cmake_minimum_required(VERSION 3.25)
-project(embedding LANGUAGES C CXX)  # what CapnProto's own package file needs
+project(embedding LANGUAGES C CXX)  # CapnProto's package file needs C
 
 include(CTest)
 include(FetchContent)

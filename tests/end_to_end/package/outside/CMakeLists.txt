@@ -1,16 +1,16 @@
-# A project that knows Troupe only as installed, and uses Cap'n Proto for itself as well.
+# An external project that uses an installed Troupe, and also uses Cap'n Proto directly.
 cmake_minimum_required(VERSION 3.25)
 project(outside LANGUAGES CXX)
 
 if(capnproto_first)
-  enable_language(C)  # for its own package file
+  enable_language(C)  # CapnProto's package file needs C
   find_package(CapnProto REQUIRED)
 endif()
 find_package(troupe REQUIRED)
 find_package(CapnProto REQUIRED)
 find_package(doctest REQUIRED)
 
-# One compiled copy of the interfaces, for all who link it.
+# The schemas are compiled once and shared by all targets that link this library.
 add_library(shop_idl INTERFACE)
 troupe_add_idl(shop_idl
   idl/common/money.capnp idl/stock/desk.capnp idl/bills/desk.capnp idl/orders/desk.capnp IMPORT_DIRS idl)
@@ -21,7 +21,7 @@ target_link_libraries(shop_server PRIVATE shop_idl troupe::troupe)
 add_library(shop_client SHARED client.cpp)
 target_link_libraries(shop_client PRIVATE shop_idl troupe::troupe)
 
-# An object library with a schema of its own, and one that another folder adds.
+# An object library with its own schema. A subdirectory adds a second schema to it.
 add_library(receipt OBJECT receipt.cpp)
 troupe_add_idl(receipt idl/receipt/paper.capnp)
 target_link_libraries(receipt PRIVATE troupe::troupe)
@@ -35,13 +35,13 @@ add_executable(shop_test shop_test.cpp client.cpp)
 target_link_libraries(shop_test PRIVATE shop_idl troupe::troupe doctest::doctest)
 add_test(NAME shop_test COMMAND shop_test)
 
-# The same by pkg-config, which says the installed place on its own.
+# Find Troupe with pkg-config too. The .pc file must locate the install prefix by itself.
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(troupe_by_pkg_config REQUIRED IMPORTED_TARGET troupe)
 add_executable(pkg_config_user pkg_config_user.cpp)
 target_link_libraries(pkg_config_user PRIVATE PkgConfig::troupe_by_pkg_config)
 
-# These must not compile, whichever way Troupe was found: see install_and_use.cmake.
+# These targets must fail to compile with either way of finding Troupe. install_and_use.cmake checks that.
 add_library(missing_co_return OBJECT EXCLUDE_FROM_ALL missing_co_return.cpp)
 target_link_libraries(missing_co_return PRIVATE troupe::troupe)
 add_library(missing_co_return_by_pkg_config OBJECT EXCLUDE_FROM_ALL missing_co_return.cpp)

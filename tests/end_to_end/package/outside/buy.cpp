@@ -1,4 +1,4 @@
-// buy ADDRESS:PORT USER ITEM...
+// Places an order and prints the receipt. Usage: buy ADDRESS:PORT USER ITEM...
 #include <cstdio>
 #include <exception>
 
@@ -10,7 +10,7 @@ int main(int argc, char** argv) {
   try {
     const auto cents = place_order(argv[1], argv[2], {argv + 3, argv + argc});
     std::puts(receipt_for(cents).c_str());
-  } catch (const std::exception& problem) {
-    return std::fprintf(stderr, "buy: %s\n", problem.what()), 1;
+  } catch (const std::exception& error) {
+    return std::fprintf(stderr, "buy: %s\n", error.what()), 1;
   }
 }

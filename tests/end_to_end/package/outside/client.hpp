@@ -1,10 +1,11 @@
-// What a shared library gives to programs that know nothing of Troupe.
+// The interface of a shared library that uses Troupe internally. Programs that link it do not depend on
+// Troupe.
 #pragma once
 
 #include <cstdint>
 #include <string>
 #include <vector>
 
-/// In cents; throws std::runtime_error where nothing came of it.
+/// Places an order and returns its total in cents. Throws `std::runtime_error` if the order fails.
 std::int64_t place_order(const std::string& address, const std::string& user,
                          const std::vector<std::string>& items);

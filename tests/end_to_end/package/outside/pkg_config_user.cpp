@@ -1,4 +1,4 @@
-// Compiles and links with what pkg-config says about an installed Troupe.
+// Checks that a program compiles and links with the flags that pkg-config reports for an installed Troupe.
 #include <iostream>
 
 #include <troupe/troupe.hpp>

@@ -1,4 +1,4 @@
-// What a customer takes home.
+// Formats the receipt for an order.
 #pragma once
 
 #include <cstdint>

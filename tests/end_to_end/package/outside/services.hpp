@@ -1,5 +1,5 @@
-// The three services of a small shop: one knows prices, one writes bills, one takes orders and asks the
-// others.
+// The three services of a small shop. The stock service looks up prices, the billing service issues bills,
+// and the order service calls the other two.
 #pragma once
 
 #include <cstdint>
@@ -12,13 +12,13 @@
 #include "orders/desk.troupe.hpp"
 #include "stock/desk.troupe.hpp"
 
-class stock_desk final : public stock::DeskService {
+class stock_service final : public stock::DeskService {
  public:
   troupe::task<> priceOf(troupe::context& ctx, PriceOfParams::Reader params,
                          PriceOfResults::Builder results) override {
     const auto found = prices_.find(params.getItem().cStr());
     if (found == prices_.end())
-      co_return ctx.fail(troupe::code::not_found, "there are no " + std::string(params.getItem().cStr()));
+      co_return ctx.fail(troupe::code::not_found, "unknown item: " + std::string(params.getItem().cStr()));
     results.initPrice().setCents(found->second);
   }
 
@@ -26,7 +26,7 @@ class stock_desk final : public stock::DeskService {
   std::map<std::string, std::int64_t> prices_ = {{"apples", 120}, {"pears", 180}};
 };
 
-class bills_desk final : public bills::DeskService {
+class billing_service final : public bills::DeskService {
  public:
   troupe::task<> charge(troupe::context&, ChargeParams::Reader, ChargeResults::Builder results) override {
     results.setBill(++last_);
@@ -37,9 +37,9 @@ class bills_desk final : public bills::DeskService {
   std::uint64_t last_ = 0;
 };
 
-class orders_desk final : public orders::DeskService {
+class order_service final : public orders::DeskService {
  public:
-  orders_desk(troupe::client<stock::Desk> stock, troupe::client<bills::Desk> bills)
+  order_service(troupe::client<stock::Desk> stock, troupe::client<bills::Desk> bills)
       : stock_(std::move(stock)), bills_(std::move(bills)) {}
 
   troupe::task<> place(troupe::context& ctx, PlaceParams::Reader params,
@@ -50,9 +50,9 @@ class orders_desk final : public orders::DeskService {
       if (!price) co_return ctx.fail(price.error().code, price.error().message);
       cents += price->getPrice().getCents();
     }
-    const auto charged = co_await bills_.charge(ctx, [&](auto to) {
-      to.setUser(params.getUser());
-      to.initSum().setCents(cents);
+    const auto charged = co_await bills_.charge(ctx, [&](auto charge) {
+      charge.setUser(params.getUser());
+      charge.initSum().setCents(cents);
     });
     if (!charged) co_return ctx.fail(charged.error().code, charged.error().message);
     results.setBill(charged->getBill());

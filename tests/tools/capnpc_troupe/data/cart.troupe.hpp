@@ -7,7 +7,7 @@
 
 namespace shop {
 
-/// Derive from this to serve "shop.Cart".
+/// The base class for implementations of "shop.Cart". Override each method that the service supports.
 class CartService : public ::troupe::service {
  public:
   using Interface = ::shop::Cart;
@@ -18,13 +18,13 @@ class CartService : public ::troupe::service {
   using CheckoutParams = ::shop::Cart::CheckoutParams;
   using CheckoutResults = ::shop::Cart::CheckoutResults;
 
-  /// get @0, idempotency readOnly, within 300 ms
+  /// get @0, idempotency readOnly, timeout 300 ms
   virtual ::troupe::task<> get(::troupe::context& ctx, GetParams::Reader params,
       GetResults::Builder results);
-  /// add @1, idempotency idempotent, within 300 ms
+  /// add @1, idempotency idempotent, timeout 300 ms
   virtual ::troupe::task<> add(::troupe::context& ctx, AddParams::Reader params,
       AddResults::Builder results);
-  /// checkout @2, idempotency none, within 300 ms
+  /// checkout @2, idempotency none, timeout 300 ms
   virtual ::troupe::task<> checkout(::troupe::context& ctx, CheckoutParams::Reader params,
       CheckoutResults::Builder results);
 
@@ -48,7 +48,7 @@ class CartService : public ::troupe::service {
 
 namespace troupe {
 
-/// Calls "shop.Cart". `build` of a method fills its parameters in place: it gets their Builder.
+/// The client stub for "shop.Cart". Overloads that take `build` call it with the parameters' `Builder`.
 template <>
 class client<::shop::Cart> : public ::troupe::client_base {
  public:

@@ -1,10 +1,10 @@
 @0xb90ac5ad5f11e002;
-# What the generator supports, in one schema: the golden beside it is compiled by the tests.
+# Exercises the features of the code generator in one schema. The output is compared with the golden files.
 
 using Troupe = import "/troupe/annotations.capnp";
 using Cxx = import "/capnp/c++.capnp";
 using Lib = import "lib/base.capnp";
-$Cxx.namespace("acme::troupe");  # a name to stumble over
+$Cxx.namespace("acme::troupe");  # hides ::troupe unless the generated code qualifies its names
 
 enum Color {
   red @0;
@@ -19,7 +19,7 @@ struct Box(T) {
 }
 
 struct Tree {
-  # Recursive.
+  # A recursive type.
   label @0 :Text;
   children @1 :List(Tree);
   boxed @2 :Box(Tree);
@@ -43,7 +43,7 @@ struct Outer {
   x @0 :Int8;
 
   interface Inner $Troupe.service("everything.Outer.Inner") {
-    # Named like C++'s keywords, like the generated classes' own members and like their arguments.
+    # These names collide with C++ keywords, and with members and parameters of the generated classes.
     delete @0 (class :Text, new :UInt32) -> (operator :Int32);
     namespace @1 (namespace :Color $Troupe.affinityKey) -> ();
     descriptor @2 (descriptor :Bool, start :Bool);
@@ -72,7 +72,7 @@ interface Scalars $Troupe.service("everything.Scalars") {
   onlyVoid @2 (nothing :Void) -> ();
   lid @3 (lid :Box(Text).Lid) -> ();
   keyed @4 (key :Bool $Troupe.affinityKey) -> ();
-  assert @5 (errno :Int32, linux :Bool) -> (stdout :Int32);  # macros, all of them
+  assert @5 (errno :Int32, linux :Bool) -> (stdout :Int32);  # all of these names are C macros
 }
 
 interface Shapes $Troupe.service("everything.Shapes") $Troupe.criticality(sheddable) {
@@ -81,7 +81,7 @@ interface Shapes $Troupe.service("everything.Shapes") $Troupe.criticality(shedda
   lists @2 (numbers :List(Int32), trees :List(Tree), colors :List(Color)) -> (box :Box(List(Text)));
   pointers @3 (any :AnyPointer, structure :AnyStruct, list :AnyList) -> (any :AnyPointer);
   renamed @4 (x :Text $Cxx.name("betterX") $Troupe.affinityKey) -> () $Cxx.name("betterName");
-  owned @5 (tree :Tree, question :Query) -> ();  # by the question's owner
+  owned @5 (tree :Tree, question :Query) -> ();  # the affinity key is question.owner.id
 }
 
 interface Left extends(Lib.Base) $Troupe.service("everything.Left") $Troupe.timeout("2m") {
@@ -89,7 +89,7 @@ interface Left extends(Lib.Base) $Troupe.service("everything.Left") $Troupe.time
 }
 
 interface Right extends(Lib.Base) $Troupe.timeout("1h") $Troupe.idempotency(idempotent) {
-  # No service of its own: its annotations count where it is inherited.
+  # Not a service itself. Its annotations still apply to its methods in the services that inherit them.
   right @0 () $Troupe.hedge(true);
 }
 
@@ -101,6 +101,6 @@ interface Diamond extends(Left, Right, Outer.Inner.Deep) $Troupe.service("everyt
 interface Alone $Troupe.service("everything.Alone") $Troupe.policy("round_robin") {}
 
 interface NoService {
-  # Left alone, whatever it says.
+  # Not a service, so the generator ignores it even though it uses unsupported features.
   subscribe @0 (to :NoService) -> stream;
 }

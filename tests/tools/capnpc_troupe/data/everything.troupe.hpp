@@ -7,7 +7,7 @@
 
 namespace acme::troupe {
 
-/// Derive from this to serve "everything.Outer.Inner".
+/// The base class for implementations of "everything.Outer.Inner". Override each method that the service supports.
 class OuterInnerService : public ::troupe::service {
  public:
   using Interface = ::acme::troupe::Outer::Inner;
@@ -34,37 +34,37 @@ class OuterInnerService : public ::troupe::service {
   using LocalParams = ::acme::troupe::Outer::Inner::Local;
   using LocalResults = ::acme::troupe::Outer::Inner::Local;
 
-  /// delete @0, idempotency none, within 1 s
+  /// delete @0, idempotency none, timeout 1 s
   virtual ::troupe::task<> delete_(::troupe::context& ctx, DeleteParams::Reader params,
       DeleteResults::Builder results);
-  /// namespace @1, idempotency none, within 1 s
+  /// namespace @1, idempotency none, timeout 1 s
   virtual ::troupe::task<> namespace_(::troupe::context& ctx, NamespaceParams::Reader params,
       NamespaceResults::Builder results);
-  /// descriptor @2, idempotency none, within 1 s
+  /// descriptor @2, idempotency none, timeout 1 s
   virtual ::troupe::task<> descriptor_(::troupe::context& ctx, DescriptorParams::Reader params,
       DescriptorResults::Builder results);
-  /// interface @3, idempotency none, within 1 s
+  /// interface @3, idempotency none, timeout 1 s
   virtual ::troupe::task<> interface_(::troupe::context& ctx, InterfaceParams::Reader params,
       InterfaceResults::Builder results);
-  /// dispatch @4, idempotency none, within 1 s
+  /// dispatch @4, idempotency none, timeout 1 s
   virtual ::troupe::task<> dispatch_(::troupe::context& ctx, DispatchParams::Reader params,
       DispatchResults::Builder results);
-  /// start @5, idempotency none, within 1 s
+  /// start @5, idempotency none, timeout 1 s
   virtual ::troupe::task<> start_(::troupe::context& ctx, StartParams::Reader params,
       StartResults::Builder results);
-  /// client @6, idempotency none, within 1 s
+  /// client @6, idempotency none, timeout 1 s
   virtual ::troupe::task<> client_(::troupe::context& ctx, ClientParams::Reader params,
       ClientResults::Builder results);
-  /// call @7, idempotency none, within 1 s
+  /// call @7, idempotency none, timeout 1 s
   virtual ::troupe::task<> call(::troupe::context& ctx, CallParams::Reader params,
       CallResults::Builder results);
-  /// context @8, idempotency none, within 1 s
+  /// context @8, idempotency none, timeout 1 s
   virtual ::troupe::task<> context(::troupe::context& ctx, ContextParams::Reader params,
       ContextResults::Builder results);
-  /// task @9, idempotency none, within 1 s
+  /// task @9, idempotency none, timeout 1 s
   virtual ::troupe::task<> task(::troupe::context& ctx, TaskParams::Reader params,
       TaskResults::Builder results);
-  /// local @10, idempotency none, within 1 s
+  /// local @10, idempotency none, timeout 1 s
   virtual ::troupe::task<> local(::troupe::context& ctx, LocalParams::Reader params,
       LocalResults::Builder results);
 
@@ -92,7 +92,7 @@ class OuterInnerService : public ::troupe::service {
                             ::capnp::AnyPointer::Builder results) final;
 };
 
-/// Derive from this to serve "everything.Deep".
+/// The base class for implementations of "everything.Deep". Override each method that the service supports.
 class OuterInnerDeepService : public ::troupe::service {
  public:
   using Interface = ::acme::troupe::Outer::Inner::Deep;
@@ -103,13 +103,13 @@ class OuterInnerDeepService : public ::troupe::service {
   using VersionParams = ::lib::v1::Base::VersionParams;
   using VersionResults = ::lib::v1::Base::VersionResults;
 
-  /// dig @0, idempotency none, within 1 s
+  /// dig @0, idempotency none, timeout 1 s
   virtual ::troupe::task<> dig(::troupe::context& ctx, DigParams::Reader params,
       DigResults::Builder results);
-  /// ping @0, idempotency readOnly, within 50 ms
+  /// ping @0, idempotency readOnly, timeout 50 ms
   virtual ::troupe::task<> ping(::troupe::context& ctx, PingParams::Reader params,
       PingResults::Builder results);
-  /// version @1, idempotency readOnly, within 1.5 s
+  /// version @1, idempotency readOnly, timeout 1.5 s
   virtual ::troupe::task<> version(::troupe::context& ctx, VersionParams::Reader params,
       VersionResults::Builder results);
 
@@ -129,7 +129,7 @@ class OuterInnerDeepService : public ::troupe::service {
                             ::capnp::AnyPointer::Builder results) final;
 };
 
-/// Derive from this to serve "everything.Scalars".
+/// The base class for implementations of "everything.Scalars". Override each method that the service supports.
 class ScalarsService : public ::troupe::service {
  public:
   using Interface = ::acme::troupe::Scalars;
@@ -146,22 +146,22 @@ class ScalarsService : public ::troupe::service {
   using AssertParams = ::acme::troupe::Scalars::AssertParams;
   using AssertResults = ::acme::troupe::Scalars::AssertResults;
 
-  /// all @0, idempotency none, within 1 s
+  /// all @0, idempotency none, timeout 1 s
   virtual ::troupe::task<> all(::troupe::context& ctx, AllParams::Reader params,
       AllResults::Builder results);
-  /// none @1, idempotency none, within 1 s
+  /// none @1, idempotency none, timeout 1 s
   virtual ::troupe::task<> none(::troupe::context& ctx, NoneParams::Reader params,
       NoneResults::Builder results);
-  /// onlyVoid @2, idempotency none, within 1 s
+  /// onlyVoid @2, idempotency none, timeout 1 s
   virtual ::troupe::task<> onlyVoid(::troupe::context& ctx, OnlyVoidParams::Reader params,
       OnlyVoidResults::Builder results);
-  /// lid @3, idempotency none, within 1 s
+  /// lid @3, idempotency none, timeout 1 s
   virtual ::troupe::task<> lid(::troupe::context& ctx, LidParams::Reader params,
       LidResults::Builder results);
-  /// keyed @4, idempotency none, within 1 s
+  /// keyed @4, idempotency none, timeout 1 s
   virtual ::troupe::task<> keyed(::troupe::context& ctx, KeyedParams::Reader params,
       KeyedResults::Builder results);
-  /// assert @5, idempotency none, within 1 s
+  /// assert @5, idempotency none, timeout 1 s
   virtual ::troupe::task<> assert_(::troupe::context& ctx, AssertParams::Reader params,
       AssertResults::Builder results);
 
@@ -184,7 +184,7 @@ class ScalarsService : public ::troupe::service {
                             ::capnp::AnyPointer::Builder results) final;
 };
 
-/// Derive from this to serve "everything.Shapes".
+/// The base class for implementations of "everything.Shapes". Override each method that the service supports.
 class ShapesService : public ::troupe::service {
  public:
   using Interface = ::acme::troupe::Shapes;
@@ -201,22 +201,22 @@ class ShapesService : public ::troupe::service {
   using OwnedParams = ::acme::troupe::Shapes::OwnedParams;
   using OwnedResults = ::acme::troupe::Shapes::OwnedResults;
 
-  /// query @0, idempotency readOnly, within 1 s
+  /// query @0, idempotency readOnly, timeout 1 s
   virtual ::troupe::task<> query(::troupe::context& ctx, QueryParams::Reader params,
       QueryResults::Builder results);
-  /// named @1, idempotency none, within 1 s
+  /// named @1, idempotency none, timeout 1 s
   virtual ::troupe::task<> named(::troupe::context& ctx, NamedParams::Reader params,
       NamedResults::Builder results);
-  /// lists @2, idempotency none, within 1 s
+  /// lists @2, idempotency none, timeout 1 s
   virtual ::troupe::task<> lists(::troupe::context& ctx, ListsParams::Reader params,
       ListsResults::Builder results);
-  /// pointers @3, idempotency none, within 1 s
+  /// pointers @3, idempotency none, timeout 1 s
   virtual ::troupe::task<> pointers(::troupe::context& ctx, PointersParams::Reader params,
       PointersResults::Builder results);
-  /// renamed @4, idempotency none, within 1 s
+  /// renamed @4, idempotency none, timeout 1 s
   virtual ::troupe::task<> betterName(::troupe::context& ctx, BetterNameParams::Reader params,
       BetterNameResults::Builder results);
-  /// owned @5, idempotency none, within 1 s
+  /// owned @5, idempotency none, timeout 1 s
   virtual ::troupe::task<> owned(::troupe::context& ctx, OwnedParams::Reader params,
       OwnedResults::Builder results);
 
@@ -239,7 +239,7 @@ class ShapesService : public ::troupe::service {
                             ::capnp::AnyPointer::Builder results) final;
 };
 
-/// Derive from this to serve "everything.Left".
+/// The base class for implementations of "everything.Left". Override each method that the service supports.
 class LeftService : public ::troupe::service {
  public:
   using Interface = ::acme::troupe::Left;
@@ -250,13 +250,13 @@ class LeftService : public ::troupe::service {
   using VersionParams = ::lib::v1::Base::VersionParams;
   using VersionResults = ::lib::v1::Base::VersionResults;
 
-  /// left @0, idempotency none, within 2 m
+  /// left @0, idempotency none, timeout 2 m
   virtual ::troupe::task<> left(::troupe::context& ctx, LeftParams::Reader params,
       LeftResults::Builder results);
-  /// ping @0, idempotency readOnly, within 50 ms
+  /// ping @0, idempotency readOnly, timeout 50 ms
   virtual ::troupe::task<> ping(::troupe::context& ctx, PingParams::Reader params,
       PingResults::Builder results);
-  /// version @1, idempotency readOnly, within 1.5 s
+  /// version @1, idempotency readOnly, timeout 1.5 s
   virtual ::troupe::task<> version(::troupe::context& ctx, VersionParams::Reader params,
       VersionResults::Builder results);
 
@@ -276,7 +276,7 @@ class LeftService : public ::troupe::service {
                             ::capnp::AnyPointer::Builder results) final;
 };
 
-/// Derive from this to serve "everything.Diamond".
+/// The base class for implementations of "everything.Diamond". Override each method that the service supports.
 class RhombusService : public ::troupe::service {
  public:
   using Interface = ::acme::troupe::Rhombus;
@@ -293,22 +293,22 @@ class RhombusService : public ::troupe::service {
   using DigParams = ::acme::troupe::Outer::Inner::Deep::DigParams;
   using DigResults = ::acme::troupe::Outer::Inner::Deep::DigResults;
 
-  /// tip @0, idempotency none, within 1 s
+  /// tip @0, idempotency none, timeout 1 s
   virtual ::troupe::task<> tip(::troupe::context& ctx, TipParams::Reader params,
       TipResults::Builder results);
-  /// left @0, idempotency none, within 2 m
+  /// left @0, idempotency none, timeout 2 m
   virtual ::troupe::task<> left(::troupe::context& ctx, LeftParams::Reader params,
       LeftResults::Builder results);
-  /// ping @0, idempotency readOnly, within 50 ms
+  /// ping @0, idempotency readOnly, timeout 50 ms
   virtual ::troupe::task<> ping(::troupe::context& ctx, PingParams::Reader params,
       PingResults::Builder results);
-  /// version @1, idempotency readOnly, within 1.5 s
+  /// version @1, idempotency readOnly, timeout 1.5 s
   virtual ::troupe::task<> version(::troupe::context& ctx, VersionParams::Reader params,
       VersionResults::Builder results);
-  /// right @0, idempotency idempotent, within 60 m
+  /// right @0, idempotency idempotent, timeout 60 m
   virtual ::troupe::task<> right(::troupe::context& ctx, RightParams::Reader params,
       RightResults::Builder results);
-  /// dig @0, idempotency none, within 1 s
+  /// dig @0, idempotency none, timeout 1 s
   virtual ::troupe::task<> dig(::troupe::context& ctx, DigParams::Reader params,
       DigResults::Builder results);
 
@@ -331,7 +331,7 @@ class RhombusService : public ::troupe::service {
                             ::capnp::AnyPointer::Builder results) final;
 };
 
-/// Derive from this to serve "everything.Alone".
+/// The base class for implementations of "everything.Alone". Override each method that the service supports.
 class AloneService : public ::troupe::service {
  public:
   using Interface = ::acme::troupe::Alone;
@@ -348,7 +348,7 @@ class AloneService : public ::troupe::service {
 
 namespace troupe {
 
-/// Calls "everything.Outer.Inner". `build` of a method fills its parameters in place: it gets their Builder.
+/// The client stub for "everything.Outer.Inner". Overloads that take `build` call it with the parameters' `Builder`.
 template <>
 class client<::acme::troupe::Outer::Inner> : public ::troupe::client_base {
  public:
@@ -511,7 +511,7 @@ class client<::acme::troupe::Outer::Inner> : public ::troupe::client_base {
   }
 };
 
-/// Calls "everything.Deep". `build` of a method fills its parameters in place: it gets their Builder.
+/// The client stub for "everything.Deep". Overloads that take `build` call it with the parameters' `Builder`.
 template <>
 class client<::acme::troupe::Outer::Inner::Deep> : public ::troupe::client_base {
  public:
@@ -544,7 +544,7 @@ class client<::acme::troupe::Outer::Inner::Deep> : public ::troupe::client_base 
   ::troupe::call<::lib::v1::Base::VersionResults> version(const ::troupe::context& ctx) const;
 };
 
-/// Calls "everything.Scalars". `build` of a method fills its parameters in place: it gets their Builder.
+/// The client stub for "everything.Scalars". Overloads that take `build` call it with the parameters' `Builder`.
 template <>
 class client<::acme::troupe::Scalars> : public ::troupe::client_base {
  public:
@@ -619,7 +619,7 @@ class client<::acme::troupe::Scalars> : public ::troupe::client_base {
   }
 };
 
-/// Calls "everything.Shapes". `build` of a method fills its parameters in place: it gets their Builder.
+/// The client stub for "everything.Shapes". Overloads that take `build` call it with the parameters' `Builder`.
 template <>
 class client<::acme::troupe::Shapes> : public ::troupe::client_base {
  public:
@@ -704,7 +704,7 @@ class client<::acme::troupe::Shapes> : public ::troupe::client_base {
   }
 };
 
-/// Calls "everything.Left". `build` of a method fills its parameters in place: it gets their Builder.
+/// The client stub for "everything.Left". Overloads that take `build` call it with the parameters' `Builder`.
 template <>
 class client<::acme::troupe::Left> : public ::troupe::client_base {
  public:
@@ -727,7 +727,7 @@ class client<::acme::troupe::Left> : public ::troupe::client_base {
   ::troupe::call<::lib::v1::Base::VersionResults> version(const ::troupe::context& ctx) const;
 };
 
-/// Calls "everything.Diamond". `build` of a method fills its parameters in place: it gets their Builder.
+/// The client stub for "everything.Diamond". Overloads that take `build` call it with the parameters' `Builder`.
 template <>
 class client<::acme::troupe::Rhombus> : public ::troupe::client_base {
  public:
@@ -772,7 +772,7 @@ class client<::acme::troupe::Rhombus> : public ::troupe::client_base {
   }
 };
 
-/// Calls "everything.Alone". `build` of a method fills its parameters in place: it gets their Builder.
+/// The client stub for "everything.Alone". Overloads that take `build` call it with the parameters' `Builder`.
 template <>
 class client<::acme::troupe::Alone> : public ::troupe::client_base {
  public:

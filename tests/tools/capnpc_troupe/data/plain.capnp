@@ -1,5 +1,5 @@
 @0xb90ac5ad5f11e004;
-# No service in it: the generated files hold nothing, so that build rules need no exception.
+# Declares no service. The plugin still writes both output files, so that build rules need no special case.
 
 struct Point {
   x @0 :Int32;

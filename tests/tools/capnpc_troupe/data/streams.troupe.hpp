@@ -7,7 +7,7 @@
 
 namespace news {
 
-/// Derive from this to serve "news.Feed".
+/// The base class for implementations of "news.Feed". Override each method that the service supports.
 class FeedService : public ::troupe::service {
  public:
   using Interface = ::news::Feed;
@@ -22,19 +22,19 @@ class FeedService : public ::troupe::service {
   using TalkParams = ::news::Feed::TalkParams;
   using TalkResults = ::news::Feed::TalkResults;
 
-  /// watch @0, idempotency none, within 1 s
+  /// watch @0, idempotency none, timeout 1 s
   virtual ::troupe::task<> watch(::troupe::context& ctx, WatchParams::Reader params,
       WatchResults::Builder results, ::troupe::sink<::news::Event> items);
-  /// lines @1, idempotency none, within 1 s
+  /// lines @1, idempotency none, timeout 1 s
   virtual ::troupe::task<> lines(::troupe::context& ctx, LinesParams::Reader params,
       LinesResults::Builder results, ::troupe::sink<::capnp::Text> items);
-  /// rows @2, idempotency none, within 1 s
+  /// rows @2, idempotency none, timeout 1 s
   virtual ::troupe::task<> rows(::troupe::context& ctx, RowsParams::Reader params,
       RowsResults::Builder results, ::troupe::sink<::capnp::List<::capnp::List<double>>> items);
-  /// store @3, idempotency none, within 1 s
+  /// store @3, idempotency none, timeout 1 s
   virtual ::troupe::task<> store(::troupe::context& ctx, StoreParams::Reader params,
       StoreResults::Builder results, ::troupe::source<::capnp::Data> sent);
-  /// talk @4, idempotency none, within 1 s
+  /// talk @4, idempotency none, timeout 1 s
   virtual ::troupe::task<> talk(::troupe::context& ctx, TalkParams::Reader params,
       TalkResults::Builder results, ::troupe::source<::capnp::Text> sent, ::troupe::sink<::news::Event> items);
 
@@ -60,7 +60,7 @@ class FeedService : public ::troupe::service {
 
 namespace troupe {
 
-/// Calls "news.Feed". `build` of a method fills its parameters in place: it gets their Builder.
+/// The client stub for "news.Feed". Overloads that take `build` call it with the parameters' `Builder`.
 template <>
 class client<::news::Feed> : public ::troupe::client_base {
  public:

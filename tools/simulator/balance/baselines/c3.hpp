@@ -1,13 +1,14 @@
-// C3: replicas ranked by a cubic function of their queues, and a sending rate for each that adapts as CUBIC
-// does.
+// C3 adaptive replica selection: cubic replica ranking plus CUBIC-style rate control per replica.
 //
-// A replica's score is its network time plus its service time times the cube of its expected queue, which
-// counts each own request in flight for all the clients alike (concurrency compensation). Then the first
-// replica in that order takes the request whose rate limiter has a token; if none has, the request waits.
+// A replica's score is its network time plus its service time multiplied by the cube of its estimated queue
+// length. The estimate assumes that every client has as many requests in flight there as this one
+// (concurrency compensation). A request goes to the best-ranked replica whose rate limiter has a token. If no
+// replica has a token, the request waits.
 //
 // Source: Suresh, Canini, Schmid, Feldmann, "C3: Cutting Tail Latency in Cloud Data Stores via Adaptive
-// Replica Selection", NSDI 2015, sections 3.1 (ranking) and 3.2 (rates, algorithms 1 and 2); where the paper
-// leaves a constant open, the authors' simulator (github.com/lalithsuresh/absim, simulations/client.py).
+// Replica Selection", NSDI 2015, sections 3.1 (ranking) and 3.2 (rate control, algorithms 1 and 2). Constants
+// that the paper omits come from the authors' simulator, absim (github.com/lalithsuresh/absim,
+// simulations/client.py).
 #pragma once
 
 #include <memory>
@@ -16,24 +17,26 @@
 
 namespace troupe::simulator {
 
-/// What C3 knows of a replica, by what it was told with the last answers.
+/// Moving averages of the load that a replica reported in its recent responses.
 struct c3_feedback {
-  double queue = 0;    // requests that wait or are served there, without the one that was answered
-  double service = 0;  // s
-  double network = 0;  // s: what is left of the round trip without the service time
+  double queue_length = 0;  // requests queued or executing, excluding the one that carried the report
+  double service_time = 0;  // service time in seconds
+  double network_time = 0;  // round-trip time minus service time, in seconds
 };
 
-/// Lower is better. `in_flight` own requests there; `clients` of the service in all. Seconds.
-double c3_score(const c3_feedback& of, double in_flight, double clients);
+/// Returns a replica's score in seconds; lower is better. `in_flight` is the number of requests that this
+/// client has in flight at the replica, and `clients` is the total number of clients of the service.
+double c3_score(const c3_feedback& feedback, double in_flight, double clients);
 
-/// Requests per 20 ms: the cubic curve through `rate_then`, from which the rate was cut `since` ago.
-double c3_cubic_rate(duration since, double rate_then);
+/// Evaluates the cubic growth curve. Returns the sending rate, in requests per 20 ms, at time `elapsed` after
+/// the rate was decreased from `rate_before_decrease`.
+double c3_cubic_rate(duration elapsed, double rate_before_decrease);
 
-/// Ranking and rate control, as the paper has it.
-std::unique_ptr<policy> make_c3(const policy_context& of, std::uint64_t seed);
-/// The ranking alone. The rates start at 10 requests per 20 ms and server, and a router that has more to send
-/// than that from the start is throttled further with every answer: no receiving rate ever exceeds the
-/// sending rate. The rank without the rates has no such floor.
-std::unique_ptr<policy> make_c3_ranking(const policy_context& of, std::uint64_t seed);
+/// Creates C3 as published, with both ranking and rate control.
+std::unique_ptr<policy> make_c3(const policy_context& context, std::uint64_t seed);
+/// Creates C3 with ranking only, to measure the ranking apart from rate control. Full C3 initially allows 10
+/// requests per 20 ms per server. If a router needs more than that from the start, C3 keeps lowering the
+/// limit, because responses never arrive faster than requests are sent.
+std::unique_ptr<policy> make_c3_ranking(const policy_context& context, std::uint64_t seed);
 
 }  // namespace troupe::simulator

@@ -12,25 +12,26 @@ namespace troupe::simulator {
 
 namespace {
 
-const option_names& names() {
-  static const auto all = [] {
-    option_names into;
-    into.add(balancing::options::list(),
-             [](void* o) -> void* { return &static_cast<router::options*>(o)->balancing; });
-    into.add(balancing::weights::list(),
-             [](void* o) -> void* { return &static_cast<router::options*>(o)->balancing.weight; });
-    into.add(balancing::outlier_detection_options::list(),
-             [](void* o) -> void* { return &static_cast<router::options*>(o)->balancing.outlier_detection; });
-    into.add(retry::options::list(),
-             [](void* o) -> void* { return &static_cast<router::options*>(o)->retry; });
-    into.add(router::options::list(), [](void* o) { return o; });
-    return into;
+const option_names& router_option_names() {
+  static const auto table = [] {
+    option_names names;
+    names.add(balancing::options::list(),
+              [](void* object) -> void* { return &static_cast<router::options*>(object)->balancing; });
+    names.add(balancing::weights::list(),
+              [](void* object) -> void* { return &static_cast<router::options*>(object)->balancing.weight; });
+    names.add(balancing::outlier_detection_options::list(), [](void* object) -> void* {
+      return &static_cast<router::options*>(object)->balancing.outlier_detection;
+    });
+    names.add(retry::options::list(),
+              [](void* object) -> void* { return &static_cast<router::options*>(object)->retry; });
+    names.add(router::options::list(), [](void* object) { return object; });
+    return names;
   }();
-  return all;
+  return table;
 }
 
-balancing::distance distance_of(proximity far) {
-  switch (far) {
+balancing::distance to_distance(proximity server_proximity) {
+  switch (server_proximity) {
     case proximity::same_host:
       return balancing::distance::this_node;
     case proximity::same_zone:
@@ -43,151 +44,158 @@ balancing::distance distance_of(proximity far) {
   return balancing::distance::remote;
 }
 
-balancing::outcome outcome_of(ending how) {
-  switch (how) {
-    case ending::success:
+balancing::outcome to_balancing_outcome(call_status status) {
+  switch (status) {
+    case call_status::success:
       return balancing::outcome::success;
-    case ending::bounced:
-      return balancing::outcome::bounced;
-    case ending::refused:
+    case call_status::redirected:
+      return balancing::outcome::redirected;
+    case call_status::rejected:
       return balancing::outcome::overloaded;
-    case ending::failure:
-    case ending::timed_out:
+    case call_status::failure:
+    case call_status::timed_out:
       return balancing::outcome::failure;
   }
   return balancing::outcome::failure;
 }
 
-class troupe_replicas final : public policy {
+class troupe_policy_adapter final : public policy {
  public:
-  troupe_replicas(const policy_context& of, std::uint64_t seed, balancing::policy_kind by)
-      : of_(of),
-        settings_(options_with(of.settings).value().balancing),
-        set_(settings_, mix(seed), time_point{}),
-        policy_(balancing::make_policy(by)),
+  troupe_policy_adapter(const policy_context& context, std::uint64_t seed, balancing::policy_kind kind)
+      : context_(context),
+        options_(make_router_options(context.settings).value().balancing),
+        replica_set_(options_, mix(seed), time_point{}),
+        policy_(balancing::make_policy(kind)),
         random_(seed),
-        replicas_(of.servers, nobody),
-        missed_(of.servers) {}
+        replicas_(context.servers, no_replica),
+        missed_keepalives_(context.servers) {}
 
-  std::optional<server_index> choose(const pick_request& what, time_point now) override {
-    balancing::pick_args wanted;
-    wanted.group = balancing::replica_set::group_of(what.method);
-    wanted.key = what.key;
-    if (what.candidates.size() < present_) {
-      among_.clear();
-      for (const server_index each : what.candidates)
-        if (replicas_[each] != nobody) among_.push_back(replicas_[each]);
-      std::sort(among_.begin(), among_.end());
-      wanted.subset = among_;
+  std::optional<server_index> choose(const pick_request& request, time_point now) override {
+    balancing::pick_args args;
+    args.group = balancing::replica_set::group_of(request.method);
+    args.key = request.key;
+    if (request.candidates.size() < replica_count_) {
+      subset_.clear();
+      for (const server_index server : request.candidates)
+        if (replicas_[server] != no_replica) subset_.push_back(replicas_[server]);
+      std::sort(subset_.begin(), subset_.end());
+      args.subset = subset_;
     }
-    const auto picked = set_.pick(*policy_, wanted, random_, now);
-    bounce_at_ = 0;
-    if (!picked) return what.candidates[random_.below(static_cast<std::uint32_t>(what.candidates.size()))];
-    bounce_at_ = picked->redirect_threshold;
-    set_.began(*picked, now);
-    under_way_[picked->replica].push_back({now, *picked});
+    const auto picked = replica_set_.pick(*policy_, args, random_, now);
+    redirect_threshold_ = 0;
+    if (!picked)
+      return request.candidates[random_.below(static_cast<std::uint32_t>(request.candidates.size()))];
+    redirect_threshold_ = picked->redirect_threshold;
+    replica_set_.on_attempt_start(*picked, now);
+    in_flight_[picked->replica].push_back({now, *picked});
     return servers_[picked->replica];
   }
 
-  void ended(const verdict& what, time_point now) override {
-    const balancing::replica_index at = replicas_[what.from];
-    if (at == nobody) return;  // it has left
-    auto& all = under_way_[at];
-    const auto found = std::find_if(all.begin(), all.end(), [&](const sent& s) {
-      return s.at == what.sent && s.what.group == balancing::replica_set::group_of(what.method);
+  void on_attempt_finished(const attempt_result& result, time_point now) override {
+    const balancing::replica_index replica = replicas_[result.server];
+    if (replica == no_replica) return;  // the server was removed while the attempt was in flight
+    auto& attempts = in_flight_[replica];
+    const auto found = std::find_if(attempts.begin(), attempts.end(), [&](const pending_attempt& entry) {
+      return entry.sent_at == result.sent_at &&
+             entry.pick.group == balancing::replica_set::group_of(result.method);
     });
-    if (found == all.end()) return;
-    balancing::attempt_result how;
-    how.group = found->what.group;
-    how.started = found->at;
-    how.depth = found->what.depth;
-    how.outcome = outcome_of(what.how);
-    how.load = what.load;
-    const std::uint32_t life = found->what.generation;
-    *found = all.back();
-    all.pop_back();
-    set_.ended(at, life, how, now);
+    if (found == attempts.end()) return;
+    balancing::attempt_result completion;
+    completion.group = found->pick.group;
+    completion.started = found->sent_at;
+    completion.depth = found->pick.depth;
+    completion.outcome = to_balancing_outcome(result.status);
+    completion.load = result.load;
+    const std::uint32_t generation = found->pick.generation;
+    *found = attempts.back();
+    attempts.pop_back();
+    replica_set_.on_attempt_end(replica, generation, completion, now);
   }
 
-  void probe(time_point now, std::vector<server_index>& out) override {
-    while (const auto whom = set_.probe_due(random_, now)) out.push_back(servers_[*whom]);
+  void collect_probe_targets(time_point now, std::vector<server_index>& out) override {
+    while (const auto replica = replica_set_.next_probe_target(random_, now))
+      out.push_back(servers_[*replica]);
   }
-  void probed(server_index from, const rpc::load_report& load, duration, time_point now) override {
-    if (const auto at = replicas_[from]; at != nobody) set_.probed(at, set_.life_of(at), load, now);
-  }
-
-  std::uint32_t bounce_at() const override { return bounce_at_; }
-
-  bool wants_keep_alive() const override { return true; }
-  void keep_alive(server_index server, bool answered) override {
-    missed_[server] = answered ? 0 : missed_[server] + 1;
-    if (replicas_[server] != nobody)
-      set_.set(replicas_[server], balancing::health_flag::unresponsive, missed_[server] >= silent_after);
+  void on_probe_response(server_index server, const rpc::load_report& load, duration,
+                         time_point now) override {
+    if (const auto replica = replicas_[server]; replica != no_replica)
+      replica_set_.on_probe_response(replica, replica_set_.generation_of(replica), load, now);
   }
 
-  // As membership tells a router: who comes back is a new replica, without history.
-  void appeared(server_index which, time_point) override {
-    if (replicas_[which] != nobody) return;
-    balancing::replica_info facts;
-    facts.node = {which + 1};
-    facts.name = "s" + std::to_string(which);
-    if (which < of_.zones.size()) facts.distance = distance_of(of_.zones[which]);
-    const balancing::replica_index at = set_.add(std::move(facts));
-    set_.set(at, balancing::health_flag::unreachable, false);
-    replicas_[which] = at;
-    if (at >= servers_.size()) servers_.resize(at + 1), under_way_.resize(at + 1);
-    servers_[at] = which;
-    ++present_;
+  std::uint32_t redirect_threshold() const override { return redirect_threshold_; }
+
+  bool wants_keepalive() const override { return true; }
+  void on_keepalive(server_index server, bool responded) override {
+    missed_keepalives_[server] = responded ? 0 : missed_keepalives_[server] + 1;
+    if (replicas_[server] != no_replica)
+      replica_set_.set_flag(replicas_[server], balancing::health_flag::unresponsive,
+                            missed_keepalives_[server] >= keepalive_miss_limit);
   }
-  void left(server_index which, time_point) override {
-    const balancing::replica_index at = std::exchange(replicas_[which], nobody);
-    if (at == nobody) return;
-    set_.remove(at);
-    under_way_[at].clear();
-    --present_;
+
+  // A server that rejoins is added as a new replica with no history, as in a real cluster.
+  void on_server_added(server_index server, time_point) override {
+    if (replicas_[server] != no_replica) return;
+    balancing::replica_info info;
+    info.node = {server + 1};
+    info.name = "s" + std::to_string(server);
+    if (server < context_.zones.size()) info.distance = to_distance(context_.zones[server]);
+    const balancing::replica_index replica = replica_set_.add(std::move(info));
+    replica_set_.set_flag(replica, balancing::health_flag::unreachable, false);
+    replicas_[server] = replica;
+    if (replica >= servers_.size()) servers_.resize(replica + 1), in_flight_.resize(replica + 1);
+    servers_[replica] = server;
+    ++replica_count_;
+  }
+  void on_server_removed(server_index server, time_point) override {
+    const balancing::replica_index replica = std::exchange(replicas_[server], no_replica);
+    if (replica == no_replica) return;
+    replica_set_.remove(replica);
+    in_flight_[replica].clear();
+    --replica_count_;
   }
 
  private:
-  struct sent {
-    time_point at;
-    balancing::picked_replica what;
+  struct pending_attempt {
+    time_point sent_at;
+    balancing::picked_replica pick;
   };
-  policy_context of_;
-  balancing::options settings_;
-  balancing::replica_set set_;
+  policy_context context_;
+  balancing::options options_;
+  balancing::replica_set replica_set_;
   std::unique_ptr<balancing::policy> policy_;
   random_source random_;
-  static constexpr balancing::replica_index nobody = ~balancing::replica_index{0};
-  std::vector<balancing::replica_index> replicas_;  // by server; nobody: not there
-  std::vector<int> missed_;                         // by server: keep-alives in a row
-  std::vector<server_index> servers_;               // by replica
-  std::vector<std::vector<sent>> under_way_;        // by replica
-  std::vector<balancing::replica_index> among_;
-  std::size_t present_ = 0;
-  std::uint32_t bounce_at_ = 0;
+  static constexpr balancing::replica_index no_replica = ~balancing::replica_index{0};
+  std::vector<balancing::replica_index> replicas_;  // indexed by server; `no_replica` if the server is absent
+  std::vector<int> missed_keepalives_;              // consecutive missed keepalives, indexed by server
+  std::vector<server_index> servers_;               // indexed by replica
+  std::vector<std::vector<pending_attempt>> in_flight_;  // indexed by replica
+  std::vector<balancing::replica_index> subset_;
+  std::size_t replica_count_ = 0;
+  std::uint32_t redirect_threshold_ = 0;
 };
 
 }  // namespace
 
-result<void> read_setting(std::string_view name, std::string_view value, settings& into) {
-  if (auto done = names().read(name, value, into); !done) return done;
-  router::options trial;
-  return names().apply(into, &trial);
+result<void> read_setting(std::string_view name, std::string_view value, settings& overrides) {
+  if (auto status = router_option_names().read(name, value, overrides); !status) return status;
+  router::options scratch;
+  return router_option_names().apply(overrides, &scratch);
 }
 
-result<router::options> options_with(const settings& changed) {
-  router::options all;
-  if (const auto done = names().apply(changed, &all); !done) return done.error();
-  if (const auto sound = all.validate(); !sound) return sound.error();
-  return all;
+result<router::options> make_router_options(const settings& overrides) {
+  router::options options;
+  if (const auto status = router_option_names().apply(overrides, &options); !status) return status.error();
+  if (const auto valid = options.validate(); !valid) return valid.error();
+  return options;
 }
 
-std::unique_ptr<policy> make_dynamic_score(const policy_context& of, std::uint64_t seed) {
-  return make_troupe(of, seed, balancing::policy_kind::dynamic_score);
+std::unique_ptr<policy> make_dynamic_score(const policy_context& context, std::uint64_t seed) {
+  return make_troupe_policy(context, seed, balancing::policy_kind::dynamic_score);
 }
 
-std::unique_ptr<policy> make_troupe(const policy_context& of, std::uint64_t seed, balancing::policy_kind by) {
-  return std::make_unique<troupe_replicas>(of, seed, by);
+std::unique_ptr<policy> make_troupe_policy(const policy_context& context, std::uint64_t seed,
+                                           balancing::policy_kind kind) {
+  return std::make_unique<troupe_policy_adapter>(context, seed, kind);
 }
 
 }  // namespace troupe::simulator

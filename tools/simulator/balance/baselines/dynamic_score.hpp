@@ -1,5 +1,8 @@
-// Ours: the statistics, the score and the ejection of the room `balance`, the very code that runs in a
-// router, as one policy. One attempt a request, as everybody here: what retries add is the whole router's.
+// Adapter that runs Troupe's production load balancer (replica statistics, scoring and outlier detection) as
+// a simulator policy.
+//
+// Like every other policy, it only picks servers. Troupe's retries and hedging are simulated by
+// `routing_client`.
 #pragma once
 
 #include <troupe/balancing/policy_kind.hpp>
@@ -10,18 +13,20 @@
 
 namespace troupe::simulator {
 
-/// Of `policy_context::settings`, which `options_with` must take, it has balance's.
-std::unique_ptr<policy> make_dynamic_score(const policy_context& of, std::uint64_t seed);
+/// Creates Troupe's default policy, using the load-balancing options in `policy_context::settings`. REQUIRES:
+/// `make_router_options` accepts those settings.
+std::unique_ptr<policy> make_dynamic_score(const policy_context& context, std::uint64_t seed);
 
-/// The same statistics and ejection under another of our policies.
-std::unique_ptr<policy> make_troupe(const policy_context& of, std::uint64_t seed, balancing::policy_kind by);
+/// Like `make_dynamic_score`, but creates the built-in policy given by `kind`.
+std::unique_ptr<policy> make_troupe_policy(const policy_context& context, std::uint64_t seed,
+                                           balancing::policy_kind kind);
 
-/// Adds an option of balancing, retry or routing that is to differ: of ours all have the first, and only the
-/// whole router the others. Errors: invalid_argument, for a name that is none, and for a value out of its
-/// bounds.
-result<void> read_setting(std::string_view name, std::string_view value, settings& into);
-/// The router's options with these changed. Errors: invalid_argument, the same, and where they do not fit
-/// together.
-result<router::options> options_with(const settings& changed);
+/// Parses an override of a balancing, retry or routing option and adds it to `overrides`. Balancing options
+/// affect all of Troupe's policies. The others affect only the policy "troupe", which runs the complete
+/// router. Returns `invalid_argument` if the name is unknown or the value is out of range.
+result<void> read_setting(std::string_view name, std::string_view value, settings& overrides);
+/// Returns the default router options with `overrides` applied. Fails with `invalid_argument` if a name is
+/// unknown, a value is out of range, or the options are inconsistent.
+result<router::options> make_router_options(const settings& overrides);
 
 }  // namespace troupe::simulator

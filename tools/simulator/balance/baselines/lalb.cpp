@@ -3,19 +3,23 @@
 #include <algorithm>
 #include <array>
 
-#include "choosing.hpp"
+#include "policy_helpers.hpp"
 
 namespace troupe::simulator {
 
 namespace {
 
-constexpr std::size_t lalb_window = 128;    // RECV_QUEUE_SIZE
-constexpr double lalb_rate_min = 1;         // requests/s: DEFAULT_QPS
-constexpr double first_weight = 1e6;        // 1 request/s at 1 us: WEIGHT_SCALE, for whoever starts the tree
-constexpr double least_weight = 1;          // min_weight 1000, at a WEIGHT_SCALE of 1e9 for first_weight
-constexpr double punished_in_flight = 1.5;  // punish_inflight_ratio: mean ages up to this are normal
+constexpr std::size_t lalb_window = 128;  // RECV_QUEUE_SIZE in brpc
+constexpr double lalb_min_rate = 1;       // requests/s (DEFAULT_QPS in brpc)
+// Weight of the first server, equivalent to 1 request/s at a latency of 1 us (WEIGHT_SCALE in brpc).
+constexpr double lalb_initial_weight = 1e6;
+constexpr double lalb_min_weight = 1;  // brpc's min_weight of 1000, rescaled from its WEIGHT_SCALE of 1e9
+// A server's weight drops once the mean age of its in-flight requests reaches this multiple of its mean
+// latency (punish_inflight_ratio in brpc).
+constexpr double in_flight_penalty_ratio = 1.5;
 
-/// The last answers of one server, as running sums, so that a mean over the window is one subtraction.
+/// Sliding window over a server's latest responses. Latencies are stored as prefix sums, so the sum over the
+/// window takes one subtraction.
 class response_window {
  public:
   void add(double latency, time_point end) {
@@ -23,16 +27,17 @@ class response_window {
     if (size_ == lalb_window) oldest_ = (oldest_ + 1) % lalb_window, --size_;
     entries_[(oldest_ + size_++) % lalb_window] = {sum + latency, end};
   }
-  /// An error stretches the last answer: no throughput, more latency.
-  void charge(double latency, time_point end) {
+  /// Records an error by adding `latency` to the latest response. The error thus raises the mean latency
+  /// without counting toward throughput.
+  void add_penalty(double latency, time_point end) {
     newest().latency_sum += latency;
     newest().end = end;
   }
   bool empty() const { return size_ == 0; }
-  double spanned() const { return to_seconds(newest().end - oldest().end); }
-  double counted() const { return static_cast<double>(size_ - 1); }
-  double summed() const { return newest().latency_sum - oldest().latency_sum; }
-  double total() const { return newest().latency_sum; }
+  double span_seconds() const { return to_seconds(newest().end - oldest().end); }
+  double interval_count() const { return static_cast<double>(size_ - 1); }
+  double window_latency() const { return newest().latency_sum - oldest().latency_sum; }
+  double cumulative_latency() const { return newest().latency_sum; }
 
  private:
   struct entry {
@@ -48,105 +53,111 @@ class response_window {
 };
 
 struct lalb_server {
-  double base = 0;     // of the answers alone
-  double weight = 0;   // now
-  double latency = 0;  // s, mean; 0: unknown
-  double begun = 0;    // s, sum of the times at which those in flight began
+  double base_weight = 0;     // computed from completed requests only
+  double weight = 0;          // `base_weight` reduced by the in-flight penalty
+  double latency = 0;         // mean in seconds, or 0 if unknown
+  double start_time_sum = 0;  // sum of the start times of the requests in flight, in seconds
   double in_flight = 0;
-  response_window last;
+  response_window responses;
 };
 
 class lalb final : public policy {
  public:
-  lalb(const policy_context& of, std::uint64_t seed)
-      : random_(seed), deadline_(to_seconds(of.deadline)), nodes_(of.servers) {}
+  lalb(const policy_context& context, std::uint64_t seed)
+      : random_(seed), deadline_(to_seconds(context.deadline)), servers_(context.servers) {}
 
-  std::optional<server_index> choose(const pick_request& what, time_point now) override {
-    server_index drawn = what.candidates.front();
-    for (std::size_t attempt = 0; attempt < what.candidates.size(); ++attempt) {
-      double into = 0;
-      drawn = draw(what.candidates, into);
-      lalb_server& its = nodes_[drawn];
-      reweigh(its, now);
-      if (its.weight >= into) break;  // otherwise those in flight have just made it too light
+  std::optional<server_index> choose(const pick_request& request, time_point now) override {
+    server_index drawn = request.candidates.front();
+    for (std::size_t attempt = 0; attempt < request.candidates.size(); ++attempt) {
+      double offset = 0;
+      drawn = draw(request.candidates, offset);
+      lalb_server& state = servers_[drawn];
+      update_weight(state, now);
+      // `offset` is where the random draw fell within this server's weight. If `update_weight` has just
+      // lowered the weight below that point, draw again.
+      if (state.weight >= offset) break;
     }
-    nodes_[drawn].begun += seconds(now);
-    ++nodes_[drawn].in_flight;
+    servers_[drawn].start_time_sum += seconds(now);
+    ++servers_[drawn].in_flight;
     return drawn;
   }
 
-  void ended(const verdict& what, time_point now) override {
-    lalb_server& its = nodes_[what.from];
-    its.begun -= seconds(what.sent);
-    if (--its.in_flight == 0) its.begun = 0;  // and with it what rounding left
-    const double latency = to_seconds(now - what.sent);
-    if (what.how == ending::success) {
-      its.last.add(latency, now);
-    } else if (its.last.empty()) {
-      its.last.add(std::max(latency, deadline_), now);
+  void on_attempt_finished(const attempt_result& result, time_point now) override {
+    lalb_server& state = servers_[result.server];
+    state.start_time_sum -= seconds(result.sent_at);
+    if (--state.in_flight == 0) state.start_time_sum = 0;  // discard accumulated rounding error
+    const double latency = to_seconds(now - result.sent_at);
+    if (result.status == call_status::success) {
+      state.responses.add(latency, now);
+    } else if (state.responses.empty()) {
+      state.responses.add(std::max(latency, deadline_), now);
     } else {
-      its.last.charge(deadline_, now);  // of a request without repeats, always the timeout
+      // Like brpc, penalize a failed request that is not retried with its full timeout.
+      state.responses.add_penalty(deadline_, now);
     }
-    weigh(its);
-    reweigh(its, now);
+    update_base_weight(state);
+    update_weight(state, now);
   }
 
-  /// A newcomer weighs as much as the others do on average.
-  void appeared(server_index which, time_point) override {
+  /// A new server starts with the mean weight of the existing servers.
+  void on_server_added(server_index server, time_point) override {
     double sum = 0, count = 0;
-    for (const auto& each : nodes_)
-      if (each.base > 0) sum += each.weight, ++count;
-    lalb_server& its = nodes_[which];
-    its.base = its.weight = count == 0 ? first_weight : sum / count;
-    its.latency = 0;
-    its.last = {};
+    for (const auto& other : servers_)
+      if (other.base_weight > 0) sum += other.weight, ++count;
+    lalb_server& state = servers_[server];
+    state.base_weight = state.weight = count == 0 ? lalb_initial_weight : sum / count;
+    state.latency = 0;
+    state.responses = {};
   }
-  void left(server_index which, time_point) override { nodes_[which].base = nodes_[which].weight = 0; }
+  void on_server_removed(server_index server, time_point) override {
+    servers_[server].base_weight = servers_[server].weight = 0;
+  }
 
  private:
-  static double seconds(time_point when) { return to_seconds(when.time_since_epoch()); }
+  static double seconds(time_point time) { return to_seconds(time.time_since_epoch()); }
 
-  server_index draw(std::span<const server_index> among, double& into) {
-    double total = 0;
-    for (const auto each : among) total += nodes_[each].weight;
-    into = random_.between(0, total);
-    for (const auto each : among) {
-      if (into < nodes_[each].weight) return each;
-      into -= nodes_[each].weight;
+  server_index draw(std::span<const server_index> candidates, double& offset) {
+    double total_weight = 0;
+    for (const auto server : candidates) total_weight += servers_[server].weight;
+    offset = random_.between(0, total_weight);
+    for (const auto server : candidates) {
+      if (offset < servers_[server].weight) return server;
+      offset -= servers_[server].weight;
     }
-    return among.back();
+    return candidates.back();
   }
 
-  static void weigh(lalb_server& its) {
-    // The first answer tells no rate: throughput is counted from its end.
-    double rate = lalb_rate_min;
-    if (its.last.counted() == 0) {
-      its.latency = its.last.total();
+  static void update_base_weight(lalb_server& state) {
+    // Throughput is measured from the end of the oldest response, so a single response gives no rate.
+    double rate = lalb_min_rate;
+    if (state.responses.interval_count() == 0) {
+      state.latency = state.responses.cumulative_latency();
     } else {
-      its.latency = its.last.summed() / its.last.counted();
-      if (its.last.spanned() > 0) rate = std::max(rate, its.last.counted() / its.last.spanned());
+      state.latency = state.responses.window_latency() / state.responses.interval_count();
+      if (state.responses.span_seconds() > 0)
+        rate = std::max(rate, state.responses.interval_count() / state.responses.span_seconds());
     }
-    if (its.latency > 0) its.base = rate / its.latency;
+    if (state.latency > 0) state.base_weight = rate / state.latency;
   }
 
-  static void reweigh(lalb_server& its, time_point now) {
-    double weight = its.base;
-    if (its.in_flight > 0 && its.latency > 0) {
-      const double age = seconds(now) - its.begun / its.in_flight;
-      if (age >= punished_in_flight * its.latency) weight *= its.latency / age;
+  static void update_weight(lalb_server& state, time_point now) {
+    double weight = state.base_weight;
+    if (state.in_flight > 0 && state.latency > 0) {
+      const double age = seconds(now) - state.start_time_sum / state.in_flight;
+      if (age >= in_flight_penalty_ratio * state.latency) weight *= state.latency / age;
     }
-    its.weight = std::max(weight, least_weight);
+    state.weight = std::max(weight, lalb_min_weight);
   }
 
   random_source random_;
   double deadline_;
-  std::vector<lalb_server> nodes_;
+  std::vector<lalb_server> servers_;
 };
 
 }  // namespace
 
-std::unique_ptr<policy> make_lalb(const policy_context& of, std::uint64_t seed) {
-  return std::make_unique<lalb>(of, seed);
+std::unique_ptr<policy> make_lalb(const policy_context& context, std::uint64_t seed) {
+  return std::make_unique<lalb>(context, seed);
 }
 
 }  // namespace troupe::simulator

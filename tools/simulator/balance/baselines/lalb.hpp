@@ -1,11 +1,13 @@
-// brpc's "la": locality-aware load balancing, a random draw by weights that chase the lowest latency.
+// brpc's locality-aware load balancing ("la"): weighted random selection that favors low latency.
 //
-// A server's weight is its throughput over its latency, both of the last 128 answers: a server faster than
-// the others gains traffic until it is as slow as they are. The window is slow to learn, so a weight is cut
-// at once when those in flight are older, on average, than answers take: base * latency / their mean age.
+// A server's base weight is its throughput divided by its latency, both measured over its last 128 responses.
+// A faster server therefore gains traffic until it is as slow as the others. Because that window reacts
+// slowly, the weight also drops immediately if the requests in flight are older, on average, than the mean
+// latency: weight = base weight * latency / mean age.
 //
-// Source: brpc, docs/en/lalb.md and src/brpc/policy/locality_aware_load_balancer.{h,cpp}. There a tree finds
-// the drawn server in O(log n); here a scan does, for restricted candidates are part of the game.
+// Source: brpc, docs/en/lalb.md and src/brpc/policy/locality_aware_load_balancer.{h,cpp}. brpc selects a
+// server in O(log n) with a tree. This version scans linearly, because a request may be restricted to a
+// subset of the servers.
 #pragma once
 
 #include <memory>
@@ -14,6 +16,6 @@
 
 namespace troupe::simulator {
 
-std::unique_ptr<policy> make_lalb(const policy_context& of, std::uint64_t seed);
+std::unique_ptr<policy> make_lalb(const policy_context& context, std::uint64_t seed);
 
 }  // namespace troupe::simulator

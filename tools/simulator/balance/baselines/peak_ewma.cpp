@@ -4,170 +4,185 @@
 #include <array>
 #include <cmath>
 
-#include "choosing.hpp"
+#include "policy_helpers.hpp"
 
 namespace troupe::simulator {
 
 namespace {
 
-double fading(duration elapsed, duration decay) { return std::exp(-to_seconds(elapsed) / to_seconds(decay)); }
+double decay_factor(duration elapsed, duration decay) {
+  return std::exp(-to_seconds(elapsed) / to_seconds(decay));
+}
 
-// --- tower and Linkerd2
-// -------------------------------------------------------------------------------------
+// --- tower and Linkerd2 ---
 
-enum class failures : std::uint8_t { count_as_answers, count_as_peaks };
+enum class failure_treatment : std::uint8_t { count_as_responses, count_as_peaks };
 
 class p2c_peak_ewma final : public counting_policy {
  public:
-  p2c_peak_ewma(const policy_context& of, std::uint64_t seed, failures kind)
-      : counting_policy(of, seed), failures_(kind), latency_(of.servers, peak_ewma(first_latency)) {}
+  p2c_peak_ewma(const policy_context& context, std::uint64_t seed, failure_treatment treatment)
+      : counting_policy(context, seed),
+        failure_treatment_(treatment),
+        latency_(context.servers, peak_ewma(initial_latency)) {}
 
-  void appeared(server_index which, time_point) override { latency_[which] = peak_ewma(first_latency); }
+  void on_server_added(server_index server, time_point) override {
+    latency_[server] = peak_ewma(initial_latency);
+  }
 
  private:
-  static constexpr double first_latency = .03;  // s: Linkerd2's default round trip of a new endpoint
-  static constexpr double penalty = 5;          // s: Linkerd2's, of a failure without a Retry-After
+  static constexpr double initial_latency = .03;  // seconds; Linkerd2's default RTT for a new endpoint
+  // The latency in seconds that Linkerd2 records for a failure without a Retry-After header.
+  static constexpr double failure_penalty = 5;
 
-  std::optional<server_index> pick(const pick_request& what, time_point now) override {
-    const auto [first, second] = two_of(what.candidates, random_);
+  std::optional<server_index> pick(const pick_request& request, time_point now) override {
+    const auto [first, second] = pick_two(request.candidates, random_);
     return load(first, now) <= load(second, now) ? first : second;
   }
 
-  double load(server_index which, time_point now) const {
-    return latency_[which].at(now) * (in_flight(which) + 1);
+  double load(server_index server, time_point now) const {
+    return latency_[server].value_at(now) * (in_flight(server) + 1);
   }
 
-  void learn(const verdict& what, time_point now) override {
-    double sample = to_seconds(now - what.sent);
-    if (failures_ == failures::count_as_peaks && what.how != ending::success)
-      sample = std::max({sample, penalty, latency_[what.from].at(now)});
-    latency_[what.from].add(sample, now);
+  void record_result(const attempt_result& result, time_point now) override {
+    double sample = to_seconds(now - result.sent_at);
+    if (failure_treatment_ == failure_treatment::count_as_peaks && result.status != call_status::success)
+      sample = std::max({sample, failure_penalty, latency_[result.server].value_at(now)});
+    latency_[result.server].add(sample, now);
   }
 
-  failures failures_;
+  failure_treatment failure_treatment_;
   std::vector<peak_ewma> latency_;
 };
 
-// --- brpc
-// ---------------------------------------------------------------------------------------------------
+// --- brpc ---
 
 class brpc_p2c final : public counting_policy {
  public:
-  brpc_p2c(const policy_context& of, std::uint64_t seed, std::size_t choices)
-      : counting_policy(of, seed), choices_(choices), deadline_(to_seconds(of.deadline)), nodes_(of.servers) {
+  brpc_p2c(const policy_context& context, std::uint64_t seed, std::size_t choices)
+      : counting_policy(context, seed),
+        choices_(choices),
+        deadline_(to_seconds(context.deadline)),
+        servers_(context.servers) {
     sampled_.reserve(choices);
   }
 
-  void appeared(server_index which, time_point) override { nodes_[which] = {}; }
+  void on_server_added(server_index server, time_point) override { servers_[server] = {}; }
 
  private:
-  static constexpr double least_latency = 1e-6;  // s: MIN_LATENCY_TERM_US
-  static constexpr double most_penalty = 30;     // s: p2c_max_punish_ms
+  static constexpr double min_latency = 1e-6;  // seconds (MIN_LATENCY_TERM_US in brpc)
+  static constexpr double max_penalty = 30;    // seconds (p2c_max_punish_ms in brpc)
 
-  struct node {
-    double latency = 0;  // s; 0: no sample yet
-    time_point since{};
+  struct server_state {
+    double latency = 0;  // seconds, or 0 before the first sample
+    time_point updated_at{};
   };
 
-  std::optional<server_index> pick(const pick_request& what, time_point now) override {
+  std::optional<server_index> pick(const pick_request& request, time_point now) override {
     sampled_.clear();
-    sample_servers(what.candidates, choices_, random_, sampled_);
-    return least(sampled_, random_, [&](server_index each) { return score(each, now); });
+    sample_servers(request.candidates, choices_, random_, sampled_);
+    return pick_min(sampled_, random_, [&](server_index server) { return score(server, now); });
   }
 
-  double score(server_index which, time_point now) const {
-    const node& its = nodes_[which];
-    const double latency = its.latency * fading(now - its.since, peak_ewma::default_decay);
-    return std::max(latency, least_latency) * (in_flight(which) + 1);
+  double score(server_index server, time_point now) const {
+    const server_state& state = servers_[server];
+    const double latency = state.latency * decay_factor(now - state.updated_at, peak_ewma::default_decay);
+    return std::max(latency, min_latency) * (in_flight(server) + 1);
   }
 
-  void learn(const verdict& what, time_point now) override {
-    node& its = nodes_[what.from];
-    double latency = to_seconds(now - what.sent);
-    if (what.how != ending::success)
-      latency = std::min(std::max({latency, deadline_, 2 * its.latency}), most_penalty);
-    if (its.latency > 0 && latency < its.latency) {
-      const double old = fading(now - its.since, peak_ewma::default_decay);
-      latency = its.latency * old + latency * (1 - old);
+  void record_result(const attempt_result& result, time_point now) override {
+    server_state& state = servers_[result.server];
+    double latency = to_seconds(now - result.sent_at);
+    if (result.status != call_status::success)
+      latency = std::min(std::max({latency, deadline_, 2 * state.latency}), max_penalty);
+    if (state.latency > 0 && latency < state.latency) {
+      const double old_weight = decay_factor(now - state.updated_at, peak_ewma::default_decay);
+      latency = state.latency * old_weight + latency * (1 - old_weight);
     }
-    its = {latency, now};
+    state = {latency, now};
   }
 
   std::size_t choices_;
   double deadline_;
-  std::vector<node> nodes_;
+  std::vector<server_state> servers_;
   std::vector<server_index> sampled_;
 };
 
-// --- Kratos
-// -------------------------------------------------------------------------------------------------
+// --- Kratos ---
 
 class kratos final : public counting_policy {
  public:
-  kratos(const policy_context& of, std::uint64_t seed) : counting_policy(of, seed), nodes_(of.servers) {}
+  kratos(const policy_context& context, std::uint64_t seed)
+      : counting_policy(context, seed), servers_(context.servers) {}
 
-  void appeared(server_index which, time_point) override { nodes_[which] = {}; }
+  void on_server_added(server_index server, time_point) override { servers_[server] = {}; }
 
  private:
-  static constexpr duration decay = 600ms;        // tau
-  static constexpr duration forced_after = 3s;    // forcePick
-  static constexpr double unknown_latency = 10;   // s: penalty, of a node without a sample; not rooted
-  static constexpr double zone_allowance = .005;  // s: "to eliminate the latency gap between different zones"
+  static constexpr duration decay = 600ms;             // tau in Kratos
+  static constexpr duration force_pick_interval = 3s;  // forcePick in Kratos
+  // The latency in seconds that is assumed until a server's first response (`penalty` in Kratos).
+  static constexpr double default_latency = 10;
+  // Seconds that Kratos adds to every latency "to eliminate the latency gap between different zones".
+  static constexpr double zone_allowance = .005;
 
-  struct node {
-    double latency = 0;  // s; 0: no sample yet
-    double success = 1;
-    time_point since{};
-    time_point picked{};
-    std::vector<time_point> under_way;
-    double predicted = 0;  // s: mean age of those in flight that are older than `latency`, when most are
+  struct server_state {
+    double latency = 0;  // seconds, or 0 before the first sample
+    double success_rate = 1;
+    time_point updated_at{};
+    time_point picked_at{};
+    std::vector<time_point> send_times;
+    // If most in-flight requests are older than `latency`, this is the mean age of those overdue requests, in
+    // seconds. Otherwise it is 0.
+    double predicted_latency = 0;
     time_point predicted_at{};
   };
 
-  std::optional<server_index> pick(const pick_request& what, time_point now) override {
-    auto [better, worse] = two_of(what.candidates, random_);
+  std::optional<server_index> pick(const pick_request& request, time_point now) override {
+    auto [better, worse] = pick_two(request.candidates, random_);
     if (weight(worse, now) > weight(better, now)) std::swap(better, worse);
-    if (now - nodes_[worse].picked > forced_after) better = worse;
-    nodes_[better].picked = now;
-    nodes_[better].under_way.push_back(now);
+    if (now - servers_[worse].picked_at > force_pick_interval) better = worse;
+    servers_[better].picked_at = now;
+    servers_[better].send_times.push_back(now);
     return better;
   }
 
-  double weight(server_index which, time_point now) {
-    node& its = nodes_[which];
-    const double pending = in_flight(which) + 1;
-    if (its.latency == 0) return its.success / (std::sqrt(unknown_latency) * pending);
-    predict(its, now);
-    return its.success / (std::sqrt(std::max(its.latency, its.predicted) + zone_allowance) * pending);
+  double weight(server_index server, time_point now) {
+    server_state& state = servers_[server];
+    const double pending = in_flight(server) + 1;
+    if (state.latency == 0) return state.success_rate / (std::sqrt(default_latency) * pending);
+    update_prediction(state, now);
+    return state.success_rate /
+           (std::sqrt(std::max(state.latency, state.predicted_latency) + zone_allowance) * pending);
   }
 
-  void predict(node& its, time_point now) const {
-    const auto interval = std::clamp<duration>(from_seconds(its.latency / 5), 5ms, 200ms);
-    if (now - its.predicted_at <= interval) return;
-    its.predicted_at = now;
-    double total = 0;
-    std::size_t older = 0;
-    for (const auto sent : its.under_way) {
-      const double age = to_seconds(now - sent);
-      if (age > its.latency) total += age, ++older;
+  void update_prediction(server_state& state, time_point now) const {
+    const auto interval = std::clamp<duration>(from_seconds(state.latency / 5), 5ms, 200ms);
+    if (now - state.predicted_at <= interval) return;
+    state.predicted_at = now;
+    double total_age = 0;
+    std::size_t overdue_count = 0;
+    for (const auto sent_at : state.send_times) {
+      const double age = to_seconds(now - sent_at);
+      if (age > state.latency) total_age += age, ++overdue_count;
     }
-    its.predicted = older > its.under_way.size() / 2 + 1 ? total / static_cast<double>(older) : 0;
+    state.predicted_latency =
+        overdue_count > state.send_times.size() / 2 + 1 ? total_age / static_cast<double>(overdue_count) : 0;
   }
 
-  void learn(const verdict& what, time_point now) override {
-    node& its = nodes_[what.from];
-    const auto at = std::find(its.under_way.begin(), its.under_way.end(), what.sent);
-    if (at != its.under_way.end()) {
-      *at = its.under_way.back();
-      its.under_way.pop_back();
+  void record_result(const attempt_result& result, time_point now) override {
+    server_state& state = servers_[result.server];
+    const auto found = std::find(state.send_times.begin(), state.send_times.end(), result.sent_at);
+    if (found != state.send_times.end()) {
+      *found = state.send_times.back();
+      state.send_times.pop_back();
     }
-    const double old = its.latency == 0 ? 0 : fading(now - its.since, decay);
-    its.latency = its.latency * old + to_seconds(now - what.sent) * (1 - old);
-    its.success = its.success * old + (what.how == ending::success ? 1 : 0) * (1 - old);
-    its.since = now;
+    const double old_weight = state.latency == 0 ? 0 : decay_factor(now - state.updated_at, decay);
+    state.latency = state.latency * old_weight + to_seconds(now - result.sent_at) * (1 - old_weight);
+    state.success_rate =
+        state.success_rate * old_weight + (result.status == call_status::success ? 1 : 0) * (1 - old_weight);
+    state.updated_at = now;
   }
 
-  std::vector<node> nodes_;
+  std::vector<server_state> servers_;
 };
 
 }  // namespace
@@ -176,28 +191,30 @@ void peak_ewma::add(double sample, time_point now) {
   if (sample >= value_) {
     value_ = sample;
   } else {
-    const double old = fading(now - since_, default_decay);
-    value_ = value_ * old + sample * (1 - old);
+    const double old_weight = decay_factor(now - updated_at_, default_decay);
+    value_ = value_ * old_weight + sample * (1 - old_weight);
   }
-  since_ = now;
+  updated_at_ = now;
 }
 
-double peak_ewma::at(time_point now) const { return value_ * fading(now - since_, default_decay); }
+double peak_ewma::value_at(time_point now) const {
+  return value_ * decay_factor(now - updated_at_, default_decay);
+}
 
-std::unique_ptr<policy> make_p2c_peak_ewma(const policy_context& of, std::uint64_t seed) {
-  return std::make_unique<p2c_peak_ewma>(of, seed, failures::count_as_answers);
+std::unique_ptr<policy> make_p2c_peak_ewma(const policy_context& context, std::uint64_t seed) {
+  return std::make_unique<p2c_peak_ewma>(context, seed, failure_treatment::count_as_responses);
 }
-std::unique_ptr<policy> make_p2c_peak_ewma_penalised(const policy_context& of, std::uint64_t seed) {
-  return std::make_unique<p2c_peak_ewma>(of, seed, failures::count_as_peaks);
+std::unique_ptr<policy> make_p2c_peak_ewma_penalised(const policy_context& context, std::uint64_t seed) {
+  return std::make_unique<p2c_peak_ewma>(context, seed, failure_treatment::count_as_peaks);
 }
-std::unique_ptr<policy> make_brpc_p2c(const policy_context& of, std::uint64_t seed) {
-  return std::make_unique<brpc_p2c>(of, seed, 2);
+std::unique_ptr<policy> make_brpc_p2c(const policy_context& context, std::uint64_t seed) {
+  return std::make_unique<brpc_p2c>(context, seed, 2);
 }
-std::unique_ptr<policy> make_brpc_p2c4(const policy_context& of, std::uint64_t seed) {
-  return std::make_unique<brpc_p2c>(of, seed, 4);
+std::unique_ptr<policy> make_brpc_p2c4(const policy_context& context, std::uint64_t seed) {
+  return std::make_unique<brpc_p2c>(context, seed, 4);
 }
-std::unique_ptr<policy> make_kratos(const policy_context& of, std::uint64_t seed) {
-  return std::make_unique<kratos>(of, seed);
+std::unique_ptr<policy> make_kratos(const policy_context& context, std::uint64_t seed) {
+  return std::make_unique<kratos>(context, seed);
 }
 
 }  // namespace troupe::simulator

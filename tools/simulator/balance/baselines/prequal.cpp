@@ -4,253 +4,275 @@
 #include <cmath>
 
 #include "c3.hpp"
-#include "choosing.hpp"
+#include "policy_helpers.hpp"
 
 namespace troupe::simulator {
 
 namespace {
 
-constexpr std::size_t pool_size = 16;       // m (section 4)
-constexpr duration oldest_probe = 1s;       // section 4
-constexpr double pool_growth = 1;           // delta
-constexpr double most_uses = 16;            // prequal-core: max_reuse
-constexpr std::uint32_t failures_out = 5;   // prequal-core: eject_after_failures
-constexpr duration first_ejection = 1s;     // prequal-core: base_ejection
-constexpr duration longest_ejection = 30s;  // prequal-core: max_ejection
-constexpr double most_ejected = .5;         // prequal-core: max_ejected_fraction, of all servers
-constexpr duration yarp_poll = 500ms;
+constexpr std::size_t pool_size = 16;           // m in the Prequal paper, section 4
+constexpr duration max_probe_age = 1s;          // from the Prequal paper, section 4
+constexpr double pool_growth = 1;               // delta in the paper's probe reuse formula
+constexpr double max_probe_uses = 16;           // `max_reuse` in the Rust crate prequal-core
+constexpr std::uint32_t failures_to_eject = 5;  // eject_after_failures in prequal-core
+constexpr duration base_ejection_time = 1s;     // `base_ejection` in the prequal-core Rust crate
+constexpr duration max_ejection_time = 30s;     // `max_ejection` in the Rust crate prequal-core
+constexpr double max_ejected_fraction = .5;     // the default in the prequal-core Rust crate
+constexpr duration yarp_poll_interval = 500ms;
 
-double latency_of(const rpc::load_report& load, double workers, prequal_options::estimate how) {
+double estimate_latency(const rpc::load_report& load, double workers, prequal_options::estimate method) {
   const double service = to_seconds(load.service_time);
-  if (how == prequal_options::estimate::measured) return service + to_seconds(load.queue_delay);
-  const double room = load.workers > 0 ? load.workers : std::max(1., workers);
-  return service * std::max(1., (load.in_flight + 1) / room);
+  if (method == prequal_options::estimate::measured) return service + to_seconds(load.queue_delay);
+  const double concurrency = load.workers > 0 ? load.workers : std::max(1., workers);
+  return service * std::max(1., (load.in_flight + 1) / concurrency);
 }
 
-/// Servers that keep failing, and are left out for a while (prequal-core, health.rs).
-class ejections {
+/// Outlier detection that temporarily ejects a server after consecutive failures (health.rs in prequal-core).
+class ejection_tracker {
  public:
-  explicit ejections(std::size_t servers) : nodes_(servers) {}
+  explicit ejection_tracker(std::size_t servers) : servers_(servers) {}
 
-  bool out(server_index which, time_point now) const { return now < nodes_[which].until; }
-  void succeeded(server_index which) { nodes_[which].in_a_row = 0; }
-  void failed(server_index which, std::size_t present, time_point now) {
-    node& its = nodes_[which];
-    if (++its.in_a_row < failures_out || out(which, now)) return;
-    const auto others =
-        std::count_if(nodes_.begin(), nodes_.end(), [&](auto& each) { return now < each.until; });
-    if (static_cast<double>(others) + 1 > static_cast<double>(present) * most_ejected) return;
-    if (now - its.until > longest_ejection) its.times = 0;
-    its.until = now + std::min<duration>(first_ejection * (std::int64_t{1} << std::min(its.times, 10u)),
-                                         longest_ejection);
-    ++its.times;
-    its.in_a_row = 0;
+  bool is_ejected(server_index server, time_point now) const { return now < servers_[server].ejected_until; }
+  void record_success(server_index server) { servers_[server].consecutive_failures = 0; }
+  void record_failure(server_index server, std::size_t server_count, time_point now) {
+    server_state& state = servers_[server];
+    if (++state.consecutive_failures < failures_to_eject || is_ejected(server, now)) return;
+    const auto ejected_count = std::count_if(servers_.begin(), servers_.end(),
+                                             [&](auto& other) { return now < other.ejected_until; });
+    if (static_cast<double>(ejected_count) + 1 > static_cast<double>(server_count) * max_ejected_fraction)
+      return;
+    if (now - state.ejected_until > max_ejection_time) state.ejection_count = 0;
+    state.ejected_until =
+        now +
+        std::min<duration>(base_ejection_time * (std::int64_t{1} << std::min(state.ejection_count, 10u)),
+                           max_ejection_time);
+    ++state.ejection_count;
+    state.consecutive_failures = 0;
   }
 
  private:
-  struct node {
-    std::uint32_t in_a_row = 0, times = 0;
-    time_point until{};
+  struct server_state {
+    std::uint32_t consecutive_failures = 0, ejection_count = 0;
+    time_point ejected_until{};
   };
-  std::vector<node> nodes_;
+  std::vector<server_state> servers_;
 };
 
-/// Turns a rate per request into whole numbers, evenly.
-class even_share {
+/// Converts a fractional per-request rate into whole counts by carrying the remainder over to the next call.
+class rate_accumulator {
  public:
   std::size_t take(double rate) {
-    owed_ += rate;
-    const double whole = std::floor(owed_ + 1e-9);
-    owed_ -= whole;
-    return static_cast<std::size_t>(whole);
+    remainder_ += rate;
+    const double count = std::floor(remainder_ + 1e-9);
+    remainder_ -= count;
+    return static_cast<std::size_t>(count);
   }
 
  private:
-  double owed_ = 0;
+  double remainder_ = 0;
 };
 
 class prequal final : public policy {
  public:
-  prequal(const policy_context& of, std::uint64_t seed, const prequal_options& how)
-      : how_(how), workers_(of.workers), random_(seed), pool_(pool_size), ejected_(of.servers) {}
+  prequal(const policy_context& context, std::uint64_t seed, const prequal_options& options)
+      : options_(options),
+        workers_(context.workers),
+        random_(seed),
+        pool_(pool_size),
+        ejections_(context.servers) {}
 
-  std::optional<server_index> choose(const pick_request& what, time_point now) override;
-  void ended(const verdict& what, time_point now) override;
+  std::optional<server_index> choose(const pick_request& request, time_point now) override;
+  void on_attempt_finished(const attempt_result& result, time_point now) override;
 
-  void probe(time_point, std::vector<server_index>& out) override {
+  void collect_probe_targets(time_point, std::vector<server_index>& out) override {
     out.insert(out.end(), to_probe_.begin(), to_probe_.end());
   }
-  void probed(server_index from, const rpc::load_report& load, duration, time_point now) override {
-    if (std::binary_search(present_.begin(), present_.end(), from)) pool(from, load, now);
+  void on_probe_response(server_index server, const rpc::load_report& load, duration,
+                         time_point now) override {
+    if (std::binary_search(present_.begin(), present_.end(), server)) add_to_pool(server, load, now);
   }
 
-  void appeared(server_index which, time_point) override {
-    const auto at = std::lower_bound(present_.begin(), present_.end(), which);
-    if (at == present_.end() || *at != which) present_.insert(at, which);
+  void on_server_added(server_index server, time_point) override {
+    const auto position = std::lower_bound(present_.begin(), present_.end(), server);
+    if (position == present_.end() || *position != server) present_.insert(position, server);
   }
-  void left(server_index which, time_point) override {
-    std::erase(present_, which);
-    pool_.drop_from(which);
+  void on_server_removed(server_index server, time_point) override {
+    std::erase(present_, server);
+    pool_.drop_from(server);
   }
 
  private:
-  void pool(server_index from, const rpc::load_report& load, time_point now);
+  void add_to_pool(server_index server, const rpc::load_report& load, time_point now);
   double score(const pooled_probe& probe) const;
-  server_index any_of(std::span<const server_index> candidates, time_point now);
+  server_index pick_fallback(std::span<const server_index> candidates, time_point now);
   template <class Eligible>
-  std::size_t best(Eligible eligible) const;
+  std::size_t find_best(Eligible eligible) const;
   template <class Eligible>
   void evict(Eligible eligible);
 
-  prequal_options how_;
+  prequal_options options_;
   double workers_;
   random_source random_;
   probe_pool pool_;
   rif_history history_;
-  ejections ejected_;
-  std::vector<server_index> present_;  // ascending
+  ejection_tracker ejections_;
+  std::vector<server_index> present_;  // the servers that are currently available, in ascending order
   std::vector<server_index> to_probe_;
-  std::size_t reach_ = 0;  // servers a request may go to
-  double unloaded_ = 0;    // s: alpha of the linear rule
-  even_share probes_, removals_;
-  bool oldest_next_ = true;
+  std::size_t candidate_count_ = 0;  // how many servers the latest request could choose from
+  // In seconds; `score` uses it to convert a number of requests in flight into a time.
+  double mean_service_time_ = 0;
+  rate_accumulator probes_, removals_;
+  bool evict_oldest_next_ = true;
 };
 
-std::optional<server_index> prequal::choose(const pick_request& what, time_point now) {
-  // Where requests are tied to some of the servers, those are the service that the paper speaks of, and one
-  // pool that has room for all serves them all: probes go to the request's own candidates.
-  const bool restricted = what.candidates.size() < present_.size();
-  reach_ = what.candidates.size();
-  if (restricted) pool_.widen(present_.size());
-  pool_.drop_older_than(now - oldest_probe);
-  const auto allowed = [&](server_index which) {
-    return !restricted || std::binary_search(what.candidates.begin(), what.candidates.end(), which);
+std::optional<server_index> prequal::choose(const pick_request& request, time_point now) {
+  // A scenario may restrict each request to a subset of the servers. A request then probes only its own
+  // subset. All subsets share one probe pool, so the pool grows to hold a probe from every server.
+  const bool restricted = request.candidates.size() < present_.size();
+  candidate_count_ = request.candidates.size();
+  if (restricted) pool_.grow_to(present_.size());
+  pool_.drop_older_than(now - max_probe_age);
+  const auto allowed = [&](server_index server) {
+    return !restricted || std::binary_search(request.candidates.begin(), request.candidates.end(), server);
   };
-  const auto eligible = [&](server_index which) { return allowed(which) && !ejected_.out(which, now); };
-  std::size_t known = 0;
-  for (std::size_t i = 0; i < pool_.size(); ++i) known += eligible(pool_[i].from) ? 1 : 0;
+  const auto eligible = [&](server_index server) {
+    return allowed(server) && !ejections_.is_ejected(server, now);
+  };
+  std::size_t eligible_count = 0;
+  for (std::size_t i = 0; i < pool_.size(); ++i) eligible_count += eligible(pool_[i].server) ? 1 : 0;
 
   server_index chosen = 0;
-  const auto index = known < 2 ? probe_pool::nothing : best(eligible);
-  if (index == probe_pool::nothing) {
-    chosen = any_of(what.candidates, now);
+  const auto index = eligible_count < 2 ? probe_pool::npos : find_best(eligible);
+  if (index == probe_pool::npos) {
+    chosen = pick_fallback(request.candidates, now);
   } else {
-    chosen = pool_[index].from;
+    chosen = pool_[index].server;
     pool_.use(index);
   }
-  for (auto left = removals_.take(how_.removals); left > 0; --left) evict(allowed);
+  for (auto remaining = removals_.take(options_.removals_per_request); remaining > 0; --remaining)
+    evict(allowed);
   to_probe_.clear();
-  sample_servers(what.candidates, probes_.take(how_.probes), random_, to_probe_);
+  sample_servers(request.candidates, probes_.take(options_.probes_per_request), random_, to_probe_);
   return chosen;
 }
 
 template <class Eligible>
-std::size_t prequal::best(Eligible eligible) const {
-  if (how_.ranking != prequal_options::rule::hot_cold) {
-    return pool_.first([&](const auto& a, const auto& b) { return score(a) < score(b); }, eligible);
+std::size_t prequal::find_best(Eligible eligible) const {
+  if (options_.ranking != prequal_options::rule::hot_cold) {
+    return pool_.find_min([&](const auto& a, const auto& b) { return score(a) < score(b); }, eligible);
   }
-  const auto hot = [limit = history_.threshold(how_.hot_above)](const pooled_probe& it) {
-    return it.rif > limit;
+  const auto is_hot = [limit = history_.threshold(options_.hot_quantile)](const pooled_probe& probe) {
+    return probe.rif > limit;
   };
-  return pool_.first(
+  return pool_.find_min(
       [&](const auto& a, const auto& b) {
-        if (hot(a) != hot(b)) return hot(b);
-        return hot(a) ? a.rif < b.rif : a.latency < b.latency;
+        if (is_hot(a) != is_hot(b)) return is_hot(b);
+        return is_hot(a) ? a.rif < b.rif : a.latency < b.latency;
       },
       eligible);
 }
 
-// The worst in the order of the rule itself: of the hot the largest RIF, or else the largest latency.
+// Evicts one probe result from the pool, alternating between the oldest and the worst. Under Prequal's
+// hot-cold rule, a probe is hot if its number of requests in flight exceeds a threshold. The worst is then
+// the hot probe with the most requests in flight or, if none is hot, the probe with the highest latency.
 template <class Eligible>
 void prequal::evict(Eligible eligible) {
-  const auto oldest = [](const auto& a, const auto& b) { return a.at < b.at; };
-  const auto worst = [&, limit = history_.threshold(how_.hot_above)](const auto& a, const auto& b) {
-    if (how_.ranking != prequal_options::rule::hot_cold) return score(a) > score(b);
+  const auto oldest = [](const auto& a, const auto& b) { return a.received_at < b.received_at; };
+  const auto worst = [&, limit = history_.threshold(options_.hot_quantile)](const auto& a, const auto& b) {
+    if (options_.ranking != prequal_options::rule::hot_cold) return score(a) > score(b);
     const bool a_hot = a.rif > limit, b_hot = b.rif > limit;
     if (a_hot != b_hot) return a_hot;
     return a_hot ? a.rif > b.rif : a.latency > b.latency;
   };
-  const auto index = oldest_next_ ? pool_.first(oldest, eligible) : pool_.first(worst, eligible);
-  oldest_next_ = !oldest_next_;
-  if (index != probe_pool::nothing) pool_.drop(index);
+  const auto index = evict_oldest_next_ ? pool_.find_min(oldest, eligible) : pool_.find_min(worst, eligible);
+  evict_oldest_next_ = !evict_oldest_next_;
+  if (index != probe_pool::npos) pool_.drop(index);
 }
 
 double prequal::score(const pooled_probe& probe) const {
-  // Probes take the place of C3's feedback: the own requests are among those that the server counts.
-  if (how_.ranking == prequal_options::rule::c3)
-    return c3_score({.queue = double(probe.rif), .service = probe.service}, 0, 0);
-  return (1 - how_.rif_share) * probe.latency + how_.rif_share * unloaded_ * probe.rif;
+  // C3 normally adds an estimate of the requests that clients have in flight. The probe already counts those
+  // requests, so pass 0 for both the in-flight count and the number of clients.
+  if (options_.ranking == prequal_options::rule::c3)
+    return c3_score({.queue_length = double(probe.rif), .service_time = probe.service_time}, 0, 0);
+  return (1 - options_.rif_weight) * probe.latency + options_.rif_weight * mean_service_time_ * probe.rif;
 }
 
-server_index prequal::any_of(std::span<const server_index> candidates, time_point now) {
+server_index prequal::pick_fallback(std::span<const server_index> candidates, time_point now) {
   const auto size = candidates.size();
   const auto start = random_.below(static_cast<std::uint32_t>(size));
   for (std::size_t i = 0; i < size; ++i) {
-    const auto each = candidates[(start + i) % size];
-    if (!ejected_.out(each, now)) return each;
+    const auto server = candidates[(start + i) % size];
+    if (!ejections_.is_ejected(server, now)) return server;
   }
   return candidates[start];
 }
 
-void prequal::pool(server_index from, const rpc::load_report& load, time_point now) {
-  // Alpha, "the median latency of a request": of the service times heard of, about the last hundred.
+void prequal::add_to_pool(server_index server, const rpc::load_report& load, time_point now) {
+  // The linear ranking rule scales requests in flight by "the median latency of a request" (alpha in the
+  // paper). Approximate it by a moving average over roughly the last 100 reported service times.
   const double service = to_seconds(load.service_time);
-  unloaded_ = unloaded_ == 0 ? service : unloaded_ + .01 * (service - unloaded_);
+  mean_service_time_ =
+      mean_service_time_ == 0 ? service : mean_service_time_ + .01 * (service - mean_service_time_);
   history_.add(load.in_flight);
-  const double inflow = how_.probes + (how_.replies == prequal_options::reports::pooled ? 1 : 0);
-  const auto servers = static_cast<double>(reach_ == 0 ? present_.size() : reach_);
-  const double uses = prequal_reuse(pool_size, servers, inflow, how_.removals);
-  const double whole = std::floor(uses);
-  const auto rounded = static_cast<std::uint32_t>(whole) + (random_.uniform() < uses - whole ? 1u : 0u);
-  pool_.add({from, now, load.in_flight, latency_of(load, workers_, how_.latency), service, rounded});
+  const double inflow =
+      options_.probes_per_request + (options_.response_reports == prequal_options::reports::pooled ? 1 : 0);
+  const auto servers = static_cast<double>(candidate_count_ == 0 ? present_.size() : candidate_count_);
+  const double uses = prequal_reuse_limit(pool_size, servers, inflow, options_.removals_per_request);
+  const double whole_uses = std::floor(uses);
+  const auto rounded =
+      static_cast<std::uint32_t>(whole_uses) + (random_.uniform() < uses - whole_uses ? 1u : 0u);
+  pool_.add(
+      {server, now, load.in_flight, estimate_latency(load, workers_, options_.latency), service, rounded});
 }
 
-void prequal::ended(const verdict& what, time_point now) {
-  if (how_.upon_failure == prequal_options::failures::eject) {
-    if (what.how == ending::success) {
-      ejected_.succeeded(what.from);
+void prequal::on_attempt_finished(const attempt_result& result, time_point now) {
+  if (options_.failure_handling == prequal_options::failures::eject) {
+    if (result.status == call_status::success) {
+      ejections_.record_success(result.server);
     } else {
-      pool_.drop_from(what.from);  // who fails fast looks idle
-      ejected_.failed(what.from, present_.size(), now);
+      pool_.drop_from(result.server);  // a server that fails fast would otherwise look idle
+      ejections_.record_failure(result.server, present_.size(), now);
       return;
     }
   }
-  if (how_.replies == prequal_options::reports::ignored || what.load == nullptr) return;
-  if (!std::binary_search(present_.begin(), present_.end(), what.from)) return;
-  auto load = *what.load;
-  if (load.in_flight > 0) --load.in_flight;  // the one that it answers
-  pool(what.from, load, now);
+  if (options_.response_reports == prequal_options::reports::ignored || result.load == nullptr) return;
+  if (!std::binary_search(present_.begin(), present_.end(), result.server)) return;
+  auto load = *result.load;
+  if (load.in_flight > 0) --load.in_flight;  // exclude the request whose response carried this load report
+  add_to_pool(result.server, load, now);
 }
 
 class yarp_p2c final : public policy {
  public:
-  yarp_p2c(const policy_context& of, std::uint64_t seed) : random_(seed), rif_(of.servers, 0) {}
+  yarp_p2c(const policy_context& context, std::uint64_t seed)
+      : random_(seed), polled_rif_(context.servers, 0) {}
 
-  std::optional<server_index> choose(const pick_request& what, time_point) override {
-    const auto [first, second] = two_of(what.candidates, random_);
-    return rif_[first] <= rif_[second] ? first : second;
+  std::optional<server_index> choose(const pick_request& request, time_point) override {
+    const auto [first, second] = pick_two(request.candidates, random_);
+    return polled_rif_[first] <= polled_rif_[second] ? first : second;
   }
-  void ended(const verdict&, time_point) override {}
+  void on_attempt_finished(const attempt_result&, time_point) override {}
 
-  void probe(time_point now, std::vector<server_index>& out) override {
+  void collect_probe_targets(time_point now, std::vector<server_index>& out) override {
     if (now < next_poll_) return;
-    // Routers poll at times of their own.
-    next_poll_ = now + (next_poll_ == time_point{} ? from_seconds(random_.uniform() * to_seconds(yarp_poll))
-                                                   : yarp_poll);
+    // Randomize the first interval so that routers do not poll in lockstep.
+    next_poll_ =
+        now + (next_poll_ == time_point{} ? from_seconds(random_.uniform() * to_seconds(yarp_poll_interval))
+                                          : yarp_poll_interval);
     out.insert(out.end(), present_.begin(), present_.end());
   }
-  void probed(server_index from, const rpc::load_report& load, duration, time_point) override {
-    rif_[from] = load.in_flight;
+  void on_probe_response(server_index server, const rpc::load_report& load, duration, time_point) override {
+    polled_rif_[server] = load.in_flight;
   }
-  void appeared(server_index which, time_point) override {
-    rif_[which] = 0;
-    present_.push_back(which);
+  void on_server_added(server_index server, time_point) override {
+    polled_rif_[server] = 0;
+    present_.push_back(server);
   }
-  void left(server_index which, time_point) override { std::erase(present_, which); }
+  void on_server_removed(server_index server, time_point) override { std::erase(present_, server); }
 
  private:
   random_source random_;
-  std::vector<std::uint32_t> rif_;
+  std::vector<std::uint32_t> polled_rif_;
   std::vector<server_index> present_;
   time_point next_poll_{};
 };
@@ -258,18 +280,19 @@ class yarp_p2c final : public policy {
 }  // namespace
 
 void probe_pool::add(const pooled_probe& probe) {
-  drop_from(probe.from);
+  drop_from(probe.server);
   probes_.push_back(probe);
   if (probes_.size() > capacity_)
-    drop(first([](const auto& a, const auto& b) { return a.at < b.at; }, [](server_index) { return true; }));
+    drop(find_min([](const auto& a, const auto& b) { return a.received_at < b.received_at; },
+                  [](server_index) { return true; }));
 }
 
-void probe_pool::drop_older_than(time_point when) {
-  std::erase_if(probes_, [&](const auto& each) { return each.at < when; });
+void probe_pool::drop_older_than(time_point cutoff) {
+  std::erase_if(probes_, [&](const auto& probe) { return probe.received_at < cutoff; });
 }
 
-void probe_pool::drop_from(server_index which) {
-  std::erase_if(probes_, [&](const auto& each) { return each.from == which; });
+void probe_pool::drop_from(server_index server) {
+  std::erase_if(probes_, [&](const auto& probe) { return probe.server == server; });
 }
 
 void probe_pool::drop(std::size_t index) {
@@ -298,18 +321,18 @@ std::uint32_t rif_history::threshold(double q) const {
   return sorted_[static_cast<std::size_t>(q * static_cast<double>(sorted_.size() - 1))];
 }
 
-double prequal_reuse(double pool, double servers, double probes, double removals) {
+double prequal_reuse_limit(double pool, double servers, double probes, double removals) {
   const double surplus = (1 - pool / servers) * probes - removals;
-  return surplus <= 0 ? most_uses : std::clamp((1 + pool_growth) / surplus, 1., most_uses);
+  return surplus <= 0 ? max_probe_uses : std::clamp((1 + pool_growth) / surplus, 1., max_probe_uses);
 }
 
-std::unique_ptr<policy> make_prequal(const policy_context& of, std::uint64_t seed,
-                                     const prequal_options& how) {
-  return std::make_unique<prequal>(of, seed, how);
+std::unique_ptr<policy> make_prequal(const policy_context& context, std::uint64_t seed,
+                                     const prequal_options& options) {
+  return std::make_unique<prequal>(context, seed, options);
 }
 
-std::unique_ptr<policy> make_yarp_p2c(const policy_context& of, std::uint64_t seed) {
-  return std::make_unique<yarp_p2c>(of, seed);
+std::unique_ptr<policy> make_yarp_p2c(const policy_context& context, std::uint64_t seed) {
+  return std::make_unique<yarp_p2c>(context, seed);
 }
 
 }  // namespace troupe::simulator

@@ -1,19 +1,20 @@
-// Prequal: power of d choices among recent probes, ranked by requests in flight and latency.
+// Prequal: power of d choices over asynchronous load probes, ranked by requests in flight (RIF) and latency.
 //
-// Each request sends probes to a few random servers, not to wait for them but for those that follow; the
-// answers make a small pool. A pooled probe is hot when its requests in flight (RIF) exceed the Q_RIF
-// quantile of what probes said lately. Hot-cold lexicographic rule: the lowest latency among the cold, and if
-// all are hot, the lowest RIF. A probe wears out: by age, by use, by eviction of the oldest and of the worst
-// in turn.
+// Each request triggers probes to a few random servers but does not wait for them. The probe responses go
+// into a small pool that later requests choose from. A probe is hot if its RIF exceeds the Q_RIF quantile of
+// recently probed values, and cold otherwise. The hot-cold lexicographic (HCL) rule picks the cold probe with
+// the lowest latency or, if all are hot, the probe with the lowest RIF. A probe leaves the pool when it
+// expires, reaches its reuse limit, or is evicted. Eviction alternates between the oldest and the worst
+// probe.
 //
 // Source: Wydrowski, Kleinberg, Rumble, Archer, "Load is not what you should balance: Introducing Prequal",
-// NSDI 2024, section 4 (probing, pool, reuse, HCL) and 5.3 (the linear rules that HCL is compared with);
-// where it leaves something open, the crate prequal-core (github.com/prequal-rs/prequal).
+// NSDI 2024, sections 4 (probing, pool, reuse, HCL) and 5.3 (the linear rules that HCL is compared with).
+// Details that the paper omits follow the prequal-core crate (github.com/prequal-rs/prequal).
 //
-// The paper's servers answer a probe with the median latency of recent requests that met about the same RIF.
-// Troupe's load report has no such table; the estimate is service_time * max(1, (in_flight + 1) / workers),
-// what a request that arrives now would meet. It is fresher than a median of the past, so it flatters the
-// policy if anything.
+// In the paper, a probe returns the median latency of recent requests that arrived at a similar RIF. Troupe's
+// load report has no such statistic, so this implementation estimates the latency of a request arriving now
+// as `service_time * max(1, (in_flight + 1) / workers)`. That estimate is fresher than a historical median,
+// so any bias is in Prequal's favor.
 #pragma once
 
 #include <algorithm>
@@ -25,39 +26,42 @@
 namespace troupe::simulator {
 
 struct pooled_probe {
-  server_index from = 0;
-  time_point at{};
+  server_index server = 0;
+  time_point received_at{};
   std::uint32_t rif = 0;
-  double latency = 0;  // s, estimated
-  double service = 0;  // s, as reported
+  double latency = 0;       // estimated, in seconds
+  double service_time = 0;  // as reported, in seconds
   std::uint32_t uses_left = 1;
 };
 
-/// A few probes, at most one a server. All operations are linear in its size.
+/// A small pool of probe responses, with at most one per server. Operations take at most linear time.
 class probe_pool {
  public:
-  static constexpr std::size_t nothing = ~std::size_t{0};
+  static constexpr std::size_t npos = ~std::size_t{0};
 
   explicit probe_pool(std::size_t capacity) : capacity_(capacity) { probes_.reserve(capacity + 1); }
 
-  /// Replaces the server's earlier probe; over capacity, the oldest goes.
+  /// Adds a probe, replacing any earlier one from the same server. Evicts the oldest probe if the pool is
+  /// full.
   void add(const pooled_probe& probe);
-  void drop_older_than(time_point when);
-  void drop_from(server_index which);
+  void drop_older_than(time_point cutoff);
+  void drop_from(server_index server);
   void drop(std::size_t index);
-  /// One more request is there than the probe knew of; the last use removes it.
+  /// Records that a request was sent to the server of the probe at `index`, by incrementing the probe's
+  /// requests in flight (`rif`). Removes the probe after its last allowed use.
   void use(std::size_t index);
-  void widen(std::size_t capacity) { capacity_ = std::max(capacity_, capacity); }
+  void grow_to(std::size_t capacity) { capacity_ = std::max(capacity_, capacity); }
 
   std::size_t size() const { return probes_.size(); }
   const pooled_probe& operator[](std::size_t index) const { return probes_[index]; }
 
-  /// The index of the least by `before(a, b)` among those with `eligible(server)`, or `nothing`.
-  template <class Before, class Eligible>
-  std::size_t first(Before before, Eligible eligible) const {
-    std::size_t chosen = nothing;
+  /// Returns the index of the smallest probe according to `less`, considering only servers that satisfy
+  /// `eligible`. Returns `npos` if no probe is eligible.
+  template <class Less, class Eligible>
+  std::size_t find_min(Less less, Eligible eligible) const {
+    std::size_t chosen = npos;
     for (std::size_t i = 0; i < probes_.size(); ++i)
-      if (eligible(probes_[i].from) && (chosen == nothing || before(probes_[i], probes_[chosen]))) chosen = i;
+      if (eligible(probes_[i].server) && (chosen == npos || less(probes_[i], probes_[chosen]))) chosen = i;
     return chosen;
   }
 
@@ -66,50 +70,62 @@ class probe_pool {
   std::vector<pooled_probe> probes_;
 };
 
-/// RIF of recent probes, for a quantile at the cost of a binary search.
+/// The requests-in-flight (RIF) counts of recent probes, kept sorted for fast quantile lookup.
 class rif_history {
  public:
   void add(std::uint32_t rif);
-  /// The largest RIF that is still cold at quantile `q` in [0, 1]; everything is when nothing is known.
+  /// Returns the `q` quantile of the recent RIF counts, for `q` in [0, 1]. A probe above it counts as hot
+  /// (heavily loaded). Returns the maximum integer if the history is empty, so that no probe is hot.
   std::uint32_t threshold(double q) const;
 
  private:
-  static constexpr std::size_t capacity = 64;  // prequal-core: rif_history
-  std::vector<std::uint32_t> recent_;          // a ring
+  static constexpr std::size_t capacity = 64;  // as `rif_history` in the prequal-core crate
+  std::vector<std::uint32_t> recent_;          // ring buffer of the latest in-flight request counts
   std::size_t next_ = 0;
   std::vector<std::uint32_t> sorted_;
 };
 
 struct prequal_options {
-  // How probes rank: Prequal's own rule, a weighted sum of latency and RIF, C3's score.
+  // How probes are ranked: by Prequal's hot-cold rule, by a weighted sum of latency and requests in flight,
+  // or by the scoring function of the C3 algorithm.
   enum class rule : std::uint8_t { hot_cold, linear, c3 };
-  enum class reports : bool { ignored, pooled };  // load reports on replies
-  enum class failures : bool { ignored, eject };  // five in a row: out, for 1 s and doubling (prequal-core)
+  /// Whether the load reports piggybacked on responses are added to the probe pool.
+  enum class reports : bool { ignored, pooled };
+  /// Whether five consecutive failures eject a server, as in the prequal-core crate. The ejection time starts
+  /// at 1 s and doubles with each further ejection.
+  enum class failures : bool { ignored, eject };
 
-  // What stands for a server's latency: what its service time and RIF make of a request that arrives now, or
-  // what recent requests took, waiting and being served.
-  enum class estimate : std::uint8_t { modelled, measured };
+  // How a server's latency is estimated: modeled from its service time and requests in flight, or measured as
+  // the queue delay plus service time of recent requests.
+  enum class estimate : std::uint8_t { modeled, measured };
 
-  double probes = 3;       // a request (section 4, r_probe)
-  double removals = 1;     // a request (r_remove)
-  double hot_above = .84;  // Q_RIF = 2^-0.25 (section 5)
+  double probes_per_request = 3;    // r_probe in the Prequal paper, section 4
+  double removals_per_request = 1;  // probes evicted from the pool per request (r_remove in the paper)
+  double hot_quantile = .84;        // a probe above this load quantile is hot (Q_RIF = 2^-0.25)
   rule ranking = rule::hot_cold;
-  estimate latency = estimate::modelled;
-  double rif_share = .5;  // lambda of the linear rule: (1 - lambda) * latency + lambda * alpha * RIF
-  reports replies = reports::ignored;
-  failures upon_failure = failures::ignored;
+  estimate latency = estimate::modeled;
+  /// The weight of requests in flight (RIF) in the linear ranking rule. It is lambda in the Prequal paper's
+  /// (1 - lambda) * latency + lambda * alpha * RIF, where alpha is the median latency of a request.
+  double rif_weight = .5;
+  reports response_reports = reports::ignored;
+  failures failure_handling = failures::ignored;
 };
 
-/// b_reuse = max(1, (1 + delta) / ((1 - m/n) * r_probe - r_remove)), delta 1; at most 16, also where the
-/// probes cannot keep up and the formula has no meaning (prequal-core: max_reuse).
-double prequal_reuse(double pool, double servers, double probes, double removals);
+/// Returns how many requests one probe response may be used for, by the Prequal paper's formula:
+///
+///   max(1, 2 / ((1 - pool / servers) * probes - removals))
+///
+/// `probes` and `removals` are rates per request. The result is capped at 16 (max_reuse in prequal-core),
+/// which is also returned if the denominator is not positive.
+double prequal_reuse_limit(double pool, double servers, double probes, double removals);
 
-/// Bounds: shares and quantiles in [0, 1], rates >= 0.
-std::unique_ptr<policy> make_prequal(const policy_context& of, std::uint64_t seed,
-                                     const prequal_options& how);
+/// Creates the Prequal policy. REQUIRES: `rif_weight` and `hot_quantile` are in [0, 1], and the per-request
+/// rates are not negative.
+std::unique_ptr<policy> make_prequal(const policy_context& context, std::uint64_t seed,
+                                     const prequal_options& options);
 
-/// YARP's Po2C as Prequal describes it (section 5.2): two at random, the lower RIF by what each said when it
-/// was last polled, every 500 ms.
-std::unique_ptr<policy> make_yarp_p2c(const policy_context& of, std::uint64_t seed);
+/// Creates YARP's power-of-two-choices policy as described in section 5.2 of the Prequal paper. It polls
+/// every server's requests in flight every 500 ms and picks the less loaded of two random servers.
+std::unique_ptr<policy> make_yarp_p2c(const policy_context& context, std::uint64_t seed);
 
 }  // namespace troupe::simulator

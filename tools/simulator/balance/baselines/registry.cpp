@@ -1,5 +1,5 @@
-// Everybody who takes part, by name, in the order of the tables: the plain rules, those that learn from
-// replies, those that probe, and those who know the truth.
+// Registry of all simulated policies by name. The order here is the column order in reports: simple policies,
+// policies that learn from responses, policies that probe, and oracles.
 #include <algorithm>
 #include <charconv>
 #include <functional>
@@ -9,8 +9,8 @@
 #include "lalb.hpp"
 #include "oracle.hpp"
 #include "peak_ewma.hpp"
-#include "plain.hpp"
 #include "prequal.hpp"
+#include "simple_policies.hpp"
 #include "weighted_round_robin.hpp"
 
 namespace troupe::simulator {
@@ -24,35 +24,40 @@ struct named_policy {
   policy_factory make;
 };
 
-policy_factory prequal_with(const prequal_options& how) {
-  return [how](const policy_context& of, std::uint64_t seed) { return make_prequal(of, seed, how); };
+policy_factory prequal_factory(const prequal_options& options) {
+  return [options](const policy_context& context, std::uint64_t seed) {
+    return make_prequal(context, seed, options);
+  };
 }
 
-constexpr prequal_options hcl_ejecting{.upon_failure = prequal_options::failures::eject};
+constexpr prequal_options hcl_ejecting{.failure_handling = prequal_options::failures::eject};
 
-// The settings of prequal-rs's own tests (crates/prequal-core/src/config.rs, prequal-testbed/src/main.rs): Q
-// .6, and a third of what comes in, probes and reports on replies, is removed.
-constexpr prequal_options with_reports(double probes, prequal_options::failures upon_failure) {
-  return {.probes = probes,
-          .removals = (probes + 1) / 3,
-          .hot_above = .6,
-          .replies = prequal_options::reports::pooled,
-          .upon_failure = upon_failure};
+// Returns the Prequal options that prequal-rs uses in its own tests (crates/prequal-core/src/config.rs,
+// prequal-testbed/src/main.rs). The pool of probe results also receives the load report of each ordinary
+// response, and entries are evicted at a third of the rate at which they enter.
+constexpr prequal_options with_reports(double probes, prequal_options::failures failure_handling) {
+  return {.probes_per_request = probes,
+          .removals_per_request = (probes + 1) / 3,
+          .hot_quantile = .6,
+          .response_reports = prequal_options::reports::pooled,
+          .failure_handling = failure_handling};
 }
 constexpr auto hcl_half = with_reports(.5, prequal_options::failures::ignored);
 constexpr auto hcl_piggyback = with_reports(0, prequal_options::failures::ignored);
 constexpr auto prequal_rs = with_reports(.5, prequal_options::failures::eject);
 
-constexpr prequal_options linear(double rif_share) {
-  return {.ranking = prequal_options::rule::linear, .rif_share = rif_share};
+constexpr prequal_options linear(double rif_weight) {
+  return {.ranking = prequal_options::rule::linear, .rif_weight = rif_weight};
 }
 
-// Without RIF in the estimate either: the other end of figure 9.
-constexpr prequal_options latency_only{
-    .ranking = prequal_options::rule::linear, .latency = prequal_options::estimate::measured, .rif_share = 0};
+// Ranks servers by measured latency alone, ignoring their requests in flight. This is the latency-only
+// extreme of figure 9 in the Prequal paper.
+constexpr prequal_options latency_only{.ranking = prequal_options::rule::linear,
+                                       .latency = prequal_options::estimate::measured,
+                                       .rif_weight = 0};
 
 const std::vector<named_policy>& all_policies() {
-  static const std::vector<named_policy> all{
+  static const std::vector<named_policy> policies{
       {"random", make_random},
       {"round_robin", make_round_robin},
       {"weighted_round_robin", make_weighted_round_robin},
@@ -67,34 +72,35 @@ const std::vector<named_policy>& all_policies() {
       {"yarp_p2c", make_yarp_p2c},
       {"c3", make_c3},
       {"c3_ranking", make_c3_ranking},
-      {"c3_probing", prequal_with({.ranking = prequal_options::rule::c3})},
-      {"hcl", prequal_with({})},
-      {"hcl_q.6", prequal_with({.hot_above = .6})},  // prequal-core's default
-      {"hcl_half", prequal_with(hcl_half)},
-      {"hcl_piggyback", prequal_with(hcl_piggyback)},
-      {"hcl_ejecting", prequal_with(hcl_ejecting)},
-      {"prequal_rs", prequal_with(prequal_rs)},
-      {"linear_mix", prequal_with(linear(.5))},
-      {"rif_only", prequal_with(linear(1))},
-      {"latency_only", prequal_with(latency_only)},
+      {"c3_probing", prequal_factory({.ranking = prequal_options::rule::c3})},
+      {"hcl", prequal_factory({})},
+      {"hcl_q.6", prequal_factory({.hot_quantile = .6})},  // the default of the Rust crate prequal-core
+      {"hcl_half", prequal_factory(hcl_half)},
+      {"hcl_piggyback", prequal_factory(hcl_piggyback)},
+      {"hcl_ejecting", prequal_factory(hcl_ejecting)},
+      {"prequal_rs", prequal_factory(prequal_rs)},
+      {"linear_mix", prequal_factory(linear(.5))},
+      {"rif_only", prequal_factory(linear(1))},
+      {"latency_only", prequal_factory(latency_only)},
       {"dynamic_score", make_dynamic_score},
       {"rif_oracle", make_rif_oracle},
       {"oracle", make_oracle},
   };
-  return all;
+  return policies;
 }
 
-// "troupe:prequal" is our own policy of that name, as a router has it.
+// Names with this prefix, such as "troupe:prequal", select one of Troupe's built-in policies.
 constexpr std::string_view troupe_prefix = "troupe:";
 
-// "hcl_q.99" is HCL at that quantile, for sweeps.
-std::optional<double> quantile_of(std::string_view name) {
+// Parses the quantile from a policy name such as "hcl_q.99", which selects Prequal's hot-cold rule with that
+// `hot_quantile`. Returns nullopt for any other name.
+std::optional<double> parse_hcl_quantile(std::string_view name) {
   constexpr std::string_view prefix = "hcl_q";
   if (!name.starts_with(prefix)) return std::nullopt;
   double quantile = 0;
   const auto digits = name.substr(prefix.size());
-  const auto [end, wrong] = std::from_chars(digits.data(), digits.data() + digits.size(), quantile);
-  if (wrong != std::errc{} || end != digits.data() + digits.size()) return std::nullopt;
+  const auto [end, parse_error] = std::from_chars(digits.data(), digits.data() + digits.size(), quantile);
+  if (parse_error != std::errc{} || end != digits.data() + digits.size()) return std::nullopt;
   return quantile >= 0 && quantile <= 1 ? std::optional(quantile) : std::nullopt;
 }
 
@@ -102,26 +108,27 @@ std::optional<double> quantile_of(std::string_view name) {
 
 std::vector<std::string> policy_names() {
   std::vector<std::string> names;
-  for (const auto& each : all_policies()) names.push_back(each.name);
+  for (const auto& entry : all_policies()) names.push_back(entry.name);
   return names;
 }
 
-result<std::unique_ptr<policy>> make_policy(std::string_view name, const policy_context& of,
+result<std::unique_ptr<policy>> make_policy(std::string_view name, const policy_context& context,
                                             std::uint64_t seed) {
-  for (const auto& each : all_policies())
-    if (each.name == name) return each.make(of, seed);
+  for (const auto& entry : all_policies())
+    if (entry.name == name) return entry.make(context, seed);
   if (name.starts_with(troupe_prefix)) {
     const auto kind = balancing::parse_policy_kind(name.substr(troupe_prefix.size()));
     if (!kind) return kind.error();
-    return make_troupe(of, seed, *kind);
+    return make_troupe_policy(context, seed, *kind);
   }
-  if (const auto quantile = quantile_of(name)) return make_prequal(of, seed, {.hot_above = *quantile});
-  std::string known;
-  for (const auto& each : all_policies()) known += (known.empty() ? "" : ", ") + each.name;
-  return {code::invalid_argument, "there is no policy called " + std::string(name) + ": take one of " +
-                                      known + ", hcl_q.99 for HCL at that quantile, or " +
-                                      std::string(troupe_prefix) +
-                                      "hcl for that policy over our own statistics"};
+  if (const auto quantile = parse_hcl_quantile(name))
+    return make_prequal(context, seed, {.hot_quantile = *quantile});
+  std::string valid_names;
+  for (const auto& entry : all_policies()) valid_names += (valid_names.empty() ? "" : ", ") + entry.name;
+  return {code::invalid_argument,
+          "unknown policy '" + std::string(name) + "'; use one of " + valid_names +
+              ", hcl_q.99 for HCL (Prequal's hot-cold rule) with a given quantile, or " +
+              std::string(troupe_prefix) + "NAME for one of Troupe's built-in policies"};
 }
 
 }  // namespace troupe::simulator

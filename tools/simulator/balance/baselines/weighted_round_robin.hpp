@@ -1,15 +1,16 @@
-// gRPC's weighted_round_robin: turns in proportion to what each server can do by its own account.
+// gRPC's `weighted_round_robin` policy, which weights servers by the load that they report.
 //
-// weight = qps / (utilisation + errors/s / qps * penalty): requests per unit of load. A weight counts after
-// 10 s of reports (blackout), until 3 min without any; the schedule is made anew every second; with fewer
-// than two weights it is plain round robin, and who has none gets the mean.
+// weight = qps / (utilization + errors per second / qps * penalty). A weight takes effect after 10 s of
+// reports (the blackout period) and expires after 3 min without a report. The schedule is rebuilt every
+// second. A server without a weight gets the mean weight. If fewer than two servers have a weight, the policy
+// is plain round robin.
 //
-// Our load reports carry neither qps nor utilisation, so both follow from what they carry, with
-// busy = min(in_flight, workers): by Little's law for the workers qps = busy / service_time, which is worker
-// time, and utilisation = busy / workers, the means of a second as a CPU's would be. A server that reports no
-// load has no utilisation, and so no weight of its own.
+// Troupe's load reports contain neither qps nor utilization, so both are derived from busy = min(in flight,
+// workers). By Little's law, qps = busy / service time, and utilization = busy / workers. The inputs are
+// averaged over one second, as CPU utilization would be. A server that reports no load has zero utilization
+// and therefore no weight.
 //
-// Source: gRFC A58, "Weight Calculation", "Earliest Deadline First Scheduler" and the defaults of its
+// Source: gRFC A58, sections "Weight Calculation" and "Earliest Deadline First Scheduler", with its default
 // configuration.
 #pragma once
 
@@ -19,9 +20,10 @@
 
 namespace troupe::simulator {
 
-/// 0: unusable. `error_share` is the share of the requests that failed.
-double grpc_weight(double qps, double utilisation, double error_share);
+/// Returns a server's weight, or 0 if `qps` or `utilization` is not positive. `error_rate` is the fraction of
+/// requests that failed.
+double grpc_weight(double qps, double utilization, double error_rate);
 
-std::unique_ptr<policy> make_weighted_round_robin(const policy_context& of, std::uint64_t seed);
+std::unique_ptr<policy> make_weighted_round_robin(const policy_context& context, std::uint64_t seed);
 
 }  // namespace troupe::simulator

@@ -1,9 +1,9 @@
-// What a suspended handler leaves with whatever is to resume it: a timer, another thread's answer, the last
-// of several calls.
+// State shared between a suspended handler and the callback that will resume it, such as a timer or a
+// response from another thread.
 //
-// Whoever resumes it may come when the handler is gone, as its actor died meanwhile. So the awaiter and the
-// one that resumes share a cell, and the end of the awaiter, which is that of the handler's frame, empties
-// it. All of it happens in turns of the handler's actor: no lock.
+// The callback may run after the handler was destroyed, because its actor can stop at any time. The awaiter,
+// which lives in the handler's coroutine frame, therefore marks the shared state as abandoned in its
+// destructor. Only the handler's actor accesses the state, so no lock is needed.
 #pragma once
 
 #include <memory>
@@ -18,13 +18,13 @@ namespace troupe::internal {
 template <class Value>
 class await_state {
  public:
-  explicit await_state(Value empty) : value(std::move(empty)) {}
+  explicit await_state(Value initial_value) : value(std::move(initial_value)) {}
 
-  /// False once the handler is gone: then `value` is nobody's.
+  /// Returns false once the handler has been destroyed. `value` must not be used after that.
   bool is_awaited() const { return !abandoned_; }
-  /// True while a handler waits to be resumed.
+  /// Returns true while the handler is waiting to be resumed.
   bool is_suspended() const { return static_cast<bool>(handler_); }
-  /// Goes on with the handler. Nothing happens where it does not wait, or not yet.
+  /// Resumes the handler. Does nothing if the handler is not suspended.
   void resume() {
     if (handler_) std::exchange(handler_, nullptr).resume();
   }
@@ -33,48 +33,53 @@ class await_state {
   void abandon() {
     abandoned_ = true;
     handler_ = nullptr;
-    // It may hold what holds this cell: an answer holds its call, which holds its continuation.
+    // Release the value to break a reference cycle. If the value is a `response`, it owns a call whose
+    // completion callback owns this object.
     [[maybe_unused]] const auto released = std::move(value);
   }
 
-  Value value;  // what the handler is resumed with
+  Value value;  // the result of the `co_await`
 
  private:
   std::coroutine_handle<> handler_;
   bool abandoned_ = false;
 };
 
-/// The base of an awaiter that leaves a cell.
+/// Base class for awaiters that share state with the callback that resumes them. The constructor allocates
+/// that state. The destructor marks it as abandoned, so that a late callback does not resume a destroyed
+/// coroutine.
 template <class Value = std::monostate>
 class resumable {
  public:
-  explicit resumable(Value empty = {}) : cell_(std::make_shared<await_state<Value>>(std::move(empty))) {}
+  explicit resumable(Value initial_value = {})
+      : await_state_(std::make_shared<await_state<Value>>(std::move(initial_value))) {}
   resumable(resumable&&) = delete;
-  ~resumable() { cell_->abandon(); }
+  ~resumable() { await_state_->abandon(); }
 
  protected:
-  std::shared_ptr<await_state<Value>> cell_;
+  std::shared_ptr<await_state<Value>> await_state_;
 };
 
-/// The base of an awaiter that often need not wait: it leaves a cell only where it does.
-class seldom_resumable {
+/// Base class for awaiters that usually complete without suspending. Allocates the shared state only if the
+/// handler suspends.
+class lazy_resumable {
  public:
-  seldom_resumable() = default;
-  seldom_resumable(seldom_resumable&&) = delete;
-  ~seldom_resumable() {
-    if (cell_) cell_->abandon();
+  lazy_resumable() = default;
+  lazy_resumable(lazy_resumable&&) = delete;
+  ~lazy_resumable() {
+    if (await_state_) await_state_->abandon();
   }
 
  protected:
-  /// What is to be called, in a turn of the handler's actor, when there is no need to wait any more.
+  /// Returns a callback that resumes `handler`. The callback must run on the handler's actor.
   auto suspend(std::coroutine_handle<> handler) {
-    cell_ = std::make_shared<await_state<std::monostate>>(std::monostate());
-    cell_->suspend(handler);
-    return [cell = cell_] { cell->resume(); };
+    await_state_ = std::make_shared<await_state<std::monostate>>(std::monostate());
+    await_state_->suspend(handler);
+    return [state = await_state_] { state->resume(); };
   }
 
  private:
-  std::shared_ptr<await_state<std::monostate>> cell_;
+  std::shared_ptr<await_state<std::monostate>> await_state_;
 };
 
 /// Throws std::logic_error because two coroutines use one end of a stream at the same time.
@@ -82,15 +87,16 @@ class seldom_resumable {
   throw std::logic_error("two tasks use one stream at the same time; await each next() or send() in turn");
 }
 
-/// A member of an awaiter that ensures that a stream has one waiting coroutine at most. A second one would
-/// replace the first, which would never be resumed.
+/// A guard that lets at most one coroutine wait on a stream. A stream stores only one waiter, so a second
+/// waiter would overwrite the first, which would then never be resumed.
 class exclusive_wait {
  public:
   exclusive_wait() = default;
   exclusive_wait(exclusive_wait&&) = delete;
   ~exclusive_wait() { end(); }
 
-  /// Sets the stream's flag, which must outlive this object. Throws std::logic_error if it was set.
+  /// Sets the stream's `is_awaited` flag, which must outlive this object. Throws `std::logic_error` if the
+  /// flag is already set.
   void begin(bool& is_awaited) {
     if (std::exchange(is_awaited, true)) throw_concurrent_use();
     flag_ = &is_awaited;

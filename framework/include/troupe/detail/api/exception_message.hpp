@@ -1,4 +1,4 @@
-// What users' code has thrown, for a log or a caller.
+// Describes an exception thrown by user code, for log lines and error messages.
 #pragma once
 
 #include <exception>
@@ -6,14 +6,15 @@
 
 namespace troupe {
 
-/// In a `catch`: what was thrown, as the end of a sentence.
-inline std::string threw() {
+/// Returns a phrase such as "threw an exception: out of range", to be appended to the name of the code that
+/// threw. Must be called inside a `catch` block.
+inline std::string describe_current_exception() {
   try {
     throw;
-  } catch (const std::exception& problem) {
-    return std::string("threw an exception: ") + problem.what();
+  } catch (const std::exception& exception) {
+    return std::string("threw an exception: ") + exception.what();
   } catch (...) {
-    return "threw something that is no exception";
+    return "threw an exception that does not derive from std::exception";
   }
 }
 

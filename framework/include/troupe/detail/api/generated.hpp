@@ -1,4 +1,4 @@
-// All that generated code includes.
+// The umbrella header that generated stubs and service base classes include.
 #pragma once
 
 #include <array>

@@ -1,4 +1,5 @@
-// What generated stubs take where an interface says Text or Data: whatever holds one, without a copy.
+// Non-owning views that generated stubs accept for `Text` and `Data` parameters, so that callers can pass any
+// string or byte container without converting it first.
 #pragma once
 
 #include <cstddef>
@@ -11,7 +12,8 @@
 
 namespace troupe {
 
-/// A literal, a std::string, a view, or what a handler has: capnp::Text::Reader. For the length of a call.
+/// A view of a string literal, `std::string`, `std::string_view` or `capnp::Text`. The string must stay alive
+/// until the stub function returns.
 class text_argument {
  public:
   template <class Text>
@@ -27,8 +29,8 @@ class text_argument {
   std::string_view text_;
 };
 
-/// Bytes that lie side by side: of a std::vector, a std::string, a std::span, or a capnp::Data::Reader. For
-/// the length of a call.
+/// A view of contiguous bytes, such as a `std::vector`, `std::string`, `std::span` or `capnp::Data`. The
+/// bytes must stay alive until the stub function returns.
 class data_argument {
  public:
   template <std::ranges::contiguous_range Bytes>

@@ -1,7 +1,8 @@
-// How many members an aggregate has, so that a list of them can be held to be whole by a static_assert.
+// Counts the members of an aggregate at compile time, so that a `static_assert` can check that a hand-written
+// list of its members is complete.
 //
-// An aggregate is made from at most as many values as it has members: values are added until it is made no
-// more. (Boost.PFR counts the same way.)
+// An aggregate accepts at most one initializer per member, so `field_count` adds initializers until the
+// initialization no longer compiles. Boost.PFR uses the same technique.
 #pragma once
 
 #include <cstddef>
@@ -11,25 +12,25 @@ namespace troupe {
 
 namespace detail {
 
-/// Becomes whatever is wanted; never evaluated.
-struct anything {
+/// Converts to any type. Used only in unevaluated contexts.
+struct any_initializer {
   template <class T>
   operator T() const;
 };
 
-template <class Aggregate, std::size_t... Each>
-constexpr bool is_made_from(std::index_sequence<Each...>) {
-  return requires { Aggregate{(static_cast<void>(Each), anything{})...}; };
+template <class Aggregate, std::size_t... Indices>
+constexpr bool accepts_initializers(std::index_sequence<Indices...>) {
+  return requires { Aggregate{(static_cast<void>(Indices), any_initializer{})...}; };
 }
 
 }  // namespace detail
 
-template <class Aggregate, std::size_t Found = 0>
+template <class Aggregate, std::size_t Count = 0>
 constexpr std::size_t field_count() {
-  if constexpr (detail::is_made_from<Aggregate>(std::make_index_sequence<Found + 1>()))
-    return field_count<Aggregate, Found + 1>();
+  if constexpr (detail::accepts_initializers<Aggregate>(std::make_index_sequence<Count + 1>()))
+    return field_count<Aggregate, Count + 1>();
   else
-    return Found;
+    return Count;
 }
 
 }  // namespace troupe

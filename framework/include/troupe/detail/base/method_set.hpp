@@ -1,8 +1,9 @@
-// Which methods a replica has. A method's key is its interface's id plus its ordinal, so the keys of an
-// interface follow each other: however many methods it has, they are two numbers here, and in gossip.
+// The set of methods that a replica implements, stored as ranges of keys. A method's key is its interface id
+// plus its ordinal, so the keys of an interface are consecutive and take just two numbers in memory and in
+// gossip.
 //
-// Two methods have the same key if their interfaces' ids are close. The set is therefore only a routing hint:
-// a replica that wrongly seems to have a method returns UNIMPLEMENTED, and the router tries another one.
+// Keys can collide if two interface ids are close together, so the set is only a routing hint. If a replica
+// wrongly appears to have a method, it returns UNIMPLEMENTED and the router tries another replica.
 #pragma once
 
 #include <algorithm>
@@ -14,29 +15,33 @@
 namespace troupe {
 
 struct method_set {
-  /// Ascending: the first key of a run, the one behind its last, and so on. Empty: nothing is known.
+  /// The ranges of `key_of` values in the set, in ascending order. Each half-open range takes two elements:
+  /// its begin and its end. Empty if the replica's methods are unknown.
   std::vector<std::uint64_t> bounds;
 
   static std::uint64_t key_of(method_id method) { return method.interface_id + method.ordinal; }
 
-  /// The keys may be in any order, and may repeat.
-  static method_set of(std::vector<std::uint64_t> keys) {
+  /// Builds a set from method keys, as returned by `key_of`. The keys may be unsorted and may contain
+  /// duplicates.
+  static method_set from_keys(std::vector<std::uint64_t> keys) {
     if (keys.empty()) return {{0, 0}};
     std::sort(keys.begin(), keys.end());
     keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
-    method_set made;
+    method_set methods;
     for (const auto key : keys) {
-      if (made.bounds.empty() || made.bounds.back() != key) made.bounds.insert(made.bounds.end(), 2, key);
-      ++made.bounds.back();
+      if (methods.bounds.empty() || methods.bounds.back() != key)
+        methods.bounds.insert(methods.bounds.end(), 2, key);
+      ++methods.bounds.back();
     }
-    return made;
+    return methods;
   }
 
-  /// False where nothing is known. REQUIRES: is_sensible.
+  /// Returns true if the method identified by `key` (its interface id plus its ordinal) is known not to be in
+  /// the set. An empty set means that the methods are unknown. REQUIRES: `is_valid()`.
   bool lacks(std::uint64_t key) const {
     return !bounds.empty() && (std::upper_bound(bounds.begin(), bounds.end(), key) - bounds.begin()) % 2 == 0;
   }
-  bool is_sensible() const { return bounds.size() % 2 == 0 && std::is_sorted(bounds.begin(), bounds.end()); }
+  bool is_valid() const { return bounds.size() % 2 == 0 && std::is_sorted(bounds.begin(), bounds.end()); }
 
   friend bool operator==(const method_set&, const method_set&) = default;
 };

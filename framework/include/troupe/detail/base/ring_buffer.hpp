@@ -1,4 +1,4 @@
-// The last so many of something: a new one takes the place of the oldest, and its storage.
+// A ring buffer that holds the most recent values. Once it is full, each new value overwrites the oldest.
 #pragma once
 
 #include <cstddef>
@@ -9,27 +9,28 @@ namespace troupe {
 template <class T>
 class ring_buffer {
  public:
-  /// `most`: at least 1. Storage comes as it is needed.
-  explicit ring_buffer(std::size_t most) : most_(most) {}
+  /// `capacity` must be at least 1. Storage is allocated on demand.
+  explicit ring_buffer(std::size_t capacity) : capacity_(capacity) {}
 
-  /// The place of the next one, to be filled in; what stood there is forgotten.
+  /// Returns the slot for the next value, which the caller must overwrite. If the buffer is full, the slot
+  /// still holds the oldest value, so that its allocations can be reused.
   T& add() {
-    if (kept_.size() < most_) kept_.emplace_back();
-    T& place = kept_[next_];
-    next_ = (next_ + 1) % most_;
-    return place;
+    if (slots_.size() < capacity_) slots_.emplace_back();
+    T& slot = slots_[next_];
+    next_ = (next_ + 1) % capacity_;
+    return slot;
   }
 
-  /// Oldest first.
-  template <class Visit>
-  void for_each(Visit visit) const {
-    const std::size_t oldest = kept_.size() < most_ ? 0 : next_;
-    for (std::size_t i = 0; i < kept_.size(); ++i) visit(kept_[(oldest + i) % kept_.size()]);
+  /// Visits the values from oldest to newest.
+  template <class Visitor>
+  void for_each(Visitor visit) const {
+    const std::size_t oldest = slots_.size() < capacity_ ? 0 : next_;
+    for (std::size_t i = 0; i < slots_.size(); ++i) visit(slots_[(oldest + i) % slots_.size()]);
   }
 
  private:
-  std::size_t most_;
-  std::vector<T> kept_;
+  std::size_t capacity_;
+  std::vector<T> slots_;
   std::size_t next_ = 0;
 };
 

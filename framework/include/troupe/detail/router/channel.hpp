@@ -1,4 +1,5 @@
-// Where stubs hand their calls over: the router actor's door, without CAF.
+// The interface through which client stubs submit calls to the router, comparable to a gRPC `Channel`. It
+// keeps CAF out of the headers that stubs include.
 #pragma once
 
 #include <cstddef>
@@ -17,12 +18,14 @@ using call_ptr = std::shared_ptr<outgoing_call>;
 
 class client_stream_writer;
 
-/// What a caller says of its stream: an item that it sends; that so many bytes more may come; with neither,
-/// that it leaves.
-struct stream_word {
-  attempt_id of;
+/// A command from the caller's end of a stream to the router. It means one of three things:
+/// - If `writer` is set, send `frame` to the replica.
+/// - Otherwise, if `credit` is positive, allow the replica to send that many more bytes.
+/// - Otherwise, cancel the stream.
+struct stream_command {
+  attempt_id attempt;
   std::size_t credit = 0;
-  std::shared_ptr<client_stream_writer> by = nullptr;  // who sends `frame`
+  std::shared_ptr<client_stream_writer> writer = nullptr;  // the writer that produced `frame`
   std::vector<std::byte> frame = {};
 };
 
@@ -30,25 +33,26 @@ class channel {
  public:
   virtual ~channel() = default;
 
-  /// Takes the call over and brings it home exactly once, at its deadline at the latest; at once and
-  /// as UNAVAILABLE when the node has stopped. From any thread.
+  /// Takes ownership of `call` and completes it exactly once, no later than its deadline. If the node has
+  /// stopped, the call fails immediately with UNAVAILABLE. Thread-safe.
   virtual void submit(call_ptr call) = 0;
 
-  /// Nobody waits any more for a call that was or will be submitted here: it ends as CANCELLED, and what it
-  /// has asked is told so. Nothing happens to one that has ended. From any thread.
-  virtual void withdraw(call_ptr call) = 0;
+  /// Cancels a call that has been or will be submitted. The call fails with CANCELLED, and its attempts in
+  /// flight are cancelled at their replicas. Does nothing if the call has already completed. Thread-safe.
+  virtual void cancel(call_ptr call) = 0;
 
-  /// Runs `what` in a turn of `home` (null: on the event loop's thread) after `wait`; never if the node
-  /// stops first. From any thread. Resolution 1 ms.
-  virtual void after(duration wait, std::shared_ptr<runtime::run_queue> home, std::function<void()> what) = 0;
+  /// Runs `callback` after `delay`, on the actor that owns `queue`, or on the event loop if `queue` is null.
+  /// The callback is dropped if the node stops first. The resolution is 1 ms. Thread-safe.
+  virtual void run_after(duration delay, std::shared_ptr<runtime::run_queue> queue,
+                         std::function<void()> callback) = 0;
 
-  /// Of a stream. From any thread; nothing once the node has stopped.
-  virtual void tell(stream_word what) = 0;
+  /// Passes `command` to the router. Does nothing if the node has stopped. Thread-safe.
+  virtual void post_stream_command(stream_command command) = 0;
 
-  /// True on the event loop's thread, where nothing may block.
-  virtual bool on_event_loop() const = 0;
+  /// Returns true on the event loop's thread, which must never block.
+  virtual bool is_on_event_loop() const = 0;
 
-  /// False in a process that was forked from the node's: none of its threads is there.
+  /// Returns false in a forked child process, where the node's threads do not exist.
   virtual bool is_in_this_process() const = 0;
 };
 

@@ -1,7 +1,8 @@
-// The way back of a call that has a stream, at its caller: items wait here between the event loop, where they
-// arrive, and whoever reads them, on whatever thread.
+// The caller's receiving end of a streaming call. It buffers items between the event loop, where they arrive,
+// and the application, which reads them on any thread. Reading items grants flow-control credit to the
+// replica.
 //
-// Of a call that only sends a stream there is one item at most: the reply that ends it.
+// A client-streaming call receives at most one item: its final response.
 #pragma once
 
 #include <atomic>
@@ -24,81 +25,91 @@
 
 namespace troupe::router {
 
-/// Decides whether a stream item of `bytes` may be queued. If it returns an error, the item is dropped and
-/// the stream ends with that error. It runs on the event loop's thread.
+/// Decides whether a stream item of size `bytes` may be queued. If it returns an error, the item is dropped
+/// and the stream fails with that error. Runs on the event loop.
 using item_admission = std::function<result<void>(std::size_t bytes)>;
 
 class incoming_stream {
  public:
-  /// Has parameters ask for what follows an item.
-  using resumption = std::function<void(capnp::AnyPointer::Builder params, capnp::AnyPointer::Reader item)>;
+  /// Updates `params` so that a new call continues the stream after `item`.
+  using resume_function =
+      std::function<void(capnp::AnyPointer::Builder params, capnp::AnyPointer::Reader item)>;
 
-  /// The reader's words go by `port`. Without `resume_by` the stream cannot go on elsewhere once an item has
-  /// come.
-  explicit incoming_stream(std::shared_ptr<channel> port, resumption resume_by = {},
-                           std::shared_ptr<client_stream_writer> beside = {})
-      : resume(std::move(resume_by)), sends(std::move(beside)), channel_(std::move(port)) {}
+  /// Creates the receiving end of a stream. It sends flow-control credit and cancellation to the replica
+  /// through `call_channel`. If `update_resume_params` is empty, the stream cannot resume on another replica
+  /// once an item has arrived.
+  explicit incoming_stream(std::shared_ptr<channel> call_channel, resume_function update_resume_params = {},
+                           std::shared_ptr<client_stream_writer> client_writer = {})
+      : set_resume_position(std::move(update_resume_params)),
+        writer(std::move(client_writer)),
+        channel_(std::move(call_channel)) {}
   incoming_stream(const incoming_stream&) = delete;
   incoming_stream& operator=(const incoming_stream&) = delete;
 
-  const resumption resume;
-  const std::shared_ptr<client_stream_writer> sends;  // what the caller sends meanwhile; null: nothing
+  const resume_function set_resume_position;
+  const std::shared_ptr<client_stream_writer> writer;  // null unless the caller also sends a stream
 
-  // --- The router's, on the event loop's thread --------------------------------------------------------
+  // --- Called by the router, on the event loop ---------------------------------------------------------
 
-  /// What it begins with, where so many other streams are open: the same for each of its attempts.
-  std::uint32_t first_credit(std::size_t others);
-  /// A head has come, and the items will. False: its reader has left.
-  bool begin(attempt_id from);
-  bool has_begun() const { return from_ != 0; }
-  /// Call this before `add`. Errors: those of the function given to `limit_memory`.
+  /// Returns the initial flow-control window in bytes. The more streams this node already has open
+  /// (`other_streams`), the smaller the window. The value is computed once and reused for all attempts.
+  std::uint32_t initial_credit(std::size_t other_streams);
+  /// Records that a replica has opened the stream for `attempt`. Returns false if the reader has already
+  /// cancelled.
+  bool begin(attempt_id attempt);
+  bool has_begun() const { return attempt_ != 0; }
+  /// Checks whether an item of size `bytes` may be queued, by calling the function passed to `limit_memory`,
+  /// if any. Must be called before `add`.
   result<void> admit(std::size_t bytes) const { return admit_ ? admit_(bytes) : result<void>(); }
-  void add(attempt_id from, wire::message_ptr item) { items_.add({from, std::move(item)}); }
-  /// Nothing comes any more; where it broke, with the reason. The first end counts.
-  void end(std::unique_ptr<call_error> why = nullptr);
+  void add(attempt_id attempt, wire::message_ptr item) { items_.add({attempt, std::move(item)}); }
+  /// Ends the stream, successfully if `stream_error` is null. Only the first call has an effect.
+  void end(std::unique_ptr<call_error> stream_error = nullptr);
 
-  // --- The reader's, one thread at a time --------------------------------------------------------------
+  // --- Called by the reader, one thread at a time ------------------------------------------------------
 
-  /// The next item. Null: none is there, or none will be.
+  /// Returns the next item, or null if no item is queued.
   wire::message_ptr take();
-  /// After `take` gave none: whether that was its end.
-  bool is_over() const { return items_.is_over(); }
-  /// Then: why it broke; null where it did not.
-  const call_error* problem() const { return items_.problem(); }
-  /// Runs `ready` once there is something to take, or nothing will be: at once, or on the event loop's
-  /// thread.
-  void when_ready(std::function<void()> ready);
-  /// For a reader that forwards many streams to clients that may stall. Each item must pass `admit`, the
-  /// flow-control window is smaller and does not grow, and an item is credited only when the reader asks for
-  /// the next one. Call this before the call is made.
+  /// After `take` has returned null, reports whether the stream has ended.
+  bool is_finished() const { return items_.is_finished(); }
+  /// Returns the error that ended the stream, or null if the stream succeeded or is not finished.
+  const call_error* failure() const { return items_.failure(); }
+  /// Runs `on_ready` once an item is queued or the stream has ended: immediately if that is already the case,
+  /// and otherwise on the event loop.
+  void when_ready(std::function<void()> on_ready);
+  /// Bounds the stream's memory use. Intended for proxies, whose own clients may stop reading. Must be called
+  /// before the call is submitted. It has these effects:
+  /// - `admit` is called with the size of each item. If it returns an error, the stream fails.
+  /// - The flow-control window may start smaller, and never grows.
+  /// - Credit for an item is returned only when the reader requests the next one.
   void limit_memory(item_admission admit) { admit_ = std::move(admit); }
-  /// Nobody reads it any more.
-  void leave();
-  bool is_awaited = false;  // by a coroutine: see internal::exclusive_wait
+  /// Stops reading, and cancels the stream at the replica if it has not ended.
+  void cancel();
+  bool is_awaited = false;  // true while a coroutine waits; see `internal::exclusive_wait`
 
-  const std::shared_ptr<channel>& port() const { return channel_; }
+  const std::shared_ptr<channel>& router_channel() const { return channel_; }
 
  private:
-  struct arrival {
-    attempt_id from;
+  struct queued_item {
+    attempt_id attempt;
     wire::message_ptr item;
   };
 
-  void give(std::size_t credit);
+  void grant_credit(std::size_t credit);
 
   std::shared_ptr<channel> channel_;
-  runtime::item_queue<arrival, call_error> items_;
+  runtime::item_queue<queued_item, call_error> items_;
   item_admission admit_;  // empty unless memory is limited
-  bool is_asked_for_ = false;
-  std::uint32_t first_credit_ = streaming::stream_window::first;  // not changed once there are items to read
-  std::atomic<std::uint64_t> from_{0};                            // an attempt; none: it has not begun
+  bool has_initial_credit_ = false;
+  /// The initial window in bytes. It is set before the first item arrives, so the reader needs no lock.
+  std::uint32_t initial_credit_ = streaming::stream_window::default_initial_size;
+  std::atomic<std::uint64_t> attempt_{0};  // The id of the attempt that opened the stream, or 0 until then.
 
-  // The reader's alone:
-  attempt_id noted_;  // whose items `receive_window_` are of
+  // Accessed only by the reader:
+  attempt_id window_attempt_;  // the attempt that `receive_window_` belongs to
   streaming::receive_window receive_window_;
   std::size_t deferred_credit_ = 0;
 
-  std::atomic<bool> has_left_{false};
+  std::atomic<bool> is_cancelled_{false};
 };
 
 }  // namespace troupe::router

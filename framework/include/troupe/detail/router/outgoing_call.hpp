@@ -1,8 +1,8 @@
-// One call on its way from a stub to the router and back: the request envelope with its parameters in
-// place, what the router must know, and, in the end, the answer.
+// The client-side state of one call: the request envelope with its parameters, the routing options, and
+// eventually the response or the error.
 //
-// It belongs to the stub until it is submitted, to the router (on the event loop's thread) until it is
-// finished, and to the caller from then on.
+// The call is not thread-safe. The stub owns it until it is submitted, the router owns it on the event loop
+// until it completes, and the caller owns it after that.
 #pragma once
 
 #include <atomic>
@@ -31,103 +31,114 @@
 namespace troupe::router {
 
 using metadata = std::vector<std::pair<std::string, std::string>>;
-/// What is said last of a key counts.
-void set_metadata(metadata& in, std::string key, std::string value);
+/// Adds an entry, or replaces the value if `key` is already present.
+void set_metadata(metadata& entries, std::string key, std::string value);
 
-/// Decides whether a response or stream item of `bytes` may be received. It runs on the event loop's thread
-/// while a large message arrives from another node, many times for one message. If it returns an error, the
-/// message is discarded and the call or stream ends with that error. It must not block or throw.
+/// Decides whether a response or stream item of size `bytes` may be received. It runs on the event loop,
+/// repeatedly, while a large message arrives from another node. If it returns an error, the message is
+/// discarded and the call or stream fails with that error. It must not block or throw.
 using partial_admission = std::function<result<void>(std::size_t bytes)>;
 
 class incoming_stream;
 class outgoing_call;
 using call_ptr = std::shared_ptr<outgoing_call>;
 
-class outgoing_call final : public runtime::returned_call {
+class outgoing_call final : public runtime::completed_call {
  public:
-  /// In the memory of an earlier one.
+  /// Creates a call, reusing the memory of an earlier call if possible.
   static call_ptr make() {
-    return std::allocate_shared<outgoing_call>(wire::recycling_allocator<outgoing_call>());
+    return std::allocate_shared<outgoing_call>(wire::pool_allocator<outgoing_call>());
   }
   outgoing_call() = default;
   outgoing_call(const outgoing_call&) = delete;
   outgoing_call& operator=(const outgoing_call&) = delete;
 
-  // --- The stub's half --------------------------------------------------------------------------------
+  // --- Set by the stub --------------------------------------------------------------------------------
 
-  /// Call once, first. The service's name and `method` must outlive the call: literals or `names`.
-  void init(const wire::method_address& to, std::string_view method);
+  /// Sets the service and method to call. Must be called exactly once, before any other member function. The
+  /// service and method names must outlive the call, so they must be literals or be owned by `name_storage`.
+  void init(const wire::method_address& address, std::string_view method);
   capnp::AnyPointer::Builder params() { return envelope_.params(); }
   wire::request_envelope& envelope() { return envelope_; }
 
   std::string_view service;
   std::string_view method;
-  [[no_unique_address]] method_id numbers;
-  bool comes_back = false;       // as wire::attempt_head has it
-  bool withdrawn = false;        // the router's, which may hear of that before the call itself
-  std::string_view policy;       // that the interface declares; empty: none. As `service`
-  rpc::method_traits traits;     // the method's, until the caller says otherwise; time runs from submission
-  time_point not_after = never;  // the deadline of the handler that makes the call
-  time_point chain_began{};      // when the outermost call of its chain was made; not set: it is that
+  [[no_unique_address]] method_id method_ids;
+  /// True if the target service is waiting for this call and should admit it anyway.
+  bool is_reentrant = false;
+  /// Set by the router, which may receive the cancellation before it receives the call.
+  bool is_cancelled = false;
+  std::string_view policy;  // the interface's load-balancing policy, if it declares one
+  /// The method's settings, such as timeout and idempotency, with the caller's overrides applied. The timeout
+  /// starts when the call is submitted to the router.
+  rpc::method_traits traits;
+  time_point parent_deadline = never;  // the deadline of the handler that makes the call
+  time_point chain_started{};          // when the outermost upstream call started; unset if there is none
   std::optional<std::uint64_t> affinity;
-  node_id only;
-  rpc::trace_context trace;  // that it goes on with; none: it begins one
+  node_id pinned_node;
+  rpc::trace_context trace;  // the parent trace; if unset, the call starts a new trace
   router::metadata metadata;
-  std::shared_ptr<const void> names;  // keeps the texts above alive where they are not literals
-  /// Where the items of its answer go, if the method has a stream. It ends where there are none.
-  std::shared_ptr<incoming_stream> items;
-  std::unique_ptr<const partial_admission> admission;  // null: messages of any size are received
+  std::shared_ptr<const void> name_storage;  // owns the `string_view` members' text, unless it is static
+  /// Receives the items of a streaming method, and is null for other methods. If the replica responds without
+  /// opening a stream, this stream ends with no items.
+  std::shared_ptr<incoming_stream> response_stream;
+  /// Limits the response's size; null if there is no limit.
+  std::unique_ptr<const partial_admission> admission;
 
-  /// Where `done` runs: in a turn of this actor, or, when null, on the event loop's thread.
-  std::shared_ptr<runtime::run_queue> home;
-  std::function<void(call_ptr)> done;
+  /// `on_done` runs on the actor that owns this queue, or on the event loop if the queue is null.
+  std::shared_ptr<runtime::run_queue> completion_queue;
+  std::function<void(call_ptr)> on_done;
 
-  // --- The router's half ------------------------------------------------------------------------------
+  // --- Used by the router -----------------------------------------------------------------------------
 
   time_point started{};
   time_point deadline{};
-  call_id id;       // once it has begun
-  node_id replica;  // that answered, or else was asked last
+  call_id id;       // set when the router starts the call
+  node_id replica;  // the replica that responded, or else the last one tried
 
-  /// Errors: those of `admission`.
+  /// Asks the caller's memory limit callback, if there is one, whether a large response or stream item of
+  /// size `bytes` may be received. See `partial_admission`.
   result<void> admit_partial(std::size_t bytes) const {
     return admission ? (*admission)(bytes) : result<void>();
   }
-  /// Exactly one of these, once. `finish` then brings the call home. Where the answer opens a stream, that
-  /// has begun before.
-  void succeed(wire::message_ptr reply, capnp::AnyPointer::Reader results);
-  void fail(call_error problem);
-  /// What a failure of this call begins with: whose it is. Once the router has begun the call, the failure
-  /// says that it may have been executed; only the router's record of the attempts can rule that out.
-  call_error failure(code code, std::string text) const;
+  /// The router calls either `succeed` or `fail`, once, and then `finish`. If the response opens a stream,
+  /// the stream must be opened before `succeed` is called.
+  void succeed(wire::message_ptr message, capnp::AnyPointer::Reader results);
+  void fail(call_error reason);
+  /// Builds an error that names this call's service and method. If the router has started the call, the error
+  /// conservatively has `may_have_executed` set. The router clears that flag if no attempt can have executed.
+  call_error make_error(code code, std::string message) const;
+  /// Delivers the result to the caller by running or scheduling `on_done`, or by unblocking `wait`.
   static void finish(call_ptr call);
-  /// The same call anew, for its stream: nobody waits for its answer.
-  call_ptr again() const;
-  /// Whether a replica has opened its stream, for this call or for an earlier one that it resumes.
+  /// Returns a copy of this call that continues the same stream. The copy's `on_done` does nothing.
+  call_ptr clone_for_resumption() const;
+  /// Returns true if a replica has opened the response stream. If this call resumes an interrupted stream,
+  /// the earlier calls for that stream count too.
   bool has_stream_started() const;
-  /// In a turn of `home`: runs `done`.
-  void resume(std::shared_ptr<runtime::returned_call> self) override;
+  /// Runs `on_done`. Called by the actor that owns `completion_queue`.
+  void resume(std::shared_ptr<runtime::completed_call> self) override;
 
-  // --- The caller's half, after `done` ----------------------------------------------------------------
+  // --- Read by the caller after completion ------------------------------------------------------------
 
-  const std::unique_ptr<call_error>& problem() const { return answer_.problem; }
-  /// Only without a problem. Throws kj::Exception where the peer sent nonsense.
-  capnp::AnyPointer::Reader results() const { return answer_.results; }
-  /// The size of the response message. 0 if there is none.
-  std::size_t response_bytes() const { return answer_.message ? answer_.message->bytes() : 0; }
+  const std::unique_ptr<call_error>& failure() const { return outcome_.failure; }
+  /// Returns the results. Reading them throws `kj::Exception` if the peer sent malformed data.
+  /// REQUIRES: `failure()` is null.
+  capnp::AnyPointer::Reader results() const { return outcome_.results; }
+  /// Returns the size of the response message, or 0 without a response.
+  std::size_t response_bytes() const { return outcome_.message ? outcome_.message->bytes() : 0; }
 
-  /// Blocks until finished. Not in an actor's turn.
+  /// Blocks until the call completes. Must not be called from an actor.
   void wait() const;
 
  private:
-  struct answer {
+  struct call_outcome {
     wire::message_ptr message;
-    capnp::AnyPointer::Reader results;  // in it
-    std::unique_ptr<call_error> problem;
+    capnp::AnyPointer::Reader results;  // points into `message`
+    std::unique_ptr<call_error> failure;
   };
 
   wire::request_envelope envelope_;
-  answer answer_;
+  call_outcome outcome_;
   std::atomic<bool> finished_{false};
 };
 

@@ -1,7 +1,8 @@
-// What a replica says of its own load, in every reply: the server's half of the statistics.
+// The load report that a replica attaches to every response, as input to client-side load balancing.
 //
-// A report is a claim, not a measurement of ours. Whatever part of a round trip it leaves unexplained is
-// charged to the path to that replica, so a report that flatters gains nothing.
+// The caller cannot verify a report. It measures the round trip itself, and counts whatever exceeds the
+// reported times as network latency to that replica. A replica therefore cannot attract more traffic by
+// understating its times.
 #pragma once
 
 #include <cstdint>
@@ -10,42 +11,41 @@
 
 namespace troupe::rpc {
 
-/// What the replica asks of its callers, beyond the numbers.
+/// Signals from a replica to its callers.
 enum class load_flag : std::uint8_t {
   none = 0,
-  overloaded = 1,  // it sheds, or is about to: send less
-  draining = 2,    // it is leaving: send elsewhere
+  overloaded = 1,  // the replica is shedding load or is about to; callers should send less
+  draining = 2,    // the replica is shutting down; callers should use other replicas
   overloaded_and_draining = 3,
 };
 
-constexpr load_flag operator|(load_flag one, load_flag other) {
-  return static_cast<load_flag>(static_cast<std::uint8_t>(one) | static_cast<std::uint8_t>(other));
+constexpr load_flag operator|(load_flag left, load_flag right) {
+  return static_cast<load_flag>(static_cast<std::uint8_t>(left) | static_cast<std::uint8_t>(right));
 }
 
-/// Where the time of one request went at its server.
+/// A breakdown of the time that one request spent at its server.
 struct time_spent {
-  duration waited{0};  // for its first turn
-  duration worked{0};  // on a worker
-  duration awaited{
-      0};  // something else, once it had begun: a timer, another service. It holds no worker then
+  duration queued{0};     // waiting for the handler to start
+  duration executing{0};  // running on a worker
+  duration suspended{0};  // awaiting a timer or another service, without holding a worker
 
-  constexpr duration total() const { return waited + worked + awaited; }
+  constexpr duration total() const { return queued + executing + suspended; }
 };
 
-/// One replica's load for one service, as it wrote the reply. Zero means unknown, except for `in_flight` and
-/// `suspended`.
+/// The load of one service on one replica when the response was written. Zero means unknown, except for
+/// `in_flight` and `suspended`.
 struct load_report {
-  std::uint32_t in_flight = 0;  // requests admitted and not yet answered, of all callers, this one included
-  std::uint32_t suspended = 0;  // those of them that await something else than a worker
-  std::uint32_t yours = 0;      // those of them that came from the caller it reports to; 0: not told
-  std::uint32_t workers = 0;    // how many it can serve at once without one waiting for another
-  std::uint32_t limit = 0;      // how many it admits before it refuses
-  duration queue_delay{0};      // smoothed time that a request waited for its first turn
-  duration service_time{0};     // mean worker time of a request (admission/service_time_estimator.hpp)
-  duration service_age{0};      // how old that evidence is: an idle server learns nothing new
-  duration age{0};              // of these figures when they were sent; 0 from Troupe's own server
+  std::uint32_t in_flight = 0;  // admitted, unfinished requests from all callers, including this request
+  std::uint32_t suspended = 0;  // requests whose handlers await a timer or another service
+  std::uint32_t caller_in_flight = 0;  // requests in flight from the caller that receives this report
+  std::uint32_t workers = 0;           // number of requests that can execute in parallel
+  std::uint32_t limit = 0;             // concurrency limit, above which requests are rejected
+  duration queue_delay{0};             // moving average of the wait before a handler starts
+  duration service_time{0};            // mean time that a request runs on a worker
+  duration service_time_age{0};        // time since `service_time` was last updated
+  duration age{0};                     // age of this report when it was sent; always 0 from a Troupe server
   load_flag flags = load_flag::none;
-  time_spent spent;  // of the request that is answered; all 0 where none was executed, or it is not told
+  time_spent spent;  // timing of the request being responded to; zero if not executed or not reported
 
   constexpr bool has(load_flag flag) const {
     return (static_cast<std::uint8_t>(flags) & static_cast<std::uint8_t>(flag)) != 0;

@@ -1,14 +1,12 @@
-// A mutex for what is held for a few dozen instructions: whoever finds it taken looks again for a moment, and
-// only then sleeps.
-//
-// Falling asleep and being woken takes a hundred times as long as such a wait.
+// A mutex that spins briefly before it sleeps, for critical sections of a few dozen instructions. Putting a
+// thread to sleep and waking it up takes about a hundred times longer than such a critical section.
 #pragma once
 
 #include <pthread.h>
 
 namespace troupe::runtime {
 
-/// As std::mutex, for std::lock_guard and its kind.
+/// A drop-in replacement for `std::mutex` that meets the Lockable requirements.
 class adaptive_mutex {
  public:
   adaptive_mutex() = default;

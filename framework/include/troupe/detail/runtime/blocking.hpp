@@ -1,5 +1,5 @@
-// Blocking waits, for threads that do not run actors. In a simulation they advance virtual time instead: see
-// net/os_interface.hpp.
+// Blocking waits for threads that do not run actors. In a simulation, these functions advance virtual time
+// instead of blocking; see net/os_interface.hpp.
 #pragma once
 
 #include <functional>
@@ -9,7 +9,8 @@
 
 namespace troupe::runtime {
 
-/// In a simulation, runs it until `is_ready`. Otherwise does nothing.
+/// Call this before blocking on `is_ready`. In a simulation, it runs simulated events until `is_ready`
+/// returns true, so that the wait cannot deadlock. Otherwise it does nothing.
 void before_blocking(const std::function<bool()>& is_ready);
 
 template <class Value>
@@ -20,7 +21,7 @@ Value block_on(std::future<Value> future) {
 
 void sleep_for(duration time);
 
-/// Checks `condition` at each `interval` until it holds. Returns false after `timeout`.
+/// Checks `condition` every `interval`. Returns true as soon as it holds, or false after `timeout`.
 bool poll_until(const std::function<bool()>& condition, duration timeout, duration interval = 1ms);
 
 }  // namespace troupe::runtime

@@ -1,7 +1,7 @@
-// Where things for an actor go: many threads put them in, the actor takes everything out in one turn.
+// A multi-producer, single-consumer queue for an actor, which takes all queued items at once.
 //
-// A CAF message for each call would cost 0.6 us and two allocations. Here the actor gets one wake-up
-// message when its inbox goes from empty to not empty, so what arrives together is handled together.
+// Sending one CAF message per item would cost 0.6 us and two allocations. Instead, the actor receives one
+// wake-up message when its inbox becomes non-empty, and handles the items as a batch.
 #pragma once
 
 #include <functional>
@@ -17,8 +17,8 @@ namespace troupe::runtime {
 template <class T>
 class inbox {
  public:
-  /// `wake` must be cheap and callable from any thread: it sends the actor its wake-up message. An inbox
-  /// without one collects until `open`.
+  /// Sets the function that sends the actor its wake-up message. `wake` must be cheap and thread-safe. Items
+  /// added before `open` is called are kept.
   void open(std::function<void()> wake) {
     const auto waker = std::make_shared<const std::function<void()>>(std::move(wake));
     {
@@ -29,31 +29,31 @@ class inbox {
     (*waker)();
   }
 
-  /// False when closed: then `item` is untouched.
+  /// Moves `item` into the inbox. If the inbox is closed, returns false and leaves `item` unchanged.
   [[nodiscard]] bool put(T& item) {
-    std::shared_ptr<const std::function<void()>>
-        wake;  // of its own: the inbox may be gone once its last item is taken
+    // Copy `wake_`, because the consumer may take the item and destroy this inbox once the lock is released.
+    std::shared_ptr<const std::function<void()>> wake;
     {
       const std::lock_guard lock(mutex_);
       if (closed_) return false;
       items_.push_back(std::move(item));
       if (items_.size() == 1) wake = wake_;
     }
-    // Whoever wakes up wants the lock at once.
+    // Wake the consumer after unlocking, because it will take the lock immediately.
     if (wake) (*wake)();
     return true;
   }
 
-  /// The same for what nobody misses: dropped when closed.
+  /// Like `put`, but silently drops `item` if the inbox is closed.
   void post(T item) { (void)put(item); }
 
-  /// Moves everything into `out`, which must be empty. For the one consumer.
-  void take(std::vector<T>& out) {
+  /// Moves all items into `batch`, which must be empty. Only the consumer may call this.
+  void take(std::vector<T>& batch) {
     const std::lock_guard lock(mutex_);
-    items_.swap(out);
+    items_.swap(batch);
   }
 
-  /// Nothing goes in any more; what was in comes out.
+  /// Rejects all further items and returns the items that are still queued.
   std::vector<T> close() {
     const std::lock_guard lock(mutex_);
     closed_ = true;

@@ -1,4 +1,5 @@
-// Items of a stream between the event loop, where they arrive, and whoever reads them, on whatever thread.
+// A single-producer, single-consumer queue that passes stream items from the event loop to a reader on any
+// thread. The reader takes items in batches, so it needs the lock only once per batch.
 #pragma once
 
 #include <cstddef>
@@ -13,79 +14,81 @@
 
 namespace troupe::runtime {
 
-template <class Item, class Problem>
+template <class Item, class Error>
 class item_queue {
  public:
-  // --- On the event loop's thread ----------------------------------------------------------------------
+  // --- Called on the event loop ------------------------------------------------------------------------
 
   void add(Item item) {
-    call(change([&] { arrived_.push_back(std::move(item)); }));
+    notify(mutate([&] { incoming_.push_back(std::move(item)); }));
   }
-  /// Nothing comes any more; where it broke, with the reason. The first end counts.
-  void end(std::unique_ptr<Problem> why = nullptr) {
-    call(change([&] {
-      if (!std::exchange(has_ended_, true)) problem_ = std::move(why);
+  /// Ends the stream, successfully if `stream_error` is null. Only the first call has an effect.
+  void end(std::unique_ptr<Error> stream_error = nullptr) {
+    notify(mutate([&] {
+      if (!std::exchange(has_ended_, true)) failure_ = std::move(stream_error);
     }));
   }
 
-  // --- The reader's, one thread at a time --------------------------------------------------------------
+  // --- Called by the reader, one thread at a time ------------------------------------------------------
 
-  /// None: nothing is there, or nothing will be.
+  /// Returns the next item, or nullopt if no item is queued.
   std::optional<Item> take() {
-    if (next_ == taken_.size()) {
-      taken_.clear();
+    if (next_ == batch_.size()) {
+      batch_.clear();
       next_ = 0;
-      const std::lock_guard held(mutex_);
-      taken_.swap(arrived_);
-      is_over_ = taken_.empty() && has_ended_;
-      if (taken_.empty()) return std::nullopt;
+      const std::lock_guard lock(mutex_);
+      batch_.swap(incoming_);
+      is_finished_ = batch_.empty() && has_ended_;
+      if (batch_.empty()) return std::nullopt;
     }
-    return std::move(taken_[next_++]);
+    return std::move(batch_[next_++]);
   }
-  /// After `take` gave none: whether that was the end.
-  bool is_over() const { return is_over_; }
-  /// Then: why it broke; null where it did not.
-  const Problem* problem() const { return is_over_ ? problem_.get() : nullptr; }
-  /// Runs `ready` once there is something to take, or nothing will be: at once, or on the event loop's
-  /// thread.
-  void when_ready(std::function<void()> ready) {
+  /// After `take` has returned nullopt, reports whether the stream has ended.
+  bool is_finished() const { return is_finished_; }
+  /// Returns the error that ended the stream, or null if the stream succeeded or is not finished.
+  const Error* failure() const { return is_finished_ ? failure_.get() : nullptr; }
+  /// Runs `on_ready` once an item is queued or the stream has ended: immediately if that is already the case,
+  /// and otherwise on the event loop.
+  void when_ready(std::function<void()> on_ready) {
     {
-      const std::lock_guard held(mutex_);
-      if (next_ == taken_.size() && arrived_.empty() && !has_ended_) {
-        ready_ = std::move(ready);
+      const std::lock_guard lock(mutex_);
+      if (next_ == batch_.size() && incoming_.empty() && !has_ended_) {
+        on_ready_ = std::move(on_ready);
         return;
       }
     }
-    ready();
+    on_ready();
   }
-  /// The reader goes. Whether more could have come.
-  bool leave() {
-    const std::lock_guard held(mutex_);
-    ready_ = nullptr;
+  /// Discards the pending `on_ready` callback. Returns true if the stream had not ended yet.
+  bool stop_reading() {
+    const std::lock_guard lock(mutex_);
+    on_ready_ = nullptr;
     return !has_ended_;
   }
 
  private:
-  template <class Change>
-  std::function<void()> change(Change&& make) {
-    const std::lock_guard held(mutex_);
-    make();
-    return std::exchange(ready_, nullptr);
+  /// Runs `mutation` under the lock. Then removes and returns the reader's `on_ready_` callback, which the
+  /// caller runs after the lock is released.
+  template <class Mutation>
+  std::function<void()> mutate(Mutation&& mutation) {
+    const std::lock_guard lock(mutex_);
+    mutation();
+    return std::exchange(on_ready_, nullptr);
   }
-  static void call(const std::function<void()>& ready) {
-    if (ready) ready();
+  static void notify(const std::function<void()>& on_ready) {
+    if (on_ready) on_ready();
   }
 
   adaptive_mutex mutex_;
   bool has_ended_ = false;
-  bool is_over_ = false;  // the reader's alone, as `taken_`
-  std::vector<Item> arrived_;
-  std::function<void()> ready_;
-  std::unique_ptr<Problem> problem_;  // not changed after the end
+  bool is_finished_ = false;  // accessed only by the reader
+  std::vector<Item> incoming_;
+  std::function<void()> on_ready_;
+  std::unique_ptr<Error> failure_;  // constant once the stream has ended
 
-  // The reader's alone:
-  std::vector<Item> taken_;
-  std::size_t next_ = 0;  // of these
+  // Accessed only by the reader:
+  std::vector<Item> batch_;
+  std::size_t next_ = 0;  // index into `batch_`
 };
 
 }  // namespace troupe::runtime

@@ -1,6 +1,7 @@
-// The turn queue of a service's actor: requests to start, calls that have come back, and continuations.
+// The run queue of a service's actor. It holds new requests, completed outgoing calls and continuations.
 //
-// One turn at a time: whatever is taken from here runs to its next `co_await` before the next thing starts.
+// The actor runs one item at a time, until the item finishes or suspends in a `co_await`. Such an
+// uninterrupted run is called a turn.
 #pragma once
 
 #include <atomic>
@@ -15,74 +16,79 @@
 
 namespace troupe::runtime {
 
-/// A request that waits for its first turn. It is never deleted on the way, but handed back to the server
-/// that received it: a request that nobody answered is answered there, with an error.
+/// A queued request whose handler has not started yet. Instead of deleting a request, the queue hands it back
+/// to the node's server actor, which sends an error response if the request has no response yet.
 class queued_request {
  public:
-  virtual void hand_back() noexcept = 0;
+  virtual void return_to_server() noexcept = 0;
 
  protected:
   ~queued_request() = default;
 };
-struct hand_back {
-  void operator()(queued_request* request) const noexcept { request->hand_back(); }
+struct request_returner {
+  void operator()(queued_request* request) const noexcept { request->return_to_server(); }
 };
 
-/// A call that has its result, and whose caller is resumed in a turn.
-class returned_call {
+/// An outgoing call that has completed. The actor that made the call invokes `resume` to deliver the result.
+class completed_call {
  public:
-  virtual void resume(std::shared_ptr<returned_call> self) = 0;
+  virtual void resume(std::shared_ptr<completed_call> self) = 0;
 
  protected:
-  ~returned_call() = default;
+  ~completed_call() = default;
 };
 
 class run_queue {
  public:
-  using item = std::variant<std::unique_ptr<queued_request, runtime::hand_back>,
-                            std::shared_ptr<returned_call>, std::function<void()>>;
+  using item = std::variant<std::unique_ptr<queued_request, runtime::request_returner>,
+                            std::shared_ptr<completed_call>, std::function<void()>>;
 
-  /// False when the actor is gone; then the item is untouched.
-  [[nodiscard]] bool put(item& what) { return inbox_.put(what); }
-  /// Runs `what` in a turn of the actor, or never if it is gone.
-  void post(std::function<void()> what) { inbox_.post(std::move(what)); }
+  /// Moves `entry` into the queue. If the actor has exited, returns false and leaves `entry` unchanged.
+  [[nodiscard]] bool put(item& entry) { return inbox_.put(entry); }
+  /// Queues `continuation` to run on the actor, or drops it if the actor has exited.
+  void post(std::function<void()> continuation) { inbox_.post(std::move(continuation)); }
   inbox<item>& items() { return inbox_; }
 
-  /// Takes the turn of an item that is no request.
-  static void go_on(item& what) {
-    if (auto* const call = std::get_if<std::shared_ptr<returned_call>>(&what)) {
-      auto& returned = **call;
-      returned.resume(std::move(*call));
+  /// Delivers the result of a completed call, or runs a posted function. REQUIRES: `entry` is not a request.
+  static void run_continuation(item& entry) {
+    if (auto* const call = std::get_if<std::shared_ptr<completed_call>>(&entry)) {
+      auto& completed = **call;
+      completed.resume(std::move(*call));
     } else {
-      std::exchange(std::get<std::function<void()>>(what), nullptr)();
+      std::exchange(std::get<std::function<void()>>(entry), nullptr)();
     }
   }
 
-  /// Runs `work` on the node's pool. Before the actor begins, `offers_pool` says how; without it, it runs
-  /// here.
-  void run_on_pool(std::function<void()> work) const { pool_ ? pool_(std::move(work)) : work(); }
-  void offers_pool(std::function<void(std::function<void()>)> pool) { pool_ = std::move(pool); }
+  /// Runs `work` on the node's worker pool, or inline if no pool executor was set before the actor started.
+  void run_on_pool(std::function<void()> work) const {
+    pool_executor_ ? pool_executor_(std::move(work)) : work();
+  }
+  void set_pool_executor(std::function<void(std::function<void()>)> executor) {
+    pool_executor_ = std::move(executor);
+  }
 
-  /// Runs `work`, which may block, on the executor that was set before the actor began; without one it runs
-  /// here. Errors: the executor's.
+  /// Submits `work`, which may block, to the thread pool for blocking work, and returns an error if the pool
+  /// rejects it. Runs `work` inline if `set_blocking_executor` was not called before the actor started.
   result<void> run_blocking(std::function<void()> work) const;
   using blocking_executor = std::function<result<void>(std::function<void()>)>;
   void set_blocking_executor(blocking_executor executor) { blocking_executor_ = std::move(executor); }
 
-  // Progress, for admission::stuck_detector. The actor writes it, and any thread may read it.
+  // Progress indicators. A service that has work but whose step count does not advance is stuck. The actor
+  // writes these values, and any thread may read them.
 
   void count_step() { steps_.store(steps() + 1, std::memory_order_relaxed); }
   std::uint64_t steps() const { return steps_.load(std::memory_order_relaxed); }
-  /// True while the actor is being constructed, is in a turn, or holds requests that it could start now.
+  /// Records whether the actor is active: being constructed, running code, or holding requests that it could
+  /// start now.
   void set_active(bool active) { active_.store(active, std::memory_order_relaxed); }
   bool has_work() const { return active_.load(std::memory_order_relaxed) || inbox_.size() > 0; }
 
-  /// The queue of the actor whose turn is running on this thread; null outside of turns.
+  /// Returns the queue of the actor that is running on this thread, or null if no actor is.
   static const std::shared_ptr<run_queue>& current();
-  /// Like `current`, but outside of turns throws std::logic_error, naming `operation`.
+  /// Like `current`, but instead of returning null, throws a `std::logic_error` that names `operation`.
   static const std::shared_ptr<run_queue>& require_current(const char* operation);
 
-  /// Marks this thread as running a turn, while it lives.
+  /// Makes a queue the `current` one on this thread for the lifetime of this object.
   class scope {
    public:
     explicit scope(std::shared_ptr<run_queue> self);
@@ -91,12 +97,12 @@ class run_queue {
     scope& operator=(const scope&) = delete;
 
    private:
-    std::shared_ptr<run_queue> outer_;
+    std::shared_ptr<run_queue> previous_;
   };
 
  private:
   inbox<item> inbox_;
-  std::function<void(std::function<void()>)> pool_;
+  std::function<void(std::function<void()>)> pool_executor_;
   blocking_executor blocking_executor_;
   std::atomic<std::uint64_t> steps_{0};
   std::atomic<bool> active_{true};

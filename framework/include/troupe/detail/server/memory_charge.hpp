@@ -1,4 +1,4 @@
-// An RAII charge against the memory budget of a peer (peer_budget.hpp).
+// An RAII guard that counts bytes against the memory budget of a peer (peer_budget.hpp).
 #pragma once
 
 #include <cstddef>
@@ -11,13 +11,13 @@ namespace troupe::server {
 class peer_budget;
 
 enum class memory_use : std::uint8_t {
-  requests,   // admitted requests and open streams
-  responses,  // responses and stream items that have not been written to a socket
-  buffers,    // links, partly received messages, and uploaded items that no handler has read
+  requests,   // Admitted requests and open streams.
+  responses,  // Responses and stream items that have not been written to a socket.
+  buffers,    // Connection buffers, partially received messages, and unread uploaded items.
 };
 
-/// Counts some bytes against a budget until it is destroyed. With a null budget it counts nothing. It may be
-/// moved between threads.
+/// Counts a number of bytes against a budget until it is destroyed. If the budget is null, nothing is
+/// counted. A charge may be moved between threads.
 class memory_charge {
  public:
   memory_charge() = default;
@@ -35,7 +35,7 @@ class memory_charge {
     if (budget_ != nullptr && bytes != bytes_) add(bytes - bytes_);
     bytes_ = bytes;
   }
-  /// Moves the bytes to a new charge. This one stays usable.
+  /// Returns a new charge that takes over all bytes of this one. This charge drops to 0 and remains usable.
   memory_charge split();
 
  private:

@@ -1,4 +1,5 @@
-// A stream of parameters at its handler: what its caller sends waits here for the handler's turns.
+// The server side of a client stream (an upload). Items from the caller are queued here until the handler
+// reads them. Credit-based flow control bounds the queue.
 #pragma once
 
 #include <cstddef>
@@ -17,33 +18,35 @@ class incoming_request;
 
 class param_stream {
  public:
-  /// `of` outlives `close`.
-  explicit param_stream(incoming_request& of);
+  /// `request` must stay alive until `close` is called.
+  explicit param_stream(incoming_request& request);
   param_stream(const param_stream&) = delete;
   param_stream& operator=(const param_stream&) = delete;
 
-  // --- The handler's, in turns -------------------------------------------------------------------------
+  // --- Called by the handler, on the service's actor -----------------------------------------------------
 
-  /// The next item. Null: none is there, or none will be.
+  /// Returns the next item, or null if none is queued or the stream has ended.
   wire::message_ptr take();
-  /// After `take` gave none: whether that was its end.
-  bool is_over() const { return items_.is_over(); }
-  /// Then: why there are no more; null where that was all.
-  const error* problem() const { return items_.problem(); }
-  /// Runs `ready` once there is something to take, or nothing will be: at once, or on the server's thread.
-  void when_ready(std::function<void()> ready);
-  /// Its handler has ended.
+  /// Returns whether the stream has ended. Meaningful only after `take` has returned null.
+  bool is_finished() const { return items_.is_finished(); }
+  /// Once the stream has ended, returns its error, or null if it ended normally.
+  const error* failure() const { return items_.failure(); }
+  /// Runs `on_ready` once an item is available or the stream has ended. The callback runs either immediately
+  /// or on the event loop thread.
+  void when_ready(std::function<void()> on_ready);
+  /// Ends the stream because the handler has finished.
   void close();
-  bool is_awaited = false;  // by a coroutine: see internal::exclusive_wait
+  bool is_awaited = false;  // True while a coroutine is waiting for an item. At most one may wait.
 
-  // --- The server's, from its own thread ---------------------------------------------------------------
+  // --- Called by the server, on the event loop -----------------------------------------------------------
 
-  /// Errors: why the link that it came by must close.
+  /// Queues an item from the caller. Returns an error if the item is malformed or exceeds the flow-control
+  /// window; the connection must then be closed.
   result<void> add(wire::message_ptr item);
-  /// Its handler gives credit, which goes to the caller now.
-  void credited(std::size_t bytes) { window_.credited(bytes); }
-  /// Its caller is gone, or waits for no answer.
-  void cut();
+  /// Records that `bytes` of flow-control credit were sent to the caller, which may now send that much more.
+  void on_credit_sent(std::size_t bytes) { window_.add_credit(bytes); }
+  /// Ends the stream with `CANCELLED` because the caller has cancelled the call or disconnected.
+  void cancel();
 
  private:
   struct queued_item {
@@ -51,13 +54,16 @@ class param_stream {
     memory_charge charge;
   };
 
-  void give(std::size_t credit);
+  void grant_credit(std::size_t credit);
 
-  incoming_request* of_;                 // null once that has ended
-  std::shared_ptr<peer_budget> budget_;  // null for callers in this process
+  incoming_request* request_;  // Null after `close`.
+  /// The memory budget of the caller's process. Null for callers in this process.
+  std::shared_ptr<peer_budget> budget_;
   runtime::item_queue<queued_item, error> items_;
-  streaming::receive_window receive_window_;  // the handler's
-  streaming::stream_window window_;           // the server's
+  /// The handler uses this to decide when to grant the caller more flow-control credit.
+  streaming::receive_window receive_window_;
+  /// Used by the server actor, to keep the caller within its flow-control credit.
+  streaming::stream_window window_;
 };
 
 }  // namespace troupe::server

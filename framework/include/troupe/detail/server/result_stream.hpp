@@ -1,8 +1,10 @@
-// The handler's end of a stream. Its results leave in batches, as far as their reader keeps up; what its
-// caller sends waits in `params`.
+// The handler's side of a streaming call. Outgoing items are sent in batches, subject to flow control and to
+// the memory budget for the caller. Incoming items, if the method has any, are read from `params()`.
 //
-// What it sends goes by the outbox, as the answer does, and so before it. What the server says comes by the
-// turn queue: all but that happens in turns of the handler's actor.
+// A stream starts with an initial response, called its head. The head, the items and finally the finished
+// request all travel to the server actor through one queue (the outbox), so they arrive in that order. The
+// arrival of the request ends the stream. Notifications from the server actor are posted to the run queue of
+// the handler's actor, so only the handler's actor changes the stream's state.
 #pragma once
 
 #include <atomic>
@@ -25,88 +27,101 @@ class incoming_request;
 
 class result_stream final : public std::enable_shared_from_this<result_stream> {
  public:
-  /// Made in a turn. `of` outlives `close`.
-  explicit result_stream(incoming_request& of);
+  /// Must be constructed on the handler's actor. `request` must stay alive until `close` is called.
+  explicit result_stream(incoming_request& request);
 
-  /// REQUIRES: it has not been closed.
+  /// Returns the attempt id of the request that this stream belongs to. REQUIRES: `close` has not been
+  /// called.
   attempt_id attempt() const;
-  /// Whether its head has left, or is about to.
-  bool has_begun() const { return phase_ != phase::closed; }
-  /// An item may be added.
-  bool has_room() const { return has_credit() && !is_backlogged(); }
-  /// Nobody reads it any more, or its handler has ended.
-  bool is_over() const { return phase_ == phase::over; }
+  /// Returns true once the stream has been opened or has finished.
+  bool has_started() const { return phase_ != phase::not_started; }
+  /// Returns true if an item may be added now.
+  bool has_capacity() const { return has_credit() && !is_backlogged(); }
+  /// Returns true if the client has cancelled the stream or disconnected, or if the handler has finished.
+  bool is_finished() const { return phase_ == phase::finished; }
 
-  // Before it begins, as the method has it:
-  /// The handler reads a stream of parameters.
-  void take_params() { params_ = std::make_unique<param_stream>(*of_); }
-  /// The handler sends items.
-  void give_items() { gives_items_ = true; }
+  // Before calling `open`, call whichever of the next two functions apply to the method's signature.
+  /// Declares that the handler reads a stream of items from the caller.
+  void enable_params() { params_ = std::make_unique<param_stream>(*request_); }
+  /// Declares that the handler sends items.
+  void enable_items() { sends_items_ = true; }
 
-  /// The results as they are now leave as its head, and there is room once that is done. Where it has no
-  /// items they are its end. REQUIRES: it has not begun.
+  /// Opens the stream by sending its initial response, which carries the results that the handler has set so
+  /// far. Items can be added once the server actor has sent that response. If only the caller streams items,
+  /// the results are sent at the end of the stream instead. REQUIRES: `!has_started()`.
   void open();
-  /// It leaves at the end of the turn, if not before. REQUIRES: has_room.
+  /// Adds an item to the current batch, which is sent when it is full or when the handler next suspends.
+  /// REQUIRES: `has_capacity()`.
   void add(wire::item_envelope& item);
-  /// How many words the last one took.
-  std::size_t usual_words() const { return usual_words_; }
-  /// Runs `ready` once there is room, or never will be.
-  void when_ready(std::function<void()> ready);
-  /// True while a `ready` callback is pending.
-  bool has_waiter() const { return static_cast<bool>(ready_); }
-  /// Null where it takes none.
+  /// The size of the previous item in words, as an allocation hint for the next one.
+  std::size_t last_item_words() const { return last_item_words_; }
+  /// Sends the current batch, and runs `on_ready` on the handler's actor once another item may be added or
+  /// the stream has finished. The callback never runs immediately.
+  void when_ready(std::function<void()> on_ready);
+  /// Returns true while a `when_ready` callback is pending.
+  bool has_waiter() const { return static_cast<bool>(on_ready_); }
+  /// Returns the stream of items from the caller, or null if `enable_params` has not been called.
   param_stream* params() const { return params_.get(); }
-  /// Its handler has ended.
+  /// Sends the items that are still batched and ends the stream. Call it when the handler has finished.
   void close();
 
-  // --- The server's, from its own thread ---------------------------------------------------------------
+  // --- Called by the server, on the event loop -----------------------------------------------------------
 
-  /// Its reader gives credit; first of all, with nothing, its head has left.
-  void was_credited(std::size_t bytes);
-  /// Nobody reads it any more.
-  void was_cut();
-  /// After `stream_part::stalled`: when the stream began to wait for its reader's memory budget.
+  /// Adds flow-control credit from the client. The first call, with 0 bytes, signals that the stream's
+  /// initial response has been sent.
+  void on_credit(std::size_t bytes);
+  /// Ends the stream because the client has cancelled it or disconnected.
+  void on_reader_gone();
+  /// Returns the time at which the stream was paused because the client has too many unread responses. Valid
+  /// after a `stream_part::stalled` event.
   time_point stalled_since() const { return stalled_since_.load(std::memory_order_relaxed); }
-  /// After `stream_part::stalled`: the budget allows sending again.
+  /// Resumes a stream that paused because its client had too many unread responses (`stream_part::stalled`).
+  /// Call it once the client has caught up.
   void resume();
-  /// Its results are not its head, but its end.
-  bool answers_last() const { return !gives_items_; }
+  /// Returns true if the results are sent at the end of the stream rather than in its initial response.
+  bool sends_results_last() const { return !sends_items_; }
 
  private:
-  enum class phase : std::uint8_t { closed, opening, open, over };
+  enum class phase : std::uint8_t { not_started, opening, open, finished };
 
-  bool has_credit() const { return phase_ == phase::open && window_.is_open(); }
+  bool has_credit() const { return phase_ == phase::open && window_.has_credit(); }
   bool is_backlogged() const;
-  /// Asks the server for `resume`, if only the reader's memory budget keeps the handler waiting.
+  /// Asks the server actor to call `resume` later, if the handler has flow-control credit and is waiting only
+  /// because the client has too many unread responses.
   void report_stall();
   void flush();
-  void say(std::vector<std::byte> frames);
+  void send_frames(std::vector<std::byte> frames);
   void wake();
 
-  incoming_request* of_;  // null once that has ended
-  std::shared_ptr<runtime::run_queue> home_;
-  std::function<void()> ready_;
-  std::vector<std::byte> frames_;                 // that have not left
-  memory_charge unsent_;                          // for `frames_`
-  std::atomic<time_point> stalled_since_{never};  // `never` once it has sent an item
-  std::uint32_t usual_words_ = 0;                 // of an item
-  std::uint16_t usual_bytes_ = 0;                 // of such a batch
-  phase phase_ = phase::closed;
-  bool flushes_later_ : 1 = false;
-  bool gives_items_ : 1 = false;
+  incoming_request* request_;  // Null after `close`.
+  std::shared_ptr<runtime::run_queue> queue_;
+  std::function<void()> on_ready_;
+  std::vector<std::byte> frames_;  // Encoded stream items waiting to be sent together.
+  memory_charge unsent_;           // Counts `frames_` against the calling peer's memory budget.
+  /// When the stream was paused because the caller has too many unread responses. Reset to `never` when an
+  /// item is added.
+  std::atomic<time_point> stalled_since_{never};
+  std::uint32_t last_item_words_ = 0;
+  std::uint16_t last_batch_bytes_ = 0;  // An allocation hint for the next batch.
+  phase phase_ = phase::not_started;
+  bool flush_scheduled_ : 1 = false;
+  bool sends_items_ : 1 = false;
   bool awaits_resume_ : 1 = false;
   streaming::stream_window window_;
   std::unique_ptr<param_stream> params_;
 };
 
-/// What a handler says of its stream: that it opens, an item or credit.
+/// An event that a streaming handler passes to the server actor, which runs on the event loop. Exactly one of
+/// `opened`, `frames`, `credit` and `stalled` is set.
 struct stream_part {
-  incoming_request* of;  // in its handler's hands, or behind this in the outbox
-  std::shared_ptr<result_stream> opens = nullptr;
-  std::vector<std::byte> frames = {};                // items
-  std::size_t credit = 0;                            // for its parameters
-  memory_charge charge = {};                         // for `frames`
-  std::shared_ptr<result_stream> stalled = nullptr;  // it waits for its reader's memory budget
+  /// Always valid, because the server actor frees a request only after handling all events of its stream.
+  incoming_request* request;
+  /// The stream that has just been opened.
+  std::shared_ptr<result_stream> opened = nullptr;
+  std::vector<std::byte> frames = {};                // Serialized items.
+  std::size_t credit = 0;                            // Flow-control credit for the client's upload, in bytes.
+  memory_charge charge = {};                         // Counts `frames` against the caller's memory budget.
+  std::shared_ptr<result_stream> stalled = nullptr;  // A stream that backpressure has paused.
 };
 
 }  // namespace troupe::server

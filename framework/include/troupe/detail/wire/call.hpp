@@ -1,10 +1,10 @@
-// Requests and replies: what stands beside the parameters and the results of a call, as values, and the
-// envelopes that they leave in. `Request` and `Reply` of idl/troupe/call.capnp are the specification.
+// The codec for requests and replies. `Request` and `Reply` in idl/troupe/call.capnp are the specification.
 //
-// Parameters, results and metadata are never copied: they are built in the envelope that leaves, and read in
-// the frame that arrived. A request's envelope is stamped anew for each attempt.
+// Parameters, results and metadata are never copied. They are built directly in the outgoing envelope, and
+// read in place from the received frame. A request's envelope is reused for all attempts of a call, and only
+// its per-attempt fields are rewritten.
 //
-// Texts that are read point into the message, and live as long.
+// String views returned by the read functions point into the message and are valid for its lifetime.
 #pragma once
 
 #include <array>
@@ -23,7 +23,7 @@
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
 #include <troupe/detail/rpc/load_report.hpp>
-#include <troupe/detail/rpc/shedding_level.hpp>
+#include <troupe/detail/rpc/shedding_priority.hpp>
 #include <troupe/detail/wire/message.hpp>
 #include <troupe/detail/wire/message_builder.hpp>
 #include <troupe/rpc/criticality.hpp>
@@ -34,152 +34,169 @@ namespace troupe::wire {
 
 // --- Requests ------------------------------------------------------------------------------------------
 
-/// More counts as so much.
-inline constexpr duration time_allowed_max = std::chrono::hours(24);
+/// The longest timeout that a call can have. Longer ones are capped at this value.
+inline constexpr duration max_timeout = std::chrono::hours(24);
 
-/// Which method of which service is called.
+/// Identifies a method of a service.
 struct method_address {
   std::string_view service;
-  std::uint64_t interface_id = 0;  // Cap'n Proto's, of the interface that declares the method
-  std::uint16_t ordinal = 0;       // of the method, there
+  std::uint64_t interface_id = 0;  // The Cap'n Proto id of the interface that declares the method.
+  std::uint16_t ordinal = 0;       // The method's ordinal in that interface.
 };
 
-/// What each attempt of a call says of itself.
+/// The request fields that are written separately for each attempt.
 struct attempt_head {
-  attempt_id attempt;  // unique on the link
-  call_id call;        // the same in every attempt
+  attempt_id attempt;  // Unique on the connection.
+  call_id call;        // The same in all attempts of a call.
   std::uint8_t number = 1;
   rpc::criticality criticality = rpc::criticality::normal;
-  std::uint32_t bounce_at = 0;      // 0: never; the only thing to say over a link without feature::redirects
-  duration remaining{0};            // read: at most 24 h; written: at least 1 us
-  std::uint32_t stream_credit = 0;  // what a stream of results begins with; written: 0 where there is none
-  std::uint32_t sent = 0;           // when, in us by its sender's clock, modulo 2^32; 0: it does not tell
-  duration age{0};                  // since the outermost call of its chain was made; written: at most 71 min
-  bool comes_back = false;          // to a service that waits for it, and lets it in for that
+  /// A replica with at least this many requests in flight may return the request unexecuted, so that the
+  /// caller can pick another. 0 disables this, and must be sent if `feature::redirects` was not negotiated.
+  std::uint32_t redirect_threshold = 0;
+  /// The time until the deadline. The sender writes at least 1 us, and the receiver caps the value at 24 h.
+  duration remaining{0};
+  /// The initial flow-control window of the response stream, in bytes. 0 if the method has no stream.
+  std::uint32_t stream_credit = 0;
+  /// The send time on the sender's clock, in microseconds modulo 2^32. 0 if unknown.
+  std::uint32_t sent_micros = 0;
+  /// For a nested call, the time since the top-level call started. It is capped at about 71 min on the wire.
+  duration chain_age{0};
+  /// True if the target service is itself waiting for this call (A calls B, which calls A). The server then
+  /// admits the request even at its concurrency limit, to avoid a deadlock.
+  bool admit_cycle = false;
 };
 
 struct request_head {
   method_address method;
   attempt_head attempt;
-  std::string_view chain;    // as rpc/call_chain.hpp has it
-  std::uint16_t origin = 0;  // a number for the outermost call of that; 0: it is this one
-  rpc::assigned_level level;
-  std::string_view on_behalf_of;  // the principal that a gateway claims; empty: the sender itself
+  std::string_view chain;         // The services waiting for this call; see rpc/call_chain.hpp.
+  std::uint16_t origin_hash = 0;  // Identifies the top-level caller and method. 0 in a top-level call.
+  rpc::assigned_priority shedding_priority;
+  /// If a gateway forwarded the call, the original caller as claimed by the gateway. Otherwise empty.
+  std::string_view on_behalf_of;
   rpc::trace_context trace;
-  capnp::AnyPointer::Reader params;  // in place: reading them throws kj::Exception where they are nonsense
+  capnp::AnyPointer::Reader params;  // Read in place. Throws `kj::Exception` if malformed.
 };
 
-/// A request that is being built.
+/// Builds an outgoing request.
 class request_envelope {
  public:
   request_envelope() : message_(kj::arrayPtr(scratch_.data(), scratch_.size())) {}
   request_envelope(const request_envelope&) = delete;
   request_envelope& operator=(const request_envelope&) = delete;
 
-  /// Once, first.
-  void begin(const method_address& to);
-  /// The same, with all that the other one says.
-  void begin_as(const request_envelope& other);
+  /// Initializes the request. Must be called once, before any other member function.
+  void begin(const method_address& method);
+  /// Like `begin`, but copies all fields from `other`.
+  void begin_copy(const request_envelope& other);
   capnp::AnyPointer::Builder params() { return request_.getParams(); }
-  /// Once at most.
+  /// Sets the request's key-value metadata. May be called at most once.
   void set_metadata(std::span<const std::pair<std::string, std::string>> entries);
-  /// The same.
-  void set_first_caller(std::string_view who);
-  /// The same: the services whose handlers wait for it, `above` and one more, and the number for the
-  /// outermost call. Gives all of them, as rpc/call_chain.hpp has it.
-  std::string_view set_chain(std::string_view above, std::string_view last, std::uint16_t origin);
-  /// Once at most. Marks the request as forwarded by a gateway, for `principal`.
+  /// Sets the identity of the caller that made the top-level call. May be called at most once.
+  void set_origin_identity(std::string_view origin_identity);
+  /// Sets the call chain (the services that are waiting for this call) to `parent_chain` followed by
+  /// `service`, and returns the new chain. `origin` is a hash that identifies the original caller; the
+  /// receiver reads it as `request_head::origin_hash`. May be called at most once.
+  std::string_view set_chain(std::string_view parent_chain, std::string_view service, std::uint16_t origin);
+  /// Marks the request as forwarded by a gateway on behalf of `principal`. May be called at most once.
   void set_on_behalf_of(std::string_view principal);
   bool is_forwarded() const { return request_.asReader().hasOnBehalfOf(); }
-  /// Identifies the original caller of a nested or forwarded call; 0 for any other.
+  /// Returns a hash that identifies the original caller of a nested or forwarded call, or 0 for any other
+  /// call.
   std::uint64_t origin_hash() const;
-  void set_level(rpc::assigned_level level) { request_.setSheddingPriority(level.value); }
-  rpc::assigned_level level() const { return {request_.asReader().getSheddingPriority()}; }
-  /// As often as there are attempts.
-  void stamp(const attempt_head& what, const rpc::trace_context& trace);
+  void set_shedding_priority(rpc::assigned_priority priority) {
+    request_.setSheddingPriority(priority.value);
+  }
+  rpc::assigned_priority shedding_priority() const { return {request_.asReader().getSheddingPriority()}; }
+  /// Writes the request fields that can differ between the attempts of a call. Called once for each attempt.
+  void stamp(const attempt_head& head, const rpc::trace_context& trace);
 
   capnp::MessageBuilder& message() { return message_; }
 
  private:
-  // Cap'n Proto wants it zeroed. Parameters of 256 bytes fit, and so does a call into the allocator's cache
-  // (1,032 bytes in glibc): beyond it, making and freeing one costs 100 ns more.
+  // The first segment of the message, which Cap'n Proto requires to be zeroed. It fits 256 bytes of
+  // parameters. A larger array would push the call object that contains this envelope over 1,032 bytes, the
+  // limit of glibc's per-thread cache, which would cost 100 ns per call.
   std::array<capnp::word, 50> scratch_{};
   message_builder message_;
-  idl::Request::Builder request_ = nullptr;  // from `begin` on
+  idl::Request::Builder request_ = nullptr;  // Valid after `begin`.
 };
 
-// REQUIRES of all: `from` is a request.
+// The following functions require `source` to be a request frame.
 
-/// Errors: invalid_argument for one that cannot be read.
-result<request_head> read_request(const message& from);
-/// The same, where what guards the message's opening guards this, too: throws kj::Exception.
-request_head head_of(const message& from);
-// The rest is read in place, when it is asked for. Throws kj::Exception where the caller sent nonsense.
+/// Decodes a request's header fields. Returns `invalid_argument` if the request is malformed.
+result<request_head> read_request(const message& source);
+/// Like `read_request`, but throws `kj::Exception`. For callers that already catch exceptions from opening
+/// the message.
+request_head read_request_head(const message& source);
+// The remaining fields are read on demand. These functions throw `kj::Exception` if the field is malformed.
 
-/// As it claims; empty where it says nothing.
-std::string_view first_caller_of(const message& from);
-/// The value for `key`; empty where there is none.
-std::string_view metadata_of(const message& from, std::string_view key);
+/// Returns the identity of the top-level caller, as claimed by the sender, or an empty string if it is unset.
+std::string_view read_origin_identity(const message& source);
+/// Returns the metadata value for `key`, or an empty string if there is none.
+std::string_view read_metadata(const message& source, std::string_view key);
 
 // --- Replies -------------------------------------------------------------------------------------------
 
-/// What became of a request that has no results.
-enum class ending : std::uint8_t {
-  refused,   // no code of the service has seen it: it may go elsewhere
-  bounced,   // the same, as it met `attempt_head::bounce_at` others
-  executed,  // its handler says so
-  abandoned  // its handler was ended before it said anything: nobody knows how far it came
+/// How far a failed request got.
+enum class execution_status : std::uint8_t {
+  rejected,    // No service code ran, so the request can be retried elsewhere.
+  redirected,  // Like `rejected`, because the replica is busy or does not own the target virtual actor.
+  executed,    // The handler ran, and the error came from the handler.
+  abandoned    // The handler was terminated before it responded, so its effects are unknown.
 };
 
 struct failure {
-  troupe::code code = code::unknown;  // never ok
-  ending how = ending::refused;
+  troupe::code code = code::unknown;  // Never `ok`.
+  execution_status status = execution_status::rejected;
   rpc::retry_advice advice = rpc::retry_advice::may_retry;
-  std::string_view text;
-  node_id owner{};  // of the virtual actor that it was for, where it bounced for that
+  std::string_view message;
+  node_id owner{};  // If a call to a virtual actor was redirected, the node that owns the actor.
 };
 
 struct reply {
   attempt_id attempt;
   rpc::load_report load;
-  std::optional<failure> failed;      // else there are results
-  bool opens = false;                 // a stream: items follow, and another reply
-  std::uint32_t stream_credit = 0;    // what a stream of parameters begins with
-  capnp::AnyPointer::Reader results;  // in place: reading them throws kj::Exception where they are nonsense
+  std::optional<failure> failed;      // Empty if the reply has results.
+  bool opens_stream = false;          // If true, stream items and a final reply follow.
+  std::uint32_t stream_credit = 0;    // The initial flow-control window for the client's upload, in bytes.
+  capnp::AnyPointer::Reader results;  // Read in place. Throws `kj::Exception` if malformed.
 };
 
-/// A reply that is being built.
+/// Builds an outgoing reply.
 class reply_envelope {
  public:
   reply_envelope();
   reply_envelope(const reply_envelope&) = delete;
   reply_envelope& operator=(const reply_envelope&) = delete;
 
-  void answers(attempt_id attempt) { reply_.setAttemptId(attempt.value); }
+  void set_attempt_id(attempt_id attempt) { reply_.setAttemptId(attempt.value); }
   capnp::AnyPointer::Builder results() { return reply_.getResults(); }
-  /// In place of whatever results there were, which keep their room.
-  void fail(const failure& what);
-  void set_load(const rpc::load_report& what);
+  /// Replaces any results with a failure. The discarded results still take up space in the message.
+  void fail(const failure& details);
+  void set_load(const rpc::load_report& report);
   rpc::load_report load();
-  /// The results are the head of a stream. `credit`: for what its caller sends.
+  /// Marks this reply as the initial response of a stream. `credit` is the initial flow-control window for
+  /// the client's upload, in bytes.
   void open_stream(std::uint32_t credit = 0) {
     reply_.setOpensStream(true);
     reply_.setStreamCredit(credit);
   }
-  /// After `fail`; its text lives as long as this.
+  /// Returns the failure set by `fail`, if any. Its message is valid for the lifetime of this envelope.
   std::optional<failure> failed();
 
   capnp::MessageBuilder& message() { return message_; }
 
  private:
-  // Results of 72 bytes fit.
+  // The first segment of the message, stored inline to avoid an allocation. It fits 72 bytes of results.
   std::array<capnp::word, 24> scratch_{};
   message_builder message_;
   idl::Reply::Builder reply_;
 };
 
-/// REQUIRES: `from` is a reply. Errors: invalid_argument for one that cannot be read. A final reply whose
-/// results failed validation reads as a failure with the code data_loss.
-result<reply> read_reply(const message& from);
+/// Decodes a reply; `source` must be a reply frame. Returns `invalid_argument` if it is malformed. If the
+/// message failed validation (see `message::defect`) and does not open a stream, its results are replaced by
+/// a `data_loss` failure.
+result<reply> read_reply(const message& source);
 
 }  // namespace troupe::wire

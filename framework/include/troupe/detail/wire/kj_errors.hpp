@@ -1,4 +1,4 @@
-// Where KJ's exceptions end: reading untrusted messages through here turns them into errors.
+// Converts the exceptions that Cap'n Proto throws for malformed messages into errors.
 #pragma once
 
 #include <string>
@@ -11,18 +11,19 @@
 
 namespace troupe::wire {
 
-/// Why a message could not be read or written, without what only KJ's own authors know; a limit by the name
-/// of its option.
-std::string reason_of(const kj::Exception& problem);
+/// Returns a user-facing description of a KJ exception. It omits KJ's assertion details, and refers to limits
+/// by their option names.
+std::string describe_exception(const kj::Exception& exception);
 
-/// Runs `read`. Errors: invalid_argument, "<what>: <reason>", if it threw a kj::Exception.
+/// Runs `read`. If it throws a `kj::Exception`, returns `invalid_argument` with the message "<context>:
+/// <reason>".
 template <class Read>
-result<void> catching_kj(std::string_view what, Read&& read) {
+result<void> catch_kj_errors(std::string_view context, Read&& read) {
   try {
     std::forward<Read>(read)();
     return {};
-  } catch (const kj::Exception& problem) {
-    return error{code::invalid_argument, std::string(what) + ": " + reason_of(problem)};
+  } catch (const kj::Exception& exception) {
+    return error{code::invalid_argument, std::string(context) + ": " + describe_exception(exception)};
   }
 }
 

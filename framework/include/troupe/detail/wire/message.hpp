@@ -1,8 +1,8 @@
-// A frame that is being read: its bytes, the reader that keeps to the limits, and its root.
+// A received frame that has been validated and opened for reading.
 //
-// Made once a frame and handed on with it, as checking a message and finding its root is a tenth of what a
-// small call costs. What a frame says is read by the codec of its kind: hello.hpp, call.hpp,
-// control_frames.hpp.
+// Each frame is opened once and then passed along, because validating it and finding its root take about 10%
+// of the cost of a small call. The contents are decoded by the codec for the frame's kind: hello.hpp,
+// call.hpp, stream.hpp or control_frames.hpp.
 #pragma once
 
 #include <cstddef>
@@ -27,7 +27,7 @@ namespace troupe::wire {
 enum class frame_kind : std::uint8_t {
   hello,
   welcome,
-  refusal,
+  rejection,
   request,
   reply,
   cancel,
@@ -35,27 +35,28 @@ enum class frame_kind : std::uint8_t {
   pong,
   go_away,
   load_query,
-  load_answer,
+  load_response,
   item,
   credit,
-  unknown,  // of a later release
+  unknown,  // A kind that this release does not support.
 };
 
-class message : public recycled {
+class message : public pool_allocated {
  public:
-  /// Throws kj::Exception where the frame makes no sense: see `open`.
-  message(frame what, const frame_limits& limits);
+  /// Throws `kj::Exception` if the frame is malformed. Use `open` to get an error instead.
+  message(frame received, const frame_limits& limits);
   message(const message&) = delete;
   message& operator=(const message&) = delete;
 
   frame_kind kind() const;
-  /// The result of validation. A valid message can be read any number of times. One with a defect still
-  /// opens, so that its call can fail alone, but reading much more than its size throws kj::Exception.
+  /// Returns the problem that validation found, or `none`. A defective message can still be opened, so that
+  /// only its call fails and not the whole connection. Cap'n Proto's traversal limit applies only to
+  /// defective messages: reading much more data than the message's size throws `kj::Exception`.
   message_defect defect() const { return defect_; }
   std::size_t bytes() const { return frame_.words.size_bytes(); }
-  /// What it was read from: whoever keeps that can open it again.
-  const frame& whole() const { return frame_; }
-  /// For the codec.
+  /// The underlying frame. A copy of it can be opened again later.
+  const frame& source_frame() const { return frame_; }
+  /// Returns the frame's Cap'n Proto root struct, for use by the functions that decode each kind of frame.
   idl::Frame::Reader root() const { return root_; }
 
  private:
@@ -66,20 +67,21 @@ class message : public recycled {
 };
 using message_ptr = std::unique_ptr<message>;
 
-/// The attempt that a reply or a stream item belongs to, read from the beginning of its message. Empty for
-/// other messages, and if the id is not in the received part of the first segment.
+/// Reads the attempt id from the beginning of a partially received reply or stream item. Returns nullopt for
+/// other messages, or if the id is not in the received part of the first segment.
 std::optional<attempt_id> peek_attempt(std::span<const capnp::word> received);
 
-/// The frame as a Holder: a `message`, or what has one and makes it of the first two arguments of its
-/// constructor. Errors: invalid_argument for a frame that is no message.
-template <class Holder = message, class... More>
-result<std::unique_ptr<Holder>> open(frame what, const frame_limits& limits, More&&... more) {
-  std::unique_ptr<Holder> made;
-  const auto read = catching_kj("a frame that is no message", [&] {
-    made = std::make_unique<Holder>(std::move(what), limits, std::forward<More>(more)...);
+/// Validates a frame and opens it for reading. The result is a `message`, or another `Holder` type that
+/// contains one and is constructed from `(received, limits, args...)`. Returns `invalid_argument` if the
+/// frame is malformed.
+template <class Holder = message, class... Args>
+result<std::unique_ptr<Holder>> open(frame received, const frame_limits& limits, Args&&... args) {
+  std::unique_ptr<Holder> holder;
+  const auto status = catch_kj_errors("malformed frame", [&] {
+    holder = std::make_unique<Holder>(std::move(received), limits, std::forward<Args>(args)...);
   });
-  if (!read) return read.error();
-  return made;
+  if (!status) return status.error();
+  return holder;
 }
 
 }  // namespace troupe::wire

@@ -1,4 +1,5 @@
-// A Cap'n Proto message builder whose first segment is provided by its owner. Further segments are allocated.
+// A Cap'n Proto message builder whose first segment is provided by its owner. Further segments are allocated
+// on the heap.
 #pragma once
 
 #include <cstddef>
@@ -11,29 +12,31 @@ namespace troupe::wire {
 
 class message_builder final : public capnp::MessageBuilder {
  public:
-  /// `first` is zeroed, and lives as long.
-  explicit message_builder(kj::ArrayPtr<capnp::word> first)
-      : first_(first.begin()), first_words_(static_cast<std::uint32_t>(first.size())) {}
+  /// `first_segment` must be zeroed and must outlive the builder.
+  explicit message_builder(kj::ArrayPtr<capnp::word> first_segment)
+      : first_segment_(first_segment.begin()),
+        first_words_(static_cast<std::uint32_t>(first_segment.size())) {}
   ~message_builder() override = default;
 
  private:
-  struct release {
+  struct free_deleter {
     void operator()(capnp::word* words) const noexcept;
   };
-  using memory = std::unique_ptr<capnp::word[], release>;
-  /// A list, as each request and each answer has one, and hardly any has a piece.
-  struct piece {
-    memory words;
-    std::unique_ptr<piece> before;
+  using segment_ptr = std::unique_ptr<capnp::word[], free_deleter>;
+  /// Heap segments form a linked list, which takes less space in the builder than a vector. Every request and
+  /// reply has a builder, but few need a second segment.
+  struct heap_segment {
+    segment_ptr words;
+    std::unique_ptr<heap_segment> previous;
   };
 
-  static memory zeroed(std::size_t words);
-  kj::ArrayPtr<capnp::word> allocateSegment(capnp::uint least) override;
+  static segment_ptr allocate_zeroed(std::size_t words);
+  kj::ArrayPtr<capnp::word> allocateSegment(capnp::uint min_words) override;
 
-  capnp::word* first_;
+  capnp::word* first_segment_;
   std::uint32_t first_words_;
-  std::uint32_t allocated_ = 0;  // words, in all
-  std::unique_ptr<piece> more_;  // the last one
+  std::uint32_t allocated_words_ = 0;            // The total size of all segments, in words.
+  std::unique_ptr<heap_segment> heap_segments_;  // The most recently allocated segment.
 };
 
 }  // namespace troupe::wire

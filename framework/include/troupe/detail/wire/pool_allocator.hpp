@@ -1,7 +1,7 @@
-// Memory of what comes and goes with each message: requests, calls, handlers. The next one takes what an
-// earlier one has left.
+// A thread-local free-list allocator for short-lived objects, such as requests, calls and coroutine frames.
 //
-// glibc keeps seven pieces of a size ready for each thread, and takes .1 us for any further one.
+// glibc caches only seven blocks of each size per thread, and takes about 0.1 us for each allocation beyond
+// that.
 #pragma once
 
 #include <array>
@@ -10,88 +10,90 @@
 
 namespace troupe::wire {
 
-/// A thread keeps 512 pieces of a size at most, of up to 2 KiB each, until it ends. Where addresses are
-/// sanitized it keeps none, so that the use of a dead one is still seen.
-class spare_memory {
+/// An allocator that keeps freed blocks of up to 2 KiB for reuse. Each thread caches up to 512 blocks per
+/// size class until it exits. Caching is disabled under AddressSanitizer, so that use-after-free is still
+/// detected.
+class block_pool {
  public:
-  static void* take(std::size_t size) {
-    const auto place = place_of(size);
-    if (place >= places) return ::operator new(size);
-    auto& kept = mine().piles[place];
-    if (kept.first == nullptr) return ::operator new(size_at(place));
-    --kept.count;
-    void* const taken = kept.first;
-    kept.first = kept.first->next;
-    return taken;
+  static void* allocate(std::size_t size) {
+    const auto size_class = size_class_of(size);
+    if (size_class >= size_class_count) return ::operator new(size);
+    auto& list = local_cache().lists[size_class];
+    if (list.head == nullptr) return ::operator new(block_size(size_class));
+    --list.count;
+    void* const block = list.head;
+    list.head = list.head->next;
+    return block;
   }
-  /// Of that size, from `take`, in whatever thread.
-  static void give(void* gone, std::size_t size) noexcept {
-    const auto place = place_of(size);
-    if (place >= places) return ::operator delete(gone);
-    auto& kept = mine().piles[place];
-    if (kept.count == most) return ::operator delete(gone);
-    ++kept.count;
-    kept.first = ::new (gone) piece{kept.first};
+  /// Releases a block that `allocate` returned for the same `size`. Any thread may release it.
+  static void deallocate(void* block, std::size_t size) noexcept {
+    const auto size_class = size_class_of(size);
+    if (size_class >= size_class_count) return ::operator delete(block);
+    auto& list = local_cache().lists[size_class];
+    if (list.count == max_cached_blocks) return ::operator delete(block);
+    ++list.count;
+    list.head = ::new (block) free_block{list.head};
   }
 
  private:
-  // What malloc gives: 8 bytes more than a multiple of 16.
-  static constexpr std::size_t place_of(std::size_t size) { return (size + 7) / 16; }
-  static constexpr std::size_t size_at(std::size_t place) { return place * 16 + 8; }
-  static constexpr std::size_t places = 129;
+  // The size classes match malloc's usable sizes, which are 8 bytes more than a multiple of 16.
+  static constexpr std::size_t size_class_of(std::size_t size) { return (size + 7) / 16; }
+  static constexpr std::size_t block_size(std::size_t size_class) { return size_class * 16 + 8; }
+  static constexpr std::size_t size_class_count = 129;
 #ifdef __SANITIZE_ADDRESS__
-  static constexpr std::size_t most = 0;
+  static constexpr std::size_t max_cached_blocks = 0;
 #else
-  static constexpr std::size_t most = 512;
+  static constexpr std::size_t max_cached_blocks = 512;
 #endif
 
-  struct piece {
-    piece* next;
+  struct free_block {
+    free_block* next;
   };
-  struct pile {
-    piece* first = nullptr;
+  struct free_list {
+    free_block* head = nullptr;
     std::size_t count = 0;
   };
-  struct collection {
-    std::array<pile, places> piles{};
+  struct thread_cache {
+    std::array<free_list, size_class_count> lists{};
 
-    ~collection() {
-      for (auto& each : piles) {
-        while (each.first != nullptr) {
-          auto* const next = each.first->next;
-          ::operator delete(each.first);
-          each.first = next;
+    ~thread_cache() {
+      for (auto& list : lists) {
+        while (list.head != nullptr) {
+          auto* const next = list.head->next;
+          ::operator delete(list.head);
+          list.head = next;
         }
-        each.count = most;  // of this thread's last steps nothing is kept
+        // Mark the list as full, so that blocks released later during thread exit are not cached.
+        list.count = max_cached_blocks;
       }
     }
   };
 
-  static collection& mine() {
-    static thread_local collection own;
-    return own;
+  static thread_cache& local_cache() {
+    static thread_local thread_cache cache;
+    return cache;
   }
 };
 
-/// For a class whose objects are so made: `class request : recycled`. Not for one that is deleted as
-/// something else than it is.
-struct recycled {
-  static void* operator new(std::size_t size) { return spare_memory::take(size); }
-  static void operator delete(void* gone, std::size_t size) noexcept { spare_memory::give(gone, size); }
+/// A base class that makes a class use the pool, as in `class request : pool_allocated`. Objects must be
+/// deleted with their exact size, so not through a base class that lacks a virtual destructor.
+struct pool_allocated {
+  static void* operator new(std::size_t size) { return block_pool::allocate(size); }
+  static void operator delete(void* block, std::size_t size) noexcept { block_pool::deallocate(block, size); }
 };
 
-/// For std::allocate_shared, and for containers whose elements come and go one by one.
+/// A standard allocator that uses the pool, for `std::allocate_shared` and node-based containers.
 template <class T>
-struct recycling_allocator {
+struct pool_allocator {
   using value_type = T;
 
-  recycling_allocator() = default;
+  pool_allocator() = default;
   template <class Other>
-  recycling_allocator(const recycling_allocator<Other>&) noexcept {}
+  pool_allocator(const pool_allocator<Other>&) noexcept {}
 
-  T* allocate(std::size_t count) { return static_cast<T*>(spare_memory::take(count * sizeof(T))); }
-  void deallocate(T* gone, std::size_t count) noexcept { spare_memory::give(gone, count * sizeof(T)); }
-  friend bool operator==(const recycling_allocator&, const recycling_allocator&) = default;
+  T* allocate(std::size_t count) { return static_cast<T*>(block_pool::allocate(count * sizeof(T))); }
+  void deallocate(T* block, std::size_t count) noexcept { block_pool::deallocate(block, count * sizeof(T)); }
+  friend bool operator==(const pool_allocator&, const pool_allocator&) = default;
 };
 
 }  // namespace troupe::wire

@@ -1,7 +1,8 @@
-// Message validation: a check, made once on arrival, that reading a message costs no more than receiving it.
+// Message validation, which protects against amplification attacks. It checks once, on arrival, that reading
+// a message costs no more than receiving it.
 //
 // Cap'n Proto lets many pointers refer to one object, and a list of empty elements takes no space however
-// long it is. A small message can therefore expand to gigabytes when it is copied. Cap'n Proto's own defence
+// long it is. A small message can therefore expand to gigabytes when it is copied. Cap'n Proto's own defense
 // is a traversal limit, but that also counts legitimate repeated reads, such as `getItems()[i]` in a loop. A
 // message that passes this check needs no traversal limit.
 //
@@ -18,27 +19,29 @@
 
 namespace troupe::wire {
 
-/// The most segments in a message. Cap'n Proto allocates memory for each one before it reads any.
-inline constexpr std::size_t segments_max = 1024;
-/// A message may have this many zero-sized list elements, plus one for each of its bytes.
-inline constexpr std::size_t free_empty_elements = 4096;
+/// The maximum number of segments in a message. Cap'n Proto allocates memory for every segment before it
+/// reads any.
+inline constexpr std::size_t max_segments = 1024;
+/// Limits list elements that take no space on the wire, which could otherwise make a small message expensive
+/// to read. A message may have this many of them, plus one for each byte of its size.
+inline constexpr std::size_t base_empty_element_budget = 4096;
 
 enum class message_defect : std::uint8_t {
   none,
-  invalid_pointer,  // out of bounds or malformed
-  aliased,          // the objects that its pointers refer to are together larger than the message
-  empty_elements,   // too many zero-sized list elements
+  invalid_pointer,  // A pointer is malformed or out of bounds.
+  aliased,          // Pointers share objects, so the content is larger than the message.
+  empty_elements,   // There are too many zero-sized list elements.
 };
 
-/// A sentence for errors. It has static storage duration.
+/// Returns an error message for the defect. The string has static storage duration.
 std::string_view describe(message_defect defect);
 
-/// Follows every pointer that a reader with this nesting limit can reach. The time is linear in the number of
-/// pointers and does not depend on the amount of other data. Thread-safe.
+/// Validates a message by following every pointer that a reader with this nesting limit can reach. The time
+/// is linear in the number of pointers and does not depend on the amount of other data. Thread-safe.
 message_defect validate(capnp::MessageReader& message, int max_nesting_depth);
 
-/// The same for a message in the standard stream framing. Does not allocate if the message has one segment.
-/// Throws kj::Exception if the segment table is invalid or has more than `segments_max` entries.
+/// Validates a message in the standard stream framing. Does not allocate if the message has one segment.
+/// Throws `kj::Exception` if the segment table is invalid or has more than `max_segments` entries.
 message_defect validate(std::span<const capnp::word> framed, int max_nesting_depth);
 
 }  // namespace troupe::wire

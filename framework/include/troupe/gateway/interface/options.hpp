@@ -1,4 +1,6 @@
-// What a node's gateway is set up by; each option is told in `list`.
+// The options of a node's gateway, which lets clients without a Troupe library call services over HTTP or
+// Cap'n Proto RPC. See framework/docs/guides/http-gateway.md, and framework/docs/reference/options.md for the
+// range of each option.
 #pragma once
 
 #include <cstddef>
@@ -12,31 +14,56 @@
 namespace troupe::gateway {
 
 struct options {
-  std::string listen;      // HTTP; empty: nowhere
-  std::string rpc_listen;  // Cap'n Proto RPC; the same
-  /// Where monitors are answered alone: the node's plain option `metrics_listen`. Empty: nowhere.
+  /// The ADDRESS:PORT for HTTP. Port 0 picks a free port. If empty, HTTP is disabled. A non-loopback address
+  /// requires `certificate`, and either `tokens` or `client_ca`.
+  std::string listen;
+  /// The loopback ADDRESS:PORT for Cap'n Proto RPC. If empty, Cap'n Proto RPC is disabled.
+  std::string rpc_listen;
+  /// The ADDRESS:PORT of a separate, unauthenticated port for health checks and metrics. If empty, no such
+  /// port is opened. In configuration files and flags, it is named `metrics_listen`, without "gateway.".
   std::string metrics_listen;
-  /// The base URL of a collector of traces: the node's plain option `otlp_endpoint`. Empty: none.
+  /// The base URL of an OpenTelemetry collector. If empty, spans are not exported. In configuration files and
+  /// flags, it is named `otlp_endpoint`, without "gateway.".
   std::string otlp_endpoint;
-  std::string certificate;      // of HTTP: a file; empty: it is plain
-  std::string certificate_key;  // a file; if empty, the key is in `certificate`
-  std::string tokens;           // a file: see tokens.hpp
-  std::string client_ca;        // a file: see tls_protocol.hpp
+  /// The path of the PEM certificate for HTTPS. If empty, the gateway serves plain HTTP.
+  std::string certificate;
+  /// The path of the PEM private key. If empty, the key is read from `certificate`.
+  std::string certificate_key;
+  /// The path of the bearer token file, with one "client:NAME TOKEN" or "operator:NAME TOKEN" per line. If it
+  /// is set, requests need credentials even on loopback.
+  std::string tokens;
+  /// The path of the PEM root certificates for mTLS. If it is set, every HTTPS client needs a certificate.
+  std::string client_ca;
+  /// Accepts requests without credentials even if `tokens` is set. Valid only if `listen` is on loopback.
   bool allow_anonymous = false;
+  /// Lower-case names to accept in the Host header of plain HTTP requests, in addition to localhost.
   std::vector<std::string> allowed_hosts;
+  /// The origins, such as "https://shop.example", whose pages may call the gateway from a browser.
   std::vector<std::string> cors_origins;
+  /// The limit on open connections across all ports. It is capped at 3/4 of the file descriptor limit.
   std::size_t max_connections = 1'000;
+  /// The limit on calls and streams in flight at each port. One client IP address may use 90% of it.
   std::size_t max_calls = 1'200;
+  /// The maximum size of the request line and headers. Each line counts as its length plus 32 bytes.
   std::size_t max_header_bytes = 32u << 10;
+  /// A connection is closed if the headers of a request do not arrive within this time.
   duration header_timeout = std::chrono::seconds(15);
+  /// The maximum size of a request body, or of one line of an NDJSON upload.
   std::size_t max_body_bytes = 4u << 20;
+  /// A request is rejected if its body does not arrive within this time, or an upload stalls for this long.
   duration body_timeout = std::chrono::seconds(30);
+  /// A connection is closed if output is pending and the client reads none of it for this long.
   duration write_timeout = std::chrono::seconds(30);
+  /// The memory budget for the requests and responses of one client IP address.
   std::size_t max_buffer_bytes_per_address = 128u << 20;
+  /// The memory budget for the requests and responses of all clients together.
   std::size_t max_buffer_bytes = 512u << 20;
+  /// The longest timeout that a client can request with the header Connect-Timeout-Ms.
   duration max_timeout = std::chrono::hours(24);
 
+  /// Returns the name, bounds and description of each option in the section `gateway`.
   static option_list<options> list();
+  /// Returns `invalid_argument` if an option is out of bounds or conflicts with another option.
   result<void> validate() const;
 };
 

@@ -1,4 +1,5 @@
-// What the core tells its actor: members, whole, and what happened to them.
+// Cluster members and membership events, as the membership protocol reports them to the rest of a node. These
+// are plain values that can be copied between threads.
 #pragma once
 
 #include <cstdint>
@@ -12,43 +13,50 @@
 
 namespace troupe::membership {
 
-/// One node as another one sees it, everything brought together.
+/// A snapshot of everything that the local node knows about one member.
 struct member {
   identity id;
+  /// SWIM's incarnation number, which orders the updates about one run of the member's process. Only the
+  /// member itself increments it.
   std::uint64_t incarnation = 0;
   membership::state state = membership::state::alive;
   membership::mode mode = membership::mode::joining;
   std::string name;
   endpoint address;
   membership::registration registration;
-  time_point state_since{};             // when `state` last changed here
-  node_id reporter;                     // who said suspect or dead
-  duration round_trip{0};               // smoothed; 0 until measured
-  std::uint8_t worker_lag = 0;          // as it says itself: 0, its workers keep up, to `max_worker_lag`
-  bool degraded = false;                // packets to or from it get lost, say enough independent observers
-  std::vector<node_id> loss_reporters;  // who says so, also while they are too few
+  time_point state_since{};     // when `state` last changed on the local node
+  node_id reporter;             // who reported this member as suspect or dead
+  duration round_trip{0};       // smoothed round-trip time; 0 until measured
+  std::uint8_t worker_lag = 0;  // how far its worker threads lag, from 0 (none) to `max_worker_lag`
+  bool degraded = false;        // true if enough peers report packet loss to this member
+  /// The peers that report packet loss to this member, even if they are too few to make it `degraded`.
+  std::vector<node_id> loss_reporters;
 };
 
-/// How far a service's interface has grown at a member: the ordinal behind the last of the interface's own
-/// methods that it has, and how many it has in all. During an upgrade the furthest is asked for the schema.
+/// Identifies how recent a cluster member's version of a service interface is. During a rolling upgrade, the
+/// schema is fetched from the member with the greatest revision. `first` is one more than the highest ordinal
+/// among the interface's non-inherited methods. `second` is the total number of methods.
 using interface_revision = std::pair<std::uint64_t, std::uint64_t>;
-interface_revision interface_revision_of(const member& at, std::string_view service);
+/// Returns the revision of `service` on `host`, or {0, 0} if `host` does not list the service's methods.
+interface_revision interface_revision_of(const member& host, std::string_view service);
 
-/// Why the actor is told of a member. Every change is one event, and `subject` is the new truth whole.
+/// The kinds of change to a member.
 enum class event_kind : std::uint8_t {
-  joined,   // a new node, or a new life of a known one: a higher epoch supersedes the old process
-  changed,  // its mode, address, document, lag, or whether it is degraded
+  joined,  // a new node, or a known node that has restarted
+  /// The member's lifecycle phase (`mode`), address, services, worker thread lag or `degraded` flag changed.
+  changed,
   suspected,
-  refuted,  // alive again, after suspect or dead, in the same life
+  refuted,  // alive again without a restart, after being suspect or dead
   died,
-  left,       // of itself: it left, or another process has taken its name; either way it must stop
-  forgotten,  // dead or left for long; no longer in members()
+  left,       // left gracefully; also sent for the local node if another process took its name
+  forgotten,  // removed from the member list, some time after it died or left
 };
 std::string_view to_string(event_kind value);
 
+/// One change to one member.
 struct event {
   event_kind kind;
-  member subject;  // as it is after the event
+  member subject;  // the member's complete state after the event
 };
 
 }  // namespace troupe::membership

@@ -1,4 +1,5 @@
-// What membership knows and says, as plain values. membership/codec/gossip_codec.hpp turns them into bytes.
+// The messages of the membership protocol (SWIM) and the member data that they carry, as plain values. The
+// gossip codec converts them to and from the wire format in idl/troupe/gossip.capnp.
 #pragma once
 
 #include <cstddef>
@@ -14,63 +15,69 @@
 
 namespace troupe::membership {
 
-/// What the others believe of a node. The order is the precedence at equal (epoch, incarnation):
-/// the higher rank overrides. `left` is final in its epoch; `dead` is refuted only by its owner.
+/// A member's state as determined by the failure detector. If two updates are about the same run of a process
+/// (epoch) and have the same SWIM incarnation number, the one with the higher state wins. `left` is final for
+/// that run. Only the member itself can refute `suspect` or `dead`.
 enum class state : std::uint8_t { alive = 0, suspect = 1, dead = 2, left = 3 };
 
-/// What a node says of itself. Written by its owner only.
+/// A member's lifecycle phase. Only the member itself sets it.
 enum class mode : std::uint8_t { joining = 0, ready = 1, draining = 2 };
 
 std::string_view to_string(state value);
 std::string_view to_string(mode value);
 
-/// One service that a node serves.
+/// One service that a node hosts.
 struct service_entry {
-  std::string name;                // "shop.Cart"; 1 to 128 bytes
-  std::uint64_t interface_id = 0;  // Cap'n Proto's id of the interface
-  std::uint32_t weight = 100;      // static share for weighted policies; 1 to 10,000
+  std::string name;                // 1 to 128 bytes, such as "shop.Cart"
+  std::uint64_t interface_id = 0;  // the Cap'n Proto id of the interface
+  std::uint32_t weight = 100;      // relative weight for load balancing; 1 to 10,000
   method_set methods;
-  bool stuck = false;  // it has work but makes no progress
+  bool stuck = false;  // true if the service has work but makes no progress
   friend bool operator==(const service_entry&, const service_entry&) = default;
 };
 
-/// What a node offers: one document per node, written by its owner, versioned as a whole. A higher
-/// version replaces a lower one within an epoch. At most `options::max_registration_bytes` encoded.
+/// The services that a node hosts, and its zone. Only the node itself changes this record. Within one run of
+/// the node's process, a record with a higher `version` completely replaces one with a lower. The encoded
+/// size must not exceed `options::max_registration_bytes`.
 struct registration {
   std::uint64_t version = 0;
-  std::string zone;  // empty: unknown
+  std::string zone;  // at most 64 bytes; empty if unknown
   std::vector<service_entry> services;
   friend bool operator==(const registration&, const registration&) = default;
 };
 
-/// What a node says of itself and seldom changes. Never changed once made, so that all who carry it share it.
+/// Rarely changing data that a node publishes about itself. Instances are immutable, so that updates and
+/// member lists can share them.
 struct attributes {
   std::string name;  // 1 to 64 bytes, unique in the cluster
   endpoint address;
-  /// Peers that it sees packets lost to or from; at most `max_lossy_peers`, ascending.
+  /// The peers to which this node sees packet loss, in ascending order. At most `max_lossy_peers`.
   std::vector<node_id> lossy_peers;
   friend bool operator==(const attributes&, const attributes&) = default;
 };
 std::shared_ptr<const attributes> make_attributes(std::string name, endpoint address,
-                                                  std::vector<node_id> lossy = {});
+                                                  std::vector<node_id> lossy_peers = {});
 
-/// One fact about one node, as it travels in gossip and in syncs. Mode, lag and attributes are its
-/// owner's, and the same wherever epoch and incarnation are the same.
+/// The state of one member, as sent in gossip packets and full state exchanges. Only the member itself sets
+/// `mode`, `worker_lag` and `attributes`, so they are identical in all updates with the same epoch (process
+/// start time) and incarnation number.
 struct update {
   identity subject;
   std::uint64_t incarnation = 0;
   membership::state state = membership::state::alive;
   membership::mode mode = membership::mode::joining;
-  std::uint8_t worker_lag = 0;       // how far its dispatcher lags: 0 (not at all) to `max_worker_lag`
-  std::uint8_t reporter_health = 0;  // the accuser's local health when it said so: 0 is healthy
-  node_id reporter;                  // who says so; 0 unless state is suspect or dead
+  /// The scheduling delay of the member's workers, from 0 (negligible) to `max_worker_lag` (no progress).
+  std::uint8_t worker_lag = 0;
+  std::uint8_t reporter_health = 0;  // how unhealthy `reporter` considers itself; 0 is healthy
+  node_id reporter;  // The member that reported `subject` as suspect or dead, or 0 if `state` is neither.
   std::shared_ptr<const membership::attributes> attributes;
   std::uint64_t registration_version = 0;
-  std::shared_ptr<const membership::registration>
-      registration;  // null where the receiver is likely to have it
+  /// The member's services and zone. Null if the receiver probably has `registration_version` already, or if
+  /// the data is too large for a packet.
+  std::shared_ptr<const membership::registration> registration;
 
-  /// Compares what the pointers point to.
-  friend bool operator==(const update& one, const update& other);
+  /// Compares `attributes` and `registration` by value.
+  friend bool operator==(const update& lhs, const update& rhs);
 };
 
 enum class packet_kind : std::uint8_t { ping = 0, ping_request = 1, ack = 2, nack = 3, gossip = 4 };
@@ -79,30 +86,32 @@ enum class packet_kind : std::uint8_t { ping = 0, ping_request = 1, ack = 2, nac
 struct packet {
   packet_kind kind = packet_kind::gossip;
   identity from;
-  endpoint from_address;        // where `from` listens: the UDP source may be another socket
-  std::uint64_t sequence = 0;   // ping, ping_request, ack, nack: chosen by whoever pings first
-  identity target;              // ping, ping_request: who must answer
-  endpoint target_address;      // ping_request: where the target listens
-  std::uint64_t digest = 0;     // ping, ack: order-independent hash of what the sender holds settled
-  std::vector<update> updates;  // piggybacked
-  identity receiver;  // whom it is for; not in the packet, but what seals it binds it to its receiver
+  endpoint from_address;        // the sender's listening address; the UDP source address may differ
+  std::uint64_t sequence = 0;   // matches an ack or a nack to its ping or ping request
+  identity target;              // the member being probed
+  endpoint target_address;      // in a ping request, the address of `target`
+  std::uint64_t digest = 0;     // in a ping or an ack, an order-independent hash of the sender's live members
+  std::vector<update> updates;  // piggybacked updates
+  identity receiver;            // not transmitted, but encryption binds the packet to this receiver
 };
 
-/// Bounds of one value on the wire; the codec refuses what is beyond them.
+/// Limits on the values in a message. The codec rejects messages that exceed them.
 inline constexpr std::size_t max_services = 1024;
 inline constexpr std::uint32_t max_weight = 10'000;
 inline constexpr std::uint8_t max_worker_lag = 3;
 inline constexpr std::size_t max_lossy_peers = 8;
 
-/// Upper bounds of what a value takes on the wire, in bytes (idl/troupe/gossip.capnp). A packet takes at
-/// most `packet_overhead_bytes` and the sum over its updates.
+/// An upper bound on the encoded size of a packet without its updates, in bytes. The `size_bound` functions
+/// below return an upper bound for a whole value; for a packet, that is this constant plus the bounds of its
+/// updates.
 inline constexpr std::size_t packet_overhead_bytes = 128;
-std::size_t size_bound(const registration& document);
-std::size_t size_bound(const update& what);
-std::size_t size_bound(const packet& what);
+std::size_t size_bound(const registration& value);
+std::size_t size_bound(const update& value);
+std::size_t size_bound(const packet& value);
 
-/// True when all lengths and numbers of a document are within the bounds above.
-bool is_within_limits(const registration& document);
-bool is_within_limits(const attributes& what);
+/// Returns true if all fields are valid and within their limits, such as `max_services` and
+/// `max_lossy_peers`.
+bool is_within_limits(const registration& value);
+bool is_within_limits(const attributes& value);
 
 }  // namespace troupe::membership

@@ -1,8 +1,8 @@
-// What can be tuned in the membership state machine. What each option is, and its bounds, stands in `list`;
-// here is what raising it does and where its number comes from.
+// Options of the membership protocol (SWIM with Lifeguard). The comments explain the trade-offs and the
+// source of each default; the bounds are in framework/docs/reference/options.md.
 //
-// The defaults are memberlist's for a data centre, where not said otherwise. `local()` is for clusters on
-// one machine: packets are quick there, and people watch.
+// Unless noted otherwise, the defaults are those of memberlist's LAN configuration. N is the number of live
+// members.
 #pragma once
 
 #include <cstddef>
@@ -14,137 +14,165 @@
 namespace troupe::membership {
 
 struct options {
-  /// Longer saves packets and detects crashes later in proportion. SWIM's and memberlist's 1 s.
+  /// The protocol period, in which a node probes one peer. Raising it saves packets and delays failure
+  /// detection proportionally. SWIM and memberlist also use 1 s.
   duration probe_interval = 1s;
 
-  /// Between `min_probe_timeout` and this, the timeout adapts to the peer's round trip (smoothed + 4 x
-  /// deviation, as TCP does, RFC 6298). A lower ceiling asks others earlier and costs packets, not false
-  /// deaths: the verdict falls at the end of the period.
+  /// The maximum time to wait for the ack to a ping before asking other peers to ping the target. Between
+  /// `min_probe_timeout` and this value, the timeout adapts to the peer's round-trip time (smoothed + 4 x
+  /// deviation, as in RFC 6298). Lowering it costs packets but causes no false positives, because a probe
+  /// fails only at the end of `probe_interval`.
   duration max_probe_timeout = 500ms;
 
-  /// More survive more loss: with a third of all packets lost, 3 of them bring a false suspicion from 56% to
+  /// The number of peers asked to ping a target that did not ack. Raising it tolerates more packet loss. If a
+  /// third of all packets are lost, 3 indirect probes reduce the chance of a false suspicion from 56% to
   /// about 9% (SWIM, section 3.1).
   int indirect_probes = 3;
 
-  /// A suspicion lasts alpha x max(1, log10 N) periods when as many others agree as `suspicion_confirmations`
-  /// says, beta times that when nobody does (Lifeguard, section IV-B). Lower detects faster and cries wolf
-  /// more often: Lifeguard's own alpha is 4, but with isolation, trust and three confirmations 2 still buries
-  /// nobody on its grid.
+  /// Scales how long a suspected member has to prove that it is alive (Lifeguard's alpha, section IV-B). If
+  /// enough peers confirm the suspicion, the timeout is `suspicion_multiplier` x max(1, log10 N) probe
+  /// intervals, for N live members. If none does, it is `suspicion_max_timeout_multiplier` times as long.
+  /// Lowering the value detects failures sooner but risks more false positives.
+  ///
+  /// The default is below memberlist's 4. With Troupe's additional safeguards, a value of 2 causes no healthy
+  /// member to be declared dead in the Lifeguard paper's test scenarios.
   double suspicion_multiplier = 2;
 
+  /// The time between gossip rounds while membership updates are queued. Raising it makes updates spread more
+  /// slowly.
   duration gossip_interval = 200ms;
+  /// The number of random peers that receive each gossip round.
   int gossip_fanout = 3;
 
-  /// Raising it survives more loss for more bytes.
+  /// Each node sends each update about `retransmit_multiplier` x log10(N + 1) times. Raising it tolerates
+  /// more packet loss and uses more bandwidth.
   int retransmit_multiplier = 4;
 
-  /// 1,200 is what every IPv6 path carries with tunnels on it (QUIC's figure, RFC 9000, section 14).
+  /// The maximum size of a gossip packet. 1,200 bytes fit any IPv6 path, even through tunnels (QUIC uses the
+  /// same value; RFC 9000, section 14).
   std::size_t max_packet_bytes = 1200;
 
-  /// It repairs what gossip lost; a digest in every ack notices most of that sooner. Where all agree it is
-  /// about half a kilobyte, whatever N.
+  /// The time between full state exchanges with a peer (push-pull syncs), which repair updates that gossip
+  /// lost. Most differences are found sooner, because each ack carries a hash of the member list. If the two
+  /// nodes' lists agree, an exchange costs about half a kilobyte regardless of the cluster size.
   duration push_pull_interval = 30s;
 
-  /// A joiner beyond it is counted in `dropped_members`.
+  /// The maximum size of the member list, including members that are dead or have left. If the list is full
+  /// of live members, new ones are ignored and counted in `dropped_members`.
   std::size_t max_members = 10'000;
 
-  /// A document that does not fit into a packet travels by stream, so larger ones spread slower.
+  /// The maximum encoded size of a node's registration (its list of services and its zone). A registration
+  /// that does not fit into a packet is fetched over TCP, so it spreads more slowly.
   std::size_t max_registration_bytes = 16'384;
 
-  /// Afterwards only its tombstone is left: a partition that lasts longer heals by the seeds only. Serf's
-  /// reconnect timeout.
+  /// How long a dead member stays in the member list and is contacted periodically, as in Serf. After that
+  /// only its tombstone remains, so a longer partition can heal only through the seed nodes.
   duration reconnect_timeout = 24h;
 
-  // Internal: the members below are not options. They exist for tests and the simulator.
+  // The fields below are internal and cannot be set in a configuration. They exist for tests and the
+  // simulator.
 
-  /// The lower bound of the probe timeout, however near the peer is.
+  /// The lower bound of the adaptive probe timeout.
   duration min_probe_timeout = 50ms;
 
-  /// Repeats an unanswered ping over a stream, to distinguish a dead process from packet loss. This costs one
+  /// Retries an unacknowledged ping over TCP, to distinguish a dead process from packet loss. This costs one
   /// connection for each lost ping.
   bool tcp_fallback_pings = true;
 
-  /// If this node's pings are often lost, it repeats unanswered pings until the period ends and retransmits
-  /// updates more often. At 20% packet loss, this prevents seven of eight suspicions.
+  /// If true, a node whose pings are often lost retries unacknowledged pings until the probe interval ends,
+  /// and retransmits updates more often. As a result, far fewer healthy members are suspected
+  /// of having failed on a lossy network.
   bool loss_adaptive_probing = true;
 
-  /// The factor by which an unconfirmed suspicion lasts longer than a confirmed one.
+  /// The factor by which a suspected member's timeout, after which it is declared dead, is longer if no other
+  /// peer confirms the suspicion than if enough peers do.
   double suspicion_max_timeout_multiplier = 6;
   /// The number of peers that must confirm a suspicion for it to have the shortest timeout.
   int suspicion_confirmations = 3;
 
-  /// About this many peers probe a suspect next, instead of their scheduled target. A crash is then confirmed
-  /// after two periods instead of four, without additional packets.
+  /// When a member becomes suspect, about this many peers probe it next, instead of their scheduled target. A
+  /// crash is then confirmed after two probe intervals instead of four, without additional packets.
   int suspicion_witnesses = 4;
 
-  /// An expired suspicion waits this long for others that are about to expire, so that ten crashes cause one
-  /// or two changes instead of ten. Detection may be delayed by this much.
+  /// How long declaring a member dead may wait for other suspicions that are about to expire. Ten
+  /// simultaneous crashes then cause one or two routing changes instead of ten, but detection may be this
+  /// much slower.
   duration death_batch_window = 2s;
 
-  /// Lifeguard's local health multiplier: an unhealthy node slows its probes by a factor of up to 1 + this.
-  /// 8 is the paper's value, and 0 disables it.
+  /// The maximum of Lifeguard's local health score (0 is healthy). A node multiplies its probe interval and
+  /// timeout by 1 + its score. 8 is the paper's value, and 0 disables the slowdown.
   int max_local_health_multiplier = 8;
 
-  /// Lifeguard's nacks: a peer that probes on this node's behalf reports when it gets no ack.
+  /// Lifeguard's nacks: a peer that probes on this node's behalf reports back if it gets no ack.
   bool nacks = true;
-  /// Lifeguard's buddy system: a suspect is the first to be notified of the suspicion.
+  /// Whether a member that is suspected of having failed is the first to be notified of the suspicion
+  /// (Lifeguard's buddy system).
   bool notify_suspect_first = true;
 
-  /// An accuser with a worse health score can neither confirm a suspicion nor declare a death. With a value
-  /// of `max_local_health_multiplier` or more, all accusers are trusted.
+  /// Failure reports are trusted only from members whose Lifeguard health score (0 is healthy) is at most
+  /// this value. Other members can neither confirm a suspicion nor declare a member dead. With a value of
+  /// `max_local_health_multiplier` or more, all members are trusted.
   int max_reporter_health_multiplier = 2;
 
-  /// The number of new suspicions that one accuser may raise per period; 0 means no limit. Further ones are
-  /// counted and ignored. A correct accuser probes one peer per period.
+  /// The number of new suspicions accepted from any one member per probe interval; 0 means no limit. Further
+  /// ones are counted and ignored. A well-behaved member probes only one peer per interval.
   int max_suspicions_per_reporter = 8;
 
-  /// A node that reaches a smaller share of its recent probe targets considers itself isolated. 0 disables
-  /// the check. See isolation.hpp.
+  /// A node assumes that its own network is down (it is "isolated") if it reaches less than this percentage
+  /// of its recent probe targets. It then holds back its suspicions of other members. 0 disables the check.
   int isolation_percent = 30;
 
-  /// A peer is degraded if this many nodes report packet loss to it. 0 disables this. See packet_loss.hpp.
+  /// A peer is marked degraded if this many members report packet loss to it. 0 disables loss reporting.
   int degraded_observers = 3;
 
-  /// The limit on gossip bytes per interval. Updates piggybacked on pings and acks do not count.
+  /// The maximum bytes of gossip sent per `gossip_interval`. Updates piggybacked on pings and acks do not
+  /// count.
   std::size_t max_gossip_bytes = 8192;
 
-  /// The limits on concurrently served state syncs and on their bandwidth. Beyond either, the requester is
-  /// referred to three other nodes, which spreads the load when many nodes join through one seed. One
-  /// second's worth of bytes may accumulate, and the last sync may exceed it.
+  /// Limits on the full state exchanges (syncs) that this node serves: how many run at once, and their
+  /// bandwidth. If either limit is exceeded, the requester is referred to three other members, which spreads
+  /// the load when many nodes join through one seed node. The bandwidth limit allows a burst of one second's
+  /// worth, and a sync in progress may exceed it.
   int max_concurrent_syncs = 16;
   std::size_t sync_bytes_per_second = std::size_t{2} << 20;
 
-  /// The interval between join attempts until a seed responds, with 25% jitter.
+  /// The interval between join attempts until a seed node responds, with 25% jitter.
   duration join_retry_interval = 1s;
 
   /// A leaving node repeats its announcement until this many peers have acknowledged it.
   int leave_fanout = 4;
 
-  /// The limit on tombstones (about 100 bytes each), which keep stale updates from reviving forgotten
-  /// members. The oldest is dropped first; its member may then reappear until a probe fails.
+  /// The maximum number of tombstones (about 100 bytes each), which keep stale updates from reviving removed
+  /// members. If the limit is reached, the oldest is dropped; its member may then reappear until a probe
+  /// fails.
   std::size_t max_tombstones = 10'000;
 
-  /// Contacts dead members and seeds periodically, so that a partitioned cluster merges again.
+  /// If true, contacts dead members and seed nodes periodically, so that a partitioned cluster merges again.
   bool partition_healing = true;
 
-  /// Adds a state digest to acks, which reveals differences within seconds instead of at the next exchange.
+  /// If true, pings and acks are used to compare hashes of the member list, which reveals differences within
+  /// seconds instead of at the next push-pull sync.
   bool digests = true;
 
-  /// The interval between batches of suspicions, refutations, deaths and leaves sent to the router; 0
-  /// disables batching. The first event of a batch is sent at once, and so are joins and changes.
+  /// The minimum interval between batches of membership events sent to the router; 0 disables batching. An
+  /// event after a quiet interval is sent at once, and so are `joined` and `changed` events.
   duration event_interval = 100ms;
 
-  /// For clusters on one machine: crashes are known within about 2 s, at a few packets a second.
+  /// Returns a preset for clusters on one machine. It detects a crash in about 2 s and sends a few packets
+  /// per second.
   static options local();
 
-  /// To compare like with like: SWIM as in the paper (section 4), with a fixed suspicion timeout of
-  /// `suspicion_multiplier` x log10 N periods and nothing of Lifeguard or of what is new here.
+  /// Returns a preset for comparisons that behaves like the SWIM paper (section 4). It has a fixed suspicion
+  /// timeout of `suspicion_multiplier` x log10 N periods, and disables Lifeguard and Troupe's extensions.
   static options swim();
-  /// memberlist 0.5's and serf's, Lifeguard whole, and nothing of what is new here.
+  /// Returns a preset for comparisons that behaves like memberlist 0.5 and Serf. It enables all of Lifeguard
+  /// and disables Troupe's extensions.
   static options memberlist();
 
+  /// Returns the name, bounds and description of each option.
   static option_list<options> list();
-  /// Errors: invalid_argument, naming the option, its value and its bounds.
+  /// Checks all values. Returns `invalid_argument` with the name, value and bounds of the first invalid
+  /// option.
   result<void> validate() const;
 
   friend bool operator==(const options&, const options&) = default;

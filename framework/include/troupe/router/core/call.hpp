@@ -1,4 +1,6 @@
-// What a call asks for, what is recorded of its attempts, and what the router wants done about them.
+// The inputs and outputs of the router's state machine: the description of a call, the response to an
+// attempt, and the actions that the router returns. The state machine does no I/O, so its owner performs the
+// actions.
 #pragma once
 
 #include <cstdint>
@@ -20,83 +22,95 @@
 
 namespace troupe::router {
 
-/// A service's name, interned by the router for its life: an index, dense from 0.
+/// Identifies a service by its index in the router's table of services. The indices are consecutive from 0.
 using service_ref = std::uint32_t;
 
-/// One call, as the stub asks for it: the method and what its interface declares, then what this call wants.
+/// A call as submitted by a client stub: the method, its IDL annotations, and the per-call settings.
 struct call_spec {
   service_ref service = 0;
   method_id method;
   rpc::method_traits traits;
 
-  rpc::trace_context trace;               // with the span that it goes on from, if any
-  double shedding_priority = 1;           // as that has it now
-  time_point deadline{};                  // whatever the traits' timeout
+  rpc::trace_context trace;               // the call's trace and, if it has one, its parent span
+  double shedding_priority = 1;           // in [0, 1]; calls with a lower value are shed first
+  time_point deadline{};                  // absolute; takes precedence over the timeout in `traits`
   std::optional<std::uint64_t> affinity;  // hash of the affinity key
-  node_id pinned_node;                    // 0: any replica; else this node or nobody
-  std::string_view method_name{};         // for people; must outlive the call
-  std::size_t bytes = 0;                  // of its parameters, as they travel
+  node_id pinned_node;                    // the only node that may execute the call; 0 allows any replica
+  std::string_view method_name{};         // for diagnostics; must outlive the call
+  std::size_t bytes = 0;                  // serialized size of the parameters
   std::string_view
-      resumption{};       // with which stream, and why; for people, as above. Empty: it begins one, or none
-  duration chain_age{0};  // since the outermost call of its chain was made; for people
-  /// A hash of the original caller, if this node calls on behalf of one. Each has its own throttle.
+      resumption{};       // describes the stream that this call resumes, if any; must outlive the call
+  duration chain_age{0};  // time since the outermost call that led to this one started; for diagnostics
+  /// If this call is made while handling another call, a hash that identifies the client that started the
+  /// chain of calls. Client-side throttling treats each such client separately.
   std::uint64_t origin = 0;
 };
 
-/// One attempt in a call's history: what errors and `explain` print.
+/// One attempt in a call's history, as shown in errors and by `troupe explain`.
 struct attempt_record {
   node_id node;
-  double score = 0;  // at the pick; lowest wins
+  double score = 0;  // the replica's score when it was picked; lower is better
   time_point started{};
-  time_point ended{};  // == started while under way
+  time_point ended{};  // equal to `started` while the attempt is in flight
   retry::attempt_outcome outcome =
-      retry::attempt_outcome::never_sent;  // while under way: lost, as far as anybody knows
+      retry::attempt_outcome::never_sent;  // equal to `lost` until the attempt ends
   troupe::code code = troupe::code::ok;
-  std::string note;  // "overloaded", "connection lost", ...; empty on the hot path
+  std::string note;  // the failure detail, such as "overloaded"; empty on success
 };
 
-// What the router wants done.
-struct send_attempt {  // restamp the envelope and hand it to the link to `to`
+// The router's state machine does no I/O. It returns the following actions for its caller to perform.
+
+/// Tells the router's owner to send the call's request to node `to`, with the request's header updated for
+/// this attempt.
+struct send_attempt {
   call_id call;
   attempt_id attempt;
   node_id to;
-  std::uint8_t number = 1;               // 1 for the first attempt; one that bounced does not count
-  duration remaining{0};                 // > 0
-  std::uint32_t redirect_threshold = 0;  // with so many requests there already, it is to come back; 0: never
+  std::uint8_t number = 1;  // counts from 1; skips attempts that a busy replica handed back
+  duration remaining{0};    // time until the deadline; always positive
+  /// The replica returns the request unexecuted (a redirect) if it already has this many requests queued or
+  /// running. 0 disables redirects.
+  std::uint32_t redirect_threshold = 0;
 };
-struct cancel_attempt {  // tell `to` that nobody waits any more
+/// Notify node `to` that the attempt's response is no longer needed.
+struct cancel_attempt {
   attempt_id attempt;
   node_id to;
 };
-struct finish {  // `history(call)` is readable until the actor's next call in here
+/// An action that tells the router's owner to complete the call with a response or an error. The call's
+/// attempt history stays readable until the next router method is invoked.
+struct finish {
   call_id call;
-  attempt_id winner;  // whose answer is the result; 0 when `failure` is
+  attempt_id winner;  // the attempt whose response is the result; 0 if the call ended with `failure`
   error failure;
-  rpc::retry_advice advice = rpc::retry_advice::may_retry;  // of the replica whose refusal ended the call
+  rpc::retry_advice advice = rpc::retry_advice::may_retry;  // whether the caller may retry a failed call
 };
-struct dial {  // a link to this node is wanted; report link_up or link_down
+/// Connect to node `to`, and report to the router whether that succeeded.
+struct dial {
   node_id to;
 };
-struct disconnect {  // the link to this node is not wanted any more; nothing is under way on it
+/// Close the connection to node `to`. It is no longer needed and has no attempts in flight.
+struct disconnect {
   node_id to;
 };
-struct probe {  // ask `to` how busy the service is there; report load_told. An answer that never comes is
-                // fine
+/// Query node `to` for the service's load, and pass the response to the router. A lost probe is harmless.
+struct probe {
   node_id to;
   service_ref service = 0;
 };
 using action = std::variant<send_attempt, cancel_attempt, finish, dial, disconnect, probe>;
 using actions = std::vector<action>;
 
-/// What came back for one attempt.
+/// A replica's response to one attempt.
 struct attempt_response {
-  retry::attempt_outcome outcome = retry::attempt_outcome::responded;  // answered, refused or bounced
-  troupe::code code = troupe::code::ok;  // of the application (answered) or of the refusal
-  std::string_view message;              // of a refusal
+  /// Only the values `responded`, `rejected` and `redirected` are valid here.
+  retry::attempt_outcome outcome = retry::attempt_outcome::responded;
+  troupe::code code = troupe::code::ok;  // the handler's status, or the status of the rejection
+  std::string_view message;              // the reason for a rejection
   const rpc::load_report* load = nullptr;
-  rpc::retry_advice advice = rpc::retry_advice::may_retry;  // of a refusal
-  node_id from{};                                           // who says so; 0: whoever was asked
-  node_id owner{};  // of the virtual actor that was called, where a refusal names it
+  rpc::retry_advice advice = rpc::retry_advice::may_retry;  // set by a rejection
+  node_id from{};   // the responding node, which must be the attempt's node; 0 disables that check
+  node_id owner{};  // if the wrong node got a virtual actor's call, the node that owns the actor
 };
 
 }  // namespace troupe::router

@@ -1,5 +1,6 @@
-// How the life of a call is bounded, and what its two inner modules may do. What each option is, and its
-// bounds, stands in `list`; the policy of all services is among the node's own options.
+// Options of the client-side router (section `routing`), including load balancing, retries and per-service
+// overrides. `list()` returns the description and bounds of each option. See
+// framework/docs/reference/options.md.
 #pragma once
 
 #include <cstdint>
@@ -20,52 +21,62 @@ namespace troupe::router {
 struct options {
   balancing::options balancing;
   retry::options retry;
-  balancing::policy_kind policy = balancing::policy_kind::dynamic_score;  // of services that name none
-  std::map<std::string, service_options, std::less<>> services;           // by name
+  balancing::policy_kind policy = balancing::policy_kind::dynamic_score;  // the default load-balancing policy
+  std::map<std::string, service_options, std::less<>> services;           // overrides, keyed by service name
 
-  // About 300 bytes each, when used.
+  // The limit on outgoing calls in flight. Further calls fail immediately with RESOURCE_EXHAUSTED. The state
+  // of a call takes about 300 bytes, which are allocated only when needed.
   std::uint32_t max_calls = 262'144;
 
-  // Calls wait for a connection that is full until their deadline, as large ones do when many start together.
+  // The limit on the total parameter size of calls that are waiting because the connections' send buffers are
+  // full, which happens when many large calls start together. A call that fits within the limit waits until
+  // its deadline. Other calls fail immediately with RESOURCE_EXHAUSTED.
   std::size_t max_pending_bytes = 256u << 20;
 
-  // Long enough for gossip to bring the news of a node that has just started.
+  // How long a call waits if its service has no known replica. The default gives gossip enough time to
+  // announce a node that has just started.
   duration wait_for_ready_timeout = 2s;
 
-  // More where that would leave a replica to nobody. Calls with an affinity key, or for one node, go beyond
-  // it.
+  // The number of replicas per service that this node connects to (subsetting), or 0 for all. The subset is
+  // enlarged if some replica would otherwise have no caller. Calls with an affinity key or a pinned node may
+  // go outside the subset.
   std::uint32_t aperture = 256;
 
-  // Each such move is a gap of a round trip, and a request: a thousand at once would be a burst.
+  // The period over which open streams are moved to a newly added replica, or 0 to disable rebalancing. Each
+  // move costs a request and pauses the stream for a round trip, so moves are spread out to avoid a burst.
   duration stream_rebalance_window = 30s;
 
   // How long calls with an affinity key, and the first calls to a service, wait for replicas that are still
-  // connecting for the first time. Connecting within a data centre takes under 1 ms.
+  // connecting for the first time. Connecting within a data center takes under 1 ms.
   static constexpr duration connect_wait_timeout = 50ms;
 
   // Internal: the members below are not options. They exist for tests and the simulator.
 
-  // A safe attempt that is older than clamp(stall_hedge_p99_multiplier * p99, min_stall_hedge_delay,
-  // remaining / 3) gets one backup elsewhere. Lower p99 multiples cut the tail and cost load (Dean and
-  // Barroso, "The Tail at Scale", 2013).
+  // An idempotent call that seems stuck is also sent to another replica (a stall hedge). That happens after
+  // `stall_hedge_p99_multiplier` times the method's p99 latency, but no sooner than `min_stall_hedge_delay`,
+  // and normally within a third of the time to the deadline. A lower multiplier reduces tail latency but adds
+  // load (Dean and Barroso, "The Tail at Scale", 2013).
   double stall_hedge_p99_multiplier = 4;
   duration min_stall_hedge_delay = 20ms;
-  duration default_stall_hedge_delay =
-      1s;  // the threshold until a round trip of the method has been measured
+  /// How long a call waits before it is considered stuck and is also sent to another replica, as long as the
+  /// method's latency has not been measured.
+  duration default_stall_hedge_delay = 1s;
 
-  // The longest reconnect backoff.
+  // The upper bound of the exponential backoff between connection attempts.
   duration max_reconnect_backoff = 5s;
 
-  // What holds for one service, its own options or those of all.
+  // The effective settings of one service: its overrides if it has any, and the defaults otherwise.
   balancing::policy_kind policy_of(std::string_view service) const;
   bool has_own_policy(std::string_view service) const;
   std::uint32_t aperture_of(std::string_view service) const;
-  /// REQUIRES: `validate` has agreed.
+  /// Returns the load balancing options of `service`, with its overrides applied. REQUIRES: `validate()` has
+  /// succeeded.
   balancing::options balancing_options_of(std::string_view service) const;
   retry::options retry_options_of(std::string_view service) const;
 
   static option_list<options> list();
-  /// Errors: invalid_argument naming the option, its value and its bounds.
+  /// Returns `invalid_argument` if an option is out of bounds. The message gives the option's name, value and
+  /// bounds.
   result<void> validate() const;
 };
 

@@ -1,12 +1,13 @@
-// The calls that a node remembers, to tell later who got each attempt, why, and what came of it.
+// A bounded in-memory log of recent outgoing calls. It records which replica received each attempt, why it
+// was picked, and the outcome.
 //
-// Nearly every call goes well at once and is of no interest a moment later. Kept are those that failed, took
-// more than one attempt, were answered with an error, went on with a stream or were slow, and of the rest
-// those of one trace in 64, to compare with: the same traces at every node. Each reason has a store of its
-// own, so that a flood of one kind does not wash away the others.
+// Most calls succeed on the first attempt and are not recorded. The log keeps calls that failed, needed
+// several attempts, returned an error, resumed a stream or were slow. For comparison, it also keeps the calls
+// of one trace in 64, and every node samples the same traces. Each reason has its own ring buffer, so a flood
+// of one kind does not evict the others.
 //
-// Keeping one is O(1), and reuses the storage of the one that goes. Finding one looks at all: people ask
-// rarely.
+// Adding a call is O(1) and reuses the storage of the evicted entry. Queries are rare, so they scan all
+// entries.
 #pragma once
 
 #include <array>
@@ -24,93 +25,101 @@
 
 namespace troupe::router {
 
-/// One attempt, with what was known when its replica was chosen.
+/// One attempt of a recorded call, with the load balancer's data at the time of the pick.
 struct recorded_attempt {
   attempt_id id;
   attempt_record record;
-  std::string name;     // of the node, which may be gone by now
-  std::string address;  // empty: this node itself
-  /// The score's terms at the pick; empty where only their sum was kept: of first attempts, but for sampled
-  /// calls.
+  std::string name;     // the node's name, copied because the node may leave the cluster
+  std::string address;  // empty for the local node
+  /// The terms that made up the replica's load-balancing score when the replica was picked. Empty for a first
+  /// attempt, unless the call's trace was sampled.
   std::vector<balancing::term> terms;
-  std::uint32_t candidates = 0;  // that were compared; 0: not known
-  double runner_up_score = 0;    // the next best score; 0: there was none
+  std::uint32_t candidates = 0;  // number of replicas compared; 0 if unknown
+  double runner_up_score = 0;    // the second-best score; 0 if there was none
 };
 
 struct recent_call {
   enum class reason : std::uint8_t { failed, retried, error_response, resumed, slow, sampled, tapped };
 
   call_id id;
-  rpc::trace_context trace;  // with the span that it goes on from: of an attempt elsewhere; 0: it began it
+  rpc::trace_context trace;  // includes the parent span, which is 0 if this call started the trace
   std::string service;
-  std::string method;  // its name, or its number
-  std::string policy;  // by which replicas were chosen when the call ended
+  std::string method;  // the method's name, or its ordinal if the name is unknown
+  std::string policy;  // the load-balancing policy in effect when the call ended
   rpc::idempotency idempotency = rpc::idempotency::none;
-  bool pinned = false;  // only one node might answer
+  bool pinned = false;  // the caller required one specific node
   time_point started{};
-  duration chain_age{0};  // then, since the outermost call of its chain was made
+  duration chain_age{0};  // time between the start of the outermost call and the start of this one
   duration elapsed{0};
   duration timeout{0};
-  troupe::code code = code::ok;  // of the answer, or of the failure
-  std::string message;           // of the failure
-  std::string resumption;        // with which stream, and why; empty: with none
+  troupe::code code = code::ok;  // the status of the response or of the failure
+  std::string message;           // the error message, if the call failed without a response
+  std::string resumption;        // describes the stream that this call resumed; empty if there was none
   reason record_reason = reason::sampled;
-  std::uint64_t sequence = 0;  // ascending by the end of the call
+  std::uint64_t sequence = 0;  // increases in the order in which calls end
 
   std::span<const recorded_attempt> attempts() const { return {attempt_storage.data(), attempt_count}; }
-  /// Why the attempt's replica was chosen: "lowest of 5 scores, next 0.41", "round_robin among 3".
+  /// Explains why the attempt's replica was picked, for example "lowest of 5 scores, next 0.41".
+  /// REQUIRES: `attempt < attempt_count`.
   std::string pick_reason(std::size_t attempt) const;
-  /// sequel_text of that attempt.
+  /// Explains why the call was or was not retried after the attempt.
+  /// REQUIRES: `attempt < attempt_count`.
   std::string next_step(std::size_t attempt) const;
 
-  std::vector<recorded_attempt> attempt_storage;  // at least `count`
+  std::vector<recorded_attempt> attempt_storage;  // only the first `attempt_count` entries are valid
   std::size_t attempt_count = 0;
 };
 
-/// "failed", "multiple attempts", "error response", "resumed stream", "slow", "sampled",
-/// "tapped".
+/// Returns the display name of a reason, such as "failed" or "multiple attempts".
 std::string_view to_string(recent_call::reason value);
 
-/// Calls that somebody is looking at, of which all are kept.
+/// A temporary filter for watching calls live. While a tap is open, every call that matches it is recorded,
+/// including ordinary successful calls.
 struct tap {
-  std::string service, method;  // empty: any
+  std::string service, method;  // an empty string matches everything
   duration min_duration{0};
   auto operator<=>(const tap&) const = default;
 };
 
+/// The log of recent calls. Not thread-safe. The entries that queries return may be overwritten by the next
+/// `add`.
 class recent_calls {
  public:
-  static constexpr std::size_t max_per_reason = 1024;  // of each reason
+  static constexpr std::size_t max_per_reason = 1024;
 
-  /// The place of the next one, to be filled in; what stood there is forgotten.
-  recent_call& add(recent_call::reason why);
-  /// For the next two seconds; beyond 16 at once it does nothing.
-  void open_tap(tap wanted, time_point now);
-  bool is_tapped(std::string_view service, std::string_view method, duration took, time_point now) const {
-    return now < tapped_until_ && matches_tap(service, method, took, now);
+  /// Returns an entry for the caller to fill in. If the buffer for `reason` is full, its oldest entry is
+  /// reused.
+  recent_call& add(recent_call::reason reason);
+  /// Records every call that matches `filter` for the next two seconds. Calling this again renews the filter.
+  /// A new filter is ignored if 16 are already active.
+  void open_tap(tap filter, time_point now);
+  bool is_tapped(std::string_view service, std::string_view method, duration elapsed, time_point now) const {
+    return now < tapped_until_ && matches_tap(service, method, elapsed, now);
   }
-  /// Null where it was not kept, or has made room since.
+  /// Returns null if the call was not recorded or has been evicted.
   const recent_call* find(call_id call) const;
-  /// Newest first, at most `most`; of all services where `service` is empty.
-  std::vector<const recent_call*> list(std::string_view service, std::size_t most) const;
-  /// Those of a trace, in the order of their ends.
-  std::vector<const recent_call*> find_by_trace(const rpc::trace_context& which) const;
-  /// Those after the one of that order, at most `most`, in the order of their ends.
-  std::vector<const recent_call*> since(std::uint64_t order, std::size_t most) const;
+  /// Returns up to `limit` calls to `service`, newest first. An empty `service` matches all services.
+  std::vector<const recent_call*> list(std::string_view service, std::size_t limit) const;
+  /// Returns the calls that belong to `trace`, in the order in which they ended.
+  std::vector<const recent_call*> find_by_trace(const rpc::trace_context& trace) const;
+  /// Returns up to `limit` calls whose `sequence` is greater than `after_sequence`, in the order in which
+  /// they ended.
+  std::vector<const recent_call*> since(std::uint64_t after_sequence, std::size_t limit) const;
 
  private:
-  /// In the order of their ends.
-  template <class Which>
-  std::vector<const recent_call*> collect(Which which) const;
-  bool matches_tap(std::string_view service, std::string_view method, duration took, time_point now) const;
+  /// Returns the calls that satisfy `predicate`, in the order in which they ended.
+  template <class Predicate>
+  std::vector<const recent_call*> collect(Predicate predicate) const;
+  bool matches_tap(std::string_view service, std::string_view method, duration elapsed, time_point now) const;
 
-  using circle = ring_buffer<recent_call>;
-  /// By the reason.
-  std::array<circle, 7> kept_{circle(max_per_reason), circle(max_per_reason), circle(max_per_reason),
-                              circle(max_per_reason), circle(max_per_reason), circle(max_per_reason),
-                              circle(max_per_reason)};
-  std::uint64_t added_ = 0;
-  std::map<tap, time_point> taps_;  // until then
+  using call_ring = ring_buffer<recent_call>;
+  /// One buffer for each `recent_call::reason`.
+  std::array<call_ring, 7> buffers_{call_ring(max_per_reason), call_ring(max_per_reason),
+                                    call_ring(max_per_reason), call_ring(max_per_reason),
+                                    call_ring(max_per_reason), call_ring(max_per_reason),
+                                    call_ring(max_per_reason)};
+  std::uint64_t last_sequence_ = 0;
+  std::map<tap, time_point> taps_;  // expiry time of each active filter that selects extra calls to record
   time_point tapped_until_{};
 };
 

@@ -1,8 +1,9 @@
-// What may be chosen for one service: its policy, its aperture, and weights of the score and other options of
-// balancing and retry that differ from the others'.
+// Per-service overrides of the routing options: the load-balancing policy, the number of replicas to connect
+// to (`aperture`), the score weights, and any option in the `balancing` and `retry` sections.
 //
-// It comes from four places. An order to a running node goes before the node's options (which the cluster
-// file writes), these before what the interface's author declared, and that before options::policy.
+// Settings come from four sources. In order of decreasing precedence, these are runtime overrides, the node's
+// per-service options (which the cluster file sets), the interface's IDL annotations, and defaults such as
+// `options::policy`.
 #pragma once
 
 #include <cstdint>
@@ -19,57 +20,62 @@
 
 namespace troupe::router {
 
-/// The weight of one term of the score, by the term's name (troupe/balancing/score.hpp); >= 0.
+/// The weight of one term of the load-balancing score. troupe/balancing/score.hpp lists the terms. The weight
+/// must not be negative.
 struct weight_setting {
   std::string term;
   double weight = 0;
 };
 
 struct service_options {
-  std::optional<balancing::policy_kind> policy;  // none: as it is
-  std::vector<weight_setting> weights;           // of other terms: as they are
-  std::optional<std::uint32_t> aperture;         // as options::aperture; none: as it is
-  std::vector<option_setting>
-      overrides;  // "balancing.slow_start_window", "retry.max_attempts"; later ones count
+  std::optional<balancing::policy_kind> policy;  // overrides the load-balancing policy, if set
+  std::vector<weight_setting> weights;           // score weights to override; the others are unchanged
+  std::optional<std::uint32_t> aperture;         // overrides the number of replicas to connect to, if set
+  /// Other options by full name, such as "retry.max_attempts". Later entries override earlier ones.
+  std::vector<option_setting> overrides;
 
-  /// Changes one by its name: an option of `list`, a term of the score (a weight), or an option of the
-  /// sections balancing and retry with the section before it. Errors: invalid_argument, for a name that is
-  /// none, with what was probably meant, and for a value out of its bounds.
-  result<void> set(std::string_view written, std::string_view value);
+  /// Sets one option. `option_name` is "policy", "aperture" (the number of replicas to connect to), the name
+  /// of a term of the load-balancing score (to set its weight), or a full name such as "retry.max_attempts".
+  /// Returns `invalid_argument` if the value is out of bounds or the name is unknown. In the latter case, the
+  /// message suggests a similar name.
+  result<void> set(std::string_view option_name, std::string_view value);
 
-  /// The options of all services with what is said here changed. Errors: invalid_argument, for what `set`
-  /// would refuse, and for options that do not fit together.
-  result<balancing::options> apply_to(const balancing::options& all) const;
-  result<retry::options> apply_to(const retry::options& all) const;
+  /// Returns `defaults` with these overrides applied. Returns `invalid_argument` if an override is invalid,
+  /// or if the resulting options are inconsistent.
+  result<balancing::options> apply_to(const balancing::options& defaults) const;
+  result<retry::options> apply_to(const retry::options& defaults) const;
 
-  /// Policy and aperture.
+  /// Returns the names, bounds and help texts of the options `policy` and `aperture`.
   static option_list<service_options> list();
 };
 
-/// All names that service_options::set takes.
+/// Returns all names that `service_options::set` accepts.
 std::vector<std::string> settable_option_names();
 
-/// A service's name and its options in one line: "shop.Cart:policy=consistent_hash,aperture=64,load=.5".
-/// Errors: invalid_argument, saying which part means nothing and what there is.
+/// A service's name and its overrides.
 struct named_service_options {
   std::string service;
   service_options options;
 };
+/// Parses a line such as "shop.Cart:policy=consistent_hash,aperture=64,load=.5". Returns `invalid_argument`
+/// if the syntax, a name or a value is invalid.
 result<named_service_options> parse_service_options(std::string_view text);
-/// The same line, from the options.
-std::string format_service_options(const named_service_options& of);
+/// Formats the options in the syntax that `parse_service_options` accepts.
+std::string format_service_options(const named_service_options& named);
 
-/// The parts of such a line, not yet looked at.
+/// A line such as "shop.Cart:aperture=64", split into the service name and its option names and values. The
+/// options have not been validated yet.
 struct service_line {
   std::string service;
   std::vector<option_setting> settings;
 };
-/// Errors: invalid_argument, for a line that is not SERVICE:KEY=VALUE,...
+/// Splits `text` into a service name and its settings. Returns `invalid_argument` if `text` does not have the
+/// form SERVICE:KEY=VALUE,...
 result<service_line> parse_service_line(std::string_view text);
 
-/// `all` with those weights changed. Errors: invalid_argument, for a term that is none, listing the terms,
-/// and for weights that balancing::options::validate refuses.
-result<balancing::options> with_weights(const balancing::options& all,
+/// Returns `defaults` with the given score weights applied. Returns `invalid_argument` if a term is unknown,
+/// or if the result fails `balancing::options::validate`.
+result<balancing::options> with_weights(const balancing::options& defaults,
                                         const std::vector<weight_setting>& weights);
 
 }  // namespace troupe::router

@@ -1,4 +1,5 @@
-// How much repeating is allowed. What each option is, and its bounds, stands in `list`.
+// Options for retries, hedging and client-side throttling (section `retry`). `list()` returns the description
+// and bounds of each option. See framework/docs/guides/retries.md.
 #pragma once
 
 #include <cstdint>
@@ -9,46 +10,51 @@
 
 namespace troupe::retry {
 
-/// The terms of one budget (budget.hpp), in attempts.
+/// The parameters of the token bucket behind a retry or hedge budget. One token pays for one attempt.
 struct budget_params {
   double per_call = 0;
   double per_second = 0;
   double initial = 0;
   double max_balance = 0;
-  duration half_life = duration::max();  // how long the calls' earnings last
+  duration half_life = duration::max();  // how quickly the tokens earned by calls decay
 };
 
 struct options {
-  // More hardly ever helps: what three replicas refused, the fourth refuses too. Where they all fell silent,
-  // there is one more.
+  // The limit on attempts per call, including the first. Higher values rarely help, because a request that
+  // three replicas rejected is usually rejected by a fourth. A call gets one extra attempt if none of its
+  // attempts is in flight on a responsive replica, unless the limit is 1 or `max_attempts_limit`.
   std::uint32_t max_attempts = 3;
   static constexpr std::uint32_t max_attempts_limit = 8;
 
-  // The budget of a service (budget.hpp), in attempts. A tenth of the traffic may be repeats.
+  // The number of tokens that each call adds to its service's retry budget, in [0, 1]. With the default,
+  // retries may increase the traffic by 10%.
   double budget_ratio = .1;
-  // The half-life of the tokens that calls earn. A service that was healthy for an hour therefore enters an
-  // outage with retries for half a second's calls, not for an hour's.
+  // The half-life of the retry tokens that calls earn. Because tokens decay, a service that was healthy for
+  // an hour cannot spend an hour's worth of retries at the start of an outage.
   static constexpr duration budget_half_life = 5s;
 
-  bool throttle = true;  // see throttle.hpp
+  bool throttle = true;  // reject calls locally while the replicas shed more than half of them
 
-  // They draw on the budget above as well. "The Tail at Scale" gets nearly all of the gain with 2%.
+  // The fraction of calls that may be hedged, in [0, 0.1]. Hedges are also charged to the retry budget. Dean
+  // and Barroso ("The Tail at Scale", 2013) found that hedging 2% of calls gives nearly all of the benefit.
   double hedge_budget_ratio = .02;
 
-  // Internal: the members below are not options. They exist for tests and the simulator.
+  // Internal: users cannot configure the members below. Only tests and the simulator change them.
 
-  double budget_per_second = 1;  // earned over time, so that a service with few calls can retry
-  double initial_budget = 100;   // the starting balance; it decays like earned tokens
-  double max_budget = 1000;      // the largest balance
+  /// Tokens added to the retry budget per second, so that calls to a rarely used service can still be
+  /// retried.
+  double budget_per_second = 1;
+  double initial_budget = 100;  // the retry tokens at startup; they decay like earned tokens
+  double max_budget = 1000;     // the most tokens that the retry budget can hold
 
-  // Full jitter: the k-th wait is uniform in [0, base * 2^(k-1)), base = clamp(p50, min_initial_backoff,
-  // max_initial_backoff).
+  // The bounds of the initial retry backoff, which is the median latency clamped to this range. The backoff
+  // doubles with each further retry, and the actual delay is uniformly random between 0 and the backoff (full
+  // jitter).
   duration min_initial_backoff = 5ms;
   duration max_initial_backoff = 50ms;
 
-  // A replica that is starting, restarting or draining refuses without a fault of its own. With nobody else
-  // to go to, the k-th wait for it is uniform in [0, min(initial_unavailable_backoff * 2^(k-1),
-  // max_unavailable_backoff)).
+  // The backoff for a replica that rejects calls because it is starting, restarting or draining. The k-th
+  // delay is uniform in [0, min(initial * 2^(k-1), max)).
   duration initial_unavailable_backoff = 5ms;
   duration max_unavailable_backoff = 200ms;
 
@@ -58,7 +64,8 @@ struct options {
   budget_params hedge_budget() const { return {hedge_budget_ratio, 0, 1, 20}; }
 
   static option_list<options> list();
-  /// Errors: invalid_argument naming the option, its value and its bounds.
+  /// Returns `invalid_argument` if an option is out of bounds. The message gives the option's name, value and
+  /// bounds.
   result<void> validate() const;
 };
 

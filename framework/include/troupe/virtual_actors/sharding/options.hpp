@@ -1,4 +1,5 @@
-// How the virtual actors of a service are kept: service_config::actors, whose list has the bounds.
+// Options for a virtual actor service: consistency, leases, rebalancing and memory limits. Set them in
+// `service_config::actors`, or as the per-service options `hosting.actors.*`. See guides/virtual-actors.md.
 #pragma once
 
 #include <cstdint>
@@ -7,20 +8,24 @@
 
 namespace troupe {
 
-/// What holds of one key while nodes are wrong about each other. In every mode, a retried idempotent write
-/// is not linearizable: it can run again after a later write and overwrite that one.
+/// The guarantee for calls to one key while nodes disagree about membership, as in a network partition. In
+/// every mode, a retried idempotent write is not linearizable: it can run again after a later write and
+/// overwrite it.
 enum class consistency : std::uint8_t {
-  /// For caches: each replica goes by its own view, and needs no store in common with the others.
+  /// No consistency guarantee; intended for caches. Each replica computes the owner of a key from its own
+  /// list of cluster members, so the replicas do not need a shared store.
   none,
-  /// Calls that save are linearizable. One that only reads may get a former owner's answer, until that has
-  /// read the directory again.
+  /// Calls that save state are linearizable. A read-only call may get a stale response from the actor's
+  /// previous owner, until that replica next reads the ownership table (the shard directory) from the store.
   fence,
-  /// All calls are linearizable, while no clock runs a tenth faster than another. Nothing is answered
-  /// without the store.
+  /// All calls are linearizable, provided that no clock runs more than 10% faster than another. No call
+  /// succeeds while the store is unreachable.
   lease,
 };
 
-/// What a node does that reaches less than half of the members it knew.
+/// Whether a node rejects or serves virtual actor calls while it is on the minority side of a network
+/// partition, that is, while it can reach fewer than half of the known members. Under `consistency::none`, it
+/// always serves them.
 enum class minority_policy : std::uint8_t { reject, serve };
 
 }  // namespace troupe
@@ -30,17 +35,23 @@ namespace troupe::sharding {
 struct options {
   troupe::consistency consistency = consistency::fence;
   troupe::minority_policy minority = minority_policy::reject;
-  /// The keys of a dead node wait a tenth longer. The directory is read at least five times in it.
+  /// How long a replica may keep serving its shards of virtual actors after it last confirmed in the store
+  /// that it owns them, from 500 ms to 1 min. After a replica is declared dead, its actors are unavailable
+  /// for 1.1 times this long. Each replica confirms its ownership at least five times per lease.
   duration lease = 1s;
-  /// Actors move to a replica that has joined within about that time, evenly.
+  /// The approximate time over which actors move, at an even rate, to a replica that has joined. At most 1 h.
   duration rebalance_window = 5s;
-  /// An actor that nobody has called for so long is deactivated.
+  /// An actor that receives no calls for this long is deactivated. From 10 ms to 24 h.
   duration idle_timeout = 15min;
-  // Beyond either, the idlest are deactivated.
+  /// The limit on active actors per replica; at least 1. Above it, the least recently used actors are
+  /// deactivated.
   std::uint32_t max_activations = 2'000'000;
-  /// Of objects, keys and states; 0: half of the machine's, or of the cgroup's.
+  /// The limit on the memory of a replica's actor objects, keys and states. Above it, the least recently used
+  /// actors are deactivated. Memory that the objects allocate themselves is not counted. 0 means half of the
+  /// machine's memory or of the cgroup's limit, whichever is less.
   std::uint64_t max_memory_bytes = 0;
-  /// Calls that wait for one actor. Further ones fail, so that one key does not take the room of all.
+  /// The limit on calls queued for one actor, from 1 to 1,000,000. Further calls fail with
+  /// `resource_exhausted`, so that a hot key cannot use up the capacity of the whole service.
   std::uint32_t max_queued_calls = 256;
 };
 

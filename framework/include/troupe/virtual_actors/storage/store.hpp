@@ -1,5 +1,6 @@
-// Where virtual actors keep what must outlive them: rows by service and key, each with a version that a save
-// compares and sets. That is all that ownership and state rest on.
+// The storage interface for virtual actors: a key-value store with versioned rows and compare-and-set. Both
+// actor state and shard ownership rely only on this interface. Call `open` for a built-in backend, or
+// implement `store` to add another. See guides/virtual-actors.md.
 #pragma once
 
 #include <cstdint>
@@ -14,59 +15,71 @@
 
 namespace troupe::storage {
 
+/// One stored record, identified by `service` and `key`. Troupe never deletes rows, because a row's version
+/// is needed to reject writes from a stale owner.
 struct row {
   std::string service;
-  std::string key;            // any bytes
-  std::uint64_t version = 0;  // the fence: how often it was saved. 0: there is no such row
+  std::string key;            // arbitrary bytes
+  std::uint64_t version = 0;  // incremented by each save; 0 if the row does not exist
   std::uint32_t shard = 0;
-  std::uint64_t due = 0;  // its next reminder, in microseconds since 1970; 0: it has none
+  std::uint64_t due = 0;  // when the next reminder is due, in Unix microseconds; 0 if there is none
   std::string bytes;
 };
 
 enum class save_result : bool { conflict, ok };
 
-/// One page of rows.
+/// Selects one page of rows for `store::scan`.
 struct scan_range {
-  /// Those with reminders, without their bytes.
+  /// Selects the rows of one service that have a reminder due. They are returned without their `bytes`.
   struct reminder_filter {
     std::string service;
-    std::uint64_t until = 0;
-    std::string shards;  // a character for each: '1' where it is wanted
+    std::uint64_t until = 0;  // the latest due time to include, in microseconds since the Unix epoch
+    std::string shards;       // the shards to scan: character i is '1' if shard i is included
   };
-  std::optional<reminder_filter> due;  // these, by `due` and key. None: all, by service and key
-  row after;                           // the last one of the page before, if any
-  std::uint32_t limit = 256;
+  /// If set, the matching rows are returned, ordered by due time and key. Otherwise all rows are returned,
+  /// ordered by service and key.
+  std::optional<reminder_filter> due;
+  row after;                  // the last row of the previous page; empty for the first page
+  std::uint32_t limit = 256;  // the maximum number of rows in the page
 };
 
 template <class Value>
 using callback = std::function<void(result<Value>)>;
 
-/// From any thread, and without blocking. Each callback is told once, on any thread, and must not block.
-/// Loads and saves of one row are linearizable. Errors: unavailable.
+/// An asynchronous store. All functions are thread-safe and must not block. Each callback is invoked exactly
+/// once, on any thread, and must not block either. Loads and saves of one row are linearizable. Failures are
+/// reported as `unavailable`.
 class store {
  public:
   virtual ~store() = default;
 
-  /// The row of that service and key; without its bytes where it has the version that `known` has.
-  virtual void load(row known, callback<row> done) = 0;
-  /// Where the row has the version before `next`'s, or is not there. After an error it may have been saved,
-  /// or may still be.
-  virtual void save(row next, callback<save_result> done) = 0;
-  virtual void scan(scan_range which, callback<std::vector<row>> done) = 0;
+  /// Loads the row with the service and key of `query`. If the stored version equals `query.version`, the row
+  /// is returned without its `bytes`. A row that does not exist is returned with version 0.
+  virtual void load(row query, callback<row> on_done) = 0;
+  /// Writes `new_row` if the stored version is `new_row.version - 1` or the row does not exist. Otherwise the
+  /// result is `conflict`. After an error the outcome is unknown: the write may have been committed, or may
+  /// still be committed later.
+  virtual void save(row new_row, callback<save_result> on_done) = 0;
+  /// Returns one page of rows. A page with fewer than `range.limit` rows is the last one.
+  virtual void scan(scan_range range, callback<std::vector<row>> on_done) = 0;
 };
 
+/// What `open` does if the database file or Troupe's tables do not exist.
 enum class if_missing : bool { fail, create };
 
-/// Blocks until it is there. `place` is one of
+/// Opens a store, blocking until it is ready. `location` is one of:
 ///
-///   memory                          gone with the last copy of the pointer
-///   bank.db, sqlite:bank.db         SQLite, for the processes of one machine. A loss of power may take the
-///                                   last saves, unless "?synchronous=full" follows
-///   postgresql://ann@one,two/bank   as libpq reads it: of several hosts the one that takes writes
+///   memory                          In memory. The data is lost when the store is destroyed.
+///   bank.db, sqlite:bank.db         SQLite, for the processes of one machine. A power failure may lose the
+///                                   latest saves, unless the path is followed by "?synchronous=full".
+///   postgresql://ann@one,two/bank   A libpq URI. Of several hosts, the one that accepts writes is used.
 ///
-/// Errors: invalid_argument for another place; unavailable; not_found; failed_precondition where a later
-/// release has made its tables; unimplemented if the program does not link troupe::sqlite or
-/// troupe::postgres.
-result<std::shared_ptr<store>> open(std::string_view place, if_missing then = if_missing::create);
+/// Errors:
+/// - `invalid_argument` if `location` has none of these forms.
+/// - `unavailable` if the database cannot be opened.
+/// - `not_found` if the file or the tables do not exist and `on_missing` is `fail`.
+/// - `failed_precondition` if the tables were created by a release with another schema version.
+/// - `unimplemented` if the program does not link troupe::sqlite or troupe::postgres, as required.
+result<std::shared_ptr<store>> open(std::string_view location, if_missing on_missing = if_missing::create);
 
 }  // namespace troupe::storage

@@ -1,12 +1,13 @@
-// Questions and orders to the gateway. /api/METHOD is for its own node, or the node that is named, or "*" for all.
+// The client for the gateway's admin API. /api/METHOD calls a method of troupe.Admin on the gateway's own node. The
+// query parameter `node` selects another node by name, or all nodes with "*".
 
-const answerWithinMs = 10000;
+const requestTimeoutMs = 10000;
 
-/// No answer came.
-export class Silence extends Error {}
+/// The gateway did not respond.
+export class NetworkError extends Error {}
 
-/// The gateway answered, with an error.
-export class Refusal extends Error {
+/// The gateway responded with an error.
+export class ApiError extends Error {
   constructor(code, message) {
     super(message || code);
     this.code = code;
@@ -14,75 +15,81 @@ export class Refusal extends Error {
 }
 
 let token = "";
-let refusal = null; // of the token, or of there being none: nothing more is asked until there is another
+let authError = null; // Set by a 401 response. No further requests are sent until the token changes.
 
-export function useToken(text) {
-  token = text;
-  refusal = null;
+export function setToken(newToken) {
+  token = newToken;
+  authError = null;
 }
-export const tokenInUse = () => token;
-export const authorization = () => (token ? {Authorization: `Bearer ${token}`} : {});
+export const currentToken = () => token;
+export const authHeaders = () => (token ? {Authorization: `Bearer ${token}`} : {});
 
-/// The answer, whose head is there, if it is none of an error.
-async function reach(path, {headers, ...how}) {
-  if (refusal) throw refusal;
-  const shown = token;
-  const answer = await fetch(path, {headers: {...authorization(), ...headers}, cache: "no-store", ...how}).catch(silent);
-  if (answer.ok) return answer;
-  const told = await read(answer);
-  const problem = new Refusal(told.code ?? "unknown", told.message);
-  if (answer.status === 401 && shown === token) refusal = problem;
-  throw problem;
-}
-
-function silent(problem) {
-  throw new Silence(problem.message);
+/// Sends a request and returns the response once its headers have arrived. Throws `NetworkError` or `ApiError`.
+async function send(path, {headers, ...init}) {
+  if (authError) throw authError;
+  const sentToken = token;
+  const response = await fetch(path, {headers: {...authHeaders(), ...headers}, cache: "no-store", ...init}).catch(
+    throwNetworkError,
+  );
+  if (response.ok) return response;
+  const body = await readJson(response);
+  const error = new ApiError(body.code ?? "unknown", body.message);
+  if (response.status === 401 && sentToken === token) authError = error;
+  throw error;
 }
 
-async function read(answer) {
-  const text = await answer.text().catch(silent);
+function throwNetworkError(cause) {
+  throw new NetworkError(cause.message);
+}
+
+async function readJson(response) {
+  const text = await response.text().catch(throwNetworkError);
   try {
     return JSON.parse(text);
   } catch {
-    throw new Refusal("unknown", `${answer.status} ${answer.statusText}`);
+    throw new ApiError("unknown", `${response.status} ${response.statusText}`);
   }
 }
 
 const request = async (method, path) =>
-  read(await reach(path, {method, signal: AbortSignal.timeout(answerWithinMs)}));
+  readJson(await send(path, {method, signal: AbortSignal.timeout(requestTimeoutMs)}));
 
-function pathOf(method, {node, message} = {}) {
-  const query = new URLSearchParams();
-  if (node) query.set("node", node);
-  if (message) query.set("message", JSON.stringify(message));
-  return `/api/${method}${query.size ? `?${query}` : ""}`;
+function apiPath(method, {node, message} = {}) {
+  const params = new URLSearchParams();
+  if (node) params.set("node", node);
+  if (message) params.set("message", JSON.stringify(message));
+  return `/api/${method}${params.size ? `?${params}` : ""}`;
 }
 
 export const get = path => request("GET", path);
-export const ask = (method, about) => get(pathOf(method, about));
-export const command = (method, about) => request("POST", pathOf(method, about));
+export const query = (method, args) => get(apiPath(method, args));
+export const command = (method, args) => request("POST", apiPath(method, args));
 
-/// What a stream brings, until it ends, or `signal` ends it. An EventSource could not show a token.
-export async function* follow(method, signal) {
-  const answer = await reach(pathOf(method), {headers: {Accept: "text/event-stream"}, signal});
-  const texts = answer.body.pipeThrough(new TextDecoderStream()).getReader();
-  for (let rest = ""; ; ) {
-    const {value, done} = await texts.read().catch(silent);
+/// Yields the items of a streaming method until the stream ends or `signal` aborts it. The server-sent events are
+/// parsed here because `EventSource` cannot send an Authorization header.
+export async function* subscribe(method, signal) {
+  const response = await send(apiPath(method), {headers: {Accept: "text/event-stream"}, signal});
+  const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+  for (let partialEvent = ""; ; ) {
+    const {value, done} = await reader.read().catch(throwNetworkError);
     if (done) return;
-    const events = (rest + value).split("\n\n");
-    rest = events.pop();
-    for (const one of events) if (one.startsWith("data: ")) yield JSON.parse(one.slice(6));
+    const events = (partialEvent + value).split("\n\n");
+    partialEvent = events.pop();
+    for (const event of events) if (event.startsWith("data: ")) yield JSON.parse(event.slice(6));
   }
 }
 
-/// Of what all nodes told: [[name, error]] of those that did not answer.
-export const missingOf = told =>
-  Object.entries(told)
-    .filter(([, one]) => one.error)
-    .map(([name, one]) => [name, one.error]);
+/// Given the response to a request for all nodes, returns a [node, error] pair for each node that failed.
+export const failuresOf = resultsByNode =>
+  Object.entries(resultsByNode)
+    .filter(([, result]) => result.error)
+    .map(([node, result]) => [node, result.error]);
 
-/// Of all nodes: [[name, answer]], and [[name, error]] of those that did not answer.
-export async function askAll(method, message) {
-  const told = await ask(method, {node: "*", message});
-  return {answers: Object.entries(told).filter(([, one]) => !one.error), missing: missingOf(told)};
+/// Queries all nodes. Returns `responses` as [node, result] pairs and `failures` as [node, error] pairs.
+export async function queryAll(method, message) {
+  const resultsByNode = await query(method, {node: "*", message});
+  return {
+    responses: Object.entries(resultsByNode).filter(([, result]) => !result.error),
+    failures: failuresOf(resultsByNode),
+  };
 }

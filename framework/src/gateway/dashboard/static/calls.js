@@ -1,74 +1,75 @@
-// The view of recent calls: what each node remembers of those it made, and every attempt of the one that is open.
+// The Calls view: the outgoing calls that each node has recorded, and the attempts of the selected call.
 
-import {askAll, Refusal} from "./api.js";
-import {beginning, byId, element, keep, mark, options, row, say, sayOrHide} from "./dom.js";
-import {sumText} from "./terms.js";
-import {adminService, clock, count, duration} from "./text.js";
+import {ApiError, queryAll} from "./api.js";
+import {byId, element, paginate, renderList, setOptions, setStatus, setText, setTextOrHide, tableRow} from "./dom.js";
+import {formatTerms} from "./terms.js";
+import {adminService, formatDuration, formatTime, pluralize} from "./format.js";
 
-const keptAtMost = 2000; // calls
-const answeredAtMost = 2000; // calls at a time, of all nodes together
+const maxStoredCalls = 2000;
+const callsPerRefresh = 2000; // The number of call records to fetch, split among all nodes.
 
-const all = new Map(); // by name: calls with `by` and `endedAt`; the newest last
-let selected = ""; // a call's name
-let shown = null;
-let madeFor = new Map(); // by the spans of attempts: the calls that were made in their execution, of the selected one's trace
+const callsById = new Map(); // Oldest first. Each call has the additional properties `caller` and `endedAt`.
+let selectedId = "";
+let renderedCall = null;
+let callsByParentSpan = new Map(); // The calls in the selected call's trace, by the attempt that caused them.
 
-const service = byId("calls-service");
+const serviceSelect = byId("calls-service");
 const failedOnly = byId("calls-failed");
 
-const kindOf = code => (code === "OK" ? "good" : "bad");
+const statusKind = code => (code === "OK" ? "good" : "bad");
 
-const makeCall = ({name}) => {
+const createCallRow = ({name}) => {
   const link = element("a", {href: `#calls/${encodeURIComponent(name)}`});
-  return row([["td"], ["th"], ["td"], ["td", "number"], ["td", "number"], ["td"], ["td", "reason"]], (call, cells) => {
+  const columns = [["td"], ["th"], ["td"], ["td", "number"], ["td", "number"], ["td"], ["td", "reason"]];
+  return tableRow(columns, (call, cells) => {
     if (!link.parentNode) {
       cells[1].append(link);
-      say(link, `${call.service}.${call.method}`);
-      say(cells[0], clock(call.endedAt));
-      mark(cells[2], kindOf(call.code), call.code);
-      say(cells[3], duration(call.elapsedMicros));
-      say(cells[4], String(call.attempts.length));
-      say(cells[5], call.by);
-      say(cells[6], call.recordReason);
+      setText(link, `${call.service}.${call.method}`);
+      setText(cells[0], formatTime(call.endedAt));
+      setStatus(cells[2], statusKind(call.code), call.code);
+      setText(cells[3], formatDuration(call.elapsedMicros));
+      setText(cells[4], String(call.attempts.length));
+      setText(cells[5], call.caller);
+      setText(cells[6], call.recordReason);
     }
-    link.closest("tr").classList.toggle("selected", call.name === selected);
-    call.name === selected ? link.setAttribute("aria-current", "true") : link.removeAttribute("aria-current");
+    link.closest("tr").classList.toggle("selected", call.name === selectedId);
+    call.name === selectedId ? link.setAttribute("aria-current", "true") : link.removeAttribute("aria-current");
   });
 };
 
-function attemptText(one, number) {
-  const facts = [
-    ["Chosen", one.pickReason],
-    ["Outcome", one.outcomeDetail],
-    ["Then", one.nextStep],
+function describeAttempt(attempt, number) {
+  const details = [
+    ["Pick reason", attempt.pickReason],
+    ["Outcome", attempt.outcomeDetail],
+    ["Next step", attempt.nextStep],
   ];
-  if (one.score >= 0) {
-    const next = one.runnerUpScore > 0 ? `, the next best had ${one.runnerUpScore.toFixed(3)}` : "";
-    const terms = one.terms.length ? ` = ${sumText(one.terms)}` : "";
-    facts.splice(1, 0, [
-      "Score",
-      `${one.score.toFixed(3)}${terms}${next}${one.candidates ? `; ${count(one.candidates, "candidate")}` : ""}`,
-    ]);
+  if (attempt.score >= 0) {
+    const terms = attempt.terms.length ? ` = ${formatTerms(attempt.terms)}` : "";
+    const runnerUp = attempt.runnerUpScore > 0 ? `; runner-up ${attempt.runnerUpScore.toFixed(3)}` : "";
+    const candidates = attempt.candidates ? `; ${pluralize(attempt.candidates, "candidate")}` : "";
+    details.splice(1, 0, ["Score", `${attempt.score.toFixed(3)}${terms}${runnerUp}${candidates}`]);
   }
-  return {title: `${number}. ${one.node || one.address}`, facts: facts.filter(([, text]) => text)};
+  return {title: `${number}. ${attempt.node || attempt.address}`, details: details.filter(([, text]) => text)};
 }
 
-const madeLink = call =>
+const createCallLink = call =>
   element("a", {
     href: `#calls/${encodeURIComponent(call.name)}`,
-    text: `${call.service}.${call.method}, ${call.code} after ${duration(call.elapsedMicros)}`,
+    text: `${call.service}.${call.method}, ${call.code} after ${formatDuration(call.elapsedMicros)}`,
   });
 
-/// A line of the waterfall: when it began and ended within the call, and why.
-function attemptItem(call, one, number) {
-  const whole = Math.max(Number(call.elapsedMicros), 1);
-  const [start, took] = [one.startedMicros, one.elapsedMicros].map(Number);
-  const {title, facts} = attemptText(one, number);
-  const state = element("span");
-  mark(state, kindOf(one.code), one.code === "OK" ? "OK" : one.code || one.outcome);
-  const span = element("span", {class: `span ${kindOf(one.code)}`});
-  span.style.left = `${Math.min((100 * start) / whole, 99)}%`;
-  span.style.width = `${Math.min((100 * took) / whole, 100 - Math.min((100 * start) / whole, 99))}%`;
+/// Creates one entry of the waterfall chart, which shows when an attempt ran within its call, and its details.
+function createAttemptItem(call, attempt, number) {
+  const callMicros = Math.max(Number(call.elapsedMicros), 1);
+  const [start, elapsed] = [attempt.startedMicros, attempt.elapsedMicros].map(Number);
+  const {title, details} = describeAttempt(attempt, number);
+  const status = element("span");
+  setStatus(status, statusKind(attempt.code), attempt.code === "OK" ? "OK" : attempt.code || attempt.outcome);
+  const span = element("span", {class: `span ${statusKind(attempt.code)}`});
+  const leftPercent = Math.min((100 * start) / callMicros, 99);
+  span.style.left = `${leftPercent}%`;
+  span.style.width = `${Math.min((100 * elapsed) / callMicros, 100 - leftPercent)}%`;
+  const timing = `${start ? `started after ${formatDuration(start)}, ` : ""}took ${formatDuration(elapsed)}`;
   return element(
     "li",
     {},
@@ -76,116 +77,121 @@ function attemptItem(call, one, number) {
       "div",
       {class: "attempt"},
       element("strong", {text: title}),
-      state,
-      element("span", {class: "hint", text: `${start ? `after ${duration(start)}, ` : ""}took ${duration(took)}`}),
+      status,
+      element("span", {class: "hint", text: timing}),
     ),
     element("div", {class: "track", "aria-hidden": "true"}, span),
     element(
       "dl",
       {},
-      ...facts.flatMap(([name, text]) => [element("dt", {text: name}), element("dd", {text})]),
-      ...(madeFor.get(one.span) ?? []).flatMap(made => [element("dt", {text: "Called"}), element("dd", {}, madeLink(made))]),
+      ...details.flatMap(([name, text]) => [element("dt", {text: name}), element("dd", {text})]),
+      ...(callsByParentSpan.get(attempt.span) ?? []).flatMap(child => [
+        element("dt", {text: "Child call"}),
+        element("dd", {}, createCallLink(child)),
+      ]),
     ),
   );
 }
 
-function drawSelected() {
-  const call = all.get(selected);
-  byId("call").hidden = !selected;
-  if (!selected || call === shown) return;
-  shown = call;
-  say(byId("call-title"), call ? `${call.service}.${call.method}` : selected);
+function renderSelectedCall() {
+  const call = callsById.get(selectedId);
+  byId("call").hidden = !selectedId;
+  if (!selectedId || call === renderedCall) return;
+  renderedCall = call;
+  setText(byId("call-title"), call ? `${call.service}.${call.method}` : selectedId);
   if (!call) {
-    say(byId("call-result"), "No node remembers this call.");
-    say(byId("call-facts"), "");
+    setText(byId("call-result"), "No node has a record of this call.");
+    setText(byId("call-details"), "");
     return byId("attempts").replaceChildren();
   }
-  mark(
-    byId("call-result"),
-    kindOf(call.code),
-    `${call.code} after ${duration(call.elapsedMicros)} of ${duration(call.timeoutMicros)}${call.message ? `: ${call.message}` : ""}`,
-  );
-  say(
-    byId("call-facts"),
+  const timing = `after ${formatDuration(call.elapsedMicros)} (timeout ${formatDuration(call.timeoutMicros)})`;
+  const message = call.message ? `: ${call.message}` : "";
+  setStatus(byId("call-result"), statusKind(call.code), `${call.code} ${timing}${message}`);
+  setText(
+    byId("call-details"),
     [
-      `called by ${call.by} at ${clock(call.endedAt)}`,
-      `idempotency ${call.idempotency}`,
-      `policy ${call.policy}`,
-      `kept because: ${call.recordReason}`,
-      call.resumption && `goes on with the stream of ${call.resumption}`,
-      call.name,
+      `Caller: ${call.caller}`,
+      `Completed: ${formatTime(call.endedAt)}`,
+      `Idempotency: ${call.idempotency}`,
+      `Policy: ${call.policy}`,
+      `Record reason: ${call.recordReason}`,
+      call.resumption && `Resumed stream: ${call.resumption}`,
+      `Call ID: ${call.name}`,
     ]
       .filter(Boolean)
       .join(" · "),
   );
-  byId("attempts").replaceChildren(...call.attempts.map((one, i) => attemptItem(call, one, i + 1)));
+  byId("attempts").replaceChildren(...call.attempts.map((attempt, i) => createAttemptItem(call, attempt, i + 1)));
 }
 
-const firstCalls = beginning(byId("calls-more"), 50, draw);
+const visibleCalls = paginate(byId("calls-more"), 50, render);
 
-function draw() {
-  const fitting = [...all.values()]
+function render() {
+  const matches = [...callsById.values()]
     .reverse()
     .filter(
       call =>
-        (service.value ? call.service === service.value : call.service !== adminService) &&
+        (serviceSelect.value ? call.service === serviceSelect.value : call.service !== adminService) &&
         (!failedOnly.checked || call.code !== "OK"),
     );
-  keep(byId("call-rows"), firstCalls(fitting), call => call.name, makeCall);
-  sayOrHide(
+  renderList(byId("call-rows"), visibleCalls(matches), call => call.name, createCallRow);
+  setTextOrHide(
     byId("calls-none"),
-    fitting.length ? "" : failedOnly.checked ? "No call has failed." : "Nobody has called anything yet.",
+    matches.length ? "" : failedOnly.checked ? "No failed calls have been recorded." : "No calls have been recorded.",
   );
-  drawSelected();
+  renderSelectedCall();
 }
 
-function learn(answers) {
-  const fresh = answers.flatMap(([by, {calls}]) =>
+function storeCalls(responses) {
+  const newCalls = responses.flatMap(([caller, {calls}]) =>
     calls
-      .filter(({name}) => !all.has(name))
-      .map(call => ({...call, by, endedAt: Date.now() - Number(call.agoMicros) / 1000})),
+      .filter(({name}) => !callsById.has(name))
+      .map(call => ({...call, caller, endedAt: Date.now() - Number(call.agoMicros) / 1000})),
   );
-  if (!fresh.length) return;
-  const sorted = [...all.values(), ...fresh].sort((a, b) => a.endedAt - b.endedAt).slice(-keptAtMost);
-  all.clear();
-  for (const call of sorted) all.set(call.name, call);
+  if (!newCalls.length) return;
+  const sorted = [...callsById.values(), ...newCalls].sort((a, b) => a.endedAt - b.endedAt).slice(-maxStoredCalls);
+  callsById.clear();
+  for (const call of sorted) callsById.set(call.name, call);
 }
 
-async function learnTrace(name) {
-  const trace = all.get(name)?.trace;
-  madeFor = new Map();
+async function loadTrace(callId) {
+  const trace = callsById.get(callId)?.trace;
+  callsByParentSpan = new Map();
   if (!trace) return;
-  const {answers} = await askAll("trace", {id: trace}).catch(() => ({answers: []}));
-  learn(answers);
-  if (name !== selected) return;
-  for (const call of answers.flatMap(([, {calls}]) => calls))
-    madeFor.set(call.parentSpan, [...(madeFor.get(call.parentSpan) ?? []), call]);
-  shown = null;
+  const {responses} = await queryAll("trace", {id: trace}).catch(() => ({responses: []}));
+  storeCalls(responses);
+  if (callId !== selectedId) return;
+  for (const call of responses.flatMap(([, {calls}]) => calls))
+    callsByParentSpan.set(call.parentSpan, [...(callsByParentSpan.get(call.parentSpan) ?? []), call]);
+  renderedCall = null;
 }
 
-export async function open(name = "") {
-  const before = selected;
-  selected = name;
-  if (name && !all.has(name)) {
-    const {answers} = await askAll("explainCall", {call: name}).catch(() => ({answers: []}));
-    learn(answers.map(([node, {call}]) => [node, {calls: [call]}]));
+export async function open(callId = "") {
+  const previousId = selectedId;
+  selectedId = callId;
+  if (callId && !callsById.has(callId)) {
+    const {responses} = await queryAll("explainCall", {call: callId}).catch(() => ({responses: []}));
+    storeCalls(responses.map(([node, {call}]) => [node, {calls: [call]}]));
   }
-  await learnTrace(name);
-  draw();
-  if (name) byId("call-title").focus({preventScroll: matchMedia("(min-width: 1100px)").matches});
-  else if (before) document.querySelector(`#call-rows a[href$="${CSS.escape(before)}"]`)?.focus();
+  await loadTrace(callId);
+  render();
+  if (callId) byId("call-title").focus({preventScroll: matchMedia("(min-width: 1100px)").matches});
+  else if (previousId) document.querySelector(`#call-rows a[href$="${CSS.escape(previousId)}"]`)?.focus();
 }
 
-service.addEventListener("change", draw);
-failedOnly.addEventListener("change", draw);
+serviceSelect.addEventListener("change", render);
+failedOnly.addEventListener("change", render);
 
 export async function refresh(members) {
-  const services = [...new Set(members.flatMap(one => one.services))].filter(name => name !== adminService).sort();
-  options(service, [["", "all"], ...services.map(name => [name, name]), [adminService, adminService]]);
-  const limit = Math.min(200, Math.max(4, Math.floor(answeredAtMost / Math.max(members.length, 1))));
-  const {answers, missing} = await askAll("calls", {service: service.value, limit});
-  learn(answers);
-  draw();
-  const denial = missing.map(([, error]) => error).find(error => error.code === "permission_denied");
-  if (denial && !answers.length) throw new Refusal(denial.code, `this view needs an operator's token (${denial.message})`);
+  const services = [...new Set(members.flatMap(member => member.services))]
+    .filter(name => name !== adminService)
+    .sort();
+  setOptions(serviceSelect, [["", "All"], ...services.map(name => [name, name]), [adminService, adminService]]);
+  const limit = Math.min(200, Math.max(4, Math.floor(callsPerRefresh / Math.max(members.length, 1))));
+  const {responses, failures} = await queryAll("calls", {service: serviceSelect.value, limit});
+  storeCalls(responses);
+  render();
+  const denial = failures.map(([, error]) => error).find(error => error.code === "permission_denied");
+  if (denial && !responses.length)
+    throw new ApiError(denial.code, `this view requires an operator token (${denial.message})`);
 }

@@ -1,10 +1,13 @@
-// Asking somebody: a native <dialog>, which keeps the focus, closes at Escape, and gives the focus back.
+// Modal dialogs. The native <dialog> element traps the focus, closes on Escape, and then restores the focus.
 
 import {element} from "./dom.js";
 
-/// Tells {answer, values}: the value of the button that was pressed, "" for none, and what the fields have, by name.
-/// `fields` are the attributes of an <input> each, and its `label`; `buttons` are [[value, text]], the first for Enter.
-export function inquire({title, text, fields = [], buttons}) {
+/// Shows a dialog and resolves to {choice, values} when it closes. `choice` is the value of the pressed button, or ""
+/// if the dialog was cancelled. `values` maps each field's name to its value.
+///
+/// Each entry of `fields` holds a `label` and the attributes of an <input>. `buttons` is a list of [value, text]
+/// pairs, of which the first is the default button.
+export function showDialog({title, text, fields = [], buttons}) {
   const form = element(
     "form",
     {method: "dialog", class: "fields"},
@@ -15,19 +18,19 @@ export function inquire({title, text, fields = [], buttons}) {
       "div",
       {class: "controls"},
       ...buttons.map(([value, text], i) =>
-        element("button", {value, text, ...(i ? {formnovalidate: ""} : {class: "main"})}),
+        element("button", {value, text, ...(i ? {formnovalidate: ""} : {class: "primary"})}),
       ),
-      // Without fields, Enter would do at once what is to be confirmed.
+      // In a confirmation dialog, Cancel gets the focus so that an accidental Enter does not confirm the action.
       element("button", {value: "", text: "Cancel", formnovalidate: "", ...(!fields.length && {autofocus: ""})}),
     ),
   );
   const dialog = element("dialog", {"aria-label": title, "aria-describedby": "dialog-text"}, form);
   document.body.append(dialog);
   dialog.showModal();
-  return new Promise(done =>
+  return new Promise(resolve =>
     dialog.addEventListener("close", () => {
       dialog.remove();
-      done({answer: dialog.returnValue, values: Object.fromEntries(new FormData(form))});
+      resolve({choice: dialog.returnValue, values: Object.fromEntries(new FormData(form))});
     }),
   );
 }

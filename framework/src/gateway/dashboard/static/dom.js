@@ -1,94 +1,99 @@
-// Elements of the page: made once, and changed only where something differs. All data comes in as text.
+// DOM helpers. Elements are created once and updated only if their content changes. Data is always inserted as text,
+// never as HTML.
 
-/// Attributes; `class` and `text` among them.
+/// Creates an element. `text` sets its text content, and all other properties become attributes.
 export function element(tag, {text, ...attributes} = {}, ...children) {
-  const made = document.createElement(tag);
-  for (const [name, value] of Object.entries(attributes)) made.setAttribute(name, value);
-  if (text !== undefined) made.textContent = text;
-  made.append(...children);
-  return made;
+  const node = document.createElement(tag);
+  for (const [name, value] of Object.entries(attributes)) node.setAttribute(name, value);
+  if (text !== undefined) node.textContent = text;
+  node.append(...children);
+  return node;
 }
 
 export const byId = id => document.getElementById(id);
 
-export function say(node, text) {
+export function setText(node, text) {
   if (node.textContent === text) return;
   node.textContent = text;
-  delete node.dataset.kind; // see mark()
+  delete node.dataset.kind; // Invalidate the state that `setStatus` cached.
 }
 
-/// Says it, or hides the element when there is nothing to say.
-export function sayOrHide(node, text) {
-  say(node, text);
+/// Sets the element's text, and hides the element if the text is empty.
+export function setTextOrHide(node, text) {
+  setText(node, text);
   node.hidden = !text;
 }
 
-const kept = new WeakMap();
+const componentsByParent = new WeakMap();
 
-/// Makes the children of `parent` those of `items`, in their order. `make(item)` is {node, show(item)}; who has been
-/// there before keeps its node, with its focus.
-export function keep(parent, items, keyOf, make) {
-  const had = kept.get(parent) ?? new Map();
-  const has = new Map();
+/// Keyed list reconciliation: updates the children of `parent` to match `items`, in order. `create(item)` returns a
+/// component {node, update(item)}. An item whose key was already present keeps its node, and therefore the focus.
+export function renderList(parent, items, keyOf, create) {
+  const previous = componentsByParent.get(parent) ?? new Map();
+  const current = new Map();
   for (const item of items) {
     const key = keyOf(item);
-    if (has.has(key)) continue;
-    const one = had.get(key) ?? make(item);
-    had.delete(key);
-    has.set(key, one);
-    one.show(item);
+    if (current.has(key)) continue;
+    const component = previous.get(key) ?? create(item);
+    previous.delete(key);
+    current.set(key, component);
+    component.update(item);
   }
-  for (const one of had.values()) one.node.remove();
+  for (const component of previous.values()) component.node.remove();
   const focused = document.activeElement;
-  const nodes = new Set([...has.values()].map(one => one.node));
+  const nodes = new Set([...current.values()].map(component => component.node));
   let next = parent.firstElementChild;
-  while (next && !nodes.has(next)) next = next.nextElementSibling; // a table's head
+  while (next && !nodes.has(next)) next = next.nextElementSibling; // Skip static children, such as a table header.
   for (const node of nodes) {
     if (node === next) next = node.nextElementSibling;
     else parent.insertBefore(node, next);
   }
   if (focused !== document.activeElement && parent.contains(focused)) focused.focus({preventScroll: true});
-  kept.set(parent, has);
+  componentsByParent.set(parent, current);
 }
 
-/// A table's row for keep(): the first cell names it; `show(item)` says the cells' texts, or fills them itself.
-export function row(columns, show) {
-  const cells = columns.map(([kind, look]) =>
-    element(kind, {...(kind === "th" && {scope: "row"}), ...(look && {class: look})}),
+/// Creates a table row component for `renderList`. `columns` is a list of [tag, className] pairs, and
+/// `update(item, cells)` fills the cells.
+export function tableRow(columns, update) {
+  const cells = columns.map(([tag, className]) =>
+    element(tag, {...(tag === "th" && {scope: "row"}), ...(className && {class: className})}),
   );
-  return {node: element("tr", {}, ...cells), show: item => show(item, cells)};
+  return {node: element("tr", {}, ...cells), update: item => update(item, cells)};
 }
 
-/// The options of a <select>, [[value, text]]; what is selected stays selected.
-export function options(select, all) {
-  keep(
+/// Sets the options of a <select> from [value, text] pairs, and preserves the selection.
+export function setOptions(select, options) {
+  renderList(
     select,
-    all,
+    options,
     ([value]) => value,
     ([value]) => {
       const node = element("option", {value});
-      return {node, show: ([, text]) => say(node, text)};
+      return {node, update: ([, text]) => setText(node, text)};
     },
   );
 }
 
-/// Long lists begin with `step` items; the button shows as many more.
-export function beginning(button, step, redraw) {
-  let most = step;
+/// Returns a function that truncates a list to its visible part. That part starts at `pageSize` items, and each click
+/// on `button` adds another page and calls `render`.
+export function paginate(button, pageSize, render) {
+  let limit = pageSize;
   button.addEventListener("click", () => {
-    most += step;
-    redraw();
+    limit += pageSize;
+    render();
   });
-  return all => {
-    sayOrHide(button, all.length > most ? `Show more (${all.length - most})` : "");
-    return all.slice(0, most);
+  return items => {
+    setTextOrHide(button, items.length > limit ? `Show more (${items.length - limit})` : "");
+    return items.slice(0, limit);
   };
 }
 
-/// What something is, told by a sign, a word and a colour. `kind`: good, warn, bad or faint.
-const signs = {good: "●", warn: "▲", bad: "✕", faint: "○"};
-export function mark(node, kind, text) {
+const statusIcons = {good: "●", warn: "▲", bad: "✕", faint: "○"};
+
+/// Shows a status as a colored icon followed by text. `kind` is "good", "warn", "bad" or "faint".
+export function setStatus(node, kind, text) {
   if (node.dataset.kind === kind && node.dataset.text === text) return;
   Object.assign(node.dataset, {kind, text});
-  node.replaceChildren(element("span", {class: `mark ${kind}`, "aria-hidden": "true", text: signs[kind]}), ` ${text}`);
+  const icon = element("span", {class: `status-icon ${kind}`, "aria-hidden": "true", text: statusIcons[kind]});
+  node.replaceChildren(icon, ` ${text}`);
 }

@@ -1,79 +1,81 @@
-// The view that calls a method: a form made from /openapi.json, and the answer.
+// The "Call a method" view: builds a request form from /openapi.json, sends the call, and shows the response.
 
-import {authorization, get} from "./api.js";
-import {byId, options, say} from "./dom.js";
-import {duration} from "./text.js";
+import {authHeaders, get} from "./api.js";
+import {byId, setOptions, setText} from "./dom.js";
+import {formatDuration} from "./format.js";
 
-const shownAtMost = 200000; // characters of an answer
+const maxResponseChars = 200000;
 
-const service = byId("form-service");
-const method = byId("form-method");
-const message = byId("form-message");
-const drafts = new Map(); // by path: what has been written
-let described = null;
-let sending = null; // an AbortController
-let wanted = [];
+const serviceSelect = byId("form-service");
+const methodSelect = byId("form-method");
+const paramsInput = byId("form-message");
+const drafts = new Map(); // Maps a method's path to the parameters that the user has entered.
+let openApi = null;
+let activeCall = null; // The AbortController of the latest call.
+let preselection = []; // The service and method named in the URL.
 
-const pathNow = () => `/${service.value}/${method.value}`;
+const selectedPath = () => `/${serviceSelect.value}/${methodSelect.value}`;
 
-/// A value that has everything the schema names, to begin from.
-function template(schema, depth = 0) {
-  if (schema.$ref) schema = described.components.schemas[schema.$ref.split("/").at(-1)] ?? {};
+/// Returns an example value with every property of `schema`, for the user to edit.
+function exampleValue(schema, depth = 0) {
+  if (schema.$ref) schema = openApi.components.schemas[schema.$ref.split("/").at(-1)] ?? {};
   if (schema.enum) return schema.enum[0];
   const type = [schema.type].flat()[0];
   if (type === "object")
     return depth > 4
       ? {}
       : Object.fromEntries(
-          Object.entries(schema.properties ?? {}).map(([name, each]) => [name, template(each, depth + 1)]),
+          Object.entries(schema.properties ?? {}).map(([name, property]) => [name, exampleValue(property, depth + 1)]),
         );
-  if (type === "array") return depth > 4 ? [] : [template(schema.items, depth + 1)];
+  if (type === "array") return depth > 4 ? [] : [exampleValue(schema.items, depth + 1)];
   if (schema.format === "int64") return "0";
   return {string: "", integer: 0, number: 0, boolean: false}[type] ?? null;
 }
 
-function showMethod() {
-  const operation = described.paths[pathNow()];
+function renderMethod() {
+  const operation = openApi.paths[selectedPath()];
   const body = operation?.post.requestBody.content["application/json"].schema;
-  message.value = drafts.get(pathNow()) ?? (body ? JSON.stringify(template(body), null, 2) : "{}");
+  paramsInput.value = drafts.get(selectedPath()) ?? (body ? JSON.stringify(exampleValue(body), null, 2) : "{}");
   const stream = operation?.post.responses["200"].content?.["application/x-ndjson"];
-  say(
+  setText(
     byId("form-hint"),
     [
-      operation?.get ? "This method only reads." : "This method may change something.",
-      stream && "It answers by a stream, an item a line.",
-      "Ctrl+Enter sends.",
+      operation?.get ? "This method is read-only." : "This method may have side effects.",
+      stream && "It returns a stream, with one item per line.",
+      "Press Ctrl+Enter to send.",
     ]
       .filter(Boolean)
       .join(" "),
   );
 }
 
-function showMethods() {
-  const names = Object.keys(described.paths)
-    .filter(path => path.startsWith(`/${service.value}/`))
+function renderMethodOptions() {
+  const names = Object.keys(openApi.paths)
+    .filter(path => path.startsWith(`/${serviceSelect.value}/`))
     .map(path => path.split("/").at(-1));
-  options(
-    method,
+  setOptions(
+    methodSelect,
     names.map(name => [name, name]),
   );
-  showMethod();
+  renderMethod();
 }
 
-async function describe() {
-  described = await get("/openapi.json");
-  const services = [...new Set(Object.keys(described.paths).map(path => path.split("/")[1]))].sort();
-  options(
-    service,
+async function loadOpenApi() {
+  openApi = await get("/openapi.json");
+  const services = [...new Set(Object.keys(openApi.paths).map(path => path.split("/")[1]))].sort();
+  setOptions(
+    serviceSelect,
     services.map(name => [name, name]),
   );
-  if (services.includes(wanted[0])) service.value = wanted[0];
-  showMethods();
-  if (wanted[1]) method.value = wanted[1];
-  if (wanted[1]) showMethod();
+  const [service, method] = preselection;
+  if (services.includes(service)) serviceSelect.value = service;
+  renderMethodOptions();
+  if (!method) return;
+  methodSelect.value = method;
+  renderMethod();
 }
 
-const pretty = text => {
+const prettyPrint = text => {
   try {
     return JSON.stringify(JSON.parse(text), null, 2);
   } catch {
@@ -81,77 +83,78 @@ const pretty = text => {
   }
 };
 
-/// Shows what comes as it comes: a stream may never end.
-async function read(answer) {
+/// Displays the body as it arrives, because a stream may never end. Returns the displayed text.
+async function streamBody(response) {
   const decoder = new TextDecoder();
   let text = "";
-  for (const reader = answer.body.getReader(); ;) {
+  for (const reader = response.body.getReader(); ;) {
     const {done, value} = await reader.read();
     if (done) break;
-    text = (text + decoder.decode(value, {stream: true})).slice(-shownAtMost);
-    say(byId("answer"), text);
+    text = (text + decoder.decode(value, {stream: true})).slice(-maxResponseChars);
+    setText(byId("response"), text);
   }
   return text;
 }
 
-/// An error's details name the call, and with it all its attempts.
-function linkCall(text) {
-  const link = byId("answer-call");
-  let call;
+/// Shows a link to the call's attempts if the error details contain a call id.
+function showAttemptsLink(errorBody) {
+  const link = byId("response-attempts");
+  let callId;
   try {
-    call = JSON.parse(text).details?.find(one => one.debug?.call)?.debug.call;
+    callId = JSON.parse(errorBody).details?.find(detail => detail.debug?.call)?.debug.call;
   } catch {
-    call = undefined;
+    callId = undefined;
   }
-  link.hidden = !call;
-  if (call) link.href = `#calls/${encodeURIComponent(call)}`;
+  link.hidden = !callId;
+  if (callId) link.href = `#calls/${encodeURIComponent(callId)}`;
 }
 
-async function send() {
-  sending?.abort();
-  const mine = (sending = new AbortController());
+async function sendCall() {
+  activeCall?.abort();
+  const controller = (activeCall = new AbortController());
+  const status = byId("response-status");
   byId("form-stop").disabled = false;
-  byId("answer-call").hidden = true;
-  say(byId("answer"), "");
-  say(byId("answer-state"), "Sent.");
-  const began = performance.now();
-  const took = () => duration((performance.now() - began) * 1000);
+  byId("response-attempts").hidden = true;
+  setText(byId("response"), "");
+  setText(status, "Waiting for the response…");
+  const start = performance.now();
+  const elapsed = () => formatDuration((performance.now() - start) * 1000);
   try {
-    const answer = await fetch(pathNow(), {
+    const response = await fetch(selectedPath(), {
       method: "POST",
-      headers: {"Content-Type": "application/json", ...authorization()},
-      body: message.value,
-      signal: mine.signal,
+      headers: {"Content-Type": "application/json", ...authHeaders()},
+      body: paramsInput.value,
+      signal: controller.signal,
     });
-    const text = await read(answer);
-    say(byId("answer"), pretty(text));
-    say(byId("answer-state"), `${answer.ok ? "OK" : `Error ${answer.status}`} after ${took()}`);
-    if (!answer.ok) linkCall(text);
-  } catch (problem) {
-    if (mine === sending)
-      say(byId("answer-state"), mine.signal.aborted ? `Stopped after ${took()}` : `No answer: ${problem.message}`);
+    const text = await streamBody(response);
+    setText(byId("response"), prettyPrint(text));
+    setText(status, `${response.ok ? "OK" : `Error ${response.status}`} after ${elapsed()}`);
+    if (!response.ok) showAttemptsLink(text);
+  } catch (error) {
+    if (controller === activeCall)
+      setText(status, controller.signal.aborted ? `Stopped after ${elapsed()}` : `Request failed: ${error.message}`);
   } finally {
-    if (mine === sending) byId("form-stop").disabled = true;
+    if (controller === activeCall) byId("form-stop").disabled = true;
   }
 }
 
-service.addEventListener("change", showMethods);
-method.addEventListener("change", showMethod);
-message.addEventListener("input", () => drafts.set(pathNow(), message.value));
-message.addEventListener("keydown", event => {
+serviceSelect.addEventListener("change", renderMethodOptions);
+methodSelect.addEventListener("change", renderMethod);
+paramsInput.addEventListener("input", () => drafts.set(selectedPath(), paramsInput.value));
+paramsInput.addEventListener("keydown", event => {
   if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) byId("call-form").requestSubmit();
 });
 byId("call-form").addEventListener("submit", event => {
-  event.preventDefault(); // the page's policy allows no form to go anywhere
-  send();
+  event.preventDefault(); // The Content Security Policy forbids native form submission.
+  sendCall();
 });
-byId("form-stop").addEventListener("click", () => sending?.abort());
+byId("form-stop").addEventListener("click", () => activeCall?.abort());
 
-export function open(...rest) {
-  if (rest[0]) wanted = rest;
-  described = null; // services may have come
+export function open(...segments) {
+  if (segments[0]) preselection = segments;
+  openApi = null; // Reload /openapi.json, because new services may have started.
 }
 
 export async function refresh() {
-  if (!described) await describe();
+  if (!openApi) await loadOpenApi();
 }

@@ -1,131 +1,135 @@
-// The page: which view is open, by the part of the address after #, and asking again: at once when something has
-// happened to a member, else about once a second.
+// The dashboard's entry point: selects the view from the URL fragment and schedules refreshes.
 //
-// Only the open view asks, only while it can be seen, and less often where answers take long.
+// The current view is refreshed about once a second, and immediately after a membership event. Polling stops while the
+// tab is hidden, and slows down if responses are slow.
 
-import {ask, follow, Refusal, Silence} from "./api.js";
+import {ApiError, NetworkError, query, subscribe} from "./api.js";
 import * as calls from "./calls.js";
-import * as choosing from "./choosing.js";
-import {byId, say, sayOrHide} from "./dom.js";
+import * as balancing from "./balancing.js";
+import {byId, setText, setTextOrHide} from "./dom.js";
 import * as form from "./form.js";
 import * as members from "./members.js";
 import * as services from "./services.js";
-import {clock, count} from "./text.js";
+import {formatTime, pluralize} from "./format.js";
 
-const everyMs = 1000;
-const soonMs = 50; // of a kill several things are told
-const restPerWork = 3; // after answers that took 1 s, 3 s of rest
+const pollIntervalMs = 1000;
+const debounceMs = 50; // Coalesces the several membership events that one node failure causes.
+const cooldownFactor = 3; // A refresh that took 1 s is followed by a pause of at least 3 s.
 
-/// Each has refresh(members, seeds), and open(rest) for what stands behind its name in the address, if anything can.
-const views = {services, members, choosing, calls, form};
-let view = null;
+/// Each view exports `refresh(members, seeds)`. It may also export `open(...segments)`, which receives the parts of the
+/// URL fragment that follow the view's name.
+const views = {services, members, balancing, calls, form};
+let currentView = null;
 let timer = 0;
-let isSoon = false; // the next round begins at once, or one is under way
-let rested = 0; // when it may
-let round = 0;
-let listening = new AbortController();
-let lostAt = 0;
-let paused = false;
+let isRefreshPending = false; // True if a refresh is running or is about to start.
+let cooldownEnd = 0;
+let latestRefreshId = 0;
+let watchController = new AbortController();
+let disconnectedSince = 0;
+let isPaused = false;
 
-function open() {
-  const [name, ...rest] = location.hash.slice(1).split("/").map(decodeURIComponent);
-  if (view && name && !views[name]) return; // #content
-  view = views[name] ? name : "services";
-  for (const each of Object.keys(views)) byId(`view-${each}`).hidden = each !== view;
+function navigate() {
+  const [name, ...segments] = location.hash.slice(1).split("/").map(decodeURIComponent);
+  if (currentView && name && !views[name]) return; // Ignore in-page anchors such as #content.
+  currentView = views[name] ? name : "services";
+  for (const view of Object.keys(views)) byId(`view-${view}`).hidden = view !== currentView;
   for (const link of document.querySelectorAll("nav a"))
-    link.hash === `#${view}` ? link.setAttribute("aria-current", "page") : link.removeAttribute("aria-current");
-  document.title = `${byId(`${view}-title`).textContent} - Troupe`;
-  views[view].open?.(...rest);
+    link.hash === `#${currentView}` ? link.setAttribute("aria-current", "page") : link.removeAttribute("aria-current");
+  document.title = `${byId(`${currentView}-title`).textContent} - Troupe`;
+  views[currentView].open?.(...segments);
   refresh();
 }
 
-async function identify() {
-  const {node} = await ask("node");
-  say(byId("cluster"), `cluster ${node.cluster}, seen by ${node.name}`);
+async function loadClusterName() {
+  const {node} = await query("node");
+  setText(byId("cluster"), `Cluster ${node.cluster}, via ${node.name}`);
 }
 
-async function learn() {
-  if (!byId("cluster").textContent || lostAt) await identify();
-  const told = await ask("members");
-  const wrong = members.problemsOf(told.members);
-  sayOrHide(byId("problems"), wrong ? count(wrong, "problem") : "");
-  await views[view].refresh?.(told.members, told.seeds);
+async function loadView() {
+  if (!byId("cluster").textContent || disconnectedSince) await loadClusterName();
+  const membership = await query("members");
+  const unhealthyCount = members.countUnhealthy(membership.members);
+  setTextOrHide(byId("problems"), unhealthyCount ? pluralize(unhealthyCount, "problem") : "");
+  await views[currentView].refresh?.(membership.members, membership.seeds);
 }
 
-function tellOfConnection(text, needsToken = false) {
-  say(byId("connection-text"), text);
+function setConnectionBanner(text, needsToken = false) {
+  setText(byId("connection-text"), text);
   byId("connection").hidden = !text;
   byId("connection-token").hidden = !needsToken;
 }
 
-function tellOfFailure(problem) {
-  if (problem instanceof Refusal)
-    return tellOfConnection(
-      `The gateway answered: ${problem.message}`,
-      ["unauthenticated", "permission_denied"].includes(problem.code),
+function reportError(error) {
+  if (error instanceof ApiError)
+    return setConnectionBanner(
+      `The gateway returned an error: ${error.message}`,
+      ["unauthenticated", "permission_denied"].includes(error.code),
     );
-  if (!(problem instanceof Silence)) throw problem;
-  lostAt ||= Date.now();
-  tellOfConnection(`The gateway has not answered since ${clock(lostAt)}. The page goes on when it does.`);
+  if (!(error instanceof NetworkError)) throw error;
+  disconnectedSince ||= Date.now();
+  setConnectionBanner(
+    `The gateway has not responded since ${formatTime(disconnectedSince)}. Updates resume when it is reachable again.`,
+  );
 }
 
 async function refresh() {
-  const mine = ++round;
-  isSoon = true;
+  const refreshId = ++latestRefreshId;
+  isRefreshPending = true;
   clearTimeout(timer);
   if (document.visibilityState === "hidden") return;
-  const began = performance.now();
+  const start = performance.now();
   try {
-    await learn();
-    lostAt = 0;
-    tellOfConnection("");
-  } catch (problem) {
-    tellOfFailure(problem);
+    await loadView();
+    disconnectedSince = 0;
+    setConnectionBanner("");
+  } catch (error) {
+    reportError(error);
   } finally {
     const now = performance.now();
-    if (mine === round) {
-      isSoon = false;
-      rested = now + restPerWork * (now - began);
-      if (!paused) timer = setTimeout(refresh, Math.max(began + everyMs, rested) - now);
+    if (refreshId === latestRefreshId) {
+      isRefreshPending = false;
+      cooldownEnd = now + cooldownFactor * (now - start);
+      if (!isPaused) timer = setTimeout(refresh, Math.max(start + pollIntervalMs, cooldownEnd) - now);
     }
   }
 }
 
 function refreshSoon() {
-  if (isSoon || paused) return;
-  isSoon = true;
+  if (isRefreshPending || isPaused) return;
+  isRefreshPending = true;
   clearTimeout(timer);
-  timer = setTimeout(refresh, Math.max(soonMs, rested - performance.now()));
+  timer = setTimeout(refresh, Math.max(debounceMs, cooldownEnd - performance.now()));
 }
 
-/// To what happens to members, while the page can be seen: a browser keeps few connections to one server.
-async function listen() {
-  listening.abort();
-  listening = new AbortController();
-  const {signal} = listening;
+/// Streams membership events, but only while the tab is visible, because browsers allow few connections per server.
+async function watchMembership() {
+  watchController.abort();
+  watchController = new AbortController();
+  const {signal} = watchController;
   while (!signal.aborted && document.visibilityState !== "hidden") {
     try {
-      for await (const event of follow("watch", signal)) {
-        members.note(event);
+      for await (const event of subscribe("watch", signal)) {
+        members.addEvent(event);
         refreshSoon();
       }
-    } catch (problem) {
-      if (!(problem instanceof Refusal || problem instanceof Silence)) throw problem; // who asks tells of these
+    } catch (error) {
+      // API and network errors are ignored here, because `refresh` reports them.
+      if (!(error instanceof ApiError || error instanceof NetworkError)) throw error;
     }
-    await new Promise(done => setTimeout(done, everyMs));
+    await new Promise(resolve => setTimeout(resolve, pollIntervalMs));
   }
 }
 
 byId("pause").addEventListener("click", () => {
-  paused = !paused;
-  byId("pause").setAttribute("aria-pressed", String(paused));
+  isPaused = !isPaused;
+  byId("pause").setAttribute("aria-pressed", String(isPaused));
   refresh();
 });
 document.addEventListener("visibilitychange", () => {
   refresh();
-  listen();
+  watchMembership();
 });
-document.addEventListener("change", refresh); // another service, caller or filter may need other answers
-window.addEventListener("hashchange", open);
-open();
-listen();
+document.addEventListener("change", refresh); // A different service, caller or filter may need different data.
+window.addEventListener("hashchange", navigate);
+navigate();
+watchMembership();

@@ -1,50 +1,51 @@
-// The view of members: who is there, problems first, and what happened to them.
+// The Members view: the cluster's members, unhealthy ones first, and the history of membership events.
 
-import {inquire} from "./dialog.js";
-import {beginning, byId, element, keep, mark, row, say, sayOrHide} from "./dom.js";
-import {orderButton} from "./operator.js";
-import {adminService, age, clock, count, duration} from "./text.js";
+import {showDialog} from "./dialog.js";
+import {byId, element, paginate, renderList, setStatus, setText, setTextOrHide, tableRow} from "./dom.js";
+import {actionButton} from "./operator.js";
+import {adminService, formatAge, formatDuration, formatTime, pluralize} from "./format.js";
 
-const eventsKept = 256; // as many as a node keeps
+const maxEvents = 256; // Matches the number of membership events that a node keeps.
 let members = [];
-let events = []; // newest first
+let events = []; // Newest first.
 
-/// The worst first; up to `degraded` they are problems.
+/// The sort order of members. Ranks up to and including `degraded` count as unhealthy.
 const ranks = {dead: 0, suspect: 1, degraded: 2, changing: 3, ready: 4, left: 5};
-function rank(one) {
-  if (one.state !== "alive") return ranks[one.state] ?? 0;
-  if (one.degraded || one.workerLag > 0 || one.stuckServices?.length) return ranks.degraded;
-  return one.mode === "ready" ? ranks.ready : ranks.changing;
+function rankOf(member) {
+  if (member.state !== "alive") return ranks[member.state] ?? 0;
+  if (member.degraded || member.workerLag > 0 || member.stuckServices?.length) return ranks.degraded;
+  return member.mode === "ready" ? ranks.ready : ranks.changing;
 }
-export const problemsOf = all => all.filter(one => rank(one) <= ranks.degraded).length;
+export const countUnhealthy = list => list.filter(member => rankOf(member) <= ranks.degraded).length;
 
 const stateKinds = {alive: "good", suspect: "warn", dead: "bad", left: "faint"};
-const lags = [
+const workerLagDescriptions = [
   "",
-  "work waits a little for its workers",
-  "work waits long for its workers",
-  "its workers get nothing done",
+  "moderate scheduling delay",
+  "high scheduling delay",
+  "worker threads make no progress",
 ];
 
-function remark(one) {
-  const all = [];
-  if (one.reporter) all.push(`${one.state === "dead" ? "declared dead" : "suspected"} by ${one.reporter}`);
-  if (one.degraded) all.push(`its packets get lost, say ${one.lossReporters.join(", ")}`);
-  else if (one.lossReporters?.length) all.push(`packets lost, says ${one.lossReporters.join(", ")}`);
-  for (const service of one.stuckServices ?? []) all.push(`${service} is stuck`);
-  if (one.workerLag > 0) all.push(lags[one.workerLag] ?? `worker lag ${one.workerLag}`);
-  return all.join("; ") || "–";
+function describeProblems(member) {
+  const problems = [];
+  if (member.reporter)
+    problems.push(`${member.state === "dead" ? "declared dead" : "suspected"} by ${member.reporter}`);
+  if (member.degraded) problems.push(`degraded: packet loss reported by ${member.lossReporters.join(", ")}`);
+  else if (member.lossReporters?.length) problems.push(`packet loss reported by ${member.lossReporters.join(", ")}`);
+  for (const service of member.stuckServices ?? []) problems.push(`${service} is stuck`);
+  if (member.workerLag > 0) problems.push(workerLagDescriptions[member.workerLag] ?? `worker lag ${member.workerLag}`);
+  return problems.join("; ") || "–";
 }
 
 async function confirmDrain(node) {
-  const done = `${node} finishes what it has, leaves and ends.`;
-  const {answer} = await inquire({title: `Drain ${node}?`, text: done, buttons: [["drain", "Drain"]]});
-  return answer && {node, message: {reason: "an order on the gateway's page"}, done};
+  const text = `${node} will finish its calls in flight, leave the cluster and exit.`;
+  const {choice} = await showDialog({title: `Drain ${node}?`, text, buttons: [["drain", "Drain"]]});
+  return choice && {node, message: {reason: "requested from the dashboard"}, successText: `${node} is draining.`};
 }
 
-const makeMember = ({name}) => {
-  const button = orderButton("Drain", name, "drain", () => confirmDrain(name));
-  return row(
+const createMemberRow = ({name}) => {
+  const button = actionButton("Drain", name, "drain", () => confirmDrain(name));
+  return tableRow(
     [
       ["th"],
       ["td"],
@@ -57,25 +58,26 @@ const makeMember = ({name}) => {
       ["td", "faint"],
       ["td"],
     ],
-    (one, cells) => {
-      say(cells[0], one.name);
-      mark(cells[1], stateKinds[one.state] ?? "warn", one.state);
-      const isThere = one.state === "alive" || one.state === "suspect";
-      isThere && one.mode !== "ready" ? mark(cells[2], "warn", one.mode) : say(cells[2], isThere ? one.mode : "–");
-      say(cells[3], remark(one));
-      say(cells[4], one.services.filter(name => name !== adminService).join(", ") || "–");
-      say(cells[5], one.zone || "–");
-      say(cells[6], duration(one.roundTripMicros));
-      say(cells[7], age(one.sinceMicros));
-      say(cells[8], one.address);
+    (member, cells) => {
+      setText(cells[0], member.name);
+      setStatus(cells[1], stateKinds[member.state] ?? "warn", member.state);
+      const isLive = member.state === "alive" || member.state === "suspect";
+      if (isLive && member.mode !== "ready") setStatus(cells[2], "warn", member.mode);
+      else setText(cells[2], isLive ? member.mode : "–");
+      setText(cells[3], describeProblems(member));
+      setText(cells[4], member.services.filter(name => name !== adminService).join(", ") || "–");
+      setText(cells[5], member.zone || "–");
+      setText(cells[6], formatDuration(member.roundTripMicros));
+      setText(cells[7], formatAge(member.sinceMicros));
+      setText(cells[8], member.address);
       if (!button.parentNode) cells[9].append(button);
-      button.hidden = one.state !== "alive" || one.mode === "draining";
+      button.hidden = member.state !== "alive" || member.mode === "draining";
     },
   );
 };
 
-const firstMembers = beginning(byId("members-more"), 100, draw);
-const firstEvents = beginning(byId("events-more"), 30, draw);
+const visibleMembers = paginate(byId("members-more"), 100, render);
+const visibleEvents = paginate(byId("events-more"), 30, render);
 
 const eventKinds = {
   joined: "good",
@@ -86,70 +88,75 @@ const eventKinds = {
   forgotten: "faint",
   changed: "faint",
 };
-function eventText(one) {
-  const serving = one.services > 1 ? `, ${count(one.services - 1, "service")}` : ""; // besides troupe.Admin
-  const by = one.reporter ? ` by ${one.reporter}` : "";
-  switch (one.kind) {
+function describeEvent(event) {
+  // Do not count troupe.Admin, which every node hosts.
+  const services = event.services > 1 ? `, ${pluralize(event.services - 1, "service")}` : "";
+  const byReporter = event.reporter ? ` by ${event.reporter}` : "";
+  switch (event.kind) {
     case "joined":
-      return `joined: ${one.mode}${serving}`;
+      return `joined: ${event.mode}${services}`;
     case "suspected":
-      return `was suspected${by}`;
+      return `was suspected${byReporter}`;
     case "refuted":
       return "refuted the suspicion";
     case "died":
-      return `died${one.reporter ? `, says ${one.reporter}` : ""}`;
+      return `was declared dead${byReporter}`;
     case "left":
       return "left";
     case "forgotten":
-      return "was forgotten";
+      return "was removed from the member list";
     case "changed": {
-      const trouble = `${one.degraded ? ", degraded" : ""}${one.workerLag ? `, worker lag ${one.workerLag}` : ""}`;
-      return `is ${one.state === "alive" ? one.mode : one.state}${serving}${trouble}`;
+      const degraded = event.degraded ? ", degraded" : "";
+      const workerLag = event.workerLag ? `, worker lag ${event.workerLag}` : "";
+      return `is ${event.state === "alive" ? event.mode : event.state}${services}${degraded}${workerLag}`;
     }
     default:
-      return one.kind;
+      return event.kind;
   }
 }
 
-function makeEvent(one) {
-  const sign = element("span");
-  mark(sign, eventKinds[one.kind] ?? "faint", "");
+function createEventItem(event) {
+  const icon = element("span");
+  setStatus(icon, eventKinds[event.kind] ?? "faint", "");
   const node = element(
     "li",
     {},
-    element("time", {datetime: new Date(one.at).toISOString(), text: clock(one.at)}),
-    sign,
-    element("span", {}, element("strong", {text: one.name}), ` ${eventText(one)}`),
+    element("time", {datetime: new Date(event.time).toISOString(), text: formatTime(event.time)}),
+    icon,
+    element("span", {}, element("strong", {text: event.name}), ` ${describeEvent(event)}`),
   );
-  return {node, show() {}};
+  return {node, update() {}};
 }
 
-function draw() {
-  const wanted = byId("members-filter").value.trim().toLowerCase();
-  const fitting = members.filter(one =>
-    [one.name, one.zone, ...one.services].some(text => text.toLowerCase().includes(wanted)),
+function render() {
+  const filter = byId("members-filter").value.trim().toLowerCase();
+  const matches = members.filter(member =>
+    [member.name, member.zone, ...member.services].some(text => text.toLowerCase().includes(filter)),
   );
-  keep(byId("member-rows"), firstMembers(fitting), one => `${one.name} ${one.id}`, makeMember);
-  const wrong = problemsOf(members);
-  const there = members.filter(one => one.state !== "left").length;
-  say(byId("members-summary"), `${count(there, "member")}, ${wrong ? `${wrong} with a problem` : "no problems"}`);
-  keep(byId("events"), firstEvents(events), one => one.number, makeEvent);
+  renderList(byId("member-rows"), visibleMembers(matches), member => `${member.name} ${member.id}`, createMemberRow);
+  const unhealthyCount = countUnhealthy(members);
+  const memberCount = members.filter(member => member.state !== "left").length;
+  setText(
+    byId("members-summary"),
+    `${pluralize(memberCount, "member")}, ${unhealthyCount ? `${unhealthyCount} unhealthy` : "all healthy"}`,
+  );
+  renderList(byId("events"), visibleEvents(events), event => event.number, createEventItem);
   byId("events-none").hidden = events.length > 0;
 }
 
-byId("members-filter").addEventListener("input", draw);
+byId("members-filter").addEventListener("input", render);
 
-/// One of those that the gateway's node keeps; they come in their order, and again from the first whenever the page
-/// begins to listen.
-export function note(event) {
+/// Adds a membership event to the history. Events arrive in order, and the gateway replays its stored events for each
+/// new subscription, so the history is reset if the sequence number does not increase.
+export function addEvent(event) {
   if (events.length && Number(event.number) <= Number(events[0].number)) events = [];
-  events.unshift({...event, at: Date.now() - Number(event.agoMicros) / 1000});
-  events.length = Math.min(events.length, eventsKept);
+  events.unshift({...event, time: Date.now() - Number(event.agoMicros) / 1000});
+  events.length = Math.min(events.length, maxEvents);
 }
 
-export function refresh(all, seeds = []) {
-  sayOrHide(byId("seeds"), seeds.map(one => `The seed ${one.address} does not answer: ${one.error}`).join(" "));
-  const named = (a, b) => rank(a) - rank(b) || a.name.localeCompare(b.name, "en", {numeric: true});
-  members = [...all].sort(named);
-  draw();
+export function refresh(latestMembers, seeds = []) {
+  setTextOrHide(byId("seeds"), seeds.map(seed => `Seed ${seed.address} is unreachable: ${seed.error}`).join(" "));
+  const compare = (a, b) => rankOf(a) - rankOf(b) || a.name.localeCompare(b.name, "en", {numeric: true});
+  members = [...latestMembers].sort(compare);
+  render();
 }

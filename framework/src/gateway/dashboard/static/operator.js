@@ -1,25 +1,25 @@
-// Who sits at the page: the token that its requests carry, and the orders that he gives.
+// Manages the operator's bearer token, and runs the admin actions that require it.
 
-import {command, missingOf, Refusal, Silence, useToken} from "./api.js";
-import {inquire} from "./dialog.js";
-import {byId, element, say, sayOrHide} from "./dom.js";
+import {ApiError, command, failuresOf, NetworkError, setToken} from "./api.js";
+import {showDialog} from "./dialog.js";
+import {byId, element, setText, setTextOrHide} from "./dom.js";
 
-const storedAs = "troupe-token"; // in sessionStorage alone, which ends with the tab
-const stored = () => sessionStorage.getItem(storedAs) ?? "";
+const storageKey = "troupe-token"; // Stored only in sessionStorage, which is cleared when the tab closes.
+const storedToken = () => sessionStorage.getItem(storageKey) ?? "";
 
-const tell = text => sayOrHide(byId("outcome"), text);
-const askAgain = () => document.dispatchEvent(new Event("change")); // main.js listens
+const showOutcome = text => setTextOrHide(byId("outcome"), text);
+const requestRefresh = () => document.dispatchEvent(new Event("change")); // Handled in main.js.
 
-function takeStored() {
-  useToken(stored());
-  say(byId("operator-state"), stored() ? "token given" : "no token");
+function applyStoredToken() {
+  setToken(storedToken());
+  setText(byId("operator-state"), storedToken() ? "token set" : "no token");
 }
 
-/// Whether there is another token now.
-async function askForToken(why) {
-  const {answer, values} = await inquire({
-    title: "Operator",
-    text: why,
+/// Prompts the user for a token. Returns true if the user entered one.
+async function promptForToken(reason) {
+  const {choice, values} = await showDialog({
+    title: "Operator access",
+    text: reason,
     fields: [
       {
         label: "Token",
@@ -27,56 +27,61 @@ async function askForToken(why) {
         type: "password",
         autocomplete: "off",
         required: "",
-        pattern: "[!-~]+", // what a header can carry
-        title: "Letters, digits and signs, without spaces",
+        pattern: "[!-~]+", // The characters that are safe in an HTTP header.
+        title: "Printable ASCII characters, without spaces",
       },
     ],
-    buttons: [["use", "Use it"], ...(stored() ? [["forget", "Forget"]] : [])],
+    buttons: [["use", "Use token"], ...(storedToken() ? [["clear", "Clear token"]] : [])],
   });
-  if (!answer) return false;
-  answer === "use" ? sessionStorage.setItem(storedAs, values.token) : sessionStorage.removeItem(storedAs);
-  takeStored();
-  askAgain();
-  return answer === "use";
+  if (!choice) return false;
+  choice === "use" ? sessionStorage.setItem(storageKey, values.token) : sessionStorage.removeItem(storageKey);
+  applyStoredToken();
+  requestRefresh();
+  return choice === "use";
 }
 
-/// Gives the order, and says what came of it. Another token may be what it needs.
-async function give(method, what) {
+/// Sends an action and returns a message that describes the outcome. If the token is rejected, prompts for another one
+/// and retries.
+async function sendAction(method, action) {
   try {
-    const missing = missingOf(await command(method, what));
-    return missing.length
-      ? `${missing.map(([name]) => name).join(", ")} did not take the order: ${missing[0][1].message}`
-      : what.done;
-  } catch (problem) {
-    if (problem instanceof Silence) return `The gateway has not answered: ${problem.message}`;
-    if (!(problem instanceof Refusal)) throw problem;
-    const isForOthers = ["unauthenticated", "permission_denied"].includes(problem.code);
-    if (isForOthers && (await askForToken(`The gateway refused: ${problem.message}`))) return give(method, what);
-    return `The gateway refused: ${problem.message}`;
+    const failures = failuresOf(await command(method, action));
+    return failures.length
+      ? `The action failed on ${failures.map(([node]) => node).join(", ")}: ${failures[0][1].message}`
+      : action.successText;
+  } catch (error) {
+    if (error instanceof NetworkError) return `The gateway did not respond: ${error.message}`;
+    if (!(error instanceof ApiError)) throw error;
+    const rejection = `The gateway rejected the action: ${error.message}`;
+    const isAuthError = ["unauthenticated", "permission_denied"].includes(error.code);
+    if (isAuthError && (await promptForToken(rejection))) return sendAction(method, action);
+    return rejection;
   }
 }
 
-/// An order by somebody who has a token, or gives one first. `prepare` asks him what else is to be asked, and tells
-/// {node, message, done}, `done` being what to say of a success; or nothing, when he thinks better of it.
-export async function order(method, prepare) {
-  tell("");
-  if (!stored() && !(await askForToken("An order takes an operator's token."))) return;
-  const what = await prepare();
-  if (!what) return;
-  tell(await give(method, what));
-  askAgain();
+/// Calls an admin method, after prompting for a token if none is set. `prepare` collects any further input from the
+/// user. It returns {node, message, successText}, or a falsy value to cancel the action.
+export async function runAction(method, prepare) {
+  showOutcome("");
+  if (!storedToken() && !(await promptForToken("This action requires an operator token."))) return;
+  const action = await prepare();
+  if (!action) return;
+  showOutcome(await sendAction(method, action));
+  requestRefresh();
 }
 
-/// The button of a row, whose `whose` tells it from the others'.
-export function orderButton(text, whose, method, prepare) {
-  const button = element("button", {type: "button", text, "aria-label": `${text} ${whose}`});
-  button.addEventListener("click", () => order(method, prepare));
+/// Creates an action button for a table row. `target` is appended to the accessible name to make it unique.
+export function actionButton(text, target, method, prepare) {
+  const button = element("button", {type: "button", text, "aria-label": `${text} ${target}`});
+  button.addEventListener("click", () => runAction(method, prepare));
   return button;
 }
 
 for (const id of ["operator", "connection-token"])
   byId(id).addEventListener("click", () =>
-    askForToken("All that this page asks carries the token, until the tab is closed. Actions and the Calls view need an operator's token."),
+    promptForToken(
+      "Actions and the Calls view require an operator token. " +
+        "The dashboard sends it with every request until you close this tab.",
+    ),
   );
-window.addEventListener("hashchange", () => tell(""));
-takeStored();
+window.addEventListener("hashchange", () => showOutcome(""));
+applyStoredToken();

@@ -1,110 +1,110 @@
-// What services did lately: the differences of what their replicas have counted since their start.
+// Computes recent call rates, error rates and latency quantiles from the replicas' cumulative counters.
 //
-// Each answer is compared with the same node's one before; the differences of the last seconds are added up, so that
-// a method with few calls has a steady rate.
+// Each sample is compared with the previous sample from the same node. The differences are summed over a sliding
+// window, so that a method with few calls has a steady rate.
 
-import {adminService, codeName} from "./text.js";
+import {adminService, codeName} from "./format.js";
 
 export const windowMs = 5000;
-const noBound = 2 ** 63; // 64 ones, as a double, are more
+const infiniteBound = 2 ** 63; // A histogram bucket whose upper bound is at least this is treated as unbounded.
 
-function add(to, from) {
-  for (let i = 0; i < from.length; ++i) to[i] = (to[i] ?? 0) + from[i];
+function addElementwise(target, source) {
+  for (let i = 0; i < source.length; ++i) target[i] = (target[i] ?? 0) + source[i];
 }
 
-/// Calls of one kind: how many ended with each code, and how long those took that were executed.
+/// Statistics of a set of calls: counts by status code, and a latency histogram of the calls that were executed.
 export class Totals {
-  ended = [];
-  took = [];
-  bounds = []; // µs, of `took`
+  countsByCode = [];
+  bucketCounts = [];
+  bucketBounds = []; // Upper bounds in microseconds.
 
-  static of(method) {
-    const made = new Totals();
-    made.ended = method.countsByCode.map(Number);
-    made.took = method.durations.map(bucket => Number(bucket.count));
-    made.bounds = method.durations.map(bucket => Number(bucket.upperBoundMicros));
-    return made;
+  static fromMethod(method) {
+    const totals = new Totals();
+    totals.countsByCode = method.countsByCode.map(Number);
+    totals.bucketCounts = method.durations.map(bucket => Number(bucket.count));
+    totals.bucketBounds = method.durations.map(bucket => Number(bucket.upperBoundMicros));
+    return totals;
   }
-  /// What came since; all of it where the replica was started anew.
-  since(before) {
-    if (!before || this.ended.some((value, i) => value < before.ended[i])) return this;
-    const grown = new Totals();
-    grown.ended = this.ended.map((value, i) => value - (before.ended[i] ?? 0));
-    grown.took = this.took.map((value, i) => Math.max(0, value - (before.took[i] ?? 0)));
-    grown.bounds = this.bounds;
-    return grown;
+  /// Returns the increase since `previous`. If a counter has decreased, the replica has restarted, so all calls count.
+  since(previous) {
+    if (!previous || this.countsByCode.some((value, i) => value < previous.countsByCode[i])) return this;
+    const delta = new Totals();
+    delta.countsByCode = this.countsByCode.map((value, i) => value - (previous.countsByCode[i] ?? 0));
+    delta.bucketCounts = this.bucketCounts.map((value, i) => Math.max(0, value - (previous.bucketCounts[i] ?? 0)));
+    delta.bucketBounds = this.bucketBounds;
+    return delta;
   }
-  add(more) {
-    add(this.ended, more.ended);
-    add(this.took, more.took);
-    if (more.bounds.length > this.bounds.length) this.bounds = more.bounds;
+  add(other) {
+    addElementwise(this.countsByCode, other.countsByCode);
+    addElementwise(this.bucketCounts, other.bucketCounts);
+    if (other.bucketBounds.length > this.bucketBounds.length) this.bucketBounds = other.bucketBounds;
   }
-  get sum() {
-    return this.ended.reduce((sum, value) => sum + value, 0);
+  get count() {
+    return this.countsByCode.reduce((sum, value) => sum + value, 0);
   }
-  /// The share of what was no success, and the most frequent code of it.
+  /// The fraction of calls that failed and the most frequent error code, or 0 if no call failed.
   get errors() {
-    const [, ...failed] = this.ended;
-    const sum = failed.reduce((all, value) => all + value, 0);
-    return sum && {share: sum / this.sum, most: codeName(failed.indexOf(Math.max(...failed)) + 1)};
+    const [, ...errorCounts] = this.countsByCode;
+    const failed = errorCounts.reduce((sum, value) => sum + value, 0);
+    return failed && {share: failed / this.count, topCode: codeName(errorCounts.indexOf(Math.max(...errorCounts)) + 1)};
   }
-  /// µs below which a share `q` of the times lies, interpolated within a bucket; 0 without any.
+  /// Returns the `q`-quantile of the latency in microseconds, interpolated within its bucket, or 0 if there is no data.
   quantile(q) {
-    let left = q * this.took.reduce((sum, value) => sum + value, 0);
-    let least = 0;
-    for (const [i, inside] of this.took.entries()) {
-      const most = this.bounds[i];
-      if (inside > 0 && left <= inside) return most >= noBound ? least : least + ((most - least) * left) / inside;
-      left -= inside;
-      least = most;
+    let rank = q * this.bucketCounts.reduce((sum, value) => sum + value, 0);
+    let lower = 0;
+    for (const [i, count] of this.bucketCounts.entries()) {
+      const upper = this.bucketBounds[i];
+      if (count > 0 && rank <= count) return upper >= infiniteBound ? lower : lower + ((upper - lower) * rank) / count;
+      rank -= count;
+      lower = upper;
     }
     return 0;
   }
 }
 
-export class Rates {
-  #before = new Map(); // by node: Totals by service and method
-  #steps = []; // {from, sums}: what grown() adds up, a step each
-  #last;
+export class RateWindow {
+  #previousByNode = new Map(); // Each node's last sample, as `Totals` by "SERVICE.METHOD".
+  #intervals = []; // One {start, deltas} for each interval between two samples in the window.
+  #lastSampleTime;
 
-  /// The answers to `services`, [[node, {services}]], at a moment in ms.
-  learn(answers, at) {
-    const sums = new Map();
-    const grow = (key, totals) => (sums.get(key) ?? sums.set(key, new Totals()).get(key)).add(totals);
-    for (const [node, {services}] of answers) {
-      const before = this.#before.get(node);
-      const now = new Map();
+  /// Adds the responses to the admin method `services`, given as [node, {services}] pairs. `time` is in milliseconds.
+  addSample(responses, time) {
+    const deltas = new Map();
+    const addDelta = (key, totals) => (deltas.get(key) ?? deltas.set(key, new Totals()).get(key)).add(totals);
+    for (const [node, {services}] of responses) {
+      const previous = this.#previousByNode.get(node);
+      const current = new Map();
       for (const service of services) {
-        if (service.name === adminService) continue; // this page asks it all the time
+        if (service.name === adminService) continue; // Exclude the dashboard's own polling.
         for (const method of service.methods) {
           const key = `${service.name}.${method.name}`;
-          const totals = Totals.of(method);
-          now.set(key, totals);
-          // Who is seen for the first time may have counted for days.
-          const change = before && totals.since(before.get(key));
-          if (!change?.sum) continue;
-          grow(service.name, change);
-          grow(key, change);
-          grow(`${service.name} ${node}`, change);
+          const totals = Totals.fromMethod(method);
+          current.set(key, totals);
+          // A node's first sample is only a baseline, because its counters may cover days.
+          const delta = previous && totals.since(previous.get(key));
+          if (!delta?.count) continue;
+          addDelta(service.name, delta);
+          addDelta(key, delta);
+          addDelta(`${service.name} ${node}`, delta);
         }
       }
-      this.#before.set(node, now);
+      this.#previousByNode.set(node, current);
     }
-    const from = this.#last ?? at;
-    this.#last = at;
-    if (at > from) this.#steps.push({from, sums});
-    while (this.#steps.length > 1 && at - this.#steps[0].from > windowMs + 500) this.#steps.shift();
+    const start = this.#lastSampleTime ?? time;
+    this.#lastSampleTime = time;
+    if (time > start) this.#intervals.push({start, deltas});
+    while (this.#intervals.length > 1 && time - this.#intervals[0].start > windowMs + 500) this.#intervals.shift();
   }
 
   get seconds() {
-    return this.#steps.length ? (this.#last - this.#steps[0].from) / 1000 : 0;
+    return this.#intervals.length ? (this.#lastSampleTime - this.#intervals[0].start) / 1000 : 0;
   }
-  /// The calls of the last seconds: of a service by "SERVICE", of its methods by "SERVICE.METHOD", and of its replicas by
-  /// "SERVICE NODE". Who was not called is not there.
-  grown() {
-    const all = new Map();
-    for (const {sums} of this.#steps)
-      for (const [key, totals] of sums) (all.get(key) ?? all.set(key, new Totals()).get(key)).add(totals);
-    return all;
+  /// Returns the `Totals` of the window for each service ("SERVICE"), method ("SERVICE.METHOD") and replica
+  /// ("SERVICE NODE"). Keys without calls are omitted.
+  totals() {
+    const sums = new Map();
+    for (const {deltas} of this.#intervals)
+      for (const [key, delta] of deltas) (sums.get(key) ?? sums.set(key, new Totals()).get(key)).add(delta);
+    return sums;
   }
 }

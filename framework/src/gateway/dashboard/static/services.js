@@ -1,31 +1,30 @@
-// The view of services: how often each method is called, how long that takes, what fails; and of each replica how
-// full it is.
+// The Services view: the call rate, latency and error rate of each service and method, and the load of each replica.
 
-import {Refusal, Silence, tokenInUse} from "./api.js";
-import {inquire} from "./dialog.js";
-import {beginning, byId, element, keep, row, say, sayOrHide} from "./dom.js";
-import {orderButton} from "./operator.js";
-import {count, duration, percent, rate} from "./text.js";
+import {ApiError, currentToken, NetworkError} from "./api.js";
+import {showDialog} from "./dialog.js";
+import {byId, element, paginate, renderList, setText, setTextOrHide, tableRow} from "./dom.js";
+import {actionButton} from "./operator.js";
+import {formatDuration, formatPercent, formatRate, pluralize} from "./format.js";
 
-const openAtFirst = 5; // services: where there are no more, their replicas are shown
-const replicasAtFirst = 20;
-const trendLength = 60; // answers
+const maxAutoExpandedServices = 5; // If there are more services, all of them start collapsed.
+const replicasPerPage = 20;
+const trendSamples = 60;
 
-let looking = null; // look.js
-const trends = new Map(); // by service: calls/s
-const opened = new Map(); // by service: whether somebody opened or closed it
-let shown = null; // what look.js told last, and `ready`
+let statsWorker = null;
+const trends = new Map(); // Maps a service to its recent call rates.
+const expandedByUser = new Map(); // Maps a service to true or false once the user has expanded or collapsed it.
+let snapshot = null; // The worker's latest result, plus the `ready` summary.
 
-/// The cells that services, methods and replicas have in common.
-function showFigures([calls, p50, p99, errors], one) {
-  say(calls, one.rate === undefined ? "–" : rate(one.rate));
-  say(p50, duration(one.p50));
-  say(p99, duration(one.p99));
-  say(errors, one.errors ? `${percent(one.errors.share)} ${one.errors.most}` : "–");
-  errors.classList.toggle("bad", Boolean(one.errors));
+/// Fills the cells that services, methods and replicas have in common.
+function renderMetrics([rate, p50, p99, errors], metrics) {
+  setText(rate, metrics.rate === undefined ? "–" : formatRate(metrics.rate));
+  setText(p50, formatDuration(metrics.p50));
+  setText(p99, formatDuration(metrics.p99));
+  setText(errors, metrics.errors ? `${formatPercent(metrics.errors.share)} ${metrics.errors.topCode}` : "–");
+  errors.classList.toggle("bad", Boolean(metrics.errors));
 }
 
-function trendLine() {
+function createSparkline() {
   const svg = document.createElementNS("http://www.w3.org/2000/svg", "svg");
   const line = document.createElementNS("http://www.w3.org/2000/svg", "polyline");
   for (const [name, value] of Object.entries({
@@ -35,15 +34,15 @@ function trendLine() {
   }))
     svg.setAttribute(name, value);
   svg.append(line);
-  const show = values => {
-    const most = Math.max(1, ...values);
-    const x = i => 120 - (values.length - 1 - i) * (120 / (trendLength - 1));
+  const update = values => {
+    const max = Math.max(1, ...values);
+    const x = i => 120 - (values.length - 1 - i) * (120 / (trendSamples - 1));
     line.setAttribute(
       "points",
-      values.map((value, i) => `${x(i).toFixed(1)},${(22.5 - (21 * value) / most).toFixed(1)}`).join(" "),
+      values.map((value, i) => `${x(i).toFixed(1)},${(22.5 - (21 * value) / max).toFixed(1)}`).join(" "),
     );
   };
-  return {svg, show};
+  return {svg, update};
 }
 
 const replicaColumns = [
@@ -55,70 +54,74 @@ const replicaColumns = [
   ["Errors"],
   ["In flight", "number"],
   ["Queued", "number"],
-  ["Wait", "number"],
+  ["Queue time", "number"],
   ["Streams", "number"],
   ["Rejected", "number"],
   ["Actors", "number"],
-  ["Order"],
+  ["Actions"],
 ];
 
-async function askForFault(service, node) {
-  const number = {type: "number", min: "0", value: "0", required: ""};
-  const {answer, values} = await inquire({
-    title: `Fault of ${service} on ${node}`,
-    text: "Its calls take longer or go wrong, to see what its callers do.",
+async function promptForFault(service, node) {
+  const numberField = {type: "number", min: "0", value: "0", required: ""};
+  const {choice, values} = await showDialog({
+    title: `Inject a fault into ${service} on ${node}`,
+    text: "Add latency or errors to this replica to test how its callers react.",
     fields: [
-      {...number, label: "Delay (ms)", name: "delay"},
-      {...number, label: "Fail (%)", name: "fail", max: "100"},
-      {...number, label: "Refuse (%)", name: "refuse", max: "100"},
+      {...numberField, label: "Delay (ms)", name: "delay"},
+      {...numberField, label: "Fail (%)", name: "fail", max: "100"},
+      {...numberField, label: "Reject (%)", name: "reject", max: "100"},
     ],
     buttons: [
-      ["begin", "Begin"],
-      ["end", "End the fault"],
+      ["inject", "Inject"],
+      ["clear", "Clear fault"],
     ],
   });
-  const numbers = ["delay", "fail", "refuse"].map(name => (answer === "begin" ? Number(values[name]) : 0));
-  const [delayMs, failPercent, rejectPercent] = numbers;
+  const settings = ["delay", "fail", "reject"].map(name => (choice === "inject" ? Number(values[name]) : 0));
+  const [delayMs, failPercent, rejectPercent] = settings;
   const message = {service, delayMicros: String(delayMs * 1000), failPercent, rejectPercent};
-  const done = `${service} on ${node} has ${numbers.some(Boolean) ? "a fault from now on" : "no fault any more"}.`;
-  return answer && {node, message, done};
+  const target = `${service} on ${node}`;
+  const successText = settings.some(Boolean) ? `Injected a fault into ${target}.` : `Cleared the fault in ${target}.`;
+  return choice && {node, message, successText};
 }
 
-const makeReplica = (service, {name}) => {
-  const button = orderButton("Fault…", `on ${name}`, "fault", () => askForFault(service, name));
-  return row(
-    replicaColumns.map(([, look], i) => [i ? "td" : "th", look]),
-    (one, cells) => {
-      say(cells[0], one.name);
-      say(cells[1], one.share === undefined ? "–" : percent(one.share));
-      showFigures(cells.slice(2, 6), one);
-      say(cells[6], String(one.inFlight));
-      say(cells[7], String(one.queued));
-      say(cells[8], duration(one.queueMicros));
-      say(cells[9], String(one.streams));
-      say(cells[10], String(one.rejected));
-      say(cells[11], one.actors ? String(one.actors.live) : "–");
+const createReplicaRow = (service, {name}) => {
+  const button = actionButton("Fault…", `on ${name}`, "fault", () => promptForFault(service, name));
+  return tableRow(
+    replicaColumns.map(([, className], i) => [i ? "td" : "th", className]),
+    (replica, cells) => {
+      setText(cells[0], replica.name);
+      setText(cells[1], replica.share === undefined ? "–" : formatPercent(replica.share));
+      renderMetrics(cells.slice(2, 6), replica);
+      setText(cells[6], String(replica.inFlight));
+      setText(cells[7], String(replica.queued));
+      setText(cells[8], formatDuration(replica.queueMicros));
+      setText(cells[9], String(replica.streams));
+      setText(cells[10], String(replica.rejected));
+      setText(cells[11], replica.actors ? String(replica.actors.live) : "–");
       if (!button.parentNode) cells[12].append(button);
     },
   );
 };
 
-function replicaTable(service) {
+function createReplicaTable(service) {
   const body = element("tbody");
-  const more = element("button", {type: "button"});
-  const first = beginning(more, replicasAtFirst, draw);
-  const heads = replicaColumns.map(([text, look]) => element("th", {scope: "col", text, ...(look && {class: look})}));
+  const moreButton = element("button", {type: "button"});
+  const visibleReplicas = paginate(moreButton, replicasPerPage, render);
+  const headers = replicaColumns.map(([text, className]) =>
+    element("th", {scope: "col", text, ...(className && {class: className})}),
+  );
+  const caption = `Replicas of ${service}`;
   const table = element(
     "table",
     {},
-    element("caption", {class: "unseen", text: `Replicas of ${service}`}),
-    element("thead", {}, element("tr", {}, ...heads)),
+    element("caption", {class: "visually-hidden", text: caption}),
+    element("thead", {}, element("tr", {}, ...headers)),
     body,
   );
-  const choosing = element("a", {
-    href: `#choosing/${encodeURIComponent(service)}`,
-    text: "How callers choose among these",
-    "aria-label": `How callers choose among these replicas of ${service}`,
+  const balancingLink = element("a", {
+    href: `#balancing/${encodeURIComponent(service)}`,
+    text: "View load balancing",
+    "aria-label": `View load balancing for ${service}`,
   });
   const node = element(
     "tr",
@@ -126,110 +129,111 @@ function replicaTable(service) {
     element(
       "td",
       {colspan: "6"},
-      element("div", {class: "within", role: "region", tabindex: "0", "aria-label": `Replicas of ${service}`}, table),
-      element("p", {}, more, choosing),
+      element("div", {class: "nested-scroll", role: "region", tabindex: "0", "aria-label": caption}, table),
+      element("p", {}, moreButton, balancingLink),
     ),
   );
-  const make = one => makeReplica(service, one);
-  return {node, show: replicas => keep(body, first(replicas), one => one.name, make)};
+  const createRow = replica => createReplicaRow(service, replica);
+  return {node, update: replicas => renderList(body, visibleReplicas(replicas), replica => replica.name, createRow)};
 }
 
-const makeMethod = () =>
-  row([["th"], ["td", "number"], ["td", "number"], ["td", "number"], ["td"], ["td"]], (one, [title, ...rest]) => {
-    say(title, one.name || "(no such method)");
-    showFigures(rest, one);
-  });
+const createMethodRow = () =>
+  tableRow(
+    [["th"], ["td", "number"], ["td", "number"], ["td", "number"], ["td"], ["td"]],
+    (method, [title, ...metricCells]) => {
+      setText(title, method.name || "(unknown method)");
+      renderMetrics(metricCells, method);
+    },
+  );
 
-function makeService({name}) {
-  const button = element("button", {type: "button", class: "opens", text: name});
-  const replicaCount = element("span", {class: "hint"});
-  const cells = ["number", "number", "number", ""].map(look => element("td", {class: look}));
-  const trend = trendLine();
+function createServiceGroup({name}) {
+  const button = element("button", {type: "button", class: "expander", text: name});
+  const summary = element("span", {class: "hint"});
+  const cells = ["number", "number", "number", ""].map(className => element("td", {class: className}));
+  const trend = createSparkline();
   const node = element(
     "tbody",
     {},
     element(
       "tr",
       {class: "service"},
-      element("th", {scope: "rowgroup"}, button, " ", replicaCount),
+      element("th", {scope: "rowgroup"}, button, " ", summary),
       ...cells,
       element("td", {class: "trend"}, trend.svg),
     ),
   );
-  const replicas = replicaTable(name);
+  const replicas = createReplicaTable(name);
   button.addEventListener("click", () => {
-    opened.set(name, button.getAttribute("aria-expanded") !== "true");
-    draw();
+    expandedByUser.set(name, button.getAttribute("aria-expanded") !== "true");
+    render();
   });
-  const show = service => {
-    const isOpen = opened.get(name) ?? shown.services.length <= openAtFirst;
-    button.setAttribute("aria-expanded", String(isOpen));
-    const actors = service.replicas.reduce((sum, one) => sum + Number(one.actors?.live ?? 0), 0);
-    say(replicaCount, count(service.replicas.length, "replica") + (actors ? `, ${count(actors, "live actor")}` : ""));
-    showFigures(cells, service);
-    trend.show(trends.get(name) ?? []);
-    keep(node, service.methods, method => method.name, makeMethod);
-    if (!isOpen) return replicas.node.remove();
-    replicas.show(service.replicas);
+  const update = service => {
+    const isExpanded = expandedByUser.get(name) ?? snapshot.services.length <= maxAutoExpandedServices;
+    button.setAttribute("aria-expanded", String(isExpanded));
+    const actors = service.replicas.reduce((sum, replica) => sum + Number(replica.actors?.live ?? 0), 0);
+    const actorSummary = actors ? `, ${pluralize(actors, "active actor")}` : "";
+    setText(summary, pluralize(service.replicas.length, "replica") + actorSummary);
+    renderMetrics(cells, service);
+    trend.update(trends.get(name) ?? []);
+    renderList(node, service.methods, method => method.name, createMethodRow);
+    if (!isExpanded) return replicas.node.remove();
+    replicas.update(service.replicas);
     if (node.lastElementChild !== replicas.node) node.append(replicas.node);
   };
-  return {node, show};
+  return {node, update};
 }
 
-function draw() {
-  if (!shown) return;
-  const {services, all, ready, missing} = shown;
-  say(byId("all-rate"), all.rate === undefined ? "–" : rate(all.rate));
-  say(byId("all-errors"), all.rate ? percent(all.errors ? all.errors.share : 0) : "–");
-  say(byId("all-services"), String(services.length));
-  say(byId("all-ready"), ready);
-  const named = missing
+function render() {
+  if (!snapshot) return;
+  const {services, total, ready, failures} = snapshot;
+  setText(byId("total-rate"), total.rate === undefined ? "–" : formatRate(total.rate));
+  setText(byId("total-errors"), total.rate ? formatPercent(total.errors ? total.errors.share : 0) : "–");
+  setText(byId("total-services"), String(services.length));
+  setText(byId("total-ready"), ready);
+  const failedNodes = failures
     .slice(0, 5)
     .map(([name, {code}]) => `${name} (${code})`)
     .join(", ");
-  sayOrHide(
+  const overflow = failures.length > 5 ? " and others" : "";
+  setTextOrHide(
     byId("services-missing"),
-    missing.length
-      ? `${count(missing.length, "member")} did not answer: ${named}${missing.length > 5 ? " and others" : ""}`
-      : "",
+    failures.length ? `No data from ${pluralize(failures.length, "member")}: ${failedNodes}${overflow}` : "",
   );
-  const wanted = byId("services-filter").value.trim().toLowerCase();
-  const fitting = services.filter(({name}) => name.toLowerCase().includes(wanted));
-  keep(byId("service-groups"), fitting, service => service.name, makeService);
-  sayOrHide(
+  const filter = byId("services-filter").value.trim().toLowerCase();
+  const matches = services.filter(({name}) => name.toLowerCase().includes(filter));
+  renderList(byId("service-groups"), matches, service => service.name, createServiceGroup);
+  setTextOrHide(
     byId("services-none"),
-    fitting.length ? "" : services.length ? "No service has this in its name." : "Nobody serves anything yet.",
+    matches.length ? "" : services.length ? "No services match the filter." : "No services are running.",
   );
 }
 
-byId("services-filter").addEventListener("input", draw);
+byId("services-filter").addEventListener("input", render);
 
-function look() {
-  looking ??= new Worker("/page/look.js", {type: "module"});
-  return new Promise((done, failed) => {
-    looking.addEventListener("message", ({data}) => done(data), {once: true});
-    looking.onerror = () => {
-      // it could not be loaded: the next time, perhaps
-      looking = null;
-      failed(new Silence("look.js did not start"));
+function fetchStats() {
+  statsWorker ??= new Worker("/page/stats_worker.js", {type: "module"});
+  return new Promise((resolve, reject) => {
+    statsWorker.addEventListener("message", ({data}) => resolve(data), {once: true});
+    statsWorker.onerror = () => {
+      // Discard the worker, so that the next refresh tries to load it again.
+      statsWorker = null;
+      reject(new NetworkError("the statistics worker failed to start"));
     };
-    looking.postMessage(tokenInUse());
+    statsWorker.postMessage(currentToken());
   });
 }
 
 export async function refresh(members) {
-  const told = await look();
-  if (told.refusal) throw new Refusal(told.refusal.code, told.refusal.message);
-  if (told.silence) throw new Silence(told.silence);
-  for (const one of told.services) {
-    const trend = trends.get(one.name) ?? trends.set(one.name, []).get(one.name);
-    if (one.rate !== undefined) trend.push(one.rate);
-    if (trend.length > trendLength) trend.shift();
+  const stats = await fetchStats();
+  if (stats.apiError) throw new ApiError(stats.apiError.code, stats.apiError.message);
+  if (stats.networkError) throw new NetworkError(stats.networkError);
+  for (const service of stats.services) {
+    const trend = trends.get(service.name) ?? trends.set(service.name, []).get(service.name);
+    if (service.rate !== undefined) trend.push(service.rate);
+    if (trend.length > trendSamples) trend.shift();
   }
-  const there = members.filter(({state}) => state !== "left");
-  shown = {
-    ...told,
-    ready: `${there.filter(one => one.state === "alive" && one.mode === "ready").length} of ${there.length}`,
-  };
-  draw();
+  const currentMembers = members.filter(({state}) => state !== "left");
+  const readyCount = currentMembers.filter(({state, mode}) => state === "alive" && mode === "ready").length;
+  snapshot = {...stats, ready: `${readyCount} of ${currentMembers.length}`};
+  render();
 }

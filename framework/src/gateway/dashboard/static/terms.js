@@ -1,68 +1,69 @@
-// The terms of a score: a colour, a letter and a meaning for each, and the bar that they make.
+// Renders the terms of a load-balancing score as a legend, a formula and a stacked bar.
 
-import {element, keep, say} from "./dom.js";
+import {element, renderList, setText} from "./dom.js";
 
-const meanings = {
-  ejected: "ejected, tried again by one call, or its link does not answer",
-  cost: "how long a success is expected to take",
-  load: "how full it is",
-  zone: "how far away it is",
-  affinity: "the key belongs to another replica",
-  suspected: "its node is suspected, degraded or lagging",
+const termDescriptions = {
+  ejected: "ejected, on a trial call, or unresponsive",
+  cost: "expected time per successful call",
+  load: "utilization",
+  zone: "distance from the caller",
+  affinity: "not the owner of the affinity key",
+  suspected: "node is suspected, degraded or lagging",
 };
-const known = Object.keys(meanings);
-const colours = 8; // .term-0 to .term-7 in page.css
+const builtInTerms = Object.keys(termDescriptions);
+const colorCount = 8; // The classes .term-0 to .term-7 in page.css.
 
-/// A policy of one's own may have others.
-const colourOf = name => {
-  const at = known.indexOf(name);
-  return at >= 0
-    ? at
-    : known.length + ([...name].reduce((sum, letter) => sum + letter.charCodeAt(0), 0) % (colours - known.length));
+/// Built-in terms have fixed colors. The terms of custom policies are hashed to the remaining colors.
+const colorOf = name => {
+  const index = builtInTerms.indexOf(name);
+  if (index >= 0) return index;
+  const hash = [...name].reduce((sum, letter) => sum + letter.charCodeAt(0), 0);
+  return builtInTerms.length + (hash % (colorCount - builtInTerms.length));
 };
-export const partOf = term => term.value * term.weight;
-const swatch = name => element("span", {class: `swatch term-${colourOf(name)}`, "aria-hidden": "true", text: name[0]});
+export const weightedValue = term => term.value * term.weight;
+const swatch = name => element("span", {class: `swatch term-${colorOf(name)}`, "aria-hidden": "true", text: name[0]});
 
-export function showLegend(list, terms) {
-  keep(
+export function renderLegend(list, terms) {
+  renderList(
     list,
     terms,
     term => term.name,
     ({name}) => {
-      const weight = element("span", {class: "hint"});
-      const node = element("li", {}, swatch(name), element("strong", {text: name}), " ", weight);
-      return {node, show: term => say(weight, `${meanings[name] ? `${meanings[name]}, ` : ""}× ${term.weight}`)};
+      const hint = element("span", {class: "hint"});
+      const node = element("li", {}, swatch(name), element("strong", {text: name}), " ", hint);
+      const description = termDescriptions[name] ? `${termDescriptions[name]}; ` : "";
+      return {node, update: term => setText(hint, `${description}weight ${term.weight}`)};
     },
   );
 }
 
-/// "cost 0.49 × 1 + load 0.74 × 0.1875": those that count.
-export const sumText = terms =>
+/// Formats the nonzero terms as a sum, such as "cost 0.49 × 1 + load 0.74 × 0.1875".
+export const formatTerms = terms =>
   terms
-    .filter(term => partOf(term) > 0)
+    .filter(term => weightedValue(term) > 0)
     .map(term => `${term.name} ${term.value.toFixed(2)} × ${term.weight}`)
-    .join(" + ") || "nothing against it";
+    .join(" + ") || "no penalties";
 
-/// The terms side by side, `scale` being the whole width; what is beyond it is cut, and the number tells.
-export function bar() {
+/// Creates a stacked bar of the terms. A score of `scale` fills the whole width, and higher scores are clipped.
+export function createScoreBar() {
   const node = element("div", {class: "bar", "aria-hidden": "true"});
-  const show = (terms, scale) => {
-    keep(
+  const update = (terms, scale) => {
+    renderList(
       node,
-      terms.filter(term => partOf(term) > 0),
+      terms.filter(term => weightedValue(term) > 0),
       term => term.name,
       ({name}) => {
-        const part = element("span", {class: `term-${colourOf(name)}`, text: name[0]});
+        const segment = element("span", {class: `term-${colorOf(name)}`, text: name[0]});
         return {
-          node: part,
-          show: term => {
-            const width = `${((100 * partOf(term)) / scale).toFixed(1)}%`;
-            if (part.style.width !== width) part.style.width = width;
+          node: segment,
+          update: term => {
+            const width = `${((100 * weightedValue(term)) / scale).toFixed(1)}%`;
+            if (segment.style.width !== width) segment.style.width = width;
           },
         };
       },
     );
-    node.classList.toggle("cut", terms.reduce((sum, term) => sum + partOf(term), 0) > scale * 1.001);
+    node.classList.toggle("clipped", terms.reduce((sum, term) => sum + weightedValue(term), 0) > scale * 1.001);
   };
-  return {node, show};
+  return {node, update};
 }

@@ -22,7 +22,7 @@ constexpr const char* postgres_load = R"(
   LEFT JOIN LATERAL (SELECT * FROM troupe_rows WHERE service = asked.service AND key = asked.key LIMIT 1)
     AS kept ON true
   ORDER BY place)";
-// In the order of their keys, so that no two batches wait for each other.
+// Rows are written in key order, so that concurrent batches cannot deadlock.
 constexpr const char* postgres_save = R"(
   INSERT INTO troupe_rows AS kept
   SELECT * FROM unnest($1::text[], $2::bytea[], $3::bigint[], $4::bigint[], $5::bigint[], $6::bytea[])
@@ -38,88 +38,93 @@ constexpr const char* postgres_list_due = R"(
     AND substr($5::bytea, shard + 1, 1) = '1'
   ORDER BY due, key LIMIT $6)";
 
-using element = postgres_array::of;
+using element = postgres_array::element_type;
 
 template <class Value>
-std::string column(std::span<const row> of, Value row::*member, element type = element::bigint) {
-  postgres_array all(type, of.size());
-  for (const auto& each : of)
+std::string column(std::span<const row> rows, Value row::*member, element type = element::bigint) {
+  postgres_array array(type, rows.size());
+  for (const auto& source : rows)
     if constexpr (std::is_integral_v<Value>)
-      all.add(postgres_number(each.*member));
+      array.add(postgres_number(source.*member));
     else
-      all.add(each.*member);
-  return all.take();
+      array.add(source.*member);
+  return array.take();
 }
 
-std::vector<std::string> keys_and_versions(std::span<const row> of) {
-  return {column(of, &row::service, element::text), column(of, &row::key, element::bytea),
-          column(of, &row::version)};
+std::vector<std::string> keys_and_versions(std::span<const row> rows) {
+  return {column(rows, &row::service, element::text), column(rows, &row::key, element::bytea),
+          column(rows, &row::version)};
 }
 
-result<std::vector<row>> rows_of(const result<postgres_table>& given) {
-  if (!given) return given.error();
-  std::vector<row> all;
-  for (int i = 0; i < given->size(); ++i)
-    all.push_back({given->bytes(i, 0), given->bytes(i, 1), given->number(i, 2),
-                   static_cast<std::uint32_t>(given->number(i, 3)), given->number(i, 4), given->bytes(i, 5)});
-  return all;
+result<std::vector<row>> to_rows(const result<postgres_table>& table) {
+  if (!table) return table.error();
+  std::vector<row> rows;
+  for (int i = 0; i < table->size(); ++i)
+    rows.push_back({table->bytes(i, 0), table->bytes(i, 1), table->number(i, 2),
+                    static_cast<std::uint32_t>(table->number(i, 3)), table->number(i, 4),
+                    table->bytes(i, 5)});
+  return rows;
 }
 
 class postgres_database final : public database {
  public:
-  explicit postgres_database(std::string uri) : server_(std::move(uri)) {}
+  explicit postgres_database(std::string uri) : connection_(std::move(uri)) {}
 
-  result<void> open(if_missing then) {
-    // Asked first: a user that may not make tables may use them.
-    const auto there = server_.run("SELECT to_regclass('troupe_schema') IS NOT NULL");
-    if (!there) return there.error();
-    if (there->number(0, 0) == 0) {
-      if (then == if_missing::fail) return error{code::not_found, "that database has no tables of Troupe's"};
-      if (auto made = server_.run_script(postgres_tables); !made) return made;
+  result<void> open(if_missing on_missing) {
+    // Check before creating the tables, so that a user without the CREATE privilege can use existing ones.
+    const auto exists = connection_.run("SELECT to_regclass('troupe_schema') IS NOT NULL");
+    if (!exists) return exists.error();
+    if (exists->number(0, 0) == 0) {
+      if (on_missing == if_missing::fail)
+        return error{code::not_found,
+                     "the PostgreSQL database does not contain Troupe's tables; check the database name"};
+      if (auto status = connection_.run_script(postgres_tables); !status) return status;
     }
-    const auto version = server_.run("SELECT max(version) FROM troupe_schema");
+    const auto version = connection_.run("SELECT max(version) FROM troupe_schema");
     if (!version) return version.error();
-    return check_schema(static_cast<std::int64_t>(version->number(0, 0)), "the store in PostgreSQL");
+    return check_schema(static_cast<std::int64_t>(version->number(0, 0)), "the PostgreSQL store");
   }
 
-  result<std::vector<row>> load(std::span<const row> known) override {
-    return rows_of(server_.run(postgres_load, keys_and_versions(known)));
+  result<std::vector<row>> load(std::span<const row> queries) override {
+    return to_rows(connection_.run(postgres_load, keys_and_versions(queries)));
   }
 
-  result<std::vector<save_result>> save(std::span<const row> next) override {
-    auto columns = keys_and_versions(next);
-    columns.push_back(column(next, &row::shard));
-    columns.push_back(column(next, &row::due));
-    columns.push_back(column(next, &row::bytes, element::bytea));
-    const auto given = server_.run(postgres_save, columns);
-    if (!given) return given.error();
-    std::vector<save_result> outcomes(next.size(), save_result::ok);
-    if (static_cast<std::size_t>(given->size()) == next.size()) return outcomes;
+  result<std::vector<save_result>> save(std::span<const row> new_rows) override {
+    auto columns = keys_and_versions(new_rows);
+    columns.push_back(column(new_rows, &row::shard));
+    columns.push_back(column(new_rows, &row::due));
+    columns.push_back(column(new_rows, &row::bytes, element::bytea));
+    const auto saved_keys = connection_.run(postgres_save, columns);
+    if (!saved_keys) return saved_keys.error();
+    std::vector<save_result> outcomes(new_rows.size(), save_result::ok);
+    if (static_cast<std::size_t>(saved_keys->size()) == new_rows.size()) return outcomes;
     std::set<std::pair<std::string, std::string>> written;
-    for (int i = 0; i < given->size(); ++i) written.emplace(given->bytes(i, 0), given->bytes(i, 1));
-    for (std::size_t i = 0; i < next.size(); ++i)
-      if (!written.contains({next[i].service, next[i].key})) outcomes[i] = save_result::conflict;
+    for (int i = 0; i < saved_keys->size(); ++i)
+      written.emplace(saved_keys->bytes(i, 0), saved_keys->bytes(i, 1));
+    for (std::size_t i = 0; i < new_rows.size(); ++i)
+      if (!written.contains({new_rows[i].service, new_rows[i].key})) outcomes[i] = save_result::conflict;
     return outcomes;
   }
 
-  result<std::vector<row>> scan(const scan_range& which) override {
-    const auto& [due, after, most] = which;
-    if (!due) return rows_of(server_.run(postgres_list, {after.service, after.key, postgres_number(most)}));
-    return rows_of(
-        server_.run(postgres_list_due, {due->service, postgres_number(after.due), after.key,
-                                        postgres_number(due->until), due->shards, postgres_number(most)}));
+  result<std::vector<row>> scan(const scan_range& range) override {
+    const auto& [due, after, limit] = range;
+    if (!due)
+      return to_rows(connection_.run(postgres_list, {after.service, after.key, postgres_number(limit)}));
+    return to_rows(connection_.run(
+        postgres_list_due, {due->service, postgres_number(after.due), after.key, postgres_number(due->until),
+                            due->shards, postgres_number(limit)}));
   }
 
  private:
-  postgres_connection server_;
+  postgres_connection connection_;
 };
 
 }  // namespace
 
-result<std::unique_ptr<database>> open_postgres(std::string uri, if_missing then) {
-  auto made = std::make_unique<postgres_database>(std::move(uri));
-  if (const auto opened = made->open(then); !opened) return opened.error();
-  return std::unique_ptr<database>(std::move(made));
+result<std::unique_ptr<database>> open_postgres(std::string uri, if_missing on_missing) {
+  auto backend = std::make_unique<postgres_database>(std::move(uri));
+  if (const auto opened = backend->open(on_missing); !opened) return opened.error();
+  return std::unique_ptr<database>(std::move(backend));
 }
 
 }  // namespace troupe::storage

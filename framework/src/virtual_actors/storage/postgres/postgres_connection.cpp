@@ -14,19 +14,19 @@ namespace troupe::storage {
 
 namespace {
 
-void append_big_endian(std::string& to, std::uint64_t value, int bytes) {
-  while (bytes-- > 0) to.push_back(static_cast<char>(value >> (8 * bytes)));
+void append_big_endian(std::string& out, std::uint64_t value, int bytes) {
+  while (bytes-- > 0) out.push_back(static_cast<char>(value >> (8 * bytes)));
 }
 
-bool becomes_ready(PGconn* link, short events, duration within) {
-  pollfd watched{PQsocket(link), events, 0};
+bool wait_until_ready(PGconn* connection, short events, duration timeout) {
+  pollfd watched{PQsocket(connection), events, 0};
   int ready = 0;
-  do ready = ::poll(&watched, 1, static_cast<int>(within / 1ms));
+  do ready = ::poll(&watched, 1, static_cast<int>(timeout / 1ms));
   while (ready < 0 && errno == EINTR);
   return ready > 0;
 }
 
-/// Explains a failed connection attempt using fixed texts only. libpq's `message` repeats parts of the URI,
+/// Explains a failed connection attempt using fixed strings only. libpq's `message` repeats parts of the URI,
 /// and in a malformed URI any part (host, port, user or database) may be a piece of the password.
 std::string connect_failure_reason(std::string_view message) {
   constexpr const char* malformed =
@@ -62,14 +62,14 @@ std::string connect_failure_reason(std::string_view message) {
 
 // --- Values --------------------------------------------------------------------------------------------
 
-std::string postgres_table::bytes(int line, int column) const {
-  return {PQgetvalue(rows_.get(), line, column),
-          static_cast<std::size_t>(PQgetlength(rows_.get(), line, column))};
+std::string postgres_table::bytes(int row_index, int column) const {
+  return {PQgetvalue(rows_.get(), row_index, column),
+          static_cast<std::size_t>(PQgetlength(rows_.get(), row_index, column))};
 }
 
-std::uint64_t postgres_table::number(int line, int column) const {
+std::uint64_t postgres_table::number(int row_index, int column) const {
   std::uint64_t value = 0;
-  for (const char each : bytes(line, column)) value = value << 8 | static_cast<unsigned char>(each);
+  for (const char byte : bytes(row_index, column)) value = value << 8 | static_cast<unsigned char>(byte);
   return value;
 }
 
@@ -79,10 +79,10 @@ std::string postgres_number(std::uint64_t value) {
   return bytes;
 }
 
-postgres_array::postgres_array(of type, std::size_t size) {
+postgres_array::postgres_array(element_type type, std::size_t size) {
   constexpr std::size_t dimensions = 1, has_nulls = 0, first_index = 1;
-  for (const auto each : {dimensions, has_nulls, static_cast<std::size_t>(type), size, first_index})
-    append_big_endian(bytes_, each, 4);
+  for (const auto field : {dimensions, has_nulls, static_cast<std::size_t>(type), size, first_index})
+    append_big_endian(bytes_, field, 4);
 }
 
 void postgres_array::add(std::string_view element) {
@@ -94,80 +94,83 @@ void postgres_array::add(std::string_view element) {
 
 result<postgres_table> postgres_connection::run(const char* statement,
                                                 const std::vector<std::string>& parameters) {
-  if (const auto there = connect(); !there) return there.error();
+  if (const auto status = connect(); !status) return status.error();
   const auto [entry, is_new] = prepared_.try_emplace(statement, "troupe" + std::to_string(prepared_.size()));
   const auto* const name = entry->second.c_str();
   if (is_new)
-    if (auto made = receive(PQsendPrepare(link_.get(), name, statement, 0, nullptr)); !made) return made;
+    if (auto outcome = receive(PQsendPrepare(connection_.get(), name, statement, 0, nullptr)); !outcome)
+      return outcome;
   constexpr int binary = 1;
   std::vector<const char*> values;
   std::vector<int> lengths, formats(parameters.size(), binary);
-  for (const auto& each : parameters) {
-    values.push_back(each.data());
-    lengths.push_back(static_cast<int>(each.size()));
+  for (const auto& parameter : parameters) {
+    values.push_back(parameter.data());
+    lengths.push_back(static_cast<int>(parameter.size()));
   }
-  return receive(PQsendQueryPrepared(link_.get(), name, static_cast<int>(values.size()), values.data(),
+  return receive(PQsendQueryPrepared(connection_.get(), name, static_cast<int>(values.size()), values.data(),
                                      lengths.data(), formats.data(), binary));
 }
 
 result<void> postgres_connection::run_script(const char* statements) {
-  if (auto there = connect(); !there) return there;
-  const auto done = receive(PQsendQuery(link_.get(), statements));
-  return done ? result<void>() : done.error();
+  if (auto status = connect(); !status) return status;
+  const auto outcome = receive(PQsendQuery(connection_.get(), statements));
+  return outcome ? result<void>() : outcome.error();
 }
 
 result<void> postgres_connection::connect() {
-  // A server that has gone meanwhile has said so: that need not cost a save.
-  while (link_ && becomes_ready(link_.get(), POLLIN, 0s))
-    if (PQconsumeInput(link_.get()) == 0) link_.reset();
-  if (link_) return {};
+  // Detect a connection that the server closed while it was idle, so that the next save does not fail on it.
+  while (connection_ && wait_until_ready(connection_.get(), POLLIN, 0s))
+    if (PQconsumeInput(connection_.get()) == 0) connection_.reset();
+  if (connection_) return {};
   prepared_.clear();
-  // What the URI says goes before these.
+  // Parameters in the URI override these defaults.
   const std::array<const char*, 5> names{"connect_timeout", "target_session_attrs",
                                          "fallback_application_name", "dbname", nullptr};
   const std::array<const char*, 5> values{"2", "read-write", "troupe", uri_.c_str(), nullptr};
-  link_.reset(PQconnectdbParams(names.data(), values.data(), 1));
-  if (PQstatus(link_.get()) != CONNECTION_OK)
-    return failure(connect_failure_reason(PQerrorMessage(link_.get())));
-  PQsetnonblocking(link_.get(), 1);
+  connection_.reset(PQconnectdbParams(names.data(), values.data(), 1));
+  if (PQstatus(connection_.get()) != CONNECTION_OK)
+    return disconnect_with_error(connect_failure_reason(PQerrorMessage(connection_.get())));
+  PQsetnonblocking(connection_.get(), 1);
   PQsetNoticeProcessor(
-      link_.get(), [](void*, const char*) {}, nullptr);
-  // Statements are planned once, perhaps while the table is small; one that nobody waits for must end.
+      connection_.get(), [](void*, const char*) {}, nullptr);
+  // Disable sequential scans, because each statement is planned only once and a plan made for a small table
+  // would become slow as the table grows. `statement_timeout` makes the server stop a statement that this
+  // client no longer waits for.
   const auto settings =
       "SET plan_cache_mode = force_generic_plan; SET enable_seqscan = off; SET jit = off;"
       "SET default_transaction_isolation = 'read committed'; SET statement_timeout = " +
-      std::to_string(database_patience / 1ms);
-  const auto done = receive(PQsendQuery(link_.get(), settings.c_str()));
-  return done ? result<void>() : done.error();
+      std::to_string(database_timeout / 1ms);
+  const auto outcome = receive(PQsendQuery(connection_.get(), settings.c_str()));
+  return outcome ? result<void>() : outcome.error();
 }
 
-result<postgres_table> postgres_connection::receive(int sent) {
-  auto* const link = link_.get();
-  if (sent == 0) return failure(PQerrorMessage(link));
+result<postgres_table> postgres_connection::receive(int send_status) {
+  auto* const connection = connection_.get();
+  if (send_status == 0) return disconnect_with_error(PQerrorMessage(connection));
   for (postgres_table last(nullptr);;) {
-    const auto unsent = PQflush(link);
-    if (unsent < 0) return failure(PQerrorMessage(link));
-    if (PQisBusy(link) != 0) {
-      if (!becomes_ready(link, unsent > 0 ? POLLIN | POLLOUT : POLLIN, database_patience))
-        return failure(std::string(PQhost(link)) + " has not answered for " +
-                       format_duration(database_patience));
-      if (PQconsumeInput(link) == 0) return failure(PQerrorMessage(link));
+    const auto unsent = PQflush(connection);
+    if (unsent < 0) return disconnect_with_error(PQerrorMessage(connection));
+    if (PQisBusy(connection) != 0) {
+      if (!wait_until_ready(connection, unsent > 0 ? POLLIN | POLLOUT : POLLIN, database_timeout))
+        return disconnect_with_error(std::string(PQhost(connection)) + " has not responded for " +
+                                     format_duration(database_timeout));
+      if (PQconsumeInput(connection) == 0) return disconnect_with_error(PQerrorMessage(connection));
       continue;
     }
-    auto* const next = PQgetResult(link);
+    auto* const next = PQgetResult(connection);
     if (next == nullptr) return last;
     last = postgres_table(next);
     if (PQresultStatus(next) != PGRES_TUPLES_OK && PQresultStatus(next) != PGRES_COMMAND_OK)
-      return failure(PQresultErrorMessage(next));
+      return disconnect_with_error(PQresultErrorMessage(next));
   }
 }
 
-error postgres_connection::failure(std::string why) {
-  link_.reset();
-  std::erase(why, '\t');
-  while (why.ends_with('\n')) why.pop_back();
-  std::replace(why.begin(), why.end(), '\n', ' ');
-  return {code::unavailable, "the store in PostgreSQL: " + why};
+error postgres_connection::disconnect_with_error(std::string message) {
+  connection_.reset();
+  std::erase(message, '\t');
+  while (message.ends_with('\n')) message.pop_back();
+  std::replace(message.begin(), message.end(), '\n', ' ');
+  return {code::unavailable, "PostgreSQL store: " + message};
 }
 
 }  // namespace troupe::storage

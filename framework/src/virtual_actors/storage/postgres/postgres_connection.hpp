@@ -1,5 +1,5 @@
-// A connection of libpq's that never waits without a limit, and is made anew when it has broken: with several
-// hosts, to the one that takes writes by then. Values travel in PostgreSQL's binary format.
+// A blocking libpq connection with timeouts and automatic reconnection. If the URI lists several hosts, it
+// connects to the one that currently accepts writes. Values are transferred in PostgreSQL's binary format.
 #pragma once
 
 #include <cstdint>
@@ -15,29 +15,31 @@
 
 namespace troupe::storage {
 
-/// What a statement gave.
+/// The result set of a statement.
 class postgres_table {
  public:
   explicit postgres_table(PGresult* owned) : rows_(owned, PQclear) {}
 
   int size() const { return PQntuples(rows_.get()); }
-  /// Empty, and 0, for NULL.
-  std::string bytes(int line, int column) const;
-  std::uint64_t number(int line, int column) const;
+  /// Return one field of the result set. For SQL NULL, `bytes` returns an empty string and `number` returns
+  /// 0.
+  std::string bytes(int row_index, int column) const;
+  std::uint64_t number(int row_index, int column) const;
 
  private:
   std::unique_ptr<PGresult, void (*)(PGresult*)> rows_;
 };
 
-/// A parameter of the type bigint. One of text or bytea is its bytes.
+/// Encodes a bigint parameter. Parameters of type text or bytea need no encoding.
 std::string postgres_number(std::uint64_t value);
 
-/// A parameter that is an array.
+/// Encodes a one-dimensional array parameter.
 class postgres_array {
  public:
-  enum class of : std::uint32_t { bytea = 17, bigint = 20, text = 25 };
-  /// So many are to be added.
-  postgres_array(of type, std::size_t size);
+  /// The values are PostgreSQL's type OIDs.
+  enum class element_type : std::uint32_t { bytea = 17, bigint = 20, text = 25 };
+  /// Starts an array of `size` elements. The caller must then call `add` exactly `size` times.
+  postgres_array(element_type type, std::size_t size);
   void add(std::string_view element);
   std::string take() { return std::move(bytes_); }
 
@@ -45,26 +47,29 @@ class postgres_array {
   std::string bytes_;
 };
 
-/// Errors of all: unavailable.
+/// A connection to PostgreSQL. Every failure is reported as `unavailable`, and the next operation reconnects.
 class postgres_connection {
  public:
   explicit postgres_connection(std::string uri) : uri_(std::move(uri)) {}
 
-  /// One statement, which is prepared the first time. REQUIRES: it is a literal.
+  /// Executes one statement, preparing it on first use.
+  /// REQUIRES: `statement` is a string literal, because its address identifies the prepared statement.
   result<postgres_table> run(const char* statement, const std::vector<std::string>& parameters = {});
-  /// Several, as one transaction.
+  /// Executes several statements in one transaction.
   result<void> run_script(const char* statements);
 
  private:
   result<void> connect();
-  /// `sent`: what libpq's function for sending has said.
-  result<postgres_table> receive(int sent);
-  /// Hangs up.
-  error failure(std::string why);
+  /// Waits for the result of a command. `send_status` is the return value of the PQsend function that sent
+  /// it.
+  result<postgres_table> receive(int send_status);
+  /// Closes the connection and returns `message` as a single-line error.
+  error disconnect_with_error(std::string message);
 
   std::string uri_;
-  std::unique_ptr<PGconn, void (*)(PGconn*)> link_{nullptr, PQfinish};
-  std::map<const char*, std::string> prepared_;  // their names
+  std::unique_ptr<PGconn, void (*)(PGconn*)> connection_{nullptr, PQfinish};
+  /// The name of each prepared statement, keyed by the address of its SQL text.
+  std::map<const char*, std::string> prepared_;
 };
 
 }  // namespace troupe::storage

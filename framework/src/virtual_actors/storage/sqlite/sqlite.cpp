@@ -32,44 +32,45 @@ constexpr const char* sqlite_list_due = R"(
     AND substr(?5, shard + 1, 1) = x'31'
   ORDER BY due, key LIMIT ?6)";
 
-/// For another process's lock. SQLite's own pauses grow to 100 ms, in which the others always come first.
-int waits_for_lock(void*, int times) {
-  constexpr duration pause = 250us;
-  std::this_thread::sleep_for(pause);
-  return times < database_patience / pause;
+/// The busy handler, which waits for another process's lock. It polls at a short, fixed interval, because
+/// SQLite's default backoff grows to 100 ms and lets other writers starve this one.
+int wait_for_lock(void*, int attempts) {
+  constexpr duration poll_interval = 250us;
+  std::this_thread::sleep_for(poll_interval);
+  return attempts < database_timeout / poll_interval;
 }
 
 class sqlite_statement {
  public:
-  bool prepare(sqlite3* in, const char* text) {
-    sqlite3_stmt* made = nullptr;
-    sqlite3_prepare_v2(in, text, -1, &made, nullptr);
-    handle_.reset(made);
-    return made != nullptr;
+  bool prepare(sqlite3* connection, const char* sql) {
+    sqlite3_stmt* statement = nullptr;
+    sqlite3_prepare_v2(connection, sql, -1, &statement, nullptr);
+    handle_.reset(statement);
+    return statement != nullptr;
   }
 
-  /// Appends the rows that it gives.
+  /// Binds `values`, executes the statement and appends its result to `rows`. Returns false on error.
   template <class... Values>
-  bool run(std::vector<row>& into, const Values&... values) {
-    [[maybe_unused]] int place = 0;
-    (bind(++place, values), ...);
+  bool run(std::vector<row>& rows, const Values&... values) {
+    [[maybe_unused]] int index = 0;
+    (bind(++index, values), ...);
     while (sqlite3_step(handle_.get()) == SQLITE_ROW)
-      into.push_back(
+      rows.push_back(
           {bytes(0), bytes(1), number(2), static_cast<std::uint32_t>(number(3)), number(4), bytes(5)});
     return sqlite3_reset(handle_.get()) == SQLITE_OK;
   }
 
-  /// The first that it gives; 0 where there is none.
-  std::int64_t one_number() {
+  /// Executes the statement and returns the first column of the first row, or 0 if there are no rows.
+  std::int64_t query_number() {
     return sqlite3_step(handle_.get()) == SQLITE_ROW ? sqlite3_column_int64(handle_.get(), 0) : 0;
   }
 
  private:
-  void bind(int place, const std::string& value) {
-    sqlite3_bind_blob64(handle_.get(), place, value.data(), value.size(), nullptr);
+  void bind(int index, const std::string& value) {
+    sqlite3_bind_blob64(handle_.get(), index, value.data(), value.size(), nullptr);
   }
-  void bind(int place, std::uint64_t value) {
-    sqlite3_bind_int64(handle_.get(), place, static_cast<std::int64_t>(value));
+  void bind(int index, std::uint64_t value) {
+    sqlite3_bind_int64(handle_.get(), index, static_cast<std::int64_t>(value));
   }
   std::uint64_t number(int column) const {
     return static_cast<std::uint64_t>(sqlite3_column_int64(handle_.get(), column));
@@ -84,87 +85,90 @@ class sqlite_statement {
 
 class sqlite_database final : public database {
  public:
-  result<void> open(const std::string& path, bool syncs_each_commit, if_missing then) {
+  result<void> open(const std::string& path, bool syncs_each_commit, if_missing on_missing) {
     name_ = "the store " + path;
-    sqlite3* made = nullptr;
+    sqlite3* connection = nullptr;
     const auto opened = sqlite3_open_v2(
-        path.c_str(), &made, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX, nullptr);
-    file_.reset(made);
-    if (opened != SQLITE_OK) return failure();
-    sqlite3_busy_handler(made, waits_for_lock, nullptr);
+        path.c_str(), &connection, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX, nullptr);
+    file_.reset(connection);
+    if (opened != SQLITE_OK) return roll_back_with_error();
+    sqlite3_busy_handler(connection, wait_for_lock, nullptr);
     if (!execute(syncs_each_commit ? "PRAGMA synchronous = FULL" : "PRAGMA synchronous = NORMAL"))
-      return failure();
-    // Else the log stays as long as it has ever been.
-    if (!execute("PRAGMA journal_size_limit = 67108864")) return failure();
+      return roll_back_with_error();
+    // Without a limit, the write-ahead log never shrinks from its peak size.
+    if (!execute("PRAGMA journal_size_limit = 67108864")) return roll_back_with_error();
     if (version() == 0) {
-      if (then == if_missing::fail) return error{code::not_found, name_ + " has no tables of Troupe's"};
-      if (!make_tables()) return failure();
+      if (on_missing == if_missing::fail)
+        return error{code::not_found, name_ + " does not contain Troupe's tables; check the path"};
+      if (!create_tables()) return roll_back_with_error();
     }
-    if (auto known = check_schema(version(), name_); !known) return known;
-    if (!load_.prepare(made, sqlite_load) || !save_.prepare(made, sqlite_save) ||
-        !list_.prepare(made, sqlite_list) || !list_due_.prepare(made, sqlite_list_due))
-      return failure();
+    if (auto status = check_schema(version(), name_); !status) return status;
+    if (!load_.prepare(connection, sqlite_load) || !save_.prepare(connection, sqlite_save) ||
+        !list_.prepare(connection, sqlite_list) || !list_due_.prepare(connection, sqlite_list_due))
+      return roll_back_with_error();
     return {};
   }
 
-  result<std::vector<row>> load(std::span<const row> known) override {
+  result<std::vector<row>> load(std::span<const row> queries) override {
     std::vector<row> found;
-    for (const auto& each : known) {
-      const auto before = found.size();
-      if (!load_.run(found, each.service, each.key, each.version)) return failure();
-      if (found.size() == before) found.push_back({each.service, each.key});
+    for (const auto& query : queries) {
+      const auto previous_size = found.size();
+      if (!load_.run(found, query.service, query.key, query.version)) return roll_back_with_error();
+      if (found.size() == previous_size) found.push_back({query.service, query.key});
     }
     return found;
   }
 
-  result<std::vector<save_result>> save(std::span<const row> next) override {
+  result<std::vector<save_result>> save(std::span<const row> new_rows) override {
     std::vector<save_result> outcomes;
-    std::vector<row> none;
-    int is_gone = 0;
-    sqlite3_file_control(file_.get(), nullptr, SQLITE_FCNTL_HAS_MOVED, &is_gone);
-    if (is_gone != 0)
-      return error{code::unavailable, name_ + " was deleted or replaced: start this node anew"};
-    if (!execute("BEGIN IMMEDIATE")) return failure();
-    for (const auto& each : next) {
-      if (!save_.run(none, each.service, each.key, each.version, each.shard, each.due, each.bytes))
-        return failure();
+    std::vector<row> no_rows;
+    int has_moved = 0;
+    sqlite3_file_control(file_.get(), nullptr, SQLITE_FCNTL_HAS_MOVED, &has_moved);
+    if (has_moved != 0)
+      return error{code::unavailable, name_ + " was deleted or replaced; restart this node to reopen it"};
+    if (!execute("BEGIN IMMEDIATE")) return roll_back_with_error();
+    for (const auto& new_row : new_rows) {
+      if (!save_.run(no_rows, new_row.service, new_row.key, new_row.version, new_row.shard, new_row.due,
+                     new_row.bytes))
+        return roll_back_with_error();
       outcomes.push_back(sqlite3_changes(file_.get()) == 1 ? save_result::ok : save_result::conflict);
     }
-    if (!execute("COMMIT")) return failure();
+    if (!execute("COMMIT")) return roll_back_with_error();
     return outcomes;
   }
 
-  result<std::vector<row>> scan(const scan_range& which) override {
+  result<std::vector<row>> scan(const scan_range& range) override {
     std::vector<row> page;
-    const auto& [due, after, most] = which;
-    const bool done =
-        due ? list_due_.run(page, due->service, after.due, after.key, due->until, due->shards, most)
-            : list_.run(page, after.service, after.key, most);
-    if (!done) return failure();
+    const auto& [due, after, limit] = range;
+    const bool succeeded =
+        due ? list_due_.run(page, due->service, after.due, after.key, due->until, due->shards, limit)
+            : list_.run(page, after.service, after.key, limit);
+    if (!succeeded) return roll_back_with_error();
     return page;
   }
 
  private:
-  bool execute(const char* text) {
-    return sqlite3_exec(file_.get(), text, nullptr, nullptr, nullptr) == SQLITE_OK;
+  bool execute(const char* sql) {
+    return sqlite3_exec(file_.get(), sql, nullptr, nullptr, nullptr) == SQLITE_OK;
   }
 
-  /// Why the last thing failed. Ends the transaction, if there is one.
-  error failure() {
-    error why{code::unavailable, name_ + ": " + sqlite3_errmsg(file_.get())};
+  /// Returns SQLite's last error, and rolls back the open transaction if there is one.
+  error roll_back_with_error() {
+    error last_error{code::unavailable, name_ + ": " + sqlite3_errmsg(file_.get())};
     if (file_ && sqlite3_get_autocommit(file_.get()) == 0) execute("ROLLBACK");
-    return why;
+    return last_error;
   }
 
   std::int64_t version() {
-    sqlite_statement asked;
-    return asked.prepare(file_.get(), "SELECT version FROM troupe_schema") ? asked.one_number() : 0;
+    sqlite_statement query;
+    return query.prepare(file_.get(), "SELECT version FROM troupe_schema") ? query.query_number() : 0;
   }
 
-  bool make_tables() {
-    // Of processes that do this at once, SQLite refuses some without having them wait.
-    for (int times = 0; !execute("PRAGMA journal_mode = WAL"); ++times)
-      if (sqlite3_errcode(file_.get()) != SQLITE_BUSY || waits_for_lock(nullptr, times) == 0) return false;
+  bool create_tables() {
+    // If several processes switch to WAL mode at once, SQLite returns SQLITE_BUSY without calling the busy
+    // handler.
+    for (int attempts = 0; !execute("PRAGMA journal_mode = WAL"); ++attempts)
+      if (sqlite3_errcode(file_.get()) != SQLITE_BUSY || wait_for_lock(nullptr, attempts) == 0) return false;
     return execute(sqlite_tables);
   }
 
@@ -175,16 +179,17 @@ class sqlite_database final : public database {
 
 }  // namespace
 
-result<std::unique_ptr<database>> open_sqlite(std::string_view place, if_missing then) {
-  const std::string path(place.substr(0, place.find('?')));
-  const auto option = place.substr(path.size());
+result<std::unique_ptr<database>> open_sqlite(std::string_view location, if_missing on_missing) {
+  const std::string path(location.substr(0, location.find('?')));
+  const auto option = location.substr(path.size());
   if (!option.empty() && option != "?synchronous=full")
-    return error{code::invalid_argument, "behind the path of a store only ?synchronous=full may stand"};
-  if (std::error_code unseen; then == if_missing::fail && !std::filesystem::exists(path, unseen))
-    return error{code::not_found, "there is no file " + path};
-  auto made = std::make_unique<sqlite_database>();
-  if (const auto opened = made->open(path, !option.empty(), then); !opened) return opened.error();
-  return std::unique_ptr<database>(std::move(made));
+    return error{code::invalid_argument,
+                 "unsupported parameter after the SQLite path; only ?synchronous=full is allowed"};
+  if (std::error_code ignored; on_missing == if_missing::fail && !std::filesystem::exists(path, ignored))
+    return error{code::not_found, "SQLite database " + path + " does not exist"};
+  auto backend = std::make_unique<sqlite_database>();
+  if (const auto opened = backend->open(path, !option.empty(), on_missing); !opened) return opened.error();
+  return std::unique_ptr<database>(std::move(backend));
 }
 
 }  // namespace troupe::storage

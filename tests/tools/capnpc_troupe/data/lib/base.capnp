@@ -10,7 +10,7 @@ struct Named {
   anything @2 :AnyPointer;
 }
 
-# Inherited by services of other files.
+# Services in other files inherit from this interface.
 interface Base $Troupe.service("lib.Base") $Troupe.idempotency(readOnly) $Troupe.timeout("50ms") {
   ping @0 ();
   version @1 () -> (text :Text) $Troupe.timeout("1.5s");

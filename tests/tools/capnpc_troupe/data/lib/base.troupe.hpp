@@ -7,7 +7,7 @@
 
 namespace lib::v1 {
 
-/// Derive from this to serve "lib.Base".
+/// The base class for implementations of "lib.Base". Override each method that the service supports.
 class BaseService : public ::troupe::service {
  public:
   using Interface = ::lib::v1::Base;
@@ -16,10 +16,10 @@ class BaseService : public ::troupe::service {
   using VersionParams = ::lib::v1::Base::VersionParams;
   using VersionResults = ::lib::v1::Base::VersionResults;
 
-  /// ping @0, idempotency readOnly, within 50 ms
+  /// ping @0, idempotency readOnly, timeout 50 ms
   virtual ::troupe::task<> ping(::troupe::context& ctx, PingParams::Reader params,
       PingResults::Builder results);
-  /// version @1, idempotency readOnly, within 1.5 s
+  /// version @1, idempotency readOnly, timeout 1.5 s
   virtual ::troupe::task<> version(::troupe::context& ctx, VersionParams::Reader params,
       VersionResults::Builder results);
 
@@ -42,7 +42,7 @@ class BaseService : public ::troupe::service {
 
 namespace troupe {
 
-/// Calls "lib.Base". `build` of a method fills its parameters in place: it gets their Builder.
+/// The client stub for "lib.Base". Overloads that take `build` call it with the parameters' `Builder`.
 template <>
 class client<::lib::v1::Base> : public ::troupe::client_base {
  public:

@@ -1,0 +1,69 @@
+// Application-level keepalive (heartbeat), which detects an unresponsive peer on a connection.
+//
+// A suspended process or a disconnected machine leaves its connections open, and TCP takes minutes to notice.
+// Pinging an idle connection and applying a short timeout to the response detects this in under a second with
+// the default options.
+#pragma once
+
+#include <troupe/base/option_list.hpp>
+#include <troupe/base/result.hpp>
+#include <troupe/base/time.hpp>
+
+namespace troupe::net {
+
+struct keepalive_options {
+  /// A ping is sent after nothing has been received for this long. The range is 10 ms to 1 min.
+  duration interval = std::chrono::milliseconds(250);
+  /// The peer is considered unresponsive if nothing is received for this long after a ping. The range is 10
+  /// ms to 1 min. Raising it tolerates longer pauses, but calls wait longer for a dead peer.
+  duration timeout = std::chrono::milliseconds(400);
+  /// The connection is closed if nothing is received for this long after a ping. Must be at least `timeout`.
+  duration close_timeout = std::chrono::seconds(15);
+
+  /// Returns the name, bounds and description of each option.
+  static option_list<keepalive_options> list();
+  /// Returns `invalid_argument` if an option is out of range. The error names the option, its value and its
+  /// bounds.
+  result<void> validate() const;
+};
+
+/// The keepalive state machine of one connection. It performs no I/O: the owner calls `check` periodically
+/// and acts on the result. Not thread-safe.
+class keep_alive {
+ public:
+  keep_alive(const keepalive_options& options, time_point now) : options_(options), last_received_(now) {}
+
+  enum class status { ok, send_ping, became_unresponsive, unresponsive, dead };
+
+  /// Records that data was received. Any data counts as a response to a pending ping.
+  void on_receive(time_point now) {
+    last_received_ = now;
+    ping_sent_ = never;
+    is_unresponsive_ = false;
+  }
+  bool is_unresponsive() const { return is_unresponsive_; }
+
+  /// Returns the connection's status at `now`. The caller must send a ping on `send_ping`, and should close
+  /// the connection on `dead`. When a ping times out, the first check returns `became_unresponsive`, and
+  /// later checks return `unresponsive`.
+  status check(time_point now) {
+    if (ping_sent_ == never) {
+      if (now - last_received_ < options_.interval) return status::ok;
+      ping_sent_ = now;
+      return status::send_ping;
+    }
+    if (now - ping_sent_ < options_.timeout) return status::ok;
+    if (now - ping_sent_ >= options_.close_timeout) return status::dead;
+    if (is_unresponsive_) return status::unresponsive;
+    is_unresponsive_ = true;
+    return status::became_unresponsive;
+  }
+
+ private:
+  keepalive_options options_;
+  time_point last_received_;
+  time_point ping_sent_ = never;
+  bool is_unresponsive_ = false;
+};
+
+}  // namespace troupe::net

@@ -1,0 +1,207 @@
+#include "balancing/outlier_detector.hpp"
+
+#include <algorithm>
+#include <cmath>
+
+#include <troupe/base/hash.hpp>
+
+namespace troupe::balancing {
+
+namespace {
+
+constexpr duration half_window = 15s;
+// A lower bound on the standard deviation of success rates. Smaller differences, such as 99.9% versus 99.8%,
+// are noise.
+constexpr double min_stdev = .05;
+
+}  // namespace
+
+std::string_view to_string(health value) {
+  switch (value) {
+    case health::healthy:
+      return "healthy";
+    case health::ejected:
+      return "ejected";
+    case health::probing:
+      return "probing";
+  }
+  return "?";
+}
+
+void outlier_detector::window::rotate(time_point now) {
+  if (now - rotated_at < half_window) return;
+  const bool both_expired = now - rotated_at >= 2 * half_window;
+  total[1] = both_expired ? 0 : total[0];
+  successes[1] = both_expired ? 0 : successes[0];
+  total[0] = successes[0] = 0;
+  rotated_at = now;
+}
+
+void outlier_detector::window::record(bool success, time_point now) {
+  rotate(now);
+  ++total[0];
+  successes[0] += success;
+}
+
+void outlier_detector::reset(std::size_t index, bool present) {
+  if (index >= entries_.size()) entries_.resize(index + 1);
+  entry& replica = entries_[index];
+  present_count_ -= replica.present;
+  unhealthy_count_ -= replica.present && replica.state != health::healthy;
+  replica = entry{};
+  replica.present = present;
+  present_count_ += present;
+  ++version_;
+}
+
+void outlier_detector::on_attempt_start(std::size_t index, time_point now) {
+  entry& replica = entries_[index];
+  if (replica.state != health::probing || replica.trial_in_flight) return;
+  replica.trial_in_flight = true;
+  replica.trial_started = now;
+  ++version_;
+}
+
+bool outlier_detector::on_success(std::size_t index, time_point started, time_point now) {
+  entry& replica = entries_[index];
+  replica.consecutive_failures = 0;
+  replica.outcomes.record(true, now);
+  if (replica.state != health::probing || !replica.trial_in_flight || started < replica.trial_started)
+    return false;
+  replica.state = health::healthy;
+  replica.trial_in_flight = false;
+  replica.outcomes = window{};
+  replica.outcomes.rotated_at = now;
+  replica.consecutive_slow = 0;
+  --unhealthy_count_;
+  ++version_;
+  return true;
+}
+
+void outlier_detector::on_latency(std::size_t index, speed response_speed, time_point now) {
+  entry& replica = entries_[index];
+  if (response_speed == speed::normal) {
+    replica.consecutive_slow = 0;
+    last_normal_response_ = {now, index};
+    return;
+  }
+  if (++replica.consecutive_slow == 1) replica.slow_since = now;
+  if (replica.state == health::healthy && replica.consecutive_slow >= settings_->consecutive_failures &&
+      last_normal_response_.is_from_peer_since(index, replica.slow_since))
+    eject(index, cause::slowness, now);
+}
+
+void outlier_detector::on_failure(std::size_t index, time_point started, time_point now) {
+  entry& replica = entries_[index];
+  replica.outcomes.record(false, now);
+  ++replica.consecutive_failures;
+  if (replica.state == health::probing && replica.trial_in_flight && started >= replica.trial_started) {
+    eject(index, cause::failed_trial, now);
+  } else if (replica.state == health::healthy) {
+    if (replica.consecutive_failures >= settings_->consecutive_failures) {
+      eject(index, cause::failures, now);
+    } else if (is_outlier(index, now)) {
+      eject(index, cause::success_rate, now);
+    }
+  }
+}
+
+void outlier_detector::on_error_streak(std::size_t index, time_point started, time_point now) {
+  if (entries_[index].state == health::healthy) return eject(index, cause::application_errors, now);
+  on_inconclusive(index, started, now);
+}
+
+void outlier_detector::on_inconclusive(std::size_t index, time_point started, time_point now) {
+  const entry& replica = entries_[index];
+  if (replica.state == health::probing && replica.trial_in_flight && started >= replica.trial_started)
+    eject(index, cause::failed_trial, now);
+}
+
+void outlier_detector::expire_ejection(std::size_t index, time_point now) {
+  entry& replica = entries_[index];
+  if (replica.state != health::ejected || now < ejected_until(index)) return;
+  replica.state = health::probing;
+  replica.trial_in_flight = false;
+  ++version_;
+}
+
+bool outlier_detector::is_unhealthy_excluded(std::size_t index) const {
+  if (is_in_panic_mode()) return false;
+  return entries_[index].state == health::ejected || entries_[index].trial_in_flight;
+}
+
+time_point outlier_detector::next_expiry(time_point now) const {
+  if (unhealthy_count_ == 0) return never;
+  time_point next = never;
+  for (std::size_t i = 0; i < entries_.size(); ++i)
+    if (entries_[i].state == health::ejected && ejected_until(i) > now)
+      next = std::min(next, ejected_until(i));
+  return next;
+}
+
+// Returns true if the replica's success rate is far below that of the other replicas. The mean and standard
+// deviation exclude the replica itself. Otherwise, with three replicas, even an outlier could never be as far
+// from the mean as the threshold of 1.9 standard deviations.
+bool outlier_detector::is_outlier(std::size_t index, time_point now) {
+  entry& replica = entries_[index];
+  if (replica.outcomes.requests() < settings_->success_rate_request_volume ||
+      replica.outcomes.success_rate() >= settings_->min_success_rate)
+    return false;
+  double sum = 0;
+  double sum_of_squares = 0;
+  double peer_count = 0;
+  for (std::size_t i = 0; i < entries_.size(); ++i) {
+    entry& peer = entries_[i];
+    if (i == index || !peer.present) continue;
+    peer.outcomes.rotate(now);
+    if (peer.outcomes.requests() < settings_->success_rate_request_volume) continue;
+    const double rate = peer.outcomes.success_rate();
+    sum += rate;
+    sum_of_squares += rate * rate;
+    ++peer_count;
+  }
+  if (peer_count == 0) return false;
+  const double mean = sum / peer_count;
+  const double stdev = std::sqrt(std::max(sum_of_squares / peer_count - mean * mean, 0.));
+  return replica.outcomes.success_rate() <
+         mean - settings_->success_rate_stdev_factor * std::max(stdev, min_stdev);
+}
+
+void outlier_detector::eject(std::size_t index, cause trigger, time_point now) {
+  entry& replica = entries_[index];
+  const bool is_repeat =
+      replica.ejected_until != time_point{} && now - replica.ejected_until < settings_->max_ejection_time;
+  replica.backoff_exponent = is_repeat ? replica.backoff_exponent + 1 : 0;
+  unhealthy_count_ += replica.state == health::healthy;
+  replica.state = health::ejected;
+  replica.trial_in_flight = false;
+  replica.consecutive_failures = replica.consecutive_slow = 0;
+  ++ejection_count_;
+  ++version_;
+  const double backoff_seconds =
+      to_seconds(settings_->base_ejection_time) * std::exp2(std::min(replica.backoff_exponent, 20u));
+  const double random_fraction =
+      static_cast<double>(mix(salt_ ^ mix(index * 64 + replica.backoff_exponent)) >> 11) * 0x1.0p-53;
+  const double jittered_seconds = std::min(backoff_seconds, to_seconds(settings_->max_ejection_time)) *
+                                  (1 + settings_->jitter * (2 * random_fraction - 1));
+  replica.ejected_until = now + from_seconds(jittered_seconds);
+  switch (trigger) {
+    case cause::failures:
+      replica.reason = "too many consecutive failures";
+      break;
+    case cause::success_rate:
+      replica.reason = "success rate far below that of other replicas";
+      break;
+    case cause::application_errors:
+      replica.reason = "returns only errors while other replicas succeed";
+      break;
+    case cause::slowness:
+      replica.reason = "much slower than other replicas";
+      break;
+    case cause::failed_trial:
+      replica.reason = "the trial call that tested for recovery after the last ejection did not succeed";
+      break;
+  }
+}
+
+}  // namespace troupe::balancing

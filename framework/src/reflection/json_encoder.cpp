@@ -1,0 +1,308 @@
+// A single-pass JSON encoder for Cap'n Proto values, which implements the output functions of json.hpp.
+//
+// Cap'n Proto's own encoder builds two intermediate trees and copies invalid UTF-8 to its output. For all
+// other input, the tests check that both encoders produce the same text.
+#include <algorithm>
+#include <cmath>
+#include <cstddef>
+#include <cstring>
+#include <deque>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <capnp/schema.capnp.h>
+#include <kj/debug.h>
+#include <kj/encoding.h>
+
+#include <troupe/detail/wire/kj_errors.hpp>
+#include <troupe/reflection/json.hpp>
+
+#include "base/json_writer.hpp"
+
+namespace troupe::reflection {
+
+namespace {
+
+using value_reader = capnp::DynamicValue::Reader;
+
+class json_encoder {
+ public:
+  enum class layout : bool { single_line, pretty };
+  json_encoder(layout style, capnp::MessageSize input_size, std::optional<std::size_t> max_bytes)
+      : style_(style),
+        max_expanded_size_(base_expanded_size +
+                           max_growth_factor * input_size.wordCount * sizeof(capnp::word)) {
+    const std::size_t input_bytes = input_size.wordCount * sizeof(capnp::word);
+    if (max_bytes) max_bytes_ = std::max(*max_bytes, input_bytes / 2 * 3);
+    // Reserve enough for one large string or base64 value, so that the output is not copied as it grows.
+    reserve(initial_capacity + input_bytes / 5 * 7);
+  }
+
+  /// Returns `value` as JSON text. Throws `kj::Exception` if the value is malformed, has no JSON form, or
+  /// exceeds a size limit.
+  std::string encode(const value_reader& value, capnp::Type type) && {
+    write(value, type, {});
+    ensure_capacity(0);
+    return std::move(text_);
+  }
+
+ private:
+  static constexpr std::size_t initial_capacity = 256;
+  /// Large values are encoded in chunks of this size. It is a multiple of 3, so that base64 chunks need no
+  /// padding.
+  static constexpr std::size_t chunk_bytes = 48u << 10;
+  /// In the pretty layout, a struct or list stays on one line if no member has more characters than this.
+  static constexpr std::size_t max_inline_member_size = 50;
+
+  /// Void values and empty structs take no space in a message, so a small message can expand to any amount of
+  /// JSON. The output is limited to this many bytes, plus `max_growth_factor` for each byte of the message.
+  static constexpr std::size_t base_expanded_size = 32u << 20;
+  static constexpr std::size_t max_growth_factor = 32;
+
+  /// If `max_bytes_` is set and the output outgrows `max_copied_bytes`, the buffer grows straight to its
+  /// maximum size, so that a large buffer is never reallocated and copied.
+  static constexpr std::size_t max_copied_bytes = 8u << 20;
+  /// Extra capacity beyond `max_bytes_`. The limit is checked between chunks, so the output can overshoot it
+  /// by one chunk in which every byte is escaped.
+  static constexpr std::size_t slack_bytes = 8 * chunk_bytes;
+
+  /// Grows the output buffer to at least `bytes`. A large buffer grows straight to the size limit, which is
+  /// cheap because its pages take no physical memory until they are written.
+  void reserve(std::size_t bytes) {
+    if (max_bytes_ && bytes > max_copied_bytes) bytes = *max_bytes_ + slack_bytes;
+    if (bytes > text_.capacity()) text_.reserve(bytes);
+  }
+
+  /// Reserves space for `bytes` more. Throws `kj::Exception` if that would exceed the memory limit.
+  void ensure_capacity(std::size_t bytes) {
+    if (!max_bytes_) return;
+    if (text_.size() + bytes + member_starts_.size() * sizeof(std::size_t) > *max_bytes_)
+      kj::throwFatalException(
+          {kj::Exception::Type::FAILED, __FILE__, __LINE__,
+           kj::str("the JSON would take more than ", *max_bytes_,
+                   " bytes; request less data at once, or use the binary encoding (gateway.rpc_listen)")});
+    reserve(text_.size() + bytes);
+  }
+
+  struct position {
+    std::size_t indent = 0;
+    bool follows_name = false;
+  };
+
+  void write(const value_reader& value, capnp::Type type, position pos) {
+    if (text_.size() + fields_visited_ > max_expanded_size_)
+      kj::throwFatalException(
+          KJ_EXCEPTION(FAILED, "the JSON would be far larger than the message that it encodes"));
+    ensure_capacity(0);
+    switch (value.getType()) {
+      case capnp::DynamicValue::VOID:
+        return append("null");
+      case capnp::DynamicValue::BOOL:
+        return append(value.as<bool>() ? "true" : "false");
+      case capnp::DynamicValue::INT:
+        return write_number(value.as<std::int64_t>(), type.isInt64() ? "\"" : "");
+      case capnp::DynamicValue::UINT:
+        return write_number(value.as<std::uint64_t>(), type.isUInt64() ? "\"" : "");
+      case capnp::DynamicValue::FLOAT:
+        return write_float(value.as<double>());
+      case capnp::DynamicValue::TEXT:
+        return write_text(value.as<capnp::Text>());
+      case capnp::DynamicValue::DATA:  // Base64 is much smaller than an array of numbers.
+        return write_base64(value.as<capnp::Data>());
+      case capnp::DynamicValue::ENUM:
+        return write_enum(value.as<capnp::DynamicEnum>());
+      case capnp::DynamicValue::LIST:
+        return write_list(value.as<capnp::DynamicList>(), pos);
+      case capnp::DynamicValue::STRUCT:
+        return write_struct(value.as<capnp::DynamicStruct>(), pos);
+      case capnp::DynamicValue::CAPABILITY:
+      case capnp::DynamicValue::ANY_POINTER:
+      case capnp::DynamicValue::UNKNOWN:
+        break;
+    }
+    KJ_FAIL_REQUIRE("an AnyPointer or a capability cannot be represented in JSON");
+  }
+
+  void append(std::string_view text) { text_ += text; }
+
+  void write_number(auto number, std::string_view quote = "") {
+    const auto digits = kj::toCharSequence(number);
+    text_.append(quote).append(digits.begin(), digits.size()).append(quote);
+  }
+
+  void write_float(double number) {
+    if (std::isfinite(number)) return write_number(number);
+    append(std::isnan(number) ? R"("NaN")" : number > 0 ? R"("Infinity")" : R"("-Infinity")");
+  }
+
+  void write_base64(capnp::Data::Reader bytes) {
+    text_ += '"';
+    for (std::size_t offset = 0; offset < bytes.size(); offset += chunk_bytes) {
+      ensure_capacity(0);
+      const auto chunk = kj::encodeBase64(bytes.slice(offset, std::min(offset + chunk_bytes, bytes.size())));
+      text_.append(chunk.begin(), chunk.size());
+    }
+    text_ += '"';
+  }
+
+  /// Returns the size of the first chunk of `text`, chosen so that no UTF-8 character is split.
+  static std::size_t first_chunk_size(std::string_view text) {
+    if (text.size() <= chunk_bytes) return text.size();
+    for (auto size = chunk_bytes; size + 4 > chunk_bytes; --size)
+      if ((static_cast<unsigned char>(text[size]) & 0xc0) != 0x80) return size;
+    return chunk_bytes;
+  }
+
+  void write_text(kj::StringPtr text) {
+    const auto is_plain = [](char byte) { return byte >= ' ' && byte <= '~' && byte != '"' && byte != '\\'; };
+    text_ += '"';
+    for (std::string_view rest(text.begin(), text.size()); !rest.empty();) {
+      ensure_capacity(rest.size());
+      const auto chunk = rest.substr(0, first_chunk_size(rest));
+      rest.remove_prefix(chunk.size());
+      if (std::all_of(chunk.begin(), chunk.end(), is_plain)) {
+        append(chunk);
+        continue;
+      }
+      const auto quoted = json_string(chunk);
+      text_.append(quoted, 1, quoted.size() - 2);
+    }
+    text_ += '"';
+  }
+
+  /// Writes the enumerant's name, or its number if the schema does not define it.
+  void write_enum(capnp::DynamicEnum value) {
+    KJ_IF_MAYBE (enumerant, value.getEnumerant()) return write_text(enumerant->getProto().getName());
+    write_number(value.getRaw());
+  }
+
+  static bool is_always_short(capnp::Type type) {
+    return !type.isStruct() && !type.isList() && !type.isText() && !type.isData() && !type.isEnum();
+  }
+
+  void write_list(capnp::DynamicList::Reader list, position pos) {
+    const auto type = list.getSchema().getElementType();
+    // Fail early if the number of elements alone shows that the list will not fit.
+    const std::size_t shortest_element = type.isBool() || type.isVoid() ? 4 : 1;
+    const std::size_t separator = style_ == layout::single_line ? 1 : 2;
+    ensure_capacity(list.size() * (shortest_element + separator));
+    write_members("[]", list.size(), is_always_short(type), pos, [&](std::size_t index, std::size_t indent) {
+      write(list[static_cast<capnp::uint>(index)], type, {indent, false});
+    });
+  }
+
+  /// Writes a struct as a JSON object. Omits null pointer fields, unless the field is needed to show which
+  /// union member is set.
+  void write_struct(capnp::DynamicStruct::Reader reader, position pos) {
+    const auto first = fields_.size();
+    fields_visited_ += reader.getSchema().getFields().size();
+    for (const auto field : reader.getSchema().getFields())
+      if (reader.has(field) || is_non_default_union_member(reader, field)) fields_.push_back(field);
+    write_members("{}", fields_.size() - first, false, pos, [&](std::size_t index, std::size_t indent) {
+      const auto field = fields_[first + index];
+      write_text(field.getProto().getName());
+      append(style_ == layout::single_line ? ":" : ": ");
+      if (!reader.has(field)) return append("null");
+      write(reader.get(field), field.getType(), {indent, true});
+    });
+    fields_.erase(fields_.begin() + static_cast<std::ptrdiff_t>(first), fields_.end());
+  }
+
+  /// Returns true if `field` is the active member of the union and is not its first (default) member.
+  static bool is_non_default_union_member(capnp::DynamicStruct::Reader reader,
+                                          capnp::StructSchema::Field field) {
+    if (field.getProto().getDiscriminantValue() == 0) return false;
+    KJ_IF_MAYBE (active, reader.which()) return *active == field;
+    return false;
+  }
+
+  void write_members(std::string_view brackets, std::size_t count, bool are_short, position pos,
+                     const auto& write_member) {
+    const bool may_break_lines = style_ == layout::pretty && count > 1 && !are_short;
+    const auto first = member_starts_.size();
+    const auto multiline_count_before = multiline_count_;
+    std::size_t longest = 0;
+    text_ += brackets.front();
+    for (std::size_t index = 0; index < count; ++index) {
+      if (index > 0) append(style_ == layout::single_line ? "," : ", ");
+      const auto start = text_.size();
+      if (may_break_lines) member_starts_.push_back(start);
+      write_member(index, pos.indent + (may_break_lines ? 2 : 0));
+      longest = std::max(longest, text_.size() - start);
+    }
+    if (may_break_lines && (longest > max_inline_member_size || multiline_count_ > multiline_count_before))
+      break_lines(first, pos);
+    member_starts_.resize(first);
+    text_ += brackets.back();
+  }
+
+  /// Puts each member on its own line, starting with the member at offset `member_starts_[first]`.
+  void break_lines(std::size_t first, position pos) {
+    const auto new_line = "\n" + std::string(pos.indent + 2, ' ');
+    const std::string_view opening = pos.follows_name ? std::string_view(new_line) : " ";
+    // Shift the JSON members within `text_` to make room for the line breaks, starting with the last member.
+    // A line break replaces the space after each comma.
+    auto source_end = text_.size();
+    auto target_end =
+        source_end + opening.size() + (member_starts_.size() - first - 1) * (new_line.size() - 1);
+    ensure_capacity(target_end + 1 - source_end);
+    text_.resize(target_end + 1, ' ');
+    for (auto member = member_starts_.size(); member-- > first;) {
+      const auto size = source_end - member_starts_[member];
+      const std::string_view separator = member == first ? opening : new_line;
+      std::memmove(&text_[target_end - size], &text_[member_starts_[member]], size);
+      target_end -= size + separator.size();
+      separator.copy(&text_[target_end], separator.size());
+      source_end = member_starts_[member] - 1;
+    }
+    ++multiline_count_;
+  }
+
+  layout style_;
+  std::size_t max_expanded_size_;
+  std::optional<std::size_t> max_bytes_;
+  // The number of fields visited so far. It counts toward `max_expanded_size_`, because unset fields take
+  // time to visit even though they produce no output.
+  std::size_t fields_visited_ = 0;
+  std::string text_;
+  // `fields_` and `member_starts_` are stacks. They hold the entries of all structs and lists that are still
+  // being encoded, with those of the innermost one last.
+  std::vector<capnp::StructSchema::Field> fields_;
+  std::deque<std::size_t> member_starts_;  // The offset of each member in `text_`.
+  std::size_t multiline_count_ = 0;        // The number of structs and lists split into lines so far.
+};
+
+/// Encodes the value returned by `read` as JSON, and converts exceptions to errors. `measure` returns the
+/// value's size in the Cap'n Proto message. Both callbacks may throw `kj::Exception`.
+result<std::string> encode_json(json_encoder::layout style, capnp::Type type,
+                                std::optional<std::size_t> max_bytes, const auto& measure, const auto& read) {
+  try {
+    return json_encoder(style, measure(), max_bytes).encode(read(), type);
+  } catch (const kj::Exception& failure) {
+    return error{code::data_loss, "cannot encode the results as JSON: " + wire::describe_exception(failure)};
+  }
+}
+
+}  // namespace
+
+result<std::string> to_json_text(capnp::DynamicStruct::Reader results, std::optional<std::size_t> max_bytes) {
+  const auto measure = [&] { return results.totalSize(); };
+  return encode_json(json_encoder::layout::pretty, results.getSchema(), max_bytes, measure,
+                     [&] { return results; });
+}
+
+result<std::string> to_json_line(capnp::AnyPointer::Reader item, capnp::Type type,
+                                 std::optional<std::size_t> max_bytes) {
+  const auto measure = [&] { return item.targetSize(); };
+  return encode_json(json_encoder::layout::single_line, type, max_bytes, measure, [&] {
+    return type.isStruct() ? value_reader(item.getAs<capnp::DynamicStruct>(type.asStruct()))
+           : type.isList() ? value_reader(item.getAs<capnp::DynamicList>(type.asList()))
+           : type.isText() ? value_reader(item.getAs<capnp::Text>())
+                           : value_reader(item.getAs<capnp::Data>());
+  });
+}
+
+}  // namespace troupe::reflection

@@ -1,0 +1,101 @@
+#!/usr/bin/env python3
+"""Runs the commands of a documentation page, in order and in one shell.
+
+usage: run_page.py BIN_DIR PAGE.md
+
+Every command of an `sh` block must succeed. In a `console` block, commands start with "$ ", and the lines below a
+command must occur in its output in that order. Numbers, ids, durations and spacing may differ, and "..." matches any
+text. A command whose output is shown may fail, so that pages can show errors.
+
+The shell starts in a temporary directory with a copy of examples/. It has its own network and process namespaces, so
+pages can use fixed ports and leave no process behind. Exits with 77 (skipped) if namespaces are not allowed.
+"""
+
+import os
+import re
+import shlex
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+PROJECT = Path(__file__).resolve().parents[3]
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(PROJECT / "tools/checks"))
+import code_blocks
+
+ISOLATE = ["unshare", "--net", "--pid", "--fork", "--kill-child", "--mount-proc", "--map-current-user", "--keep-caps"]
+SKIPPED = 77
+VARIABLE_TEXT = re.compile(r"\b[0-9a-f]{6,}(?:-\d+)?\b|\d[\d.,]*(?: ?(?:[num]?s|[KMG]?i?B)\b)?")
+
+
+def steps_of(blocks):
+    """Yields (line, shell commands, expected lines) for each step of the page."""
+    for block in blocks:
+        if block.directive == "file":
+            yield block.line, f"printf %s {shlex.quote(block.text)} >{shlex.quote(block.path)}", []
+        elif block.is_run and block.language == "sh":
+            yield block.line, block.text, []
+        elif block.is_run:
+            for command, output in re.findall(r"^\$ ((?:.*\\\n)*.*)\n((?:(?!\$ ).*\n)*)", block.text, re.MULTILINE):
+                yield block.line, command, [line for line in output.splitlines() if line.strip()]
+
+
+def shell_script(steps, outputs):
+    lines = ["set -e -o pipefail", "ip link set lo up"]
+    for index, (_, commands, expected) in enumerate(steps):
+        lines.append(f"{{\n{commands}\n}} >{outputs}/{index} 2>&1{' || true' if expected else ''}")
+    return "\n".join(lines)
+
+
+def normalized(line):
+    return " ".join(VARIABLE_TEXT.sub("0", line).split())
+
+
+def first_missing_line(expected, output):
+    remaining = map(normalized, output.splitlines())
+    for line in expected:
+        pattern = ".*".join(re.escape(normalized(part)) for part in line.split("..."))
+        if line.strip() != "..." and not any(re.fullmatch(pattern, actual) for actual in remaining):
+            return line
+    return None
+
+
+def run(page, steps, bin_dir, scratch):
+    """Returns the number of steps that failed."""
+    directory, outputs = scratch / "work", scratch / "outputs"
+    shutil.copytree(PROJECT / "examples", directory / "examples")
+    outputs.mkdir()
+    status = subprocess.run([*ISOLATE, "bash", "-c", shell_script(steps, outputs)], cwd=directory,
+                            env={**os.environ, "PATH": f"{bin_dir}:{os.environ['PATH']}"},
+                            stdin=subprocess.DEVNULL).returncode
+    started = len(os.listdir(outputs))
+    failures = 0
+    for index, (line, commands, expected) in enumerate(steps[:started]):
+        output = (outputs / str(index)).read_text(errors="replace")
+        if status != 0 and index == started - 1:
+            print(f"{page}:{line}: a command exited with status {status}:\n{commands}\n{output}")
+            failures += 1
+        elif missing := first_missing_line(expected, output):
+            print(f"{page}:{line}: the output lacks the line '{missing}':\n$ {commands}\n{output}")
+            failures += 1
+    return failures or status
+
+
+def main():
+    if len(sys.argv) != 3:
+        sys.exit(__doc__)
+    bin_dir, page = (Path(argument).resolve() for argument in sys.argv[1:])
+    if subprocess.run([*ISOLATE, "true"], stderr=subprocess.DEVNULL).returncode != 0:
+        print("skipped: this system does not allow network and process namespaces")
+        sys.exit(SKIPPED)
+    steps = list(steps_of(code_blocks.read_blocks(page.read_text())))
+    with tempfile.TemporaryDirectory() as scratch:
+        if run(page, steps, bin_dir, Path(scratch)):
+            sys.exit(1)
+    print(f"{page}: all {len(steps)} steps passed")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,21 @@
+#!/usr/bin/env bash
+# Checks the installed documentation, shell completions and man pages. The checks that need zsh, fish or groff are
+# skipped if that program is not installed.
+# usage: installed_files.sh PREFIX
+set -eux
+PATH=$1/bin:$PATH
+cd "$1/share"
+
+troupe docs systemd | grep '^# .*systemd'
+. bash-completion/completions/troupe
+COMP_LINE='troupe dra --reason' COMP_POINT=10 _troupe
+[ "${COMPREPLY[*]}" = drain ]
+if command -v zsh; then
+  zsh -fc '_describe() { print -l ${(P)2} }; words=(troupe sim ""); CURRENT=3; . zsh/*/_troupe' | grep '^balance:'
+fi
+if command -v fish; then
+  fish --no-config -c 'source fish/*/troupe.fish; complete -C "troupe sim "' | grep '^balance'
+fi
+if command -v groff; then
+  [ -z "$(zcat man/man1/* | groff -k -man -Tutf8 -z -ww -Wbreak 2>&1)" ]
+fi

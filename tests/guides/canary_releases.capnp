@@ -1,0 +1,10 @@
+@0xfd079bb265115f7c;
+# The service that framework/docs/guides/canary-releases.md uses.
+
+using Troupe = import "/troupe/annotations.capnp";
+using Cxx = import "/capnp/c++.capnp";
+$Cxx.namespace("guides::canary_releases");
+
+interface Search $Troupe.service("shop.Search") $Troupe.policy("weighted") {
+  find @0 (query :Text) -> (version :UInt32) $Troupe.idempotency(readOnly);
+}

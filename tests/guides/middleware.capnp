@@ -1,0 +1,10 @@
+@0xc47be1a95d30f268;
+# The schema for framework/docs/guides/middleware.md.
+
+using Troupe = import "/troupe/annotations.capnp";
+using Cxx = import "/capnp/c++.capnp";
+$Cxx.namespace("guides::middleware");
+
+interface Orders $Troupe.service("store.Orders") {
+  place @0 (item :Text) -> (accepted :Bool);
+}

@@ -1,0 +1,72 @@
+// Tests the code in framework/docs/guides/observability.md.
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include <doctest/doctest.h>
+
+#include <troupe/testing/simulate.hpp>
+#include <troupe/troupe.hpp>
+
+#include "observability.troupe.hpp"
+
+namespace guides::observability {
+
+class orders_service final : public OrdersService {
+ public:
+  troupe::task<> place(troupe::context& ctx, PlaceParams::Reader params,
+                       PlaceResults::Builder results) override {
+    ctx.log().info("placing an order for {}", params.getItem().cStr());
+    results.setTraceparent(ctx.trace().traceparent());
+    co_return;
+  }
+};
+
+class mobile_request_counter final : public troupe::interceptor {
+ public:
+  void after_request(troupe::context& ctx, std::string_view, troupe::duration) override {
+    if (ctx.metadata("platform") == "mobile") ++count;
+  }
+
+  std::atomic<std::uint64_t> count{0};
+};
+
+auto place_in_trace(const troupe::client<Orders>& orders, std::string_view traceparent_header) {
+  const auto parent = troupe::trace_context::parse(traceparent_header);
+  auto reply = orders.place("tea").parent_trace(parent.value_or(troupe::trace_context{})).wait();
+  return reply;
+}
+
+TEST_CASE("observability: a call continues an external trace, and its handler logs") {
+  const auto result = troupe::testing::simulate(1, [](troupe::testing::simulation& sim) {
+    const auto orders = sim.host<orders_service>(1);
+    const std::string prefix = "00-4bf92f3577b34da6a3ce929d0e0e4736-";
+
+    const auto traced = place_in_trace(orders, prefix + "00f067aa0ba902b7-01");
+    CHECK(std::string(traced.value().getTraceparent()).starts_with(prefix));
+    CHECK(sim.log().find("placing an order for tea") != std::string::npos);
+
+    // Without a valid header, the call starts a new trace.
+    const auto untraced = place_in_trace(orders, "");
+    CHECK(troupe::trace_context::parse(untraced.value().getTraceparent().cStr()).has_value());
+  });
+  CHECK_MESSAGE(static_cast<bool>(result), result);
+}
+
+TEST_CASE("observability: an interceptor feeds a custom metric") {
+  const auto result = troupe::testing::simulate(1, [](troupe::testing::simulation& sim) {
+    const auto counter = std::make_shared<mobile_request_counter>();
+    sim.options.interceptors.push_back(counter);
+    const auto orders = sim.host<orders_service>(1);
+
+    CHECK(orders.place("tea").metadata("platform", "mobile").wait());
+    CHECK(orders.place("tea").wait());
+    CHECK(sim.eventually([&] { return counter->count == 1; }));
+  });
+  CHECK_MESSAGE(static_cast<bool>(result), result);
+}
+
+}  // namespace guides::observability

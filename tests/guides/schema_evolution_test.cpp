@@ -1,0 +1,66 @@
+// Tests the code in framework/docs/guides/schema-evolution.md.
+#include <doctest/doctest.h>
+
+#include <troupe/testing/simulate.hpp>
+#include <troupe/troupe.hpp>
+
+#include "schema_evolution.troupe.hpp"
+
+namespace guides::schema_evolution {
+
+/// The old release, which does not implement `count`.
+class cart_service : public CartService {
+ public:
+  troupe::task<> get(troupe::context&, GetParams::Reader params, GetResults::Builder results) override {
+    results.setLimit(params.getLimit());
+    co_return;
+  }
+};
+
+class counting_cart_service final : public cart_service {
+ public:
+  troupe::task<> count(troupe::context&, CountParams::Reader, CountResults::Builder results) override {
+    results.setItems(2);
+    co_return;
+  }
+};
+
+TEST_CASE("schema evolution: callers may omit a parameter that has a default value") {
+  const auto result = troupe::testing::simulate(1, [](troupe::testing::simulation& sim) {
+    const auto cart = sim.host<cart_service>();
+    const auto without_limit = cart.get("ann").wait();
+    CHECK(without_limit.value().getLimit() == 10);
+    const auto with_limit = cart.get("ann", 3).wait();
+    CHECK(with_limit.value().getLimit() == 3);
+  });
+  CHECK_MESSAGE(static_cast<bool>(result), result);
+}
+
+TEST_CASE("schema evolution: a new method works as soon as one replica implements it") {
+  const auto result = troupe::testing::simulate(1, [](troupe::testing::simulation& sim) {
+    const auto cart = sim.host<cart_service>(2);
+    const auto before_upgrade = cart.count("ann").wait();
+    CHECK(before_upgrade.error().code == troupe::code::unimplemented);
+
+    sim.add("upgraded", 1, [](troupe::node& node) { node.host<counting_cart_service>(); });
+    for (int i = 0; i < 20; ++i) {
+      const auto reply = cart.count("ann").wait();
+      CHECK(reply.value().getItems() == 2);
+    }
+  });
+  CHECK_MESSAGE(static_cast<bool>(result), result);
+}
+
+TEST_CASE("schema evolution: a renamed service responds under both names") {
+  const auto result = troupe::testing::simulate(1, [](troupe::testing::simulation& sim) {
+    sim.add("cart", 1, [](troupe::node& node) {
+      node.host<cart_service>();                       // The new name from the schema, "shop.Basket".
+      node.host<cart_service>({.name = "shop.Cart"});  // The old name.
+    });
+    for (const char* name : {"shop.Basket", "shop.Cart"})
+      CHECK(static_cast<bool>(sim[0].client<Cart>(name).get("ann").wait()));
+  });
+  CHECK_MESSAGE(static_cast<bool>(result), result);
+}
+
+}  // namespace guides::schema_evolution

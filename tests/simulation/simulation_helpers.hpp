@@ -1,0 +1,51 @@
+// Helpers that parse a load-balancing scenario and simulate it once.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <simulator/balance/world.hpp>
+#include <string>
+#include <utility>
+
+#include <doctest/doctest.h>
+
+namespace troupe::simulator::test {
+
+/// A policy that picks a candidate uniformly at random.
+class uniform_random_policy : public policy {
+ public:
+  explicit uniform_random_policy(std::uint64_t seed) : random_(seed) {}
+  std::optional<server_index> choose(const pick_request& request, time_point) override {
+    return request.candidates[random_.below(static_cast<std::uint32_t>(request.candidates.size()))];
+  }
+  void on_attempt_finished(const attempt_result&, time_point) override {}
+
+ private:
+  random_source random_;
+};
+
+/// Returns a `policy_spec` that creates the policy class `T`, which must be constructible from a random seed.
+template <class T>
+policy_spec make_spec(const std::string& name) {
+  return {name, {}, [](const policy_context&, std::uint64_t seed) { return std::make_unique<T>(seed); }};
+}
+
+/// Parses a scenario, and fails the test unless it is valid and has exactly one variant (cell).
+inline scenario parse_one_scenario(const std::string& text) {
+  auto parsed = parse_scenario(text, "test.toml");
+  REQUIRE_MESSAGE(parsed, (parsed ? "" : parsed.error().message));
+  REQUIRE(parsed->size() == 1);
+  return parsed->front();
+}
+
+/// Simulates one run, and fails the test if the simulator returns an error.
+inline outcome simulate(const scenario& config,
+                        const policy_spec& spec = make_spec<uniform_random_policy>("at_random"),
+                        std::uint64_t seed = 1) {
+  auto run_result = run(config, spec, seed);
+  REQUIRE_MESSAGE(run_result, (run_result ? "" : run_result.error().message));
+  return std::move(*run_result);
+}
+
+}  // namespace troupe::simulator::test
