@@ -20,7 +20,10 @@ tick_reader::status tick_reader::snapshot() const {
 void tick_reader::read_stream(const node& observer) {
   try {
     auto ticks = observer.client<feed::Ticker>().watch("ACME", 0).wait();
-    status_.ticks.last_received = runtime::now();
+    {
+      const std::lock_guard lock(mutex_);
+      status_.ticks.last_received = runtime::now();
+    }
     while (const auto tick = ticks.next().wait()) {
       const std::lock_guard lock(mutex_);
       status_.ticks.record(tick->getNumber(), runtime::now());
