@@ -66,7 +66,7 @@ class item_sender {
   /// destructible, because g++ before version 13 destroys the captures twice if the lambda is written inside
   /// a `co_await` expression (see offload.hpp).
   template <std::invocable<typename Item::Builder> Build>
-  auto send(Build build) {
+  [[nodiscard("the item is not sent until you co_await this")]] auto send(Build build) {
     return self().send_with([build = std::move(build)](capnp::AnyPointer::Builder target) mutable {
       if constexpr (std::is_same_v<Item, capnp::AnyPointer>)
         build(target);
@@ -75,7 +75,7 @@ class item_sender {
     });
   }
   /// Sends a copy of `item`, which must stay valid until the send completes.
-  auto send(typename Item::Reader item) {
+  [[nodiscard("the item is not sent until you co_await this")]] auto send(typename Item::Reader item) {
     return self().send_with([item](capnp::AnyPointer::Builder target) {
       if constexpr (std::is_same_v<Item, capnp::AnyPointer>)
         target.set(item);
@@ -104,7 +104,9 @@ class sink : public internal::item_sender<sink<Item>, Item> {
 
   /// Awaiting `open()` sends the method's results to the caller now, instead of with the first item. Use it
   /// if the first item may take a long time.
-  auto open() { return internal::capacity_awaiter(stream_); }
+  [[nodiscard("nothing is sent until you co_await this")]] auto open() {
+    return internal::capacity_awaiter(stream_);
+  }
 
  private:
   friend class internal::item_sender<sink<Item>, Item>;
