@@ -96,4 +96,5 @@ TEST_CASE("a Host header is accepted only if it is a loopback host or an allowed
   for (const char* host :
        {"", "evil.example", "localhost.evil.example", "10.0.0.1", "[::2]", "[", "127.0.0.1.evil.example"})
     CHECK_MESSAGE(!is_allowed_host(host, {"api.shop.example"}), host);
+  CHECK(is_allowed_host("api.shop.example", {"API.Shop.example"}));
 }

@@ -186,7 +186,7 @@ bool is_allowed_host(std::string_view host, const std::vector<std::string>& allo
   const auto name = to_lower(host.substr(0, name_end));
   if (name == "localhost" || name.ends_with(".localhost")) return true;
   if (const auto numeric = parse_endpoint(name + ":1"); numeric && numeric->is_loopback()) return true;
-  return std::find(allowed_hosts.begin(), allowed_hosts.end(), name) != allowed_hosts.end();
+  return std::ranges::any_of(allowed_hosts, [&](const auto& allowed) { return to_lower(allowed) == name; });
 }
 
 }  // namespace troupe::gateway
