@@ -19,7 +19,6 @@ TEST_CASE("an explanation has a summary line and one line for each attempt") {
       {"cart-2", "127.0.0.1:7102", .314, 38ms, "rejected: overloaded -> retried"},
       {"c", "127.0.0.1:80", 12.5, 120ms, "connection lost after sending -> not retried"},
   };
-  failure.replica_summary = "3 alive, 1 suspect (cart-4)";
   failure.call_id = "0f3c91d2a7b4e865-1000001";
   failure.hint = "declare it idempotent if it is";
   CHECK(failure.explain() ==
@@ -27,7 +26,6 @@ TEST_CASE("an explanation has a summary line and one line for each attempt") {
         "  1  cart-2  127.0.0.1:7102  score 0.31     38 ms  rejected: overloaded -> retried\n"
         "  2  c       127.0.0.1:80    score 12.50    120 ms  connection lost after sending -> not retried\n"
         "  call: 0f3c91d2a7b4e865-1000001\n"
-        "  replicas: 3 alive, 1 suspect (cart-4)\n"
         "  hint: declare it idempotent if it is");
 }
 

@@ -47,7 +47,6 @@ std::string call_error::explain() const {
               elapsed_text.data() + "  " + attempt.outcome;
   }
   if (!call_id.empty()) report += "\n  call: " + call_id;
-  if (!replica_summary.empty()) report += "\n  replicas: " + replica_summary;
   if (!hint.empty()) report += "\n  hint: " + hint;
   return report;
 }

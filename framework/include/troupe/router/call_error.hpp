@@ -26,8 +26,7 @@ struct call_error : error {
   duration elapsed{0};
   duration timeout{0};
   std::vector<call_attempt> attempts;
-  std::string replica_summary;  // the state of the service's replicas; may be empty
-  std::string hint;             // a suggested fix; may be empty
+  std::string hint;  // a suggested fix; may be empty
   /// If false, no handler ran for this call, so it is safe to retry even if the method is not idempotent.
   /// True if any attempt got a response (even an error) or has an unknown outcome, or if a stream had
   /// started. Do not infer this from `code`, which describes only the last attempt.
