@@ -13,6 +13,7 @@ troupe_add_test(cluster
     traffic_test.cpp
     security_test.cpp
     upgrade_test.cpp
+    wait_test.cpp
     dev_workflow_test.cpp
   LINKS troupe_static_gateway idl_check local_cluster troupe_load nlohmann_json::nlohmann_json
   LABEL cluster SECONDS 300 SERIAL)

@@ -3,9 +3,12 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
+#include <troupe/detail/runtime/blocking.hpp>
+
 #include "../connection.hpp"
 #include "../eventually.hpp"
 #include "../output.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::command {
 
@@ -31,10 +34,23 @@ std::vector<std::string> alive_replica_names(const connection& cluster, const st
   return names;
 }
 
+/// Connects to the cluster. The node at --address may still be starting, so a failure to join it is retried
+/// until `deadline`.
+connection connect_before(time_point deadline, const common_options& common) {
+  for (;; runtime::sleep_for(std::chrono::milliseconds(100))) {
+    try {
+      return connection(common);
+    } catch (const command_error& failure) {
+      if (common.address.empty() || failure.code() != exit_not_found || runtime::now() >= deadline) throw;
+    }
+  }
+}
+
 void wait_for_replicas(const common_options& common, const wait_options& options) {
-  const connection cluster(common);
+  const auto deadline = runtime::now() + options.timeout;
+  const auto cluster = connect_before(deadline, common);
   std::vector<std::string> replicas;
-  const bool has_enough = eventually(options.timeout, [&] {
+  const bool has_enough = eventually(deadline - runtime::now(), [&] {
     replicas = alive_replica_names(cluster, options.service);
     return replicas.size() >= options.replicas;
   });

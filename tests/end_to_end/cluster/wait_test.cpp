@@ -1,0 +1,19 @@
+// Tests `troupe wait` with a node that is not running yet.
+#include <local_cluster/free_ports.hpp>
+
+#include "cli_fixture.hpp"
+
+TEST_CASE("wait retries a node that has not started and reports it after the timeout") {
+  const cli_fixture cli;
+  const auto address = "127.0.0.1:" + std::to_string(troupe::local::find_free_ports(1).value().front());
+  const auto wait_command = "wait hello.Greeter --address " + address;
+  const auto timed_out = cli.run(wait_command + " --timeout 200ms");
+  CHECK(timed_out.exit_code == 3);
+  CHECK(contains(timed_out.err, "no response from seed " + address));
+
+  const auto greeter = required_env("TROUPE_BIN_DIR") + "/hello_greeter --name late --listen " + address;
+  const auto waited =
+      cli.run(wait_command, "{ (sleep 0.5; timeout 25 " + greeter + ") >/dev/null 2>&1 & } && timeout 25");
+  CHECK(waited.out == "hello.Greeter is served by late\n");
+  cli.run_ok("drain late --address " + address);
+}
