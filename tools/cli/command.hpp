@@ -30,15 +30,20 @@ enum exit_code : int {
 class command_error : public std::runtime_error {
  public:
   command_error(exit_code code, const std::string& message) : std::runtime_error(message), code_(code) {}
+  command_error(exit_code code, const std::string& message, troupe::code status)
+      : std::runtime_error(message), code_(code), status_(status) {}
   /// Reports a failed call. The message is the call's full explanation, including its attempts.
   command_error(exit_code code, const call_error& cause)
-      : std::runtime_error(cause.explain()), code_(code), cause_(cause) {}
+      : std::runtime_error(cause.explain()), code_(code), status_(cause.code), cause_(cause) {}
 
   exit_code code() const { return code_; }
+  /// Returns the status code of the failed operation, if it had one.
+  std::optional<troupe::code> status() const { return status_; }
   const std::optional<call_error>& cause() const { return cause_; }
 
  private:
   exit_code code_;
+  std::optional<troupe::code> status_;
   std::optional<call_error> cause_;
 };
 
@@ -48,7 +53,7 @@ template <class T>
 T value_or_throw(result<T> outcome, exit_code failure_code = exit_failed) {
   if (!outcome)
     throw command_error(outcome.error().code == code::not_found ? exit_not_found : failure_code,
-                        outcome.error().message);
+                        outcome.error().message, outcome.error().code);
   if constexpr (!std::is_void_v<T>) return std::move(*outcome);
 }
 

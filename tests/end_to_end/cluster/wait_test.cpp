@@ -1,4 +1,4 @@
-// Tests `troupe wait` with a node that is not running yet.
+// Tests `troupe wait` with a node that it cannot join.
 #include <local_cluster/free_ports.hpp>
 
 #include "cli_fixture.hpp"
@@ -16,4 +16,14 @@ TEST_CASE("wait retries a node that has not started and reports it after the tim
       cli.run(wait_command, "{ (sleep 0.5; timeout 25 " + greeter + ") >/dev/null 2>&1 & } && timeout 25");
   CHECK(waited.out == "hello.Greeter is served by late\n");
   cli.run_ok("drain late --address " + address);
+}
+
+TEST_CASE("wait reports a wrong cluster key without waiting for its timeout") {
+  const cli_fixture cli;
+  const auto nodes = cli.run_ok("up " + cli.hello_path() + " --no-gateway -o json").as_json().at("nodes");
+  cli.run_ok("keyring new other.key");
+  const auto rejected = cli.run("wait hello.Greeter --timeout 1h --keyring other.key --address " +
+                                nodes.at(0).at("address").get<std::string>());
+  CHECK(rejected.exit_code == 3);
+  CHECK(contains(rejected.err, "key"));
 }

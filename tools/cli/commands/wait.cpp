@@ -2,13 +2,11 @@
 #include <algorithm>
 #include <memory>
 #include <nlohmann/json.hpp>
-
-#include <troupe/detail/runtime/blocking.hpp>
+#include <optional>
 
 #include "../connection.hpp"
 #include "../eventually.hpp"
 #include "../output.hpp"
-#include "runtime/clock.hpp"
 
 namespace troupe::command {
 
@@ -34,26 +32,23 @@ std::vector<std::string> alive_replica_names(const connection& cluster, const st
   return names;
 }
 
-/// Connects to the cluster. The node at --address may still be starting, so a failure to join it is retried
-/// until `deadline`.
-connection connect_before(time_point deadline, const common_options& common) {
-  for (;; runtime::sleep_for(std::chrono::milliseconds(100))) {
-    try {
-      return connection(common);
-    } catch (const command_error& failure) {
-      if (common.address.empty() || failure.code() != exit_not_found || runtime::now() >= deadline) throw;
-    }
-  }
-}
-
 void wait_for_replicas(const common_options& common, const wait_options& options) {
-  const auto deadline = runtime::now() + options.timeout;
-  const auto cluster = connect_before(deadline, common);
+  std::optional<connection> cluster;
+  std::optional<command_error> unreachable;
   std::vector<std::string> replicas;
-  const bool has_enough = eventually(deadline - runtime::now(), [&] {
-    replicas = alive_replica_names(cluster, options.service);
+  const bool has_enough = eventually(options.timeout, [&] {
+    try {
+      if (!cluster) cluster.emplace(common);
+    } catch (const command_error& failure) {
+      // An unreachable node may still be starting. Waiting does not fix other errors, such as a wrong key.
+      if (failure.status() != code::unavailable) throw;
+      unreachable = failure;
+      return false;
+    }
+    replicas = alive_replica_names(*cluster, options.service);
     return replicas.size() >= options.replicas;
   });
+  if (!cluster) throw *unreachable;
   if (!has_enough)
     throw command_error(exit_failed, "timed out after " + format_duration(options.timeout) + ": " +
                                          options.service + " has " + std::to_string(replicas.size()) +
