@@ -12,10 +12,11 @@ troupe_add_test(api
     stream_test.cpp
     task_test.cpp
     upload_test.cpp
+    waits_test.cpp
     when_all_test.cpp
-  LINKS troupe_static_troupe
+  LINKS troupe_static_testing
   SECONDS 120)
 include(annotation_combinations.cmake)
 write_annotation_combinations("${CMAKE_CURRENT_BINARY_DIR}/combinations.capnp")
-troupe_add_idl(troupe_test_api feed.capnp grown.capnp lab.capnp odd_names.capnp ring.capnp store.capnp
+troupe_add_idl(troupe_test_api feed.capnp grown.capnp lab.capnp odd_names.capnp ring.capnp store.capnp waits.capnp
   "${CMAKE_CURRENT_BINARY_DIR}/combinations.capnp")

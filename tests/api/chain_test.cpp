@@ -131,7 +131,7 @@ struct cancellation_fixture {
     task<> step(context& ctx, std::uint32_t steps_left) {
       ++fixture_.started;
       while (steps_left == fixture_.blocking_step && !ctx.cancelled() && !fixture_.released)
-        co_await ctx.sleep(1ms);
+        co_await uninterruptible(sleep(1ms));
       if (steps_left > 0 && steps_left == fixture_.mutating_step)
         (void)co_await next_.change(ctx, steps_left - 1);
       if (steps_left > 0 && steps_left != fixture_.mutating_step)

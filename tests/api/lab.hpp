@@ -198,7 +198,8 @@ class bench final : public BenchService {
       const std::lock_guard lock(state_->mutex);
       hangs = state_->slow_node == node_;
     }
-    while (hangs && !state_->release && !ctx.cancelled()) co_await ctx.sleep(1ms);
+    while (hangs && !state_->release && !ctx.cancelled())
+      co_await troupe::uninterruptible(troupe::sleep(1ms));
     if (ctx.cancelled()) ++state_->cancelled;
   }
 
@@ -238,7 +239,7 @@ class bench final : public BenchService {
       state_->nodes.push_back(node_);
     }
     ++state_->executed;
-    while (!state_->release && !ctx.cancelled()) co_await ctx.sleep(2ms);
+    while (!state_->release && !ctx.cancelled()) co_await troupe::uninterruptible(troupe::sleep(2ms));
     if (ctx.cancelled()) ++state_->cancelled;
   }
 
@@ -264,7 +265,7 @@ class aide final : public AideService {
   troupe::task<> about(troupe::context& ctx, AboutParams::Reader params,
                        AboutResults::Builder results) override {
     for (auto millis_left = params.getMillis(); millis_left > 0 && !ctx.cancelled(); --millis_left)
-      co_await ctx.sleep(1ms);
+      co_await troupe::uninterruptible(troupe::sleep(1ms));
     auto facts = results.initFacts();
     facts.setCriticality(std::string(to_string(ctx.criticality())));
     facts.setNode(node_);

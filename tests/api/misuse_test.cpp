@@ -143,8 +143,8 @@ TEST_CASE_FIXTURE(misuse_fixture, "using a call or task or oneshot twice fails t
 }
 
 TEST_CASE_FIXTURE(misuse_fixture, "invalid use of a task or client or oneshot or size fails with an error") {
-  check_fails("a task that is empty", [](context&, misuse_fixture&) -> task<> { return {}; });
-  check_fails("a task that is empty",
+  check_fails("was moved from or is empty", [](context&, misuse_fixture&) -> task<> { return {}; });
+  check_fails("was moved from or is empty",
               [](context& ctx, misuse_fixture&) -> task<> { co_return ctx.spawn({}); });
   check_fails("a client was used after", [](context& ctx, misuse_fixture& test) -> task<> {
     auto original = test.aide;

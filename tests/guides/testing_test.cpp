@@ -80,7 +80,7 @@ void buy_concurrently(troupe::testing::simulation& sim) {
   const auto shop = sim.host<Service>(1, troupe::testing::client_of<Payment>);
   std::uint32_t bought = 0;
   sim.run(3, [&](std::size_t /*user*/) -> troupe::task<> {
-    co_await sim.sleep(sim.random.below(500) * 1ms);
+    co_await troupe::sleep(sim.random.below(500) * 1ms);
     const auto reply = co_await shop.buy();
     if (reply) ++bought;
   });

@@ -95,7 +95,7 @@ TEST_CASE("a frozen node executes a pending call if it is thawed but not if it i
           CHECK(static_cast<bool>(reply) == thaws);
           co_return;
         }
-        co_await cluster.sleep(50ms);
+        co_await troupe::sleep(50ms);
         CHECK(executed == 0);
         thaws ? cluster.thaw(0) : cluster.kill(0);
       });
@@ -141,7 +141,7 @@ TEST_CASE("invalid operations throw descriptive errors and user exceptions propa
     CHECK_THROWS_WITH(cluster.freeze(1), "bad-1 is not running; restart it first");
     CHECK_THROWS_WITH(cluster.run(2,
                                   [&](std::size_t user) -> task<> {
-                                    co_await cluster.sleep(user == 0 ? 1ms : 1h);
+                                    co_await troupe::sleep(user == 0 ? 1ms : 1h);
                                     throw std::runtime_error("mine");
                                   }),
                       "mine");

@@ -132,7 +132,7 @@ void reserve_and_reprice(testing::simulation& sim) {
   const auto catalog = sim.host<locking_catalog>(1, testing::client_of<shop::Inventory>, Mode);
   sim.run(2, [&](std::size_t user) -> task<> {
     for (int i = 0; i < 20; ++i) {
-      co_await sim.sleep(sim.random.below(1000) * 1ms);
+      co_await troupe::sleep(sim.random.below(1000) * 1ms);
       const auto start_time = sim.now();
       if (user == 0)
         (void)co_await inventory.reserve([](auto request) { request.initItems(1)[0].setName("tea"); });

@@ -36,7 +36,7 @@ inline unsigned run_shoppers(testing::cluster& cluster, std::size_t user_count, 
   cluster.run(user_count, [&](std::size_t user_index) -> task<> {
     const auto user = "user-" + std::to_string(user_index);
     for (int i = 0; i < purchases_per_user; ++i) {
-      co_await cluster.sleep(cluster.random.below(2000) * 1ms);
+      co_await troupe::sleep(cluster.random.below(2000) * 1ms);
       (void)co_await cart.add([&](auto params) {
         params.setUser(user);
         params.initItem().setName("tea");

@@ -106,7 +106,7 @@ TEST_CASE("no save of a virtual actor is lost under random faults") {
       std::uint64_t last = 0;
       std::set<std::uint64_t> unconfirmed;
       for (std::uint64_t value = 1; value <= 60; ++value) {
-        co_await sim.sleep(sim.random.below(500) * 1ms);
+        co_await troupe::sleep(sim.random.below(500) * 1ms);
         const auto reply = co_await cells.swap(static_cast<std::int64_t>(user), value);
         if (!reply) {
           unconfirmed.insert(value);

@@ -24,6 +24,14 @@ class application_error : public std::runtime_error {
   troupe::code code_;
 };
 
+/// Thrown by a wait, such as `sleep`, if the request is cancelled or a background task's service is stopping.
+/// It normally needs no handling, and is not logged. See framework/docs/guides/coroutines.md.
+class operation_cancelled : public application_error {
+ public:
+  explicit operation_cancelled(const std::string& message = "the request was cancelled")
+      : application_error(code::cancelled, message) {}
+};
+
 /// Restarts the service. Throw it if the service's state can no longer be trusted. All of the service's
 /// requests in flight fail with INTERNAL, and the service object is destroyed and constructed again after a
 /// backoff that starts at 100 ms.

@@ -10,52 +10,19 @@
 #pragma once
 
 #include <cstddef>
-#include <deque>
 #include <memory>
 #include <utility>
 
-#include <troupe/detail/api/await_state.hpp>
+#include <troupe/detail/api/permit_pool.hpp>
 #include <troupe/detail/runtime/run_queue.hpp>
 
 namespace troupe {
 
-namespace internal {
-
-/// The state shared by a semaphore, its permits and its waiters. The `bool` in each waiter becomes true when
-/// that waiter is granted a permit.
-struct permit_pool {
-  std::size_t available = 0;
-  std::deque<std::shared_ptr<await_state<bool>>> waiters;
-
-  /// Gives one permit back to `pool`. The pool is updated on the actor whose run queue is `owner`. This
-  /// function is thread-safe, because the application may have moved the permit to another thread.
-  static void release(std::shared_ptr<permit_pool> pool, const std::shared_ptr<runtime::run_queue>& owner) {
-    if (owner == runtime::run_queue::current()) return pool->return_permit();
-    owner->post([pool = std::move(pool)] { pool->return_permit(); });
-  }
-
-  void return_permit() {
-    while (!waiters.empty()) {
-      const auto waiter = std::move(waiters.front());
-      waiters.pop_front();
-      if (!waiter->is_awaited()) continue;
-      waiter->value = true;
-      // Queue the waiter instead of resuming it inline, so that the releasing handler continues first.
-      runtime::run_queue::current()->post([waiter] { waiter->resume(); });
-      return;
-    }
-    ++available;
-  }
-};
-
-}  // namespace internal
-
 /// A counting semaphore that lets at most `permits` handlers proceed at a time.
 class async_semaphore {
  public:
-  explicit async_semaphore(std::size_t permits) : permits_(std::make_shared<internal::permit_pool>()) {
-    permits_->available = permits;
-  }
+  explicit async_semaphore(std::size_t permits)
+      : permits_(std::make_shared<internal::permit_pool>(permits)) {}
   // Copies share the permits. There are no move operations, so an object that was "moved from" stays valid.
   async_semaphore(const async_semaphore&) = default;
   async_semaphore& operator=(const async_semaphore&) = default;
@@ -67,7 +34,11 @@ class async_semaphore {
     permit(permit&&) noexcept = default;
     permit& operator=(permit&&) = delete;
     ~permit() {
-      if (pool_) internal::permit_pool::release(std::move(pool_), owner_);
+      if (!pool_) return;
+      if (owner_ == runtime::run_queue::current())
+        pool_->release();
+      else
+        owner_->post([pool = std::move(pool_)] { pool->release(); });
     }
 
    private:
@@ -76,32 +47,15 @@ class async_semaphore {
   };
 
   /// Returns an awaitable that yields a `permit` as soon as one is available. Throws `std::logic_error` if
-  /// called outside a handler.
+  /// called outside a handler. Awaiting it throws `operation_cancelled` if the request is cancelled first.
   auto acquire() {
     (void)runtime::run_queue::require_current("an async_mutex or async_semaphore");
-    struct awaiter : internal::resumable<bool> {
-      explicit awaiter(std::shared_ptr<internal::permit_pool> shared_pool) : pool(std::move(shared_pool)) {}
-      awaiter(awaiter&&) = delete;
-      ~awaiter() {
-        // If the handler is destroyed after it was granted a permit but before it resumed, release the
-        // permit.
-        if (this->await_state_->value) pool->return_permit();
-      }
-      bool await_ready() {
-        if (pool->available == 0) return false;
-        --pool->available;
-        return this->await_state_->value = true;
-      }
-      void await_suspend(std::coroutine_handle<> handler) {
-        this->await_state_->suspend(handler);
-        pool->waiters.push_back(this->await_state_);
-      }
+    struct awaiter : internal::permit_awaiter {
+      using permit_awaiter::permit_awaiter;
       permit await_resume() {
-        this->await_state_->value = false;
-        return permit(pool);
+        permit_awaiter::await_resume();
+        return permit(pool_);
       }
-
-      std::shared_ptr<internal::permit_pool> pool;
     };
     return awaiter(permits_);
   }
@@ -114,7 +68,7 @@ class async_semaphore {
 class async_mutex {
  public:
   /// Returns an awaitable that yields a guard, which unlocks the mutex when it is destroyed. Throws
-  /// `std::logic_error` if called outside a handler.
+  /// as `async_semaphore::acquire` does.
   auto lock() { return semaphore_.acquire(); }
 
  private:

@@ -123,6 +123,9 @@ class pending_call {
   std::shared_ptr<router::channel> channel_;
 };
 
+template <class Results>
+class broadcast_response;
+
 /// A call that has not been sent yet. `wait`, `then`, `start` or `co_await` sends it. A call can be sent only
 /// once; afterwards every member of it and of its copies throws `std::logic_error`. Not thread-safe.
 template <class Results, class Response = response<Results>>
@@ -141,6 +144,14 @@ class [[nodiscard("a call is not sent until you use wait(), then() or co_await")
   call&& to_node(node_id node)&& {
     unsent().pinned_node = node;
     return std::move(*this);
+  }
+  /// Makes the call go to every replica that this node knows of, instead of to one. The outcome is a
+  /// `broadcast_response`. Not available for streams and virtual actors.
+  call<Results, broadcast_response<Results>> broadcast()&& {
+    static_assert(std::is_same_v<Response, response<Results>>,
+                  "only a call without streams can be broadcast");
+    unsent().replica_calls = std::make_unique<std::vector<router::call_ptr>>();
+    return {std::move(call_), std::move(channel_)};
   }
   /// Sets the call's criticality for load shedding. It overrides both `$Troupe.criticality` and the
   /// criticality inherited from a handler's context.
@@ -212,7 +223,8 @@ class [[nodiscard("a call is not sent until you use wait(), then() or co_await")
     return handle;
   }
 
-  /// Sends the call and suspends the handler until the response arrives.
+  /// Sends the call and suspends the handler until the response arrives. If the handler stops waiting, as
+  /// with `when_any`, a `readOnly` call is cancelled and any other call runs to its end.
   auto operator co_await()&& {
     struct awaiter {
       awaiter(router::call_ptr unsent_call, std::shared_ptr<router::channel> target_channel)
@@ -223,6 +235,7 @@ class [[nodiscard("a call is not sent until you use wait(), then() or co_await")
         awaited->completion_queue = runtime::run_queue::current();
         awaited->on_done = [handler](const router::call_ptr&) { handler.resume(); };
         suspended = true;
+        is_read_only = awaited->traits.idempotency == rpc::idempotency::read_only;
         // Keep a local reference to the channel, because the coroutine frame, which contains this awaiter,
         // may be destroyed before `submit` returns.
         const auto keep_alive = channel;
@@ -235,12 +248,15 @@ class [[nodiscard("a call is not sent until you use wait(), then() or co_await")
       // Prevents a late response from resuming a destroyed handler. This destructor and `on_done` both run on
       // the handler's actor, so they cannot race.
       ~awaiter() {
-        if (suspended) awaited->on_done = nullptr;
+        if (!suspended) return;
+        awaited->on_done = nullptr;
+        if (is_read_only) channel->cancel(std::move(awaited));
       }
 
       router::call_ptr awaited;
       std::shared_ptr<router::channel> channel;
       bool suspended = false;
+      bool is_read_only = false;
     };
     require_unsent();
     return awaiter(std::move(call_), std::move(channel_));

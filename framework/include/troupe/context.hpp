@@ -27,14 +27,15 @@
 #include <troupe/detail/runtime/run_queue.hpp>
 #include <troupe/rpc/criticality.hpp>
 #include <troupe/rpc/trace_context.hpp>
+#include <troupe/sleep.hpp>
 #include <troupe/task.hpp>
 
 namespace troupe {
 
 using rpc::trace_context;
 
+struct background_state;
 class cancellation_scope;
-
 class handler_host;
 
 namespace server {
@@ -47,11 +48,17 @@ struct context_access;
 }
 
 /// A context is valid until its handler finishes; do not keep a reference to it. Not thread-safe.
+///
+/// A task that belongs to no request, such as a background task, has a context too. It has no caller,
+/// metadata or trace, so those accessors return empty values, and `fail` and `reject` throw
+/// `application_error`.
 class context {
  public:
   /// For internal use. `channel` and `host` must outlive the context.
   context(std::unique_ptr<server::incoming_request, runtime::request_returner> request,
           const std::shared_ptr<router::channel>& channel, handler_host& host);
+  /// For internal use. Creates a context without a request. The arguments must outlive the context.
+  context(background_state& background, const std::shared_ptr<router::channel>& channel, handler_host& host);
   context(const context&) = delete;
   context& operator=(const context&) = delete;
   ~context();
@@ -61,8 +68,8 @@ class context {
   /// Returns the request's deadline, which calls made with this context inherit. For a streaming method,
   /// returns `never` once the stream has started.
   time_point deadline() const;
-  /// Returns true if the caller is no longer waiting for the response. Long-running handlers should check it
-  /// periodically.
+  /// Returns true if the caller is no longer waiting for the response. The handler's waits then throw
+  /// `operation_cancelled`. A handler that computes for long without waiting should check this periodically.
   ///
   /// If the caller cancels a request to a non-streaming `readOnly` method, the `readOnly` calls that the
   /// handler has made are cancelled too and fail with CANCELLED. If the caller timed out instead, those calls
@@ -128,24 +135,8 @@ class context {
     skip_handler();
   }
 
-  /// Suspends the handler without blocking its thread: `co_await ctx.sleep(20ms)`. Other handlers of the
-  /// service run in the meantime. A virtual actor, however, starts no other handler for the same key.
-  auto sleep(duration delay) const {
-    struct awaiter : internal::resumable<> {
-      awaiter(router::channel& timer_channel, duration sleep_time)
-          : channel(timer_channel), time(sleep_time) {}
-      bool await_ready() const noexcept { return false; }
-      void await_suspend(std::coroutine_handle<> handler) {
-        await_state_->suspend(handler);
-        channel.run_after(time, runtime::run_queue::current(), [state = await_state_] { state->resume(); });
-      }
-      void await_resume() const noexcept {}
-
-      router::channel& channel;
-      duration time;
-    };
-    return awaiter(*channel_, delay);
-  }
+  /// The same as `troupe::sleep`: `co_await ctx.sleep(20ms)`.
+  auto sleep(duration delay) const { return troupe::sleep(delay); }
 
   /// Starts a background task on the service's actor. The task may outlive the handler, so it must not use
   /// this context. It is destroyed with the service, and exceptions that it throws are logged. In a virtual
@@ -159,23 +150,28 @@ class context {
  private:
   friend struct internal::context_access;
 
+  cancellation_scope& cancellation() const;
   void fail_with_advice(const call_error& failure);
   capnp::AnyPointer::Builder results_builder();
   void skip_handler();
 
   std::unique_ptr<server::incoming_request, runtime::request_returner> request_;
+  background_state* background_ = nullptr;  // set if `request_` is null
   const std::shared_ptr<router::channel>& channel_;
   handler_host& host_;
   activation_context* activation_ = nullptr;  // null unless a virtual actor handles the request
   std::shared_ptr<spdlog::logger> log_;       // created on first use
   std::shared_ptr<server::result_stream> stream_;
-  /// The read-only calls to cancel if the request is cancelled. Owned by the request, and null until the
-  /// handler makes such a call.
+  /// The waits and calls that a cancellation ends. Owned by the request or by `background_`, and null until
+  /// it is needed.
   mutable cancellation_scope* cancellation_scope_ = nullptr;
 };
 
 /// Gives framework code access to the private members of a `context`. Not part of the public API.
 struct internal::context_access {
+  static bool has_request(const context& ctx) { return ctx.request_ != nullptr; }
+  static cancellation_scope& cancellation(const context& ctx) { return ctx.cancellation(); }
+  /// REQUIRES: `has_request(ctx)`.
   static server::incoming_request& request(const context& ctx) { return *ctx.request_; }
   static const std::shared_ptr<router::channel>& channel(const context& ctx) { return ctx.channel_; }
   /// Registers an outgoing read-only call, so that it is cancelled if the request of `ctx` is cancelled.

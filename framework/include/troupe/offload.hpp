@@ -62,14 +62,20 @@ class oneshot {
     });
   }
 
+  /// Yields the value. Throws `operation_cancelled` if the request is cancelled first.
   auto operator co_await() const {
     struct awaiter {
       awaiter(const oneshot& owner) : state(owner.state_), guard(owner.guard_.get()) {}
-      awaiter(awaiter&&) = delete;
-      ~awaiter() { state->abandon(); }
+      awaiter(awaiter&&) noexcept = default;
+      ~awaiter() {
+        if (state) state->abandon();
+      }
       bool await_ready() const noexcept { return state->value.has_value(); }
-      void await_suspend(std::coroutine_handle<> handler) { state->suspend(handler); }
+      void await_suspend(internal::awaiting_coroutine waiter) {
+        internal::suspend_interruptibly(state, waiter);
+      }
       Value await_resume() {
+        state->throw_if_interrupted();
         if (guard != nullptr) guard->callback = nullptr;
         return std::move(*state->value);
       }
@@ -163,6 +169,8 @@ auto bind_arguments(Work&& work, Arguments&&... arguments) {
 template <class Work, class Submit>
 task<std::invoke_result_t<Work&>> offload(Work work, Submit submit) {
   using outcome = work_outcome<Work>;
+  // The job cannot be stopped, and the handler may hold a lock on its behalf, so wait for it to end.
+  co_await detach_from_cancellation();
   const oneshot<typename outcome::outcome_type> done;
   const auto shared_work = std::make_shared<Work>(std::move(work));
   submit([done, shared_work] { done.set(outcome::run(*shared_work)); });
@@ -180,7 +188,8 @@ inline void submit_blocking(std::function<void()> job) {
 }  // namespace internal
 
 /// Runs `work(arguments...)` on the node's thread pool for blocking work, with copies of the arguments.
-/// Awaiting the returned task yields the result or rethrows the exception.
+/// Awaiting the returned task yields the result or rethrows the exception. It waits for the job even if the
+/// request is cancelled.
 ///
 /// If all `server.max_blocking_threads` threads are busy, the job waits in a queue of up to
 /// `server.max_blocking_queue_size` jobs. If the queue is full, awaiting throws `application_error` with

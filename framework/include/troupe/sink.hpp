@@ -4,7 +4,7 @@
 //   for (const auto& entry : entries) co_await events.send([&](auto event) { event.setText(entry); });
 //
 // The stream ends when the handler returns. `send` applies backpressure: it suspends the handler while the
-// reader is behind. If the reader has gone away, `send` throws `application_error` with CANCELLED, which
+// reader is behind. If the reader has gone away, `send` throws `operation_cancelled`, which
 // normally needs no handling. See framework/docs/guides/streaming.md.
 #pragma once
 
@@ -28,7 +28,7 @@ namespace internal {
 class capacity_awaiter {
  public:
   explicit capacity_awaiter(std::shared_ptr<server::result_stream> stream) : stream_(std::move(stream)) {}
-  capacity_awaiter(capacity_awaiter&&) = delete;
+  capacity_awaiter(capacity_awaiter&&) noexcept = default;
   ~capacity_awaiter() {
     if (is_waiting_) stream_->when_ready({});
   }
@@ -46,8 +46,7 @@ class capacity_awaiter {
     if (!stream_->has_started()) stream_->open();
   }
   void await_resume() const {
-    if (stream_->is_finished())
-      throw application_error(code::cancelled, "the caller is no longer reading the stream");
+    if (stream_->is_finished()) throw operation_cancelled("the caller is no longer reading the stream");
   }
 
  protected:

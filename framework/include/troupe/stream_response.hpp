@@ -96,7 +96,7 @@ class message_awaiter : public lazy_resumable {
     message_ = stream_->take();
     return message_ != nullptr || stream_->is_finished();
   }
-  void await_suspend(std::coroutine_handle<> handler) {
+  void await_suspend(awaiting_coroutine handler) {
     const auto& queue = runtime::run_queue::require_current("co_await on a stream");
     wait_.begin(stream_->is_awaited);
     stream_->when_ready([queue, resume = suspend(handler)] { queue->post(resume); });
@@ -113,6 +113,7 @@ class message_awaiter : public lazy_resumable {
   /// Returns the next message, or null at the end of the stream.
   wire::message_ptr take_message() {
     wait_.end();
+    throw_if_interrupted();
     return message_ ? std::move(message_) : stream_->take();
   }
 
@@ -231,7 +232,7 @@ class [[nodiscard]] stream_response : public response<Results> {
   /// Reads the next item: use `co_await events.next()` in a handler and `events.next().wait()` elsewhere.
   /// Yields an empty item at the end of the stream, and throws `call_failed` if the stream broke or never
   /// started. Throws `std::logic_error` if another task is already waiting for an item, or if this object was
-  /// moved from.
+  /// moved from, and `operation_cancelled` if the handler's request is cancelled during the wait.
   auto next() {
     require_stream();
     return internal::item_awaiter<Item>(items_);

@@ -7,9 +7,11 @@
 //
 // A task is lazy: it starts when it is awaited, runs on the awaiting actor, and passes its result or
 // exception to the awaiter. Destroying a task destroys its coroutine frame and all tasks that it is awaiting,
-// so no handler outlives its actor.
+// so no handler outlives its actor. If the request is cancelled, the waits of the handler and of the tasks
+// that it awaits throw `operation_cancelled`; see framework/docs/guides/coroutines.md.
 #pragma once
 
+#include <concepts>
 #include <exception>
 #include <optional>
 #include <utility>
@@ -30,6 +32,8 @@
 #pragma GCC diagnostic error "-Wreturn-type"
 
 namespace troupe {
+
+class context;
 
 template <class T = void>
 class [[nodiscard]] task;
@@ -61,6 +65,9 @@ class task_promise_base : public wire::pool_allocated {
     on_done_ = on_done;
     on_done_argument_ = argument;
   }
+  /// The context whose cancellation interrupts this coroutine's waits, or null if nothing does.
+  const context* cancellation() const { return cancellation_; }
+  void set_cancellation(const context* source) { cancellation_ = source; }
   std::exception_ptr failure() const { return failure_; }
   /// Marks the task as started. Returns false if it had already been started.
   bool mark_started() { return !std::exchange(started_, true); }
@@ -74,9 +81,35 @@ class task_promise_base : public wire::pool_allocated {
   std::coroutine_handle<> continuation_;
   void (*on_done_)(void*) = nullptr;
   void* on_done_argument_ = nullptr;
+  const context* cancellation_ = nullptr;
   std::exception_ptr failure_;
   bool started_ = false;
 };
+
+/// The parameter type of an `await_suspend` that needs to know what may cancel the awaiting coroutine.
+struct awaiting_coroutine {
+  template <class Promise>
+  awaiting_coroutine(std::coroutine_handle<Promise> frame) : handle(frame) {
+    if constexpr (std::derived_from<Promise, task_promise_base>)
+      cancellation = frame.promise().cancellation();
+  }
+
+  std::coroutine_handle<> handle;
+  const context* cancellation = nullptr;
+};
+
+/// Awaiting this makes the rest of the current task uninterruptible. It does not suspend.
+struct detach_from_cancellation {
+  bool await_ready() const noexcept { return false; }
+  template <class Promise>
+  bool await_suspend(std::coroutine_handle<Promise> frame) const noexcept {
+    frame.promise().set_cancellation(nullptr);
+    return false;
+  }
+  void await_resume() const noexcept {}
+};
+
+struct task_access;
 
 template <class T>
 class task_promise final : public task_promise_base {
@@ -130,24 +163,31 @@ class [[nodiscard]] task {
       bool await_ready() const noexcept { return false; }
       /// Calls `resume` instead of using symmetric transfer. Without optimization, g++ does not make the
       /// transfer a tail call, so a loop over tasks that complete synchronously would overflow the stack.
-      bool await_suspend(std::coroutine_handle<> caller) noexcept {
+      bool await_suspend(internal::awaiting_coroutine caller) noexcept {
+        const auto frame = owned.frame_;
+        frame.promise().set_cancellation(caller.cancellation);
         frame.resume();
         if (frame.done()) return false;
-        frame.promise().set_continuation(caller);
+        frame.promise().set_continuation(caller.handle);
         return true;
       }
-      T await_resume() { return frame.promise().take(); }
-      std::coroutine_handle<promise_type> frame;
+      T await_resume() { return owned.frame_.promise().take(); }
+
+      explicit awaiter(task&& awaited) : owned(std::move(awaited)) {}
+      task owned;  // destroyed with the awaiting coroutine, so that it cannot resume a destroyed one
     };
     claim();
-    return awaiter{frame_};
+    return awaiter(std::move(*this));
   }
 
   // Starts the task without awaiting it, which is how the framework runs handlers. `on_done(argument)` is
-  // called when the task finishes. Throws as `co_await` does.
-  void start(void (*on_done)(void*) = nullptr, void* argument = nullptr) {
+  // called when the task finishes. Cancelling `cancellation`, which must outlive the task, interrupts the
+  // task's waits. Throws as `co_await` does.
+  void start(void (*on_done)(void*) = nullptr, void* argument = nullptr,
+             const context* cancellation = nullptr) {
     claim();
     frame_.promise().set_on_done(on_done, argument);
+    frame_.promise().set_cancellation(cancellation);
     frame_.resume();
   }
   /// Returns true if the task has finished or is empty.
@@ -156,10 +196,13 @@ class [[nodiscard]] task {
   std::exception_ptr failure() const { return frame_ ? frame_.promise().failure() : nullptr; }
 
  private:
+  friend struct internal::task_access;
+
   void claim() {
     if (!frame_)
       throw std::logic_error(
-          "cannot run a task that is empty or was moved from; a handler must use co_return");
+          "a task was awaited twice, was moved from or is empty; await it once, and use co_return in a "
+          "handler");
     if (!frame_.promise().mark_started()) throw std::logic_error("a task was awaited twice; await it once");
   }
 
@@ -167,6 +210,20 @@ class [[nodiscard]] task {
 };
 
 namespace internal {
+
+/// Lets a `task_group` run tasks and read their results.
+struct task_access {
+  template <class T>
+  static auto frame(task<T>& owner) {
+    return owner.frame_;
+  }
+  /// Marks the task as started and returns its frame. Throws as `co_await` does.
+  template <class T>
+  static auto claim(task<T>& owner) {
+    owner.claim();
+    return owner.frame_;
+  }
+};
 
 template <class T>
 task<T> task_promise<T>::get_return_object() {

@@ -17,26 +17,35 @@
 #include <troupe/base/random.hpp>
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
+#include <troupe/clock.hpp>
 
 // Clients: stubs, call errors and concurrent calls.
 #include <troupe/affinity.hpp>
+#include <troupe/broadcast_response.hpp>
 #include <troupe/client.hpp>
 #include <troupe/router/call_error.hpp>
-#include <troupe/when_all.hpp>
 #include <troupe/when_quorum.hpp>
 
-// Services: tasks, the request context, streams, interceptors and hosting options.
-#include <troupe/application_error.hpp>
+// Coroutines: tasks, waiting, synchronization and blocking work.
+#include <troupe/async_channel.hpp>
+#include <troupe/async_event.hpp>
 #include <troupe/async_mutex.hpp>
+#include <troupe/offload.hpp>
+#include <troupe/sleep.hpp>
+#include <troupe/task.hpp>
+#include <troupe/when_all.hpp>
+#include <troupe/when_any.hpp>
+#include <troupe/with_timeout.hpp>
+
+// Services: the request context, streams, interceptors and hosting options.
+#include <troupe/application_error.hpp>
 #include <troupe/context.hpp>
 #include <troupe/interceptor.hpp>
-#include <troupe/offload.hpp>
 #include <troupe/server/service_config.hpp>
 #include <troupe/service.hpp>
 #include <troupe/sink.hpp>
 #include <troupe/source.hpp>
 #include <troupe/stream_response.hpp>
-#include <troupe/task.hpp>
 #include <troupe/upload.hpp>
 
 // Virtual actors: keys, persistent state, timers and stores.

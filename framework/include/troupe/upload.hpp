@@ -47,13 +47,14 @@ class [[nodiscard("an item is not sent until you use co_await or wait()")]] send
     if (writer_->is_awaited) throw_concurrent_use();
     return writer_->has_credit() || writer_->is_closed();
   }
-  void await_suspend(std::coroutine_handle<> handler) {
+  void await_suspend(awaiting_coroutine handler) {
     const auto& queue = runtime::run_queue::require_current("co_await on a stream");
     wait_.begin(writer_->is_awaited);
     writer_->when_ready([queue, resume = suspend(handler)] { queue->post(resume); });
   }
   bool await_resume() {
     wait_.end();
+    throw_if_interrupted();
     if (writer_->is_closed()) return false;
     wire::item_envelope item(writer_->attempt(), writer_->last_item_words());
     fill_(item.content());

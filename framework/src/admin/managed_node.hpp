@@ -2,6 +2,7 @@
 // their node.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -46,6 +47,10 @@ class managed_node {
   /// Appends the counters that belong to the node as a whole rather than to its server, router or gossip
   /// actor. Must be called on the event loop.
   virtual void collect_counters(event_counts& counters) const = 0;
+
+  /// Starts a coroutine of the application that belongs to no service; see `task_runner::run`. Must not be
+  /// called after the node has stopped.
+  virtual void run_task(std::string name, std::function<task<>(context&)> work, time_point deadline) = 0;
 
   virtual time_point started() const = 0;
   virtual bool stopped() const = 0;

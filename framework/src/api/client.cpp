@@ -88,7 +88,8 @@ void client_base::prepare(const router::call_ptr& call, const interface_descript
     outgoing.trace = ctx->trace();
     if (const auto trace_state = ctx->metadata(rpc::trace_state_key); !trace_state.empty())
       router::set_metadata(outgoing.metadata, rpc::trace_state_key, std::string(trace_state));
-    extend_call_chain(outgoing, internal::context_access::request(*ctx));
+    if (internal::context_access::has_request(*ctx))
+      extend_call_chain(outgoing, internal::context_access::request(*ctx));
     if (const auto origin = ctx->origin_identity(); !origin.empty())
       outgoing.envelope().set_origin_identity(origin);
     if (outgoing.traits.idempotency == rpc::idempotency::read_only)

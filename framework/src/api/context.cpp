@@ -1,15 +1,15 @@
-#include <list>
 #include <memory>
-#include <mutex>
+#include <stdexcept>
+#include <string>
 #include <utility>
 
 #include <troupe/base/ids.hpp>
 #include <troupe/context.hpp>
 #include <troupe/detail/router/channel.hpp>
-#include <troupe/detail/runtime/adaptive_mutex.hpp>
 #include <troupe/detail/server/result_stream.hpp>
-#include <troupe/detail/wire/pool_allocator.hpp>
 
+#include "api/background_tasks.hpp"
+#include "api/cancellation_scope.hpp"
 #include "api/handler_host.hpp"
 #include "rpc/log_context.hpp"
 #include "runtime/clock.hpp"
@@ -17,55 +17,22 @@
 
 namespace troupe {
 
-/// Propagates the cancellation of a read-only request to the read-only calls that its handler has made. Calls
-/// that change state are not tracked, so they always run to completion.
-class cancellation_scope final : public server::cancellation_listener, public wire::pool_allocated {
- public:
-  /// Registers a call to cancel if the request is cancelled. The call need not have been submitted to
-  /// `channel` yet. Runs on the handler's actor.
-  void add(const router::call_ptr& call, const std::shared_ptr<router::channel>& channel);
-  /// Drops all registered calls without cancelling them. Called when the handler has finished.
-  void clear();
+namespace {
 
-  void on_cancelled(const server::incoming_request& request) override;
-
- private:
-  struct tracked_call {
-    std::weak_ptr<router::outgoing_call> call;
-    std::shared_ptr<router::channel> channel;
-  };
-
-  runtime::adaptive_mutex mutex_;
-  std::list<tracked_call, wire::pool_allocator<tracked_call>> calls_;
-};
-
-void cancellation_scope::add(const router::call_ptr& call, const std::shared_ptr<router::channel>& channel) {
-  const std::lock_guard lock(mutex_);
-  // Each insertion checks two older entries and removes them if their calls have finished. This keeps the
-  // list short even if a handler makes calls indefinitely.
-  for (int i = 0; i < 2 && !calls_.empty(); ++i)
-    calls_.front().call.expired() ? calls_.pop_front() : calls_.splice(calls_.end(), calls_, calls_.begin());
-  calls_.push_back({call, channel});
+const std::string& empty_string() {
+  static const std::string empty;
+  return empty;
 }
 
-void cancellation_scope::clear() {
-  const std::lock_guard lock(mutex_);
-  calls_.clear();
-}
-
-void cancellation_scope::on_cancelled(const server::incoming_request& request) {
-  // If the caller timed out, leave the downstream calls to expire at the deadline that they inherited. Load
-  // balancing then counts a timeout against each slow replica, whereas a cancelled call is not counted.
-  if (request.has_caller_timed_out(runtime::now())) return;
-  const std::lock_guard lock(mutex_);
-  for (const auto& tracked : calls_)
-    if (auto call = tracked.call.lock()) tracked.channel->cancel(std::move(call));
-  calls_.clear();
-}
+}  // namespace
 
 context::context(server::request_ptr request, const std::shared_ptr<router::channel>& channel,
                  handler_host& host)
     : request_(std::move(request)), channel_(channel), host_(host) {}
+
+context::context(background_state& background, const std::shared_ptr<router::channel>& channel,
+                 handler_host& host)
+    : background_(&background), channel_(channel), host_(host), cancellation_scope_(&background.scope) {}
 
 context::~context() {
   if (cancellation_scope_ != nullptr) cancellation_scope_->clear();
@@ -75,6 +42,7 @@ context::~context() {
 duration context::remaining() const { return deadline() - runtime::now(); }
 
 time_point context::deadline() const {
+  if (!request_) return background_->deadline;
   return stream_ && stream_->has_started() ? never : request_->deadline();
 }
 
@@ -83,35 +51,52 @@ const std::shared_ptr<server::result_stream>& internal::context_access::stream(c
   return ctx.stream_;
 }
 
-void internal::context_access::track_read(const context& ctx, const router::call_ptr& call,
-                                          const std::shared_ptr<router::channel>& channel) {
-  if (ctx.cancellation_scope_ == nullptr) {
-    if (ctx.stream_ || !ctx.host_.is_read_only(*ctx.request_)) return;
+cancellation_scope& context::cancellation() const {
+  if (cancellation_scope_ == nullptr) {
     auto scope = std::make_unique<cancellation_scope>();
-    ctx.cancellation_scope_ = scope.get();
-    ctx.request_->set_cancellation_listener(std::move(scope));
+    cancellation_scope_ = scope.get();
+    request_->set_cancellation_listener(std::move(scope));
   }
-  ctx.cancellation_scope_->add(call, channel);
-  if (ctx.cancelled()) ctx.cancellation_scope_->on_cancelled(*ctx.request_);
+  return *cancellation_scope_;
 }
 
-bool context::cancelled() const { return request_->cancelled(); }
+void internal::interrupt_on_cancellation(const context& ctx, std::weak_ptr<suspension> wait) {
+  auto& scope = context_access::cancellation(ctx);
+  scope.add(std::move(wait));
+  if (ctx.cancelled()) scope.interrupt_waits();
+}
 
-rpc::criticality context::criticality() const { return request_->criticality(); }
+void internal::context_access::track_read(const context& ctx, const router::call_ptr& call,
+                                          const std::shared_ptr<router::channel>& channel) {
+  if (!ctx.request_ || ctx.stream_ || !ctx.host_.is_read_only(*ctx.request_)) return;
+  ctx.cancellation().add(call, channel);
+  if (ctx.cancelled()) ctx.cancellation().on_cancelled(*ctx.request_);
+}
 
-unsigned context::attempt() const { return request_->attempt_number(); }
+bool context::cancelled() const { return request_ ? request_->cancelled() : background_->cancelled; }
 
-const std::string& context::caller() const { return request_->caller_name(); }
+rpc::criticality context::criticality() const {
+  return request_ ? request_->criticality() : rpc::criticality::normal;
+}
 
-const principal* context::peer_identity() const { return request_->peer_identity(); }
+unsigned context::attempt() const { return request_ ? request_->attempt_number() : 1; }
 
-const std::string& context::forwarded_by() const { return request_->forwarded_by(); }
+const std::string& context::caller() const { return request_ ? request_->caller_name() : empty_string(); }
 
-std::string_view context::call_chain() const { return request_->chain(); }
+const principal* context::peer_identity() const { return request_ ? request_->peer_identity() : nullptr; }
 
-std::string context::call_id() const { return call_name(request_->caller(), request_->call()); }
+const std::string& context::forwarded_by() const {
+  return request_ ? request_->forwarded_by() : empty_string();
+}
+
+std::string_view context::call_chain() const { return request_ ? request_->chain() : std::string_view(); }
+
+std::string context::call_id() const {
+  return request_ ? call_name(request_->caller(), request_->call()) : std::string();
+}
 
 std::string context::origin_identity() const {
+  if (!request_) return {};
   const auto* const peer = peer_identity();
   // Trust the origin identity in the request only if the caller is a node or has no certificate. A client
   // with a certificate cannot claim another identity.
@@ -121,15 +106,18 @@ std::string context::origin_identity() const {
   return peer != nullptr ? to_string(*peer) : std::string();
 }
 
-trace_context context::trace() const { return request_->trace(); }
+trace_context context::trace() const { return request_ ? request_->trace() : trace_context(); }
 
-duration context::chain_age() const { return runtime::now() - request_->chain_start(); }
+duration context::chain_age() const {
+  return request_ ? runtime::now() - request_->chain_start() : duration::zero();
+}
 
 std::string_view context::metadata(std::string_view key) const {
-  return wire::read_metadata(request_->message(), key);
+  return request_ ? wire::read_metadata(request_->message(), key) : std::string_view();
 }
 
 spdlog::logger& context::log() {
+  if (!request_) return host_.log();
   if (!log_) {
     auto& base_logger = host_.log();
     const auto call = call_id();
@@ -139,7 +127,10 @@ spdlog::logger& context::log() {
 }
 
 void context::spawn(task<> work) const {
-  activation_ != nullptr ? activation_->spawn(std::move(work)) : host_.spawn(std::move(work));
+  if (activation_ != nullptr)
+    activation_->spawn(std::move(work));
+  else
+    host_.background().start("a background task", std::move(work));
 }
 
 void context::set_reminder(std::string_view name, const schedule& timing) const {
@@ -151,18 +142,24 @@ void context::set_reminder(std::string_view name, const schedule& timing) const 
 }
 
 void context::fail(code code, std::string_view message) {
+  if (!request_) throw application_error(code, std::string(message));
   request_->fail(code, message, server::incoming_request::executed::yes);
 }
 
 void context::fail_with_advice(const call_error& failure) {
+  if (!request_) throw call_failed(failure);
   request_->fail(failure.code, failure.message, server::incoming_request::executed::yes, failure.advice);
 }
 
-capnp::AnyPointer::Builder context::results_builder() { return request_->results(); }
+capnp::AnyPointer::Builder context::results_builder() {
+  if (!request_) throw std::logic_error("respond() was called in a task that has no request to respond to");
+  return request_->results();
+}
 
 void context::skip_handler() { request_->mark_succeeded(); }
 
 void context::reject(code code, std::string_view message) {
+  if (!request_) throw application_error(code, std::string(message));
   request_->fail(code, message, server::incoming_request::executed::no);
 }
 

@@ -14,6 +14,18 @@
 
 namespace troupe {
 
+coroutine_host::coroutine_host(std::unique_ptr<service> instance, std::shared_ptr<router::channel> channel,
+                               const std::shared_ptr<spdlog::logger>& logger, std::string service_name,
+                               std::vector<std::shared_ptr<interceptor>> interceptors)
+    : service_(std::move(instance)),
+      channel_(std::move(channel)),
+      log_(logger),
+      error_log_(logger, std::move(service_name)),
+      interceptors_(std::move(interceptors)),
+      background_(channel_, *this, [this](const std::string& name) { log_exception(name); }) {
+  router::enable_timers(runtime::run_queue::current(), channel_);
+}
+
 /// Fails the request with the error that corresponds to the exception its handler threw.
 void coroutine_host::fail_with_exception(context& ctx, const std::exception_ptr& exception) {
   std::string message;
@@ -53,13 +65,15 @@ void coroutine_host::log_failure(context& ctx, const std::string& message) {
   error_log_(std::string(method_name(ctx)) + ", called by " + ctx.caller() + ": " + message, ctx.log());
 }
 
-void coroutine_host::caught() {
+void coroutine_host::caught() { log_exception("a continuation"); }
+
+void coroutine_host::log_exception(const std::string& source) {
   try {
     throw;
   } catch (const restart_service&) {
     throw;
   } catch (...) {
-    error_log_("a continuation " + describe_current_exception());
+    error_log_(source + " " + describe_current_exception());
   }
 }
 
@@ -76,7 +90,7 @@ time_point coroutine_host::start(server::request_ptr request) {
     } else {
       record.body = service_->dispatch(record.ctx, method.interface_id, method.ordinal, incoming.params(),
                                        incoming.results());
-      record.body.start(on_handler_done, &record);
+      record.body.start(on_handler_done, &record, &record.ctx);
     }
   } catch (...) {
     // The exception comes from an interceptor, or from `dispatch` if the parameters are unreadable. An
@@ -85,7 +99,7 @@ time_point coroutine_host::start(server::request_ptr request) {
     finished_.push_back(record.self);
   }
   const auto now = runtime::now();
-  if (!finished_background_.empty()) reap_background();
+  background_.reap();
   if (finished_.empty())
     incoming.suspend(now);
   else
@@ -98,43 +112,10 @@ void coroutine_host::on_handler_done(void* record) {
   finished.host.finished_.push_back(finished.self);
 }
 
-// --- Background tasks ----------------------------------------------------------------------------------
-
-void coroutine_host::spawn(task<> work) {
-  auto& entry = background_.emplace_back(background_task{std::move(work), *this, {}});
-  entry.self = std::prev(background_.end());
-  try {
-    entry.body.start(
-        [](void* record) {
-          auto& finished = *static_cast<background_task*>(record);
-          finished.host.finished_background_.push_back(finished.self);
-        },
-        &entry);
-  } catch (...) {  // the task was empty or had already been started
-    background_.erase(entry.self);
-    throw;
-  }
-}
-
-void coroutine_host::reap_background() {
-  for (const auto record : std::exchange(finished_background_, {})) {
-    const auto exception = record->body.failure();
-    background_.erase(record);
-    if (!exception) continue;
-    try {
-      std::rethrow_exception(exception);
-    } catch (const restart_service&) {
-      throw;
-    } catch (...) {
-      error_log_("a background task " + describe_current_exception());
-    }
-  }
-}
-
 // --- Request completion --------------------------------------------------------------------------------
 
 bool coroutine_host::reap(time_point began, time_point now) {
-  if (!finished_background_.empty()) reap_background();
+  background_.reap();
   if (finished_.empty()) return false;
   for (const auto record : finished_) {
     if (const auto exception = record->body.failure()) fail_with_exception(record->ctx, exception);

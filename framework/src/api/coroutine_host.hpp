@@ -13,6 +13,7 @@
 #include <troupe/interceptor.hpp>
 #include <troupe/service.hpp>
 
+#include "api/background_tasks.hpp"
 #include "api/handler_host.hpp"
 #include "runtime/rate_limited_logger.hpp"
 #include "server/request_handler.hpp"
@@ -26,12 +27,7 @@ class coroutine_host final : public server::request_handler, private handler_hos
   /// an intended response and is not logged.
   coroutine_host(std::unique_ptr<service> instance, std::shared_ptr<router::channel> channel,
                  const std::shared_ptr<spdlog::logger>& logger, std::string service_name,
-                 std::vector<std::shared_ptr<interceptor>> interceptors = {})
-      : service_(std::move(instance)),
-        channel_(std::move(channel)),
-        log_(logger),
-        error_log_(logger, std::move(service_name)),
-        interceptors_(std::move(interceptors)) {}
+                 std::vector<std::shared_ptr<interceptor>> interceptors = {});
 
   void wake_after(duration delay) override {
     channel_->run_after(delay, runtime::run_queue::current(), [] {});
@@ -53,18 +49,12 @@ class coroutine_host final : public server::request_handler, private handler_hos
     request_list::iterator self;
   };
 
-  /// A task started by `context::spawn`. It is not tied to any request.
-  struct background_task {
-    task<> body;
-    coroutine_host& host;
-    std::list<background_task>::iterator self;
-  };
-
-  void spawn(task<> work) override;
+  background_tasks& background() override { return background_; }
   spdlog::logger& log() override { return *log_; }
   bool is_read_only(const server::incoming_request& request) const override;
   const method_descriptor* find_method(const server::incoming_request& request) const;
-  void reap_background();
+  /// Logs the current exception, which `source` threw, or rethrows it if it is a `restart_service`.
+  void log_exception(const std::string& source);
   std::string_view method_name(context& ctx) const;
   static void on_handler_done(void* record);
   void fail_with_exception(context& ctx, const std::exception_ptr& exception);
@@ -75,8 +65,7 @@ class coroutine_host final : public server::request_handler, private handler_hos
   std::shared_ptr<spdlog::logger> log_;
   runtime::rate_limited_logger error_log_;
   std::vector<std::shared_ptr<interceptor>> interceptors_;
-  std::list<background_task> background_;
-  std::vector<std::list<background_task>::iterator> finished_background_;
+  background_tasks background_;
   request_list in_flight_;
   std::vector<request_list::iterator> finished_;
   std::exception_ptr pending_restart_;  // the `restart_service` that a handler threw, if any

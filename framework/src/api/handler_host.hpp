@@ -2,17 +2,17 @@
 #pragma once
 
 #include <troupe/detail/runtime/logger.hpp>
-#include <troupe/task.hpp>
 
 #include "server/incoming_request.hpp"
 
 namespace troupe {
 
+class background_tasks;
+
 class handler_host {
  public:
-  /// Starts a background task and keeps it alive until it finishes. It may outlive the handler that started
-  /// it.
-  virtual void spawn(task<> work) = 0;
+  /// Returns the actor's tasks that belong to no request.
+  virtual background_tasks& background() = 0;
   /// Returns the logger that handlers write to.
   virtual spdlog::logger& log() = 0;
   /// Returns true if the request's method is declared `readOnly`.

@@ -5,6 +5,7 @@
 #include <random>
 #include <utility>
 
+#include <caf/send.hpp>
 #include <unistd.h>
 
 #include <troupe/detail/api/exception_message.hpp>
@@ -162,6 +163,9 @@ node_impl::node_impl(node_options config) : managed_node(std::move(config)), sta
   handler_log_ = clone_with_sink(call_logs, *shared->log);
   port = std::make_shared<router::channel_impl>();
   spawn_actors(std::move(*sockets), std::move(*keys));
+  task_runner_ = runtime::spawn_pinned<task_runner>(runtime_->system(),
+                                                    runtime_->has_threads() ? nullptr : runtime_->loop_unit(),
+                                                    runtime_->make_run_queue(), port, handler_log_);
   runtime::actor_runtime::detach_current_thread();
   install_interceptors();
   if (options.role == membership::role::member)
@@ -417,12 +421,14 @@ void node_impl::stop_actors() {
   // The server actor stops before the router, because the hosted services may still be waiting for outgoing
   // calls.
   wait_for_actor([this](auto on_done) { server().stop(std::move(on_done)); });
+  caf::anon_send_exit(task_runner_, caf::exit_reason::user_shutdown);
+  runtime_->wait_for_exit({task_runner_});
   wait_for_actor([this](auto on_done) { gossip().stop(std::move(on_done)); });
   wait_for_actor([this](auto on_done) { router().stop(std::move(on_done)); });
   if (certificate_watch_)
     wait_for_actor([this](auto on_done) { certificate_watch_->stop(std::move(on_done)); });
   runtime_->wait_for_exit({server_, gossip_, router_});
-  server_ = gossip_ = router_ = nullptr;
+  server_ = gossip_ = router_ = task_runner_ = nullptr;
   runtime_.reset();
 }
 

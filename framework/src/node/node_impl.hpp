@@ -19,6 +19,7 @@
 #include "net/tls.hpp"
 #include "node/certificate_watch.hpp"
 #include "node/node_authorization.hpp"
+#include "node/task_runner.hpp"
 #include "node/virtual_actor_registry.hpp"
 #include "router/router_actor.hpp"
 #include "runtime/actor_runtime.hpp"
@@ -60,6 +61,9 @@ class node_impl final : public managed_node {
                                     const method_descriptor& method) const override {
     return authorization_->explain(principal, service, method);
   }
+  void run_task(std::string name, std::function<task<>(context&)> work, time_point deadline) override {
+    runtime::object_of<task_runner>(task_runner_).run(std::move(name), std::move(work), deadline);
+  }
   time_point started() const override { return started_; }
   /// Returns the address at which the gateway serves `routes`, or null if it does not serve them.
   const endpoint* gateway_address(gateway::route_set routes) const {
@@ -100,6 +104,7 @@ class node_impl final : public managed_node {
   caf::actor server_;
   caf::actor router_;
   caf::actor gossip_;
+  caf::actor task_runner_;
   time_point started_{};
   std::once_flag stop_once_;
   std::atomic<bool> stopped_{false};  // set when shutdown begins

@@ -17,6 +17,6 @@ void node_test_peer::await_loop() const {
   wait_for_actor([this](auto on_done) { loop().post(std::move(on_done)); });
 }
 
-router::channel& node_test_peer::channel() const { return *impl_.port; }
+std::shared_ptr<router::channel> node_test_peer::channel() const { return impl_.port; }
 
 }  // namespace troupe

@@ -22,7 +22,7 @@ class node_test_peer {
   net::event_loop& loop() const;
   /// Blocks until the event loop has run everything that was posted to it before this call.
   void await_loop() const;
-  router::channel& channel() const;
+  std::shared_ptr<router::channel> channel() const;
 
  private:
   node_impl& impl_;

@@ -177,7 +177,7 @@ bool open_streams::retry_resumption(const outgoing_call& call, code status, time
   const bool was_rebalancing = std::exchange(found->second.is_rebalancing, false);
   const auto delay = found->second.state.policy.on_resume_failed(status, was_rebalancing, now);
   if (!delay) return false;
-  auto next_call = call.clone_for_resumption();
+  auto next_call = call.clone();
   if (was_rebalancing) next_call->pinned_node = {};
   hooks_.start_call(std::move(next_call), *delay);
   return true;
@@ -302,7 +302,7 @@ void open_streams::resume(attempt_id attempt, stream entry, const std::string& r
                           node_id target) {
   auto description = hooks_.describe_attempt(attempt, entry.node) + ", after " +
                      format_item_count(entry.policy.items()) + ": " + reason;
-  const auto next_call = entry.call->clone_for_resumption();
+  const auto next_call = entry.call->clone();
   if (!entry.last_item.words.empty()) {
     const auto updated = wire::catch_kj_errors("cannot read the last stream item", [&] {
       const wire::message item(entry.last_item, {});

@@ -63,7 +63,7 @@ void outgoing_call::fail(call_error reason) {
   if (response_stream) response_stream->end(std::make_unique<call_error>(*outcome_.failure));
 }
 
-call_ptr outgoing_call::clone_for_resumption() const {
+call_ptr outgoing_call::clone() const {
   auto copy = make();
   copy->envelope_.begin_copy(envelope_);
   copy->metadata = metadata;
@@ -93,8 +93,8 @@ void outgoing_call::finish(call_ptr call) {
     return;
   }
   if (auto callback = std::exchange(self.on_done, nullptr)) return callback(std::move(call));
-  self.finished_.store(true, std::memory_order_release);
-  self.finished_.notify_all();
+  self.is_finished.store(true, std::memory_order_release);
+  self.is_finished.notify_all();
 }
 
 void outgoing_call::resume(std::shared_ptr<runtime::completed_call> self) {
@@ -103,8 +103,8 @@ void outgoing_call::resume(std::shared_ptr<runtime::completed_call> self) {
 }
 
 void outgoing_call::wait() const {
-  net::os_interface::current().before_blocking([this] { return finished_.load(); });
-  finished_.wait(false, std::memory_order_acquire);
+  net::os_interface::current().before_blocking([this] { return is_finished.load(); });
+  is_finished.wait(false, std::memory_order_acquire);
 }
 
 }  // namespace troupe::router

@@ -103,8 +103,7 @@ void router_actor::turn() {
     else if (auto* command = std::get_if<stream_command>(&item))
       streams_.handle_command(std::move(*command));
     else if (const auto* cancellation = std::get_if<channel_impl::cancellation>(&item))
-      cancellation->call->is_cancelled = true, core_.cancel(cancellation->call->id, now, actions_),
-      run_actions();
+      cancel_call(*cancellation->call, now);
     else
       delayed_callbacks_.add(std::move(std::get<channel_impl::delayed_callback>(item)));
   }
@@ -112,6 +111,14 @@ void router_actor::turn() {
   streams_.flush();
   arm_timer();
   loop_.flush();
+}
+
+void router_actor::cancel_call(outgoing_call& call, time_point now) {
+  call.is_cancelled = true;
+  if (call.replica_calls)
+    for (const auto& replica_call : *call.replica_calls) cancel_call(*replica_call, now);
+  core_.cancel(call.id, now, actions_);
+  run_actions();
 }
 
 void router_actor::start_call(call_ptr call, time_point now) {
@@ -132,6 +139,7 @@ void router_actor::start_call(call_ptr call, time_point now) {
   if (!request.trace)
     request.trace = {.high = mix(node_context_.self.node().value ^ node_context_.self.epoch().value),
                      .low = mix(++random_counter_)};
+  if (request.replica_calls) return start_broadcast(std::move(call), now);
   auto& envelope = request.envelope();
   if (envelope.is_forwarded())
     envelope.set_shedding_priority(

@@ -127,6 +127,8 @@ class router_actor final : public runtime::pinned_actor,
                         time_point now) override;
 
   void start_call(call_ptr call, time_point now);
+  void start_broadcast(call_ptr broadcast, time_point now);
+  void cancel_call(outgoing_call& call, time_point now);
   void on_local_frame(wire::frame frame, time_point now);
   void run_actions();
   // Actions are passed by value, because performing one can append to `actions_` and invalidate references.

@@ -81,6 +81,13 @@ result<void> actor_runtime::run_blocking(std::function<void()> work) {
   return {};
 }
 
+std::shared_ptr<run_queue> actor_runtime::make_run_queue() {
+  auto queue = std::make_shared<run_queue>();
+  queue->set_pool_executor([this](std::function<void()> work) { run_on_pool(std::move(work)); });
+  queue->set_blocking_executor([this](std::function<void()> work) { return run_blocking(std::move(work)); });
+  return queue;
+}
+
 actor_runtime::~actor_runtime() {
   blocking_pool_.reset();
   if (thread_locals_destroyed)

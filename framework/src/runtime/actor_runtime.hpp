@@ -9,6 +9,8 @@
 #include <caf/actor_system.hpp>
 #include <caf/actor_system_config.hpp>
 
+#include <troupe/detail/runtime/run_queue.hpp>
+
 #include "net/event_loop.hpp"
 #include "os/thread_pool.hpp"
 #include "runtime/scheduler_lag_monitor.hpp"
@@ -36,6 +38,10 @@ class actor_runtime {
   /// Runs `work`, which may block, on the blocking pool; see `os::thread_pool::submit` for errors. In a
   /// simulation, `work` runs on the event loop instead.
   result<void> run_blocking(std::function<void()> work);
+
+  /// Creates the run queue of an actor that runs coroutines, with this runtime's pools for `on_pool` and
+  /// `on_thread`.
+  std::shared_ptr<run_queue> make_run_queue();
 
   /// Returns true if the runtime has worker threads. It has none in a simulation, where the whole node runs
   /// on its event loop.

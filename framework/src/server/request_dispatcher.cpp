@@ -256,6 +256,7 @@ void request_dispatcher::release_if_overdue(incoming_request& request, time_poin
   if (state.deferred) return;
   if (!request.was_admitted() || request.was_slot_released_early() || now < request.deadline() + grace_period)
     return;
+  if (!request.cancelled()) request.cancel();  // A frozen caller sends no cancellation.
   if (!state.service->admission.mark_overdue()) return;
   request.release_slot_early();
   if (state.session != nullptr) --state.session->in_flight_of(state.service);

@@ -56,12 +56,7 @@ void supervisor::launch(hosted_service& service, service_instance& instance) {
     }
     executor = instance.thread.get();
   }
-  instance.queue = std::make_shared<runtime::run_queue>();
-  instance.queue->set_pool_executor(
-      [&engine = shared_.engine](std::function<void()> work) { engine.run_on_pool(std::move(work)); });
-  instance.queue->set_blocking_executor([&engine = shared_.engine](std::function<void()> work) {
-    return engine.run_blocking(std::move(work));
-  });
+  instance.queue = shared_.engine.make_run_queue();
   instance.lifecycle.on_launch(runtime::now());
   if (service.admission.lifecycle().current_phase() != phase::serving)
     service.admission.lifecycle().on_launch(runtime::now());

@@ -9,7 +9,6 @@
 #include <troupe/detail/runtime/blocking.hpp>
 #include <troupe/testing/cluster.hpp>
 
-#include "api/callback_awaiter.hpp"
 #include "net/network_fault_injector.hpp"
 #include "node/node_test_peer.hpp"
 #include "runtime/clock.hpp"
@@ -318,15 +317,9 @@ bool cluster::poll(const std::function<bool()>& condition, duration timeout) {
   return runtime::poll_until(condition, timeout, 10ms);
 }
 
-task<> cluster::sleep(duration time) {
-  co_await await_callback<bool>([this, time](auto wake) {
-    node_test_peer(client_node()).channel().run_after(time, nullptr, [wake] { wake(true); });
-  });
-}
-
 void cluster::run(std::size_t users, const std::function<task<>(std::size_t)>& user) {
-  (void)client_node();
   const auto turns = std::make_shared<runtime::run_queue>();
+  router::enable_timers(turns, node_test_peer(client_node()).channel());
   std::vector<task<>> tasks;
   KJ_DEFER({
     const runtime::run_queue::scope turn_scope(turns);

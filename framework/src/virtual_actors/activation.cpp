@@ -56,6 +56,8 @@ task<result<void>> activation::load() {
 }
 
 task<> activation::activate() {
+  // The activation also serves the calls that are queued behind this one, so a cancellation must not stop it.
+  co_await internal::detach_from_cancellation();
   object_ = runtime_.actors.make(key_, *this);
   object_->activation_ = this;
   ++counters_.activations;

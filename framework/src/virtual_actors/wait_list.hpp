@@ -17,6 +17,8 @@ class wait_list {
     struct awaiter : internal::lazy_resumable {
       explicit awaiter(wait_list& owner) : list(owner) {}
       bool await_ready() const noexcept { return false; }
+      // The type-erased handle makes the wait uninterruptible. Its callers check for a cancellation
+      // themselves.
       void await_suspend(std::coroutine_handle<> handler) { list.waiters_.emplace_back(suspend(handler)); }
       void await_resume() const noexcept {}
       wait_list& list;

@@ -18,7 +18,7 @@ class queue_service final : public bench::QueueService {
     const auto now = troupe::runtime::now();
     auto& worker_free_at = *std::min_element(free_at_.begin(), free_at_.end());
     worker_free_at = std::max(worker_free_at, now) + std::chrono::microseconds(params.getMicros());
-    co_await ctx.sleep(worker_free_at - now);
+    co_await troupe::uninterruptible(ctx.sleep(worker_free_at - now));
   }
 
   troupe::task<> echo(troupe::context&, EchoParams::Reader params, EchoResults::Builder results) override {

@@ -34,13 +34,13 @@ class work_service final : public bench::WorkService {
                             RepeatableResults::Builder) override {
     log_.append(params.getNumber());
     if (failing_) co_return fail(ctx);
-    co_await ctx.sleep(service_time(params.getMicros()));
+    co_await troupe::uninterruptible(ctx.sleep(service_time(params.getMicros())));
   }
 
   troupe::task<> once(troupe::context& ctx, OnceParams::Reader params, OnceResults::Builder) override {
     log_.append(params.getNumber());
     if (failing_) co_return fail(ctx);
-    co_await ctx.sleep(service_time(params.getMicros()));
+    co_await troupe::uninterruptible(ctx.sleep(service_time(params.getMicros())));
   }
 
   troupe::task<> behave(troupe::context&, BehaveParams::Reader params, BehaveResults::Builder) override {

@@ -21,6 +21,7 @@ nav:
       - guides/error-handling.md
       - guides/streaming.md
       - guides/middleware.md
+      - guides/coroutines.md
       - guides/blocking-code.md
       - guides/virtual-actors.md
       - guides/singleton-job.md
@@ -28,6 +29,7 @@ nav:
       - guides/testing.md
       - guides/load-balancing.md
       - guides/load-shedding.md
+      - guides/broadcast.md
       - guides/canary-releases.md
       - guides/http-gateway.md
       - guides/load-testing.md

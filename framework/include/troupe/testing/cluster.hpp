@@ -152,10 +152,8 @@ class cluster {
   bool has_converged();
 
   /// Runs the coroutines `user(0)` to `user(users - 1)` concurrently on this thread. Returns when all have
-  /// finished, or rethrows the first exception.
+  /// finished, or rethrows the first exception. The coroutines may make calls and use `troupe::sleep`.
   void run(std::size_t users, const std::function<task<>(std::size_t)>& user);
-  /// Suspends a coroutine started by `run`. The resolution is 1 ms.
-  task<> sleep(duration time);
   /// A seeded random number generator for the test's own use.
   random_source random;
 

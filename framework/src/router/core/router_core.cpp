@@ -98,6 +98,22 @@ std::uint32_t router_core::replica_count(std::string_view service) const {
                     [&](const auto& entry) { return entry.second.serves(*ref); }));
 }
 
+result<std::vector<node_id>> router_core::broadcast_targets(std::string_view service) const {
+  const auto ref = find_service(service);
+  if (ref && services_[*ref].owners)
+    return error{code::failed_precondition, "cannot broadcast to " + std::string(service) +
+                                                ", because only one replica may run a given virtual actor"};
+  std::vector<node_id> nodes;
+  for (const auto& [id, node] : peers_.nodes())
+    if (ref && node.serves(*ref)) nodes.push_back(id);
+  if (nodes.empty())
+    return error{code::unavailable,
+                 "cannot broadcast to " + std::string(service) +
+                     ", because no replica is known; check the name with `troupe services`"};
+  std::sort(nodes.begin(), nodes.end());
+  return nodes;
+}
+
 result<void> router_core::set_policy(std::string_view service, balancing::policy_kind kind) {
   return services_.set_policy(service, kind);
 }

@@ -142,6 +142,9 @@ class router_core {
   bool is_served_by(identity node, std::string_view service) const;
   /// Returns the number of nodes that serve the service and are not draining.
   std::uint32_t replica_count(std::string_view service) const;
+  /// Returns those nodes, ordered by id. Fails with `unavailable` if there is none, and with
+  /// `failed_precondition` if the service consists of virtual actors.
+  result<std::vector<node_id>> broadcast_targets(std::string_view service) const;
   bool has_service(std::string_view service) const { return find_service(service).has_value(); }
   /// Describes the replicas as the load balancer would see them for the next call of `method`, with the
   /// affinity `key` if one is given.

@@ -1,9 +1,12 @@
 // State shared between a suspended handler and the callback that will resume it, such as a timer or a
 // response from another thread.
 //
-// The callback may run after the handler was destroyed, because its actor can stop at any time. The awaiter,
-// which lives in the handler's coroutine frame, therefore marks the shared state as abandoned in its
-// destructor. Only the handler's actor accesses the state, so no lock is needed.
+// The callback may run after the coroutine was destroyed, because its actor can stop at any time and
+// `with_timeout` destroys the task that it gives up on. The awaiter, which lives in the coroutine frame,
+// therefore marks the shared state as abandoned in its destructor. Only the handler's actor accesses the
+// state, so no lock is needed.
+//
+// All awaiters can be moved until they are awaited, so that they can be passed to `with_timeout`.
 #pragma once
 
 #include <memory>
@@ -11,25 +14,57 @@
 #include <utility>
 #include <variant>
 
+#include <troupe/application_error.hpp>
 #include <troupe/task.hpp>
 
 namespace troupe::internal {
 
-template <class Value>
-class await_state {
+/// One suspension of a coroutine. It ends when the awaited operation completes or is interrupted.
+class suspension {
  public:
-  explicit await_state(Value initial_value) : value(std::move(initial_value)) {}
-
-  /// Returns false once the handler has been destroyed. `value` must not be used after that.
-  bool is_awaited() const { return !abandoned_; }
   /// Returns true while the handler is waiting to be resumed.
   bool is_suspended() const { return static_cast<bool>(handler_); }
+  void suspend(std::coroutine_handle<> handler) { handler_ = handler; }
   /// Resumes the handler. Does nothing if the handler is not suspended.
   void resume() {
     if (handler_) std::exchange(handler_, nullptr).resume();
   }
+  /// Like `resume`, but makes `throw_if_interrupted` throw.
+  void interrupt() {
+    if (!handler_) return;
+    interrupted_ = true;
+    resume();
+  }
+  void throw_if_interrupted() const {
+    if (interrupted_) throw operation_cancelled();
+  }
 
-  void suspend(std::coroutine_handle<> handler) { handler_ = handler; }
+ protected:
+  std::coroutine_handle<> handler_;
+
+ private:
+  bool interrupted_ = false;
+};
+
+/// Interrupts `wait` on the current actor if `ctx` is cancelled, now or later.
+void interrupt_on_cancellation(const context& ctx, std::weak_ptr<suspension> wait);
+
+/// Suspends `waiter` until `wait` is resumed or the waiter's context is cancelled. The awaiter's
+/// `await_resume` must call `throw_if_interrupted`.
+template <class Suspension>
+void suspend_interruptibly(const std::shared_ptr<Suspension>& wait, awaiting_coroutine waiter) {
+  wait->suspend(waiter.handle);
+  if (waiter.cancellation != nullptr) interrupt_on_cancellation(*waiter.cancellation, wait);
+}
+
+/// A suspension that yields a value.
+template <class Value>
+class await_state : public suspension {
+ public:
+  explicit await_state(Value initial_value) : value(std::move(initial_value)) {}
+
+  /// Returns false once the awaiter has been destroyed. `value` must not be used after that.
+  bool is_awaited() const { return !abandoned_; }
   void abandon() {
     abandoned_ = true;
     handler_ = nullptr;
@@ -41,7 +76,6 @@ class await_state {
   Value value;  // the result of the `co_await`
 
  private:
-  std::coroutine_handle<> handler_;
   bool abandoned_ = false;
 };
 
@@ -53,8 +87,10 @@ class resumable {
  public:
   explicit resumable(Value initial_value = {})
       : await_state_(std::make_shared<await_state<Value>>(std::move(initial_value))) {}
-  resumable(resumable&&) = delete;
-  ~resumable() { await_state_->abandon(); }
+  resumable(resumable&&) noexcept = default;
+  ~resumable() {
+    if (await_state_) await_state_->abandon();
+  }
 
  protected:
   std::shared_ptr<await_state<Value>> await_state_;
@@ -65,17 +101,21 @@ class resumable {
 class lazy_resumable {
  public:
   lazy_resumable() = default;
-  lazy_resumable(lazy_resumable&&) = delete;
+  lazy_resumable(lazy_resumable&&) noexcept = default;
   ~lazy_resumable() {
     if (await_state_) await_state_->abandon();
   }
 
  protected:
-  /// Returns a callback that resumes `handler`. The callback must run on the handler's actor.
-  auto suspend(std::coroutine_handle<> handler) {
+  /// Returns a callback that resumes `waiter`. The callback must run on the waiter's actor. If the waiter's
+  /// context is cancelled first, the waiter resumes early and `throw_if_interrupted` throws.
+  auto suspend(awaiting_coroutine waiter) {
     await_state_ = std::make_shared<await_state<std::monostate>>(std::monostate());
-    await_state_->suspend(handler);
+    suspend_interruptibly(await_state_, waiter);
     return [state = await_state_] { state->resume(); };
+  }
+  void throw_if_interrupted() const {
+    if (await_state_) await_state_->throw_if_interrupted();
   }
 
  private:
@@ -92,7 +132,7 @@ class lazy_resumable {
 class exclusive_wait {
  public:
   exclusive_wait() = default;
-  exclusive_wait(exclusive_wait&&) = delete;
+  exclusive_wait(exclusive_wait&& other) noexcept : flag_(std::exchange(other.flag_, nullptr)) {}
   ~exclusive_wait() { end(); }
 
   /// Sets the stream's `is_awaited` flag, which must outlive this object. Throws `std::logic_error` if the

@@ -56,4 +56,7 @@ class channel {
   virtual bool is_in_this_process() const = 0;
 };
 
+/// Drives the timers of `queue` with `channel::run_after`.
+void enable_timers(const std::shared_ptr<runtime::run_queue>& queue, std::shared_ptr<channel> clock);
+
 }  // namespace troupe::router

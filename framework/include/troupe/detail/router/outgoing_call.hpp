@@ -68,6 +68,8 @@ class outgoing_call final : public runtime::completed_call {
   bool is_reentrant = false;
   /// Set by the router, which may receive the cancellation before it receives the call.
   bool is_cancelled = false;
+  /// Set by `finish` to unblock `wait`.
+  std::atomic<bool> is_finished{false};
   std::string_view policy;  // the interface's load-balancing policy, if it declares one
   /// The method's settings, such as timeout and idempotency, with the caller's overrides applied. The timeout
   /// starts when the call is submitted to the router.
@@ -82,6 +84,8 @@ class outgoing_call final : public runtime::completed_call {
   /// Receives the items of a streaming method, and is null for other methods. If the replica responds without
   /// opening a stream, this stream ends with no items.
   std::shared_ptr<incoming_stream> response_stream;
+  /// Null unless the call is a broadcast. The router then adds one call for each replica.
+  std::unique_ptr<std::vector<call_ptr>> replica_calls;
   /// Limits the response's size; null if there is no limit.
   std::unique_ptr<const partial_admission> admission;
 
@@ -110,8 +114,9 @@ class outgoing_call final : public runtime::completed_call {
   call_error make_error(code code, std::string message) const;
   /// Delivers the result to the caller by running or scheduling `on_done`, or by unblocking `wait`.
   static void finish(call_ptr call);
-  /// Returns a copy of this call that continues the same stream. The copy's `on_done` does nothing.
-  call_ptr clone_for_resumption() const;
+  /// Returns an unsent copy of this call, which continues the same stream if there is one. The copy's
+  /// `on_done` does nothing.
+  call_ptr clone() const;
   /// Returns true if a replica has opened the response stream. If this call resumes an interrupted stream,
   /// the earlier calls for that stream count too.
   bool has_stream_started() const;
@@ -139,7 +144,6 @@ class outgoing_call final : public runtime::completed_call {
 
   wire::request_envelope envelope_;
   call_outcome outcome_;
-  std::atomic<bool> finished_{false};
 };
 
 }  // namespace troupe::router

@@ -13,6 +13,7 @@
 
 #include <troupe/base/result.hpp>
 #include <troupe/detail/runtime/inbox.hpp>
+#include <troupe/detail/runtime/timer_table.hpp>
 
 namespace troupe::runtime {
 
@@ -48,6 +49,8 @@ class run_queue {
   /// Queues `continuation` to run on the actor, or drops it if the actor has exited.
   void post(std::function<void()> continuation) { inbox_.post(std::move(continuation)); }
   inbox<item>& items() { return inbox_; }
+  /// Returns the actor's timers. Only the actor may use them.
+  timer_table& timers() { return timers_; }
 
   /// Delivers the result of a completed call, or runs a posted function. REQUIRES: `entry` is not a request.
   static void run_continuation(item& entry) {
@@ -102,6 +105,7 @@ class run_queue {
 
  private:
   inbox<item> inbox_;
+  timer_table timers_;
   std::function<void(std::function<void()>)> pool_executor_;
   blocking_executor blocking_executor_;
   std::atomic<std::uint64_t> steps_{0};

@@ -1,0 +1,80 @@
+#include "api/background_tasks.hpp"
+
+#include <iterator>
+#include <utility>
+
+namespace troupe {
+
+namespace {
+
+/// Calls `work` inside a coroutine, so that an exception from the call itself also ends up in the task.
+task<> invoke_in_task(const background_tasks::function& work, context& ctx) { co_await work(ctx); }
+
+}  // namespace
+
+background_tasks::record::record(background_tasks& tasks, std::string name, time_point deadline)
+    : owner(tasks),
+      state{.name = std::move(name), .deadline = deadline},
+      ctx(state, tasks.channel_, tasks.host_) {}
+
+background_tasks::background_tasks(const std::shared_ptr<router::channel>& channel, handler_host& host,
+                                   failure_handler on_failure)
+    : channel_(channel), host_(host), on_failure_(std::move(on_failure)) {}
+
+void background_tasks::start(std::string name, function work, time_point deadline) {
+  auto& entry = add(std::move(name), deadline);
+  entry.work = std::move(work);
+  entry.body = invoke_in_task(entry.work, entry.ctx);
+  run(entry);
+}
+
+void background_tasks::start(std::string name, task<> work) {
+  auto& entry = add(std::move(name), never);
+  entry.body = std::move(work);
+  try {
+    run(entry);
+  } catch (...) {  // the task was empty or had already been started
+    tasks_.erase(entry.self);
+    throw;
+  }
+}
+
+background_tasks::record& background_tasks::add(std::string name, time_point deadline) {
+  auto& entry = tasks_.emplace_back(*this, std::move(name), deadline);
+  entry.self = std::prev(tasks_.end());
+  return entry;
+}
+
+void background_tasks::run(record& entry) {
+  const auto on_done = [](void* argument) {
+    auto& finished = *static_cast<record*>(argument);
+    finished.owner.finished_.push_back(finished.self);
+  };
+  entry.body.start(on_done, &entry, &entry.ctx);
+}
+
+void background_tasks::cancel_all() {
+  for (auto& entry : tasks_) {
+    entry.state.cancelled = true;
+    entry.state.scope.interrupt_waits();
+  }
+}
+
+void background_tasks::reap_finished() {
+  for (const auto entry : std::exchange(finished_, {})) {
+    const auto exception = entry->body.failure();
+    const auto name = std::move(entry->state.name);
+    const bool was_cancelled = entry->state.cancelled;
+    tasks_.erase(entry);
+    if (!exception) continue;
+    try {
+      std::rethrow_exception(exception);
+    } catch (const operation_cancelled&) {
+      if (!was_cancelled) on_failure_(name);
+    } catch (...) {
+      on_failure_(name);
+    }
+  }
+}
+
+}  // namespace troupe

@@ -1,0 +1,76 @@
+// The tasks of one actor that belong to no request. Each has a `context` of its own. Not thread-safe: only
+// that actor may use this class.
+#pragma once
+
+#include <exception>
+#include <functional>
+#include <list>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include <troupe/context.hpp>
+
+#include "api/cancellation_scope.hpp"
+#include "api/handler_host.hpp"
+
+namespace troupe {
+
+/// What a `context` has in place of a request.
+struct background_state {
+  std::string name;  // for log lines, such as "a background task"
+  time_point deadline = never;
+  bool cancelled = false;
+  cancellation_scope scope;
+};
+
+class background_tasks {
+ public:
+  /// The function is kept alive until its task has finished, so a coroutine lambda may use its captures.
+  using function = std::function<task<>(context&)>;
+  /// Called from a `catch` block with the name of the task that threw. It may rethrow the exception.
+  using failure_handler = std::function<void(const std::string& name)>;
+
+  /// `channel` and `host` must outlive this object.
+  background_tasks(const std::shared_ptr<router::channel>& channel, handler_host& host,
+                   failure_handler on_failure);
+
+  /// Runs `work` until it first suspends. Calls that it makes with its context inherit `deadline`.
+  void start(std::string name, function work, time_point deadline = never);
+  /// Runs a task that uses no context. Throws `std::logic_error` if it is empty or has been started.
+  void start(std::string name, task<> work);
+
+  /// Cancels the contexts of all tasks, which interrupts their waits. An `operation_cancelled` that then ends
+  /// a task is not a failure.
+  void cancel_all();
+  /// Destroys the finished tasks and reports their exceptions. Call it at the end of each turn.
+  void reap() {
+    if (!finished_.empty()) reap_finished();
+  }
+  bool empty() const { return tasks_.empty(); }
+
+ private:
+  struct record {
+    record(background_tasks& tasks, std::string name, time_point deadline);
+
+    background_tasks& owner;
+    std::list<record>::iterator self;
+    // The members are destroyed in reverse order, and each refers to the earlier ones.
+    background_state state;
+    context ctx;
+    function work;
+    task<> body;
+  };
+
+  record& add(std::string name, time_point deadline);
+  void run(record& entry);
+  void reap_finished();
+
+  const std::shared_ptr<router::channel>& channel_;
+  handler_host& host_;
+  failure_handler on_failure_;
+  std::list<record> tasks_;
+  std::vector<std::list<record>::iterator> finished_;
+};
+
+}  // namespace troupe

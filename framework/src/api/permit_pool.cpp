@@ -1,0 +1,56 @@
+#include <memory>
+#include <utility>
+
+#include <troupe/detail/api/permit_pool.hpp>
+
+namespace troupe::internal {
+
+bool permit_pool::try_acquire() {
+  if (unlimited_) return true;
+  if (available_ == 0) return false;
+  --available_;
+  return true;
+}
+
+void permit_pool::release() {
+  if (waiters_.empty())
+    ++available_;
+  else
+    wake_first().has_permit = true;
+}
+
+void permit_pool::set_unlimited(bool unlimited) {
+  unlimited_ = unlimited;
+  while (unlimited_ && !waiters_.empty()) wake_first();
+}
+
+permit_pool::waiter& permit_pool::wake_first() {
+  const auto& queue = runtime::run_queue::require_current("an event, channel, mutex or semaphore");
+  auto first = std::move(waiters_.front());
+  waiters_.pop_front();
+  first->is_queued = false;
+  queue->post([first] { first->resume(); });
+  return *first;  // The waiter's `permit_awaiter` keeps it alive.
+}
+
+permit_awaiter::~permit_awaiter() {
+  if (!waiter_) return;
+  waiter_->abandon();
+  if (waiter_->is_queued) pool_->waiters_.erase(position_);
+  if (waiter_->has_permit) pool_->release();
+}
+
+void permit_awaiter::await_suspend(awaiting_coroutine coroutine) {
+  (void)runtime::run_queue::require_current("an event, channel, mutex or semaphore");
+  waiter_ = std::make_shared<permit_pool::waiter>();
+  position_ = pool_->waiters_.insert(pool_->waiters_.end(), waiter_);
+  suspend_interruptibly(waiter_, coroutine);
+}
+
+void permit_awaiter::await_resume() {
+  if (!waiter_) return;
+  waiter_->throw_if_interrupted();
+  waiter_->has_permit = false;
+}
+
+}  // namespace troupe::internal

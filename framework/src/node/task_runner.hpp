@@ -1,0 +1,43 @@
+// The actor that runs the application's coroutines that belong to no service, such as an authenticator. It
+// runs on the worker pool, so a slow coroutine does not delay the event loop.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "api/background_tasks.hpp"
+#include "api/handler_host.hpp"
+#include "runtime/pinned_actor.hpp"
+#include "runtime/rate_limited_logger.hpp"
+
+namespace troupe {
+
+class task_runner final : public runtime::pinned_actor, private handler_host {
+ public:
+  task_runner(caf::actor_config& config, caf::execution_unit* executor,
+              std::shared_ptr<runtime::run_queue> queue, std::shared_ptr<router::channel> channel,
+              std::shared_ptr<spdlog::logger> logger);
+
+  /// Starts `work` on this actor, with a context that has no request and expires at `deadline`. An exception
+  /// is logged under `name`. If the actor exits first, `work` and its task are destroyed. Thread-safe.
+  void run(std::string name, background_tasks::function work, time_point deadline = never);
+
+ private:
+  void begin() override;
+  void turn() override;
+  void on_exit() override;
+
+  background_tasks& background() override { return *tasks_; }
+  spdlog::logger& log() override { return *log_; }
+  bool is_read_only(const server::incoming_request&) const override { return false; }
+
+  const std::shared_ptr<runtime::run_queue> queue_;
+  const std::shared_ptr<router::channel> channel_;
+  std::shared_ptr<spdlog::logger> log_;
+  runtime::rate_limited_logger error_log_;
+  std::unique_ptr<background_tasks> tasks_;  // null after the actor has exited
+  std::vector<runtime::run_queue::item> batch_;
+};
+
+}  // namespace troupe

@@ -1,0 +1,16 @@
+@0xc94b02e7a16d58f3;
+# A service that runs whatever coroutine a test gives it.
+
+using Troupe = import "/troupe/annotations.capnp";
+using Cxx = import "/capnp/c++.capnp";
+$Cxx.namespace("waits");
+
+interface Runner $Troupe.service("waits.Runner") $Troupe.timeout("30s") {
+  run @0 () -> ();
+  runInStream @1 () -> (items :Troupe.Stream(Text));
+  read @2 () -> () $Troupe.idempotency(readOnly) $Troupe.hedgeOnStall(false);
+  write @3 () -> ();
+  # `read` and `write` sleep for 1 s.
+  count @4 () -> (items :Troupe.Stream(Text));
+  # Sends "0", "1" and so on, with a pause of 1 s before each.
+}

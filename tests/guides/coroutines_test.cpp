@@ -1,0 +1,140 @@
+// Checks the code and the claims in framework/docs/guides/coroutines.md. tests/api/waits_test.cpp covers the
+// corner cases.
+#include <numeric>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include <doctest/doctest.h>
+
+#include <troupe/testing/simulate.hpp>
+#include <troupe/troupe.hpp>
+
+#include "coroutines.troupe.hpp"
+
+namespace guides::coroutines {
+
+using namespace std::chrono_literals;
+using troupe::testing::simulation;
+
+struct ledger {
+  int charged = 0;
+  int receipts = 0;
+};
+
+class kitchen_service final : public KitchenService {
+ public:
+  explicit kitchen_service(ledger* books) : books_(books) {}
+
+  troupe::task<> order(troupe::context& ctx, OrderParams::Reader params, OrderResults::Builder) override {
+    const bool accepted = co_await orders_.send(params.getDish().cStr());
+    if (!accepted) co_return ctx.fail(troupe::code::failed_precondition, "the kitchen is closed");
+  }
+
+  troupe::task<> takeOrder(troupe::context& ctx, TakeOrderParams::Reader,
+                           TakeOrderResults::Builder results) override {
+    const auto next = co_await troupe::with_timeout(2s, orders_.receive());
+    if (!next) co_return ctx.fail(troupe::code::not_found, "no order arrived within 2 s");
+    results.setDish(next->value_or("closed"));
+  }
+
+  troupe::task<> cookMenu(troupe::context&, CookMenuParams::Reader,
+                          CookMenuResults::Builder results) override {
+    const auto [starter, main] = co_await troupe::when_all(cook("soup"), cook("pasta"));
+    results.setMinutes(starter + main);
+  }
+
+  troupe::task<> cookAll(troupe::context&, CookAllParams::Reader params,
+                         CookAllResults::Builder results) override {
+    std::vector<troupe::task<unsigned>> dishes;
+    for (const auto dish : params.getDishes()) dishes.push_back(cook(dish.cStr()));
+    const std::vector<unsigned> minutes = co_await troupe::when_all(std::move(dishes));
+    results.setMinutes(std::accumulate(minutes.begin(), minutes.end(), 0u));
+  }
+
+  troupe::task<> watch(troupe::context&, WatchParams::Reader, WatchResults::Builder,
+                       troupe::sink<capnp::Text> dishes) override {
+    co_await dishes.open();
+    while (true) {
+      const auto first = co_await troupe::when_any(orders_.receive(), closed_.wait());
+      if (first.index() == 1) co_return;
+      if (const auto& dish = std::get<0>(first)) co_await dishes.send(dish->c_str());
+    }
+  }
+
+  troupe::task<> close(troupe::context&, CloseParams::Reader, CloseResults::Builder) override {
+    closed_.set();
+    orders_.close();
+    co_return;
+  }
+
+  troupe::task<> pay(troupe::context&, PayParams::Reader, PayResults::Builder) override {
+    co_await troupe::uninterruptible(charge_and_print_receipt());
+  }
+
+ private:
+  troupe::task<unsigned> cook(std::string dish) {
+    co_await troupe::sleep(100ms);
+    co_return static_cast<unsigned>(dish.size());
+  }
+  troupe::task<> charge_and_print_receipt() {
+    ++books_->charged;
+    co_await troupe::sleep(100ms);
+    ++books_->receipts;
+  }
+
+  troupe::async_channel<std::string> orders_{2};
+  troupe::async_event closed_;
+  ledger* books_;
+};
+
+TEST_CASE("coroutines: when_all runs tasks concurrently") {
+  CHECK(troupe::testing::simulate(1, [](simulation& sim) {
+    const auto kitchen = sim.host<kitchen_service>(1, &sim.make_fixture<ledger>());
+    const auto menu = kitchen.cookMenu().timeout(190ms).wait();
+    sim.check(menu->getMinutes() == 9, "two tasks of 100 ms take less than 200 ms");
+    const auto fill = [](auto params) { params.setDishes({"a", "bb", "ccc"}); };
+    const auto all = kitchen.cookAll(fill).timeout(190ms).wait();
+    sim.check(all->getMinutes() == 6, "so do three");
+  }));
+}
+
+TEST_CASE("coroutines: a channel applies backpressure, and a timeout loses no item") {
+  CHECK(troupe::testing::simulate(1, [](simulation& sim) {
+    const auto kitchen = sim.host<kitchen_service>(1, &sim.make_fixture<ledger>());
+    sim.check(kitchen.takeOrder().wait().error().code == troupe::code::not_found, "the wait times out");
+    sim.check(kitchen.order("soup").wait() && kitchen.order("pasta").wait(), "two orders fit");
+    sim.check(!kitchen.order("cake").timeout(100ms).wait(), "the third waits until it is cancelled");
+    sim.wait(100ms);
+    sim.check(kitchen.close().wait() && !kitchen.order("tea").wait(), "a closed channel takes no item");
+    for (const auto* const expected : {"soup", "pasta", "closed"}) {
+      const auto next = kitchen.takeOrder().wait();
+      sim.check(next->getDish() == expected, "the items arrive in order, and then the end");
+    }
+  }));
+}
+
+TEST_CASE("coroutines: when_any continues with the first operation") {
+  CHECK(troupe::testing::simulate(1, [](simulation& sim) {
+    const auto kitchen = sim.host<kitchen_service>(1, &sim.make_fixture<ledger>());
+    auto dishes = kitchen.watch().wait();
+    sim.check(kitchen.order("soup").wait(), "the order is accepted");
+    const auto dish = dishes.next().wait();
+    sim.check(*dish == "soup", "the channel wins");
+    sim.check(kitchen.close().wait() && !dishes.next().wait(), "the event wins");
+  }));
+}
+
+TEST_CASE("coroutines: an uninterruptible step finishes after a cancellation") {
+  CHECK(troupe::testing::simulate(1, [](simulation& sim) {
+    auto& books = sim.make_fixture<ledger>();
+    const auto kitchen = sim.host<kitchen_service>(1, &books);
+    sim.check(!kitchen.pay().timeout(50ms).wait(), "the call times out");
+    sim.wait(1s);
+    sim.check(books.charged == 1 && books.receipts == 1, "both steps ran");
+  }));
+}
+
+}  // namespace guides::coroutines
