@@ -97,6 +97,8 @@ void node::host_actors(const interface_descriptor& interface, const service_conf
 
 std::shared_ptr<router::channel> node::channel() const { return impl_->port; }
 
+caf::actor_system& node::system() { return impl_->share_system(); }
+
 void node::mark_ready() {
   if (!impl_->stopped()) impl_->mark_ready();
 }

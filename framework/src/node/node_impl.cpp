@@ -141,7 +141,8 @@ node_impl::node_impl(node_options config) : managed_node(std::move(config)), sta
   if (!sockets) throw start_error(sockets.error());
   auto ports = listen_for_http(options.gateway);
   tls_ = std::make_unique<net::tls>(*keys, *credentials, options.trust.tls);
-  runtime_ = std::make_unique<runtime::actor_runtime>(options.pool_threads, blocking_pool_options());
+  runtime_ = std::make_unique<runtime::actor_runtime>(options.pool_threads, blocking_pool_options(),
+                                                      options.configure_caf);
   shared = std::make_unique<runtime::node_context>(runtime::node_context{
       .engine = *runtime_,
       .log = log,
@@ -429,9 +430,29 @@ void node_impl::stop_actors() {
     wait_for_actor([this](auto on_done) { certificate_watch_->stop(std::move(on_done)); });
   runtime_->wait_for_exit({server_, gossip_, router_});
   server_ = gossip_ = router_ = task_runner_ = nullptr;
-  runtime_.reset();
+  if (runtime_->is_shared())
+    runtime_->stop_shared();
+  else
+    runtime_.reset();
 }
 
-node_impl::~node_impl() { (void)stop(); }
+caf::actor_system& node_impl::share_system() {
+  if (!runtime_) throw start_error({code::unavailable, "this node has stopped"});
+  if (!runtime_->has_threads())
+    throw start_error({code::failed_precondition,
+                       "node::system() is not available in a simulation, which cannot control the "
+                       "application's CAF actors; test them with troupe::testing::cluster"});
+  return runtime_->share_system();
+}
+
+node_impl::~node_impl() {
+  (void)stop();
+  if (!runtime_) return;
+  if (const auto alive = runtime::actor_runtime::destroy_shared(std::move(runtime_)); alive > 0)
+    shared->log->warn(
+        "the CAF actor system stays in memory because {} of its actors are still alive; stop detached, "
+        "blocking and scoped actors before destroying the node",
+        alive);
+}
 
 }  // namespace troupe

@@ -39,6 +39,8 @@ class node_impl final : public managed_node {
   result<void> host(const interface_descriptor& interface, const service_config& base_config,
                     std::function<std::unique_ptr<service>()> factory);
   void mark_ready();
+  /// Implements `node::system`.
+  caf::actor_system& share_system();
   enum class stop_mode : bool { graceful, abrupt };
   /// Stops the node and blocks until it has stopped. Returns the number of requests that were still in flight
   /// when the drain timed out. Only the first call has an effect.

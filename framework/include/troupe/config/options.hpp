@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -28,6 +29,10 @@
 #include <troupe/server/server_options.hpp>
 #include <troupe/server/service_config.hpp>
 #include <troupe/wire/features.hpp>
+
+namespace caf {
+class actor_system_config;
+}
 
 namespace troupe {
 
@@ -120,6 +125,9 @@ struct node_options {
   std::map<std::string, std::vector<option_setting>, std::less<>> hosting;
   /// Interceptors for all outgoing calls and incoming requests of this node. They run in this order.
   std::vector<std::shared_ptr<interceptor>> interceptors;
+  /// Adjusts the configuration of the node's CAF actor system before it starts, for example to add message
+  /// types. Troupe overrides the scheduler, its number of threads and the middleman. Unused in a simulation.
+  std::function<void(caf::actor_system_config&)> configure_caf;
   /// The optional protocol features that this node supports. Tests restrict them to emulate an older release.
   wire::feature_set features = wire::feature_set::all();
 

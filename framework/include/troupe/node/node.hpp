@@ -34,6 +34,10 @@
 #include <troupe/virtual_actor.hpp>
 #include <troupe/virtual_actors/storage/store.hpp>
 
+namespace caf {
+class actor_system;
+}
+
 namespace troupe {
 
 class node_impl;
@@ -130,6 +134,15 @@ class node {
   }
   /// Returns a client that makes calls without generated code.
   reflection::dynamic_client dynamic_client() const { return reflection::dynamic_client(channel()); }
+
+  /// Returns the node's CAF actor system, in which you can spawn your own actors; see troupe/caf.hpp. They
+  /// share the worker pool with the services. Throws `start_error` in a simulation, or if it is first called
+  /// after `stop`.
+  ///
+  /// `stop` sends an exit message to each event-based actor, and kills those that are alive 500 ms later.
+  /// The reference is valid until the node is destroyed, and actor handles remain safe even after that. If
+  /// detached, blocking or scoped actors outlive the node, the system is never freed and a warning is logged.
+  caf::actor_system& system();
 
   /// Announces to the cluster that this node has started all of its services. `troupe up` waits for this.
   /// `run` and `join` call it automatically.
