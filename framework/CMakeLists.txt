@@ -69,6 +69,11 @@ troupe_add_component(gateway MODULES gateway telemetry_exporters
 troupe_add_component(sqlite MODULES virtual_actors_storage_sqlite LINKS SQLite::SQLite3)
 troupe_add_component(postgres MODULES virtual_actors_storage_postgres LINKS PostgreSQL::PostgreSQL)
 troupe_add_component(testing MODULES testing LINKS CAF::core CAF::io)
+troupe_add_component(caf MODULES caf_interop LINKS CAF::core)
+if(TROUPE_INSTALL)
+  # troupe/caf.hpp includes CAF, so the programs that use it need CAF too.
+  target_link_libraries(troupe_shared_caf INTERFACE CAF::core)
+endif()
 # The core component consists of all remaining modules.
 troupe_add_core_component(LINKS CAF::core CAF::io OpenSSL::SSL tomlplusplus::tomlplusplus xxHash::xxhash Threads::Threads)
 

@@ -3,10 +3,10 @@
 # A module is a row of framework/layers.txt. Its static library, troupe_<module> with "_" for "/", is internal: only
 # Troupe's own tools and tests link it.
 #
-# A component is what applications link: troupe::troupe (the core), troupe::gateway, troupe::sqlite, troupe::postgres
-# and troupe::testing. Each exists in two forms. troupe_static_<component> links the modules' libraries and exposes the
-# internal headers. troupe_shared_<component> is the installed shared library. troupe::<component> is the shared one if
-# TROUPE_INSTALL is on, and the static one otherwise. A program must not mix the two forms.
+# A component is what applications link: troupe::troupe (the core), troupe::gateway, troupe::sqlite, troupe::postgres,
+# troupe::caf and troupe::testing. Each exists in two forms. troupe_static_<component> links the modules' libraries and
+# exposes the internal headers. troupe_shared_<component> is the installed shared library. troupe::<component> is the
+# shared one if TROUPE_INSTALL is on, and the static one otherwise. A program must not mix the two forms.
 
 # Maps the "libraries" column of layers.txt to CMake targets. Public libraries are used in a module's headers.
 set(public_caf CAF::core CAF::io)

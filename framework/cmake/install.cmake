@@ -15,6 +15,7 @@ install(FILES
   "${PROJECT_BINARY_DIR}/troupeConfigVersion.cmake"
   "${PROJECT_SOURCE_DIR}/tools/capnpc-troupe/TroupeAddIdl.cmake"
   DESTINATION "${config_dir}")
+install(FILES "${CMAKE_CURRENT_LIST_DIR}/FindCAF.cmake" DESTINATION "${config_dir}/caf")
 install(FILES "${CMAKE_CURRENT_LIST_DIR}/once/FindCapnProto.cmake" DESTINATION "${config_dir}/once")
 
 # The .pc files derive the prefix from their own location, so they work with any `cmake --install --prefix`.
@@ -23,7 +24,15 @@ configure_file("${CMAKE_CURRENT_LIST_DIR}/troupe.pc.in" "${PROJECT_BINARY_DIR}/t
 install(FILES "${PROJECT_BINARY_DIR}/troupe.pc" DESTINATION "${CMAKE_INSTALL_LIBDIR}/pkgconfig")
 get_property(components GLOBAL PROPERTY TROUPE_COMPONENTS)
 list(REMOVE_ITEM components troupe)
+# CAF has no .pc file that troupe-caf.pc could require.
+cmake_path(GET CAF_core_LIBRARY PARENT_PATH caf_library_dir)
+set(pc_libs_caf "-L${caf_library_dir} -lcaf_core")
+if(NOT CAF_INCLUDE_DIR IN_LIST CMAKE_CXX_IMPLICIT_INCLUDE_DIRECTORIES)
+  set(pc_cflags_caf "-I${CAF_INCLUDE_DIR}")
+endif()
 foreach(component IN LISTS components)
+  set(pc_cflags "${pc_cflags_${component}}")
+  set(pc_libs "${pc_libs_${component}}")
   set(pc_file "${PROJECT_BINARY_DIR}/troupe-${component}.pc")
   configure_file("${CMAKE_CURRENT_LIST_DIR}/troupe-component.pc.in" "${pc_file}" @ONLY)
   install(FILES "${pc_file}" DESTINATION "${CMAKE_INSTALL_LIBDIR}/pkgconfig")

@@ -83,7 +83,7 @@ def module_of(include_path, modules):
     """Returns the name of the module that contains an include path, or its first directory if no module matches."""
     path = include_path.removeprefix("troupe/").removeprefix("detail/")
     if "/" not in path:
-        return "api"
+        return "caf_interop" if path == "caf.hpp" else "api"
     return max((name for name in modules if path.startswith(name + "/")), key=len, default=path.split("/")[0])
 
 

@@ -2,8 +2,9 @@
 
 - A public header includes only public headers, and nothing of CAF, OpenSSL or KJ's asynchronous library.
   Only direct includes are checked: every header that Cap'n Proto generates brings in that library itself.
-- The examples and the package test's project include only <troupe/troupe.hpp>, <troupe/clock.hpp>, the two
-  headers for tests, and generated headers.
+  The exception is troupe/caf.hpp, which includes CAF. No other public header may include it.
+- The examples and the package test's project include only <troupe/troupe.hpp>, <troupe/clock.hpp>,
+  <troupe/caf.hpp>, the two headers for tests, and generated headers.
 """
 
 import re
@@ -15,12 +16,15 @@ PUBLIC_ROOT = "framework/include/"
 APPLICATIONS = re.compile(r"^(examples|tests/end_to_end/package/outside)/")
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)')
 GENERATED = re.compile(r"troupe/\w+\.(troupe\.hpp|capnp\.h)$")
-ENTRY_POINTS = re.compile(r"troupe/(troupe|clock|testing/cluster|testing/simulate)\.hpp$")
+ENTRY_POINTS = re.compile(r"troupe/(troupe|clock|caf|testing/cluster|testing/simulate)\.hpp$")
+CAF_HEADER = "troupe/caf.hpp"
 PRIVATE_LIBRARIES = re.compile(r"caf/|openssl/|kj/(async|compat/)|capnp/(capability|rpc|ez-rpc)")
 
 
-def problem_in_public_header(bracket, header, paths):
-    if PRIVATE_LIBRARIES.match(header):
+def problem_in_public_header(path, bracket, header, paths):
+    if path == PUBLIC_ROOT + CAF_HEADER and header.startswith("caf/"):
+        return None
+    if PRIVATE_LIBRARIES.match(header) or header == CAF_HEADER:
         return "a private dependency; use a forward declaration, or move the code to a source file"
     if bracket == '"' or (header.startswith("troupe/") and PUBLIC_ROOT + header not in paths):
         return f"which is not in {PUBLIC_ROOT}; a public header may include only public headers"
@@ -45,7 +49,7 @@ def main():
                 continue
             bracket, header = include.groups()
             problem = (problem_in_application(header) if APPLICATIONS.match(path)
-                       else problem_in_public_header(bracket, header, paths))
+                       else problem_in_public_header(path, bracket, header, paths))
             if problem:
                 findings.add(path, number, f"includes {header}, {problem}")
     sys.exit(findings.end(len(checked), "file"))

@@ -42,7 +42,7 @@ troupe_add_package(runtime libtroupe${soversion} libs
 troupe_add_package(development libtroupe-dev libdevel
   "Development files: headers, the Cap'n Proto plugin, CMake and pkg-config files."
   "${library}, capnproto, libcapnp-dev (>= 0.9.2), libspdlog-dev, libssl-dev, pkgconf, zlib1g-dev")
-set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_RECOMMENDS "troupe, g++, cmake, make")
+set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_RECOMMENDS "troupe, g++, cmake, make, libcaf-dev")
 troupe_add_package(command troupe net
   "Command-line tool to run, inspect and call clusters, with an HTTP gateway." "")
 troupe_add_package(examples troupe-examples devel

@@ -6,7 +6,7 @@ if(capnproto_first)
   enable_language(C)  # CapnProto's package file needs C
   find_package(CapnProto REQUIRED)
 endif()
-find_package(troupe REQUIRED)
+find_package(troupe REQUIRED COMPONENTS caf)
 find_package(CapnProto REQUIRED)
 find_package(doctest REQUIRED)
 
@@ -40,6 +40,14 @@ find_package(PkgConfig REQUIRED)
 pkg_check_modules(troupe_by_pkg_config REQUIRED IMPORTED_TARGET troupe)
 add_executable(pkg_config_user pkg_config_user.cpp)
 target_link_libraries(pkg_config_user PRIVATE PkgConfig::troupe_by_pkg_config)
+
+# The component troupe::caf must bring in CAF, with either way of finding Troupe.
+pkg_check_modules(troupe_caf_by_pkg_config REQUIRED IMPORTED_TARGET troupe-caf)
+add_executable(caf_user caf_user.cpp)
+target_link_libraries(caf_user PRIVATE troupe::caf)
+add_test(NAME caf_user COMMAND caf_user)
+add_executable(caf_user_by_pkg_config caf_user.cpp)
+target_link_libraries(caf_user_by_pkg_config PRIVATE PkgConfig::troupe_caf_by_pkg_config)
 
 # These targets must fail to compile with either way of finding Troupe. install_and_use.cmake checks that.
 add_library(missing_co_return OBJECT EXCLUDE_FROM_ALL missing_co_return.cpp)
