@@ -35,18 +35,22 @@ if(CMAKE_UNITY_BUILD)
   endforeach()
 endif()
 
-# Troupe's own compiler plugin generates the admin service's stubs, next to the code generated from idl/.
+# Troupe's own compiler plugin generates the stubs of the built-in services, next to the code generated from idl/.
 set(idl_root "${PROJECT_SOURCE_DIR}/idl")
 set(generated_root "${PROJECT_BINARY_DIR}/idl/generated")
-set(admin_stubs "${generated_root}/troupe/admin.troupe.hpp" "${generated_root}/troupe/admin.troupe.cpp")
-add_custom_command(
-  OUTPUT ${admin_stubs}
-  COMMAND "${CAPNP_EXECUTABLE}" compile "-o$<TARGET_FILE:capnpc-troupe>:${generated_root}"
-    "--src-prefix=${idl_root}" -I "${idl_root}" "${idl_root}/troupe/admin.capnp"
-  DEPENDS capnpc-troupe "${idl_root}/troupe/admin.capnp" "${idl_root}/troupe/annotations.capnp"
-  COMMENT "Generating admin.troupe.hpp"
-  VERBATIM)
-target_sources(troupe_admin PRIVATE ${admin_stubs})
+function(troupe_add_builtin_stubs target schema)
+  set(stubs "${generated_root}/troupe/${schema}.troupe.hpp" "${generated_root}/troupe/${schema}.troupe.cpp")
+  add_custom_command(
+    OUTPUT ${stubs}
+    COMMAND "${CAPNP_EXECUTABLE}" compile "-o$<TARGET_FILE:capnpc-troupe>:${generated_root}"
+      "--src-prefix=${idl_root}" -I "${idl_root}" "${idl_root}/troupe/${schema}.capnp"
+    DEPENDS capnpc-troupe "${idl_root}/troupe/${schema}.capnp" "${idl_root}/troupe/annotations.capnp"
+    COMMENT "Generating ${schema}.troupe.hpp"
+    VERBATIM)
+  target_sources(${target} PRIVATE ${stubs})
+endfunction()
+troupe_add_builtin_stubs(troupe_admin admin)
+troupe_add_builtin_stubs(troupe_virtual_actors job)
 troupe_install(FILES "${generated_root}/troupe/admin.troupe.hpp" DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/troupe")
 
 if(TARGET troupe_gateway)

@@ -42,7 +42,9 @@ class teller final : public bank::TellerService {
     results.setPaid(state_->getPaid());
   }
 
-  troupe::task<> on_reminder(const std::string&) override { return finish_pending_transfer(); }
+  troupe::task<> on_reminder(troupe::context&, const std::string&) override {
+    return finish_pending_transfer();
+  }
 
   troupe::task<> audit(troupe::context& ctx, AuditParams::Reader params,
                        AuditResults::Builder results) override {

@@ -171,6 +171,16 @@ struct Member {
   # The names of the members that report packet loss, even if they are too few to set `degraded`.
   stuckServices @15 :List(Text);
   # The services that have work but make no progress, as reported by the member itself.
+  unreadyServices @16 :List(UnreadyService);
+  # The services that accept no requests on this member.
+
+  struct UnreadyService {
+    name @0 :Text;
+    state @1 :Text;
+    # "starting" if the service's start hook has not returned, or "not ready" if the service has set that state.
+    reason @2 :Text;
+    # Reasons are not gossiped, so this is set only if the member is the node that responds.
+  }
 }
 
 struct ClusterKey {

@@ -167,6 +167,16 @@ struct Service {
   stuck @4 :Bool;
   # True if the service has work but makes no progress. It is used only for health reports. Older releases drop this
   # field when they forward a registration.
+
+  readiness @5 :Readiness;
+  # Callers avoid a replica that is not ready. Older releases ignore and drop this field. That is safe, because the
+  # replica rejects their requests without executing them.
+
+  enum Readiness {
+    ready @0;
+    starting @1;
+    notReady @2;
+  }
 }
 
 enum SyncKind {

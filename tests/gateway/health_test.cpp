@@ -1,5 +1,5 @@
 // Tests that readiness probes and the member list report a service as stuck if its handlers block for longer
-// than `stuck_timeout`, and not if it is merely idle or busy.
+// than `stuck_timeout`, and not if it is merely idle or busy. The probes also follow a service's readiness.
 #include <atomic>
 #include <list>
 #include <memory>
@@ -62,7 +62,45 @@ std::string stuck_services_seen_by(const node& observer) {
   return names;
 }
 
+/// A service that is starting in phase 0, not ready in phase 1, and ready in phase 2.
+class phased_aide final : public lab::AideService {
+ public:
+  explicit phased_aide(const std::atomic<int>* phase) : phase_(*phase) {}
+
+  task<> on_start(context& ctx) override {
+    while (phase_ == 0) co_await ctx.sleep(1ms);
+    ctx.set_ready(false, "no database");
+    ctx.spawn([this](context& own) -> task<> {
+      while (phase_ == 1) co_await own.sleep(1ms);
+      own.set_ready(true);
+    });
+  }
+
+ private:
+  const std::atomic<int>& phase_;
+};
+
 }  // namespace
+
+TEST_CASE("the readiness probes fail with the reason while a service is starting or not ready") {
+  std::atomic<int> phase{0};
+  probed_node probed({});
+  probed.server.host<phased_aide>({}, &phase);
+  const auto fails_with = [&](const char* path, const char* reason) {
+    return eventually([&] {
+      const auto response = probed.get(path);
+      return response.status == 503 && response.body.find(reason) != std::string::npos;
+    });
+  };
+  CHECK(fails_with("/ready", "is starting"));
+  CHECK(fails_with("/ready/lab.Aide", "is starting"));
+  CHECK(probed.get("/ready/lab.Bench").status == 200);
+  phase = 1;
+  CHECK(fails_with("/ready", "is not ready: no database"));
+  CHECK(fails_with("/ready/lab.Aide", "is not ready"));
+  phase = 2;
+  CHECK(eventually([&] { return probed.is_ready(); }));
+}
 
 TEST_CASE("a stuck service is not ready under any placement and recovers when its handler returns") {
   std::list<probed_node> nodes;

@@ -2,10 +2,9 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
-#include <iostream>
 #include <memory>
+#include <stdexcept>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include <doctest/doctest.h>
@@ -20,38 +19,13 @@ namespace guides::singleton_job {
 using namespace std::chrono_literals;
 using troupe::testing::simulation;
 
-class invoice_job final : public JobService {
- public:
-  using State = JobState;
-
-  invoice_job(const troupe::actor_key&, troupe::state<State> state, troupe::client<Billing> billing)
-      : state_(state), billing_(std::move(billing)) {}
-
-  troupe::task<> schedule(troupe::context&, ScheduleParams::Reader params,
-                          ScheduleResults::Builder) override {
-    const auto seconds = params.getPeriodSeconds();
-    if (seconds == state_->getPeriodSeconds()) co_return;  // already scheduled
-    set_reminder("run", {.period = std::chrono::seconds(seconds)});
-    co_await state_.save([&](State::Builder next) { next.setPeriodSeconds(seconds); });
-  }
-
-  troupe::task<> on_reminder(const std::string& /*name*/) override {
-    // Take a fencing token. This throws if another owner has saved in the meantime.
-    co_await state_.save([](State::Builder next) { next.setLastToken(next.getLastToken() + 1); });
-    const auto reply = co_await billing_.sendInvoices(state_->getLastToken());
-    if (!reply) throw troupe::call_failed(reply.error());  // the reminder fires again
-  }
-
- private:
-  troupe::state<State> state_;
-  troupe::client<Billing> billing_;
-};
-
 void host_job(troupe::node& node, const std::shared_ptr<troupe::storage::store>& store) {
-  node.host_virtual<invoice_job>(store, node.client<Billing>());
-  node.client<Job>().schedule("invoices", 30).then([](auto reply) {
-    if (!reply) std::cerr << "cannot schedule the job: " << reply.error().explain() << '\n';
-  });
+  const auto billing = node.client<Billing>();
+  const auto send_invoices = [billing](troupe::context& ctx, std::uint64_t token) -> troupe::task<> {
+    const auto reply = co_await billing.sendInvoices(ctx, token);
+    if (!reply) ctx.fail(reply.error());  // throws, so the run is retried
+  };
+  node.host_singleton_job("invoices", store, 30s, send_invoices, {.first_delay = 0s});
 }
 
 /// What the billing service has seen.
@@ -120,6 +94,67 @@ TEST_CASE("singleton job: runs overlap if the owner is paused, and the token fen
     sim.thaw(old_owner);
     sim.wait(5s);
     sim.check(runs.committed == std::vector<std::uint64_t>{2}, "only the newer run commits");
+  });
+  INFO(result);
+  CHECK(result);
+}
+
+TEST_CASE("singleton job: only the majority side of a partition runs the job") {
+  const auto result = troupe::testing::simulate(3, [](simulation& sim) {
+    const auto& runs = start_cluster(sim, 10ms);
+    sim.wait(1s);
+    const auto old_owner = last_runner(sim, runs);
+    for (std::size_t other = 0; other < sim.size(); ++other)
+      if (other != old_owner) sim.partition({old_owner}, {other});
+    sim.wait(65s);
+    sim.check(runs.committed == std::vector<std::uint64_t>{1, 2, 3}, "the old owner takes no token");
+    sim.heal();
+    sim.wait(30s);
+    sim.check(runs.committed == std::vector<std::uint64_t>{1, 2, 3, 4}, "the schedule continues");
+  });
+  INFO(result);
+  CHECK(result);
+}
+
+TEST_CASE("singleton job: a run that throws or hangs is logged and retried") {
+  const auto result = troupe::testing::simulate(1, [](simulation& sim) {
+    auto& attempts = sim.make_fixture<int>(0);
+    const auto work = [&attempts](troupe::context&) -> troupe::task<> {
+      if (++attempts == 1) throw std::runtime_error("disk full");
+      if (attempts == 2) co_await std::suspend_always();
+    };
+    sim.add("worker", 2, [work, store = sim.store](troupe::node& node) {
+      node.host_singleton_job("cleanup", store, 1min, work, {.timeout = 5s});
+    });
+    sim.wait(55s);
+    sim.check(attempts == 0, "the first run is one period away");
+    sim.wait(30s);
+    sim.check(attempts == 3, "the run is retried until it succeeds");
+    sim.check(sim.log().find("disk full") != std::string::npos, "the exception is logged");
+    sim.check(sim.log().find("did not finish within 5") != std::string::npos, "the timeout is logged");
+  });
+  INFO(result);
+  CHECK(result);
+}
+
+TEST_CASE("singleton job: a restart keeps the schedule, and a new period replaces it") {
+  const auto result = troupe::testing::simulate(1, [](simulation& sim) {
+    auto& runs = sim.make_fixture<int>(0);
+    auto& period = sim.make_fixture<troupe::duration>(1min);
+    sim.add("worker", 1, [&runs, &period, store = sim.store](troupe::node& node) {
+      node.host_singleton_job("cleanup", store, period, [&runs](troupe::context&) -> troupe::task<> {
+        ++runs;
+        co_return;
+      });
+    });
+    sim.wait(40s);
+    sim.restart(0);
+    sim.wait(25s);
+    sim.check(runs == 1, "the restart has not postponed the run");
+    period = 10s;
+    sim.restart(0);
+    sim.wait(35s);
+    sim.check(runs == 4, "the new period applies");
   });
   INFO(result);
   CHECK(result);

@@ -35,7 +35,9 @@ class counter final : public CounterService {
     co_return;
   }
 
-  troupe::task<> on_reminder(const std::string& /*name*/) override { co_await state_.clear(); }
+  troupe::task<> on_reminder(troupe::context&, const std::string& /*name*/) override {
+    co_await state_.clear();
+  }
 
  private:
   troupe::state<State> state_;

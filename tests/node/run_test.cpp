@@ -70,7 +70,37 @@ class fake_systemd {
   int socket_ = ::socket(AF_UNIX, SOCK_DGRAM, 0);
 };
 
+/// A service whose start hook takes `delay`.
+class slow_starter final : public lab::AideService {
+ public:
+  explicit slow_starter(duration delay) : delay_(delay) {}
+  task<> on_start(context& ctx) override { co_await ctx.sleep(delay_); }
+
+ private:
+  duration delay_;
+};
+
 }  // namespace
+
+TEST_CASE("a program notifies systemd only after on_start has returned, and SIGTERM cancels that hook") {
+  const fake_systemd systemd;
+  const auto interrupted = run_in_child(lab::options_of("one"), [&](node& server) {
+    server.host<slow_starter>({}, duration(1h));
+    signal_later(SIGTERM);
+  });
+  CHECK(interrupted.status == 0);
+  for (auto message = systemd.receive(); !message.empty(); message = systemd.receive())
+    CHECK(message != "READY=1");
+
+  const auto started = run_in_child(lab::options_of("one"), [&](node& server) {
+    server.host<slow_starter>({}, duration(20ms));
+    std::thread([&] {
+      systemd.wait_for("READY=1");
+      ::kill(::getpid(), SIGTERM);
+    }).detach();
+  });
+  CHECK(started.status == 0);
+}
 
 TEST_CASE("a program notifies systemd with the messages READY=1, WATCHDOG=1 and STOPPING=1") {
   const fake_systemd systemd;

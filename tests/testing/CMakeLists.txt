@@ -7,10 +7,12 @@ target_link_libraries(troupe_tested_shop PUBLIC troupe_static_testing)
 troupe_add_test(testing
   SOURCES
     cluster_test.cpp
+    lifecycle_test.cpp
     planted_bugs_test.cpp
     simulation_test.cpp
   LINKS troupe_tested_shop
   SECONDS 180)
+troupe_add_idl(troupe_test_testing lifecycle.capnp)
 
 # Tests the integration with a third-party test framework if it is installed. `tools/test --all` installs them.
 function(troupe_try_test_library name target)

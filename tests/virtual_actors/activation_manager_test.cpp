@@ -27,16 +27,16 @@ class recording_cell final : public cell {
   recording_cell(const actor_key& key, state<State> actor_state, hook_log* hooks)
       : cell(key, actor_state, ""), key_(key.text), hooks_(*hooks) {}
 
-  task<> on_activate() override {
+  task<> on_activate(context&) override {
     if (hooks_.sets_reminder_on_activate) set_reminder("regular", {1min, 1min});
     co_return record_event("+" + key_);
   }
-  task<> on_deactivate() override {
+  task<> on_deactivate(context&) override {
     record_event("-" + key_);
     if (hooks_.saves_on_deactivate) co_await write(value() + 100);
   }
-  task<> on_timer(const std::string& name) override { co_return record_event(name); }
-  task<> on_reminder(const std::string& name) override { co_return record_event(name); }
+  task<> on_timer(context&, const std::string& name) override { co_return record_event(name); }
+  task<> on_reminder(context&, const std::string& name) override { co_return record_event(name); }
 
  private:
   void record_event(const std::string& event) {

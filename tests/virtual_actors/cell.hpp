@@ -32,7 +32,7 @@ class cell : public cells::CellService {
                      {.delay = std::chrono::milliseconds(params.getMillis())});
     co_return;
   }
-  task<> on_reminder(const std::string& name) override { return write(std::stoull(name)); }
+  task<> on_reminder(context&, const std::string& name) override { return write(std::stoull(name)); }
 
   std::uint64_t value() const { return state_->getValue(); }
   task<> write(std::uint64_t value) {

@@ -104,6 +104,10 @@ void world_fixture::start(machine& host) {
   };
   host_context.fetch_membership = [&host](const auto& on_view) { on_view(host.view); };
   host_context.log_error = [this](const std::string& message) { logged_errors.push_back(message); };
+  host_context.make_context = [this](background_state& state) {
+    return std::make_unique<context>(state, no_channel_, hook_host_);
+  };
+  host.queue->timers().set_scheduler(host_context.run_after);
   host.manager = std::make_unique<virtual_actors::activation_manager>(
       host_context, [&host](const auto& stats) { host.stats = stats; });
 }

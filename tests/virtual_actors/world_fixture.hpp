@@ -3,6 +3,7 @@
 // requests and responses can be delayed, reordered or lost.
 #pragma once
 
+#include <cstdlib>
 #include <functional>
 #include <map>
 #include <memory>
@@ -12,6 +13,7 @@
 
 #include <troupe/base/random.hpp>
 
+#include "api/handler_host.hpp"
 #include "cell.hpp"
 #include "virtual_actors/activation_manager.hpp"
 
@@ -76,6 +78,12 @@ class world_fixture {
 
  private:
   class remote_store;
+  /// The hooks in these tests neither call nor log.
+  struct unused_host final : handler_host {
+    background_tasks& background() override { std::abort(); }
+    spdlog::logger& log() override { std::abort(); }
+    bool is_read_only(const server::incoming_request&) const override { return false; }
+  };
 
   time_point clock_of(const machine& host) const;
   void run_turns(machine& host);
@@ -83,6 +91,8 @@ class world_fixture {
   sharding::options settings_;
   duration mean_turn_duration_{0};
   actor_class actors_;
+  std::shared_ptr<router::channel> no_channel_;
+  unused_host hook_host_;
   std::multimap<time_point, std::function<void()>> events_;
 };
 

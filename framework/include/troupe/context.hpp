@@ -12,8 +12,10 @@
 
 #include <concepts>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include <capnp/any.h>
 
@@ -29,6 +31,7 @@
 #include <troupe/rpc/trace_context.hpp>
 #include <troupe/sleep.hpp>
 #include <troupe/task.hpp>
+#include <troupe/timer.hpp>
 
 namespace troupe {
 
@@ -139,10 +142,29 @@ class context {
   auto sleep(duration delay) const { return troupe::sleep(delay); }
 
   /// Starts a background task on the service's actor. The task may outlive the handler, so it must not use
-  /// this context. It is destroyed with the service, and exceptions that it throws are logged. In a virtual
-  /// actor, the task starts after the current handler has finished, or never if the actor is deactivated
-  /// first.
+  /// this context. A graceful shutdown cancels it after the drain, and exceptions that it throws are logged.
+  /// In a virtual actor, the task starts after the current handler has finished, or never if the actor is
+  /// deactivated first, and `hosting.actors.hook_timeout` limits it.
   void spawn(task<> work) const;
+  /// An overload for a `task_function`, which receives a context of its own.
+  template <std::invocable<context&> Function>
+  void spawn(Function work) const {
+    spawn_function(std::move(work));
+  }
+  /// Runs `work` on the service's actor once per `period`, until the timer is cancelled or the service stops.
+  /// Runs never overlap: those that become due during a run are skipped. If a run throws or exceeds its
+  /// timeout, it is logged and abandoned (see with_timeout.hpp), and the timer continues.
+  ///
+  /// Throws `std::invalid_argument` if the period or the timeout is below 1 ms. Throws `application_error` in
+  /// a virtual actor, which uses `set_timer` instead.
+  timer_handle every(duration period, task_function work, timer_options options = {}) const;
+  /// Like `every`, but runs `work` once, after `delay`. The default timeout is 10 s, and `first_delay` is
+  /// ignored.
+  timer_handle after(duration delay, task_function work, timer_options options = {}) const;
+  /// Sets whether this instance of the service accepts requests. A replica without a ready instance leaves
+  /// load balancing, rejects requests without executing them, and fails the node's `/ready` with `reason`.
+  /// Requests in flight, timers and background tasks continue. Throws `application_error` in a virtual actor.
+  void set_ready(bool is_ready, std::string_view reason = {}) const;
   /// Sets a reminder; see `virtual_actor::set_reminder`. Throws `application_error` if the service is not a
   /// virtual actor.
   void set_reminder(std::string_view name, const schedule& timing) const;
@@ -154,6 +176,8 @@ class context {
   void fail_with_advice(const call_error& failure);
   capnp::AnyPointer::Builder results_builder();
   void skip_handler();
+  void spawn_function(task_function work) const;
+  timer_handle start_timer(std::optional<duration> period, task_function work, timer_options options) const;
 
   std::unique_ptr<server::incoming_request, runtime::request_returner> request_;
   background_state* background_ = nullptr;  // set if `request_` is null
@@ -174,6 +198,7 @@ struct internal::context_access {
   /// REQUIRES: `has_request(ctx)`.
   static server::incoming_request& request(const context& ctx) { return *ctx.request_; }
   static const std::shared_ptr<router::channel>& channel(const context& ctx) { return ctx.channel_; }
+  static handler_host& host(const context& ctx) { return ctx.host_; }
   /// Registers an outgoing read-only call, so that it is cancelled if the request of `ctx` is cancelled.
   static void track_read(const context& ctx, const router::call_ptr& call,
                          const std::shared_ptr<router::channel>& channel);

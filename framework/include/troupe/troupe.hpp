@@ -37,7 +37,7 @@
 #include <troupe/when_any.hpp>
 #include <troupe/with_timeout.hpp>
 
-// Services: the request context, streams, interceptors and hosting options.
+// Services: the request context, streams, timers, interceptors and hosting options.
 #include <troupe/application_error.hpp>
 #include <troupe/context.hpp>
 #include <troupe/interceptor.hpp>
@@ -46,11 +46,13 @@
 #include <troupe/sink.hpp>
 #include <troupe/source.hpp>
 #include <troupe/stream_response.hpp>
+#include <troupe/timer.hpp>
 #include <troupe/upload.hpp>
 
 // Virtual actors: keys, persistent state, timers and stores.
 #include <troupe/actor_key.hpp>
 #include <troupe/schedule.hpp>
+#include <troupe/singleton_job.hpp>
 #include <troupe/state.hpp>
 #include <troupe/virtual_actor.hpp>
 #include <troupe/virtual_actors/sharding/options.hpp>

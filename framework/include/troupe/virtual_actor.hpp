@@ -39,17 +39,20 @@ class activation;
 /// callback, may refer to it.
 class virtual_actor : public service {
  public:
+  // Each hook gets a context without a request, whose deadline is `hosting.actors.hook_timeout` away. A hook
+  // that exceeds that limit is abandoned (see with_timeout.hpp) and logged, and counts as having thrown.
+
   /// Runs after the actor is constructed and before it handles its first call. If it throws, that call fails
   /// with the exception.
-  virtual task<> on_activate() { co_return; }
+  virtual task<> on_activate(context&) { co_return; }
   /// Runs before the actor is deactivated because it is idle or is moving to another node. It may save state.
   /// It does not run if the node dies or loses ownership of the key, so do not rely on it.
-  virtual task<> on_deactivate() { co_return; }
+  virtual task<> on_deactivate(context&) { co_return; }
   /// Runs when a timer set with `set_timer` fires.
-  virtual task<> on_timer(const std::string& /*name*/) { co_return; }
+  virtual task<> on_timer(context&, const std::string& /*name*/) { co_return; }
   /// Runs when a reminder fires. Delivery is at least once: it runs again if it throws or if the node dies
   /// before it finishes.
-  virtual task<> on_reminder(const std::string& /*name*/) { co_return; }
+  virtual task<> on_reminder(context&, const std::string& /*name*/) { co_return; }
 
  protected:
   // These functions throw `application_error` if called outside the actor's handlers and hooks. Setting a
@@ -76,6 +79,10 @@ class virtual_actor : public service {
  private:
   friend class virtual_actors::activation;  // sets `activation_` after construction
 
+  // The hooks of an ordinary service would never run. Override `on_activate` and `on_deactivate` instead.
+  task<> on_start(context&) final { co_return; }
+  task<> on_stop(context&) final { co_return; }
+
   activation_context& require_activation() const {
     if (activation_ != nullptr) return *activation_;
     throw application_error(code::failed_precondition,
@@ -90,6 +97,9 @@ struct actor_class {
   std::function<std::unique_ptr<virtual_actor>(const actor_key&, activation_context&)> make;
   std::optional<capnp::StructSchema> state;
   std::size_t object_bytes = 0;
+  /// The key of an actor that its owner activates without waiting for a call, as for a singleton job. The
+  /// interface's key must have the type `Text`.
+  std::optional<actor_key> resident_key = std::nullopt;
 
   /// Creates the factory for `Actor`. See `node::host_virtual` for the constructor's signature.
   template <class Actor, class... Arguments>

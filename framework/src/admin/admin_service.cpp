@@ -69,6 +69,10 @@ task<> admin_service::members(context&, MembersParams::Reader, MembersResults::B
   auto list = results.initMembers(static_cast<capnp::uint>(report.members.size()));
   const auto now = runtime::now();
   for (capnp::uint i = 0; i < list.size(); ++i) write_member(list[i], report.members[i], report.members, now);
+  for (auto member : list)
+    if (member.getId() == node_.shared->self.node().value)
+      for (auto unready : member.getUnreadyServices())
+        unready.setReason(node_.health.get(unready.getName().cStr()).status.reason);
   auto seeds = results.initSeeds(static_cast<capnp::uint>(report.seed_failures.size()));
   capnp::uint index = 0;
   for (const auto& [address, failure] : report.seed_failures) {

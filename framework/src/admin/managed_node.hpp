@@ -62,6 +62,8 @@ class managed_node {
   std::unique_ptr<runtime::node_context> shared;
   /// The in-process channel through which stubs submit calls to the router.
   std::shared_ptr<router::channel_impl> port;
+  /// The readiness of the hosted services, and whether they are stuck.
+  server::service_health_table health;
   /// The recent log lines of this node's handlers.
   const std::shared_ptr<call_log_buffer> call_logs = std::make_shared<call_log_buffer>();
 

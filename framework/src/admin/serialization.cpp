@@ -110,6 +110,14 @@ void write_member(admin::Member::Builder builder, const membership::member& memb
   for (const auto& service : member.registration.services)
     if (service.stuck) stuck.emplace_back(service.name.c_str());
   builder.setStuckServices(kj::arrayPtr(std::as_const(stuck).data(), stuck.size()));
+  std::vector<const membership::service_entry*> unready;
+  for (const auto& service : member.registration.services)
+    if (service.readiness != ready_state::ready) unready.push_back(&service);
+  auto unready_list = builder.initUnreadyServices(static_cast<capnp::uint>(unready.size()));
+  for (capnp::uint i = 0; i < unready_list.size(); ++i) {
+    unready_list[i].setName(unready[i]->name);
+    unready_list[i].setState(std::string(to_string(unready[i]->readiness)));
+  }
   builder.setWorkerLag(member.worker_lag);
   builder.setDegraded(member.degraded);
   auto reporters = builder.initLossReporters(static_cast<capnp::uint>(member.loss_reporters.size()));

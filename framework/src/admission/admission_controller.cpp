@@ -5,7 +5,10 @@ namespace troupe::admission {
 std::optional<reject_reason> admission_controller::unavailable_reason(
     const service_admission& service) const {
   if (draining_) return reject_reason::draining;
-  if (service.lifecycle().current_phase() == service_lifecycle::phase::serving) return std::nullopt;
+  if (service.lifecycle().current_phase() == service_lifecycle::phase::serving) {
+    if (service.readiness_ == ready_state::ready) return std::nullopt;
+    return service.readiness_ == ready_state::starting ? reject_reason::starting : reject_reason::not_ready;
+  }
   return service.lifecycle().current_phase() == service_lifecycle::phase::starting
              ? reject_reason::starting
              : reject_reason::restarting;

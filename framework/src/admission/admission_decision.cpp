@@ -62,9 +62,9 @@ std::string describe_overload(const rejection& rejected) {
 
 std::string_view to_string(reject_reason reason) {
   constexpr std::array<std::string_view, reject_reason_count> names = {
-      "in_flight_limit",   "memory_limit",   "peer_memory_limit", "queue_size_limit",
-      "queue_delay_limit", "deadline_check", "priority_shedding", "fair_queuing",
-      "draining",          "starting",       "restarting",        "injected_fault"};
+      "in_flight_limit", "memory_limit",      "peer_memory_limit", "queue_size_limit", "queue_delay_limit",
+      "deadline_check",  "priority_shedding", "fair_queuing",      "draining",         "starting",
+      "restarting",      "not_ready",         "injected_fault"};
   return names[static_cast<std::size_t>(reason)];
 }
 
@@ -76,6 +76,8 @@ std::string describe(const rejection& rejected) {
       return "the service is starting";
     case reject_reason::restarting:
       return "the service is restarting";
+    case reject_reason::not_ready:
+      return "the service has reported that it is not ready (troupe members shows why)";
     case reject_reason::injected_fault:
       return "rejected by fault injection";
     default:

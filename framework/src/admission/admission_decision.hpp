@@ -32,9 +32,10 @@ enum class reject_reason : std::uint8_t {
   draining,
   starting,
   restarting,
+  not_ready,
   injected_fault,
 };
-inline constexpr std::size_t reject_reason_count = 12;
+inline constexpr std::size_t reject_reason_count = 13;
 
 /// Returns the name of the enumerator, as shown in errors, metrics and `troupe stats`.
 std::string_view to_string(reject_reason reason);

@@ -6,6 +6,7 @@
 #include <cstdint>
 
 #include <troupe/admission/options.hpp>
+#include <troupe/base/ready_state.hpp>
 #include <troupe/detail/rpc/load_report.hpp>
 #include <troupe/rpc/criticality.hpp>
 
@@ -53,6 +54,8 @@ class service_admission {
 
   service_lifecycle& lifecycle() { return lifecycle_; }
   const service_lifecycle& lifecycle() const { return lifecycle_; }
+  /// Requests are rejected unless the service is `ready`.
+  void set_readiness(ready_state state) { readiness_ = state; }
   void set_fault(const injected_fault& fault) { fault_ = fault; }
   const injected_fault& fault() const { return fault_; }
 
@@ -66,6 +69,7 @@ class service_admission {
 
   options options_;
   service_lifecycle lifecycle_;
+  ready_state readiness_ = ready_state::ready;
   injected_fault fault_;
   std::uint32_t in_flight_ = 0;
   std::uint32_t overdue_ = 0;

@@ -28,6 +28,8 @@ class service_time_estimator {
   void on_start(duration wait, time_point now);
   /// Records that a handler suspends to await something, after running uninterrupted for `turn_time`.
   void on_suspend(duration turn_time, time_point now);
+  /// Forgets the work since the last completed request, so that it is not charged to the next one.
+  void discard_pending_work() { pending_work_ = 0; }
   /// Records that a suspended handler starts running again.
   void on_resume(time_point now);
   /// Records that a request completes. `turn_time` is how long its handler ran since it started or last

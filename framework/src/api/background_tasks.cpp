@@ -21,11 +21,12 @@ background_tasks::background_tasks(const std::shared_ptr<router::channel>& chann
                                    failure_handler on_failure)
     : channel_(channel), host_(host), on_failure_(std::move(on_failure)) {}
 
-void background_tasks::start(std::string name, function work, time_point deadline) {
+background_state& background_tasks::start(std::string name, function work, time_point deadline) {
   auto& entry = add(std::move(name), deadline);
   entry.work = std::move(work);
   entry.body = invoke_in_task(entry.work, entry.ctx);
   run(entry);
+  return entry.state;
 }
 
 void background_tasks::start(std::string name, task<> work) {
@@ -54,10 +55,16 @@ void background_tasks::run(record& entry) {
 }
 
 void background_tasks::cancel_all() {
-  for (auto& entry : tasks_) {
-    entry.state.cancelled = true;
-    entry.state.scope.interrupt_waits();
-  }
+  for (auto& entry : tasks_) entry.state.cancel();
+}
+
+std::vector<std::string> background_tasks::destroy_all() {
+  std::vector<std::string> names;
+  for (const auto& entry : tasks_) names.push_back(entry.state.name);
+  finished_.clear();
+  // The destructor of a task's local variable may start another task or cancel a timer.
+  std::exchange(tasks_, {}).clear();
+  return names;
 }
 
 void background_tasks::reap_finished() {

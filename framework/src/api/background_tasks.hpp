@@ -22,6 +22,12 @@ struct background_state {
   time_point deadline = never;
   bool cancelled = false;
   cancellation_scope scope;
+
+  /// Cancels the context, which interrupts its waits.
+  void cancel() {
+    cancelled = true;
+    scope.interrupt_waits();
+  }
 };
 
 class background_tasks {
@@ -35,8 +41,9 @@ class background_tasks {
   background_tasks(const std::shared_ptr<router::channel>& channel, handler_host& host,
                    failure_handler on_failure);
 
-  /// Runs `work` until it first suspends. Calls that it makes with its context inherit `deadline`.
-  void start(std::string name, function work, time_point deadline = never);
+  /// Runs `work` until it first suspends. Calls that it makes with its context inherit `deadline`. The result
+  /// is valid for as long as `work` is kept alive.
+  background_state& start(std::string name, function work, time_point deadline = never);
   /// Runs a task that uses no context. Throws `std::logic_error` if it is empty or has been started.
   void start(std::string name, task<> work);
 
@@ -48,6 +55,11 @@ class background_tasks {
     if (!finished_.empty()) reap_finished();
   }
   bool empty() const { return tasks_.empty(); }
+  /// Destroys all tasks where they are suspended, and returns their names. Must not be called from one of
+  /// them.
+  std::vector<std::string> destroy_all();
+  /// Reports the current exception, for a task that continues after it. Must be called in a `catch` block.
+  void report_failure(const std::string& name) const { on_failure_(name); }
 
  private:
   struct record {

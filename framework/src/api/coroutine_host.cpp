@@ -20,8 +20,9 @@ coroutine_host::coroutine_host(std::unique_ptr<service> instance, std::shared_pt
     : service_(std::move(instance)),
       channel_(std::move(channel)),
       log_(logger),
-      error_log_(logger, std::move(service_name)),
+      error_log_(logger, service_name),
       interceptors_(std::move(interceptors)),
+      hooks_(*service_, std::move(service_name), channel_, *this),
       background_(channel_, *this, [this](const std::string& name) { log_exception(name); }) {
   router::enable_timers(runtime::run_queue::current(), channel_);
 }

@@ -15,6 +15,7 @@
 
 #include "api/background_tasks.hpp"
 #include "api/handler_host.hpp"
+#include "api/service_hooks.hpp"
 #include "runtime/rate_limited_logger.hpp"
 #include "server/request_handler.hpp"
 
@@ -35,6 +36,10 @@ class coroutine_host final : public server::request_handler, private handler_hos
   time_point start(server::request_ptr request) override;
   bool reap(time_point began, time_point now) override;
   void caught() override;
+  void begin(start_options options) override { hooks_.start(std::move(options)); }
+  void wind_down(time_point deadline, std::shared_ptr<void> pending) override {
+    hooks_.stop(deadline, std::move(pending));
+  }
 
  private:
   struct request_record;
@@ -50,6 +55,7 @@ class coroutine_host final : public server::request_handler, private handler_hos
   };
 
   background_tasks& background() override { return background_; }
+  service_hooks* hooks() override { return &hooks_; }
   spdlog::logger& log() override { return *log_; }
   bool is_read_only(const server::incoming_request& request) const override;
   const method_descriptor* find_method(const server::incoming_request& request) const;
@@ -65,6 +71,7 @@ class coroutine_host final : public server::request_handler, private handler_hos
   std::shared_ptr<spdlog::logger> log_;
   runtime::rate_limited_logger error_log_;
   std::vector<std::shared_ptr<interceptor>> interceptors_;
+  service_hooks hooks_;
   background_tasks background_;
   request_list in_flight_;
   std::vector<request_list::iterator> finished_;

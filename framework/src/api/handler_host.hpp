@@ -8,11 +8,14 @@
 namespace troupe {
 
 class background_tasks;
+class service_hooks;
 
 class handler_host {
  public:
   /// Returns the actor's tasks that belong to no request.
   virtual background_tasks& background() = 0;
+  /// Returns the lifecycle of the actor's service, or null if the actor runs no service.
+  virtual service_hooks* hooks() { return nullptr; }
   /// Returns the logger that handlers write to.
   virtual spdlog::logger& log() = 0;
   /// Returns true if the request's method is declared `readOnly`.

@@ -6,7 +6,8 @@
 
 namespace troupe {
 
-result<void> node_readiness(const membership::gossip_actor::report& view, const std::string& name) {
+result<void> node_readiness(const membership::gossip_actor::report& view, const managed_node& node) {
+  const auto& name = node.shared->name;
   if (!view.joined)
     return view.join_error ? *view.join_error
                            : error{code::unavailable, "this node has not joined its cluster yet"};
@@ -14,10 +15,14 @@ result<void> node_readiness(const membership::gossip_actor::report& view, const 
     if (member.name != name) continue;
     if (member.mode != membership::mode::ready)
       return error{code::unavailable, "node " + name + " is " + std::string(to_string(member.mode))};
-    for (const auto& service : member.registration.services)
+    for (const auto& service : member.registration.services) {
+      if (const auto status = node.health.get(service.name).status; status.state != ready_state::ready)
+        return error{code::unavailable,
+                     "service " + service.name + " on node " + name + " is " + status.describe()};
       if (service.stuck)
         return error{code::unavailable, "service " + service.name +
                                             " is stuck (it has work but makes no progress) on node " + name};
+    }
   }
   return {};
 }
@@ -31,8 +36,11 @@ result<void> service_readiness(const std::vector<membership::member>& members, c
     if (member.state != membership::state::alive) continue;
     for (const auto& entry : member.registration.services) {
       if (entry.name != service) continue;
-      if (member.mode == membership::mode::ready && !entry.stuck) return {};
-      const std::string reason(entry.stuck ? "stuck" : to_string(member.mode));
+      const bool is_node_ready = member.mode == membership::mode::ready;
+      if (is_node_ready && !entry.stuck && entry.readiness == ready_state::ready) return {};
+      const std::string reason(entry.stuck     ? "stuck"
+                               : is_node_ready ? to_string(entry.readiness)
+                                               : to_string(member.mode));
       if (reasons.find(reason) == std::string::npos) reasons += (reasons.empty() ? "" : " or ") + reason;
     }
   }

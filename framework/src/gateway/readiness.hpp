@@ -7,15 +7,17 @@
 #include <troupe/base/result.hpp>
 #include <troupe/membership/swim/member.hpp>
 
+#include "admin/managed_node.hpp"
 #include "membership/gossip_actor.hpp"
 
 namespace troupe {
 
-/// Succeeds if the node `name` has joined its cluster, is in `ready` mode and has no stuck service.
-result<void> node_readiness(const membership::gossip_actor::report& view, const std::string& name);
+/// Succeeds if `node` has joined its cluster, is in `ready` mode and has no service that is stuck,
+/// starting or not ready.
+result<void> node_readiness(const membership::gossip_actor::report& view, const managed_node& node);
 
 /// Succeeds if `service` has at least one replica on a live member in `ready` mode, not counting replicas
-/// that are stuck (that have work but make no progress).
+/// that are starting, not ready, or stuck (that have work but make no progress).
 result<void> service_readiness(const std::vector<membership::member>& members, const std::string& service);
 
 }  // namespace troupe

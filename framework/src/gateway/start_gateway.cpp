@@ -47,10 +47,10 @@ node_interface make_node_interface(managed_node& node) {
       .membership_version = [&node] { return node.router().membership_version(); },
       .check_ready =
           [&node](std::function<void(result<void>)> on_done) {
-            node.gossip().inspect([name = node.shared->name, on_done = std::move(on_done)](
-                                      const membership::gossip_actor::report& report) {
-              on_done(node_readiness(report, name));
-            });
+            node.gossip().inspect(
+                [&node, on_done = std::move(on_done)](const membership::gossip_actor::report& report) {
+                  on_done(node_readiness(report, node));
+                });
           },
       .check_service_ready =
           [&node](const std::string& service, std::function<void(result<void>)> on_done) {

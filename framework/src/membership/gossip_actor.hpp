@@ -52,9 +52,6 @@ class gossip_actor final : public runtime::pinned_actor, private sync_streams::d
   /// Replaces the list of services that this node advertises. Does nothing if this node only observes the
   /// cluster without being a member.
   void publish(std::vector<membership::service_entry> services);
-  /// Advertises whether `service` is stuck, that is, has work but makes no progress. Later calls of `publish`
-  /// keep the flag.
-  void set_stuck(std::string service, bool stuck);
   void set_mode(membership::mode mode);
   /// Reports that traffic from `peers` arrived on a connection, which proves that they are alive.
   void report_alive(std::vector<identity> peers);

@@ -9,6 +9,7 @@
 #include "node/node_impl.hpp"
 #include "os/thread.hpp"
 #include "runtime/clock.hpp"
+#include "virtual_actors/singleton_job.hpp"
 
 namespace troupe {
 
@@ -81,9 +82,9 @@ node connect(const std::string& address, node_options options) {
 }
 
 void node::host_service(const interface_descriptor& interface, const service_config& config,
-                        std::function<std::unique_ptr<service>()> factory) {
+                        std::function<std::unique_ptr<service>()> factory, internal::overridden_hooks hooks) {
   if (const auto problem = blocking_call_error(*impl_)) throw start_error(*problem);
-  if (const auto hosted = impl_->host(interface, config, std::move(factory)); !hosted)
+  if (const auto hosted = impl_->host(interface, config, std::move(factory), hooks); !hosted)
     throw start_error(hosted.error());
 }
 
@@ -93,6 +94,22 @@ void node::host_actors(const interface_descriptor& interface, const service_conf
   if (const auto hosted = impl_->actors.host(*impl_, interface, config, std::move(store), std::move(actors));
       !hosted)
     throw start_error(hosted.error());
+}
+
+void node::host_singleton_job(const std::string& name, const std::shared_ptr<storage::store>& store,
+                              duration period, job_function work, const job_options& options) {
+  if (period < 1ms)
+    throw start_error(
+        {code::invalid_argument,
+         "the period of job '" + name + "' must be at least 1ms, but is " + format_duration(period)});
+  auto job = virtual_actors::make_job_service(name, period, std::move(work), options);
+  host_actors(job.interface, job.config, store, std::move(job.actors));
+}
+
+void node::host_singleton_job(const std::string& name, const std::shared_ptr<storage::store>& store,
+                              duration period, task_function work, const job_options& options) {
+  const auto without_token = [work = std::move(work)](context& ctx, std::uint64_t) { return work(ctx); };
+  host_singleton_job(name, store, period, without_token, options);
 }
 
 std::shared_ptr<router::channel> node::channel() const { return impl_->port; }

@@ -4,6 +4,7 @@
 #include <array>
 #include <random>
 #include <utility>
+#include <variant>
 
 #include <caf/send.hpp>
 #include <unistd.h>
@@ -62,7 +63,8 @@ router::node_change node_change_of(const membership::member& member) {
   view.suspected = member.state == membership::state::suspect;
   view.degraded = member.degraded || member.worker_lag > 0;
   for (const auto& service : member.registration.services)
-    view.services.push_back({service.name, service.weight, service.methods});
+    view.services.push_back(
+        {service.name, service.weight, service.methods, service.readiness == ready_state::ready});
   return {std::move(view), member.address};
 }
 
@@ -270,8 +272,11 @@ void node_impl::spawn_actors(net::listening_sockets sockets, security::keyring k
                .on_sync_closed = [this](server::connection_id link) { gossip().on_sync_closed(link); }},
           .send_local =
               [channel = port](wire::frame response) { channel->post_local_response(std::move(response)); },
-          .on_stuck_changed = [this](const std::string& service,
-                                     bool stuck) { gossip().set_stuck(service, stuck); }});
+          .on_health_changed =
+              [this](const std::string& service, const server::service_health& latest) {
+                health.set(service, latest);
+                publish_services();
+              }});
   router().serve_locally(server().local_requests());
   router().set_liveness_callback(
       [this](std::vector<identity> peers) { gossip().report_alive(std::move(peers)); });
@@ -282,7 +287,8 @@ void node_impl::spawn_actors(net::listening_sockets sockets, security::keyring k
 }
 
 result<void> node_impl::host(const interface_descriptor& interface, const service_config& base_config,
-                             std::function<std::unique_ptr<service>()> factory) {
+                             std::function<std::unique_ptr<service>()> factory,
+                             internal::overridden_hooks hooks) {
   const auto name = base_config.name_for(interface.service);
   const auto config = effective_service_config(options, name, base_config);
   if (!is_valid_name(name, max_service_name_bytes))
@@ -307,6 +313,8 @@ result<void> node_impl::host(const interface_descriptor& interface, const servic
                                                                       interceptors);
                             },
                             std::move(*authorizer)};
+  spec.has_start_hook = hooks.on_start;
+  if (hooks.on_start || hooks.on_stop) has_hooks_ = true;
   auto started =
       ask_actor<result<void>>([&](auto respond) { server().host(std::move(spec), std::move(respond)); });
   if (!started) return started;
@@ -321,8 +329,11 @@ result<void> node_impl::host(const interface_descriptor& interface, const servic
 std::vector<membership::service_entry> node_impl::advertised_services() const {
   std::vector<membership::service_entry> entries;
   const std::lock_guard lock(services_mutex_);
-  for (const auto& [name, hosted] : services_)
-    entries.push_back({name, hosted.first->id, hosted.second, hosted.first->implemented()});
+  for (const auto& [name, hosted] : services_) {
+    const auto current = health.get(name);
+    entries.push_back({name, hosted.first->id, hosted.second, hosted.first->implemented(), current.stuck,
+                       current.status.state});
+  }
   return entries;
 }
 
@@ -346,7 +357,10 @@ void node_impl::collect_counters(event_counts& counts) const {
                         std::max<std::int64_t>(certificate_watch_->seconds_left(), 0));
 }
 
-void node_impl::publish_services() { gossip().publish(advertised_services()); }
+void node_impl::publish_services() {
+  const std::lock_guard lock(publish_mutex_);
+  gossip().publish(advertised_services());
+}
 
 const interface_descriptor* node_impl::interface_of(std::string_view service) const {
   const std::lock_guard lock(services_mutex_);
@@ -398,8 +412,11 @@ std::size_t node_impl::stop(stop_mode mode) {
 std::size_t node_impl::drain_and_leave() {
   shared->log->info("node {} is shutting down", shared->name);
   gossip().set_mode(membership::mode::draining);
-  const auto deadline = runtime::now() + options.drain_timeout;
-  if (gateway_) gateway_->drain(options.drain_timeout);
+  const auto stop_deadline = runtime::now() + options.drain_timeout;
+  // An endless stream would use up the whole timeout, so reserve some of it for `wind_down_services`.
+  const auto drain_time = has_hooks_ ? options.drain_timeout * 3 / 4 : options.drain_timeout;
+  const auto deadline = runtime::now() + drain_time;
+  if (gateway_) gateway_->drain(drain_time);
   const auto handoff_timeout = std::max(deadline - runtime::now(), duration::zero()) / 2;
   if (!actors.hand_off_all(handoff_timeout))
     shared->log->warn(
@@ -410,12 +427,22 @@ std::size_t node_impl::drain_and_leave() {
   });
   if (unfinished > 0)
     shared->log->warn("{} requests were still in flight after the drain timeout of {}", unfinished,
-                      format_duration(options.drain_timeout));
+                      format_duration(drain_time));
+  wind_down_services(stop_deadline);
   actors.wait_for_late_redirects();
   wait_for_actor([this](auto on_done) { gossip().leave(std::move(on_done)); });
   // The gateway stops last, so that health checks, metrics and trace export work throughout the drain.
-  if (gateway_) gateway_->stop(std::max<duration>(deadline - runtime::now(), 0s));
+  if (gateway_) gateway_->stop(std::max<duration>(stop_deadline - runtime::now(), 0s));
   return unfinished;
+}
+
+void node_impl::wind_down_services(time_point deadline) {
+  constexpr duration margin = 50ms;  // lets a service log that its hook has timed out
+  auto pending = std::make_shared<std::monostate>();
+  const std::weak_ptr unfinished = pending;
+  server().wind_down(deadline, std::move(pending));
+  (void)runtime::poll_until([&] { return unfinished.expired(); },
+                            std::max<duration>(deadline - runtime::now(), 0s) + margin);
 }
 
 void node_impl::stop_actors() {

@@ -35,9 +35,9 @@ class node_impl final : public managed_node {
   ~node_impl();
 
   /// Starts a service and advertises it to the cluster. Per-service options override `base_config`. Blocks
-  /// until the service has started.
+  /// until the service has been constructed.
   result<void> host(const interface_descriptor& interface, const service_config& base_config,
-                    std::function<std::unique_ptr<service>()> factory);
+                    std::function<std::unique_ptr<service>()> factory, internal::overridden_hooks hooks = {});
   void mark_ready();
   /// Implements `node::system`.
   caf::actor_system& share_system();
@@ -86,6 +86,9 @@ class node_impl final : public managed_node {
   /// Drains requests, hands off virtual actors and leaves the cluster. Returns the number of requests that
   /// were still in flight when the drain timed out.
   std::size_t drain_and_leave();
+  /// Ends the services' background work and runs their `on_stop` hooks. Blocks until about `deadline` at
+  /// most.
+  void wind_down_services(time_point deadline);
   void stop_actors();
   void spawn_actors(net::listening_sockets sockets, security::keyring keys);
   void install_interceptors();
@@ -109,7 +112,9 @@ class node_impl final : public managed_node {
   caf::actor task_runner_;
   time_point started_{};
   std::once_flag stop_once_;
-  std::atomic<bool> stopped_{false};  // set when shutdown begins
+  std::atomic<bool> stopped_{false};    // set when shutdown begins
+  std::atomic<bool> has_hooks_{false};  // a hosted service overrides `on_start` or `on_stop`
+  std::mutex publish_mutex_;            // keeps an older list of services from overtaking a newer one
   mutable std::mutex services_mutex_;
   /// The interface and the weight of each hosted service, by name.
   std::map<std::string, std::pair<const interface_descriptor*, std::uint32_t>, std::less<>> services_;

@@ -11,6 +11,8 @@ void node_test_peer::kill() const { impl_.stop(node_impl::stop_mode::abrupt); }
 
 void node_test_peer::join(std::vector<std::string> seeds) const { impl_.gossip().join(std::move(seeds)); }
 
+result<void> node_test_peer::check_started() const { return impl_.health.check_started(); }
+
 net::event_loop& node_test_peer::loop() const { return impl_.shared->engine.loop(); }
 
 void node_test_peer::await_loop() const {

@@ -19,6 +19,8 @@ class node_test_peer {
   void kill() const;
   /// Adds the addresses of seed nodes, which the node contacts immediately to join their cluster.
   void join(std::vector<std::string> seeds) const;
+  /// Fails, and names the service, if an `on_start` hook has not returned yet.
+  result<void> check_started() const;
   net::event_loop& loop() const;
   /// Blocks until the event loop has run everything that was posted to it before this call.
   void await_loop() const;

@@ -15,6 +15,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include <troupe/detail/runtime/blocking.hpp>
 #include <troupe/node/node.hpp>
 
 #include "base/redaction.hpp"
@@ -101,6 +102,18 @@ void wait_for_stop_request(const std::function<bool()>& is_stopped, systemd_noti
   }
 }
 
+/// Blocks until the `on_start` hooks of all services have returned. Returns false if the node is asked to
+/// stop first, and leaves that request pending.
+bool wait_for_start_hooks(const node_impl& running_node) {
+  while (!running_node.health.check_started()) {
+    int stop_requests = 0;
+    ::sem_getvalue(&stop_requested, &stop_requests);
+    if (stop_requests > 0 || running_node.stopped()) return false;
+    runtime::sleep_for(5ms);
+  }
+  return true;
+}
+
 int report_error(const char* program, const std::string& message, int code) {
   std::fprintf(stderr, "%s: %s\n", program, message.c_str());
   return code;
@@ -153,7 +166,7 @@ class program_run {
       handle_stop_signals();  // again, in case setup has replaced the handlers
       next_signal_drains = true;
       running_node.mark_ready();
-      systemd_notifier::notify_ready();
+      if (wait_for_start_hooks(*running_node.impl_)) systemd_notifier::notify_ready();
       wait_for_stop_request([&running_node] { return running_node.impl_->stopped(); }, notifier);
       watchdog.arm();
       systemd_notifier::notify_stopping();

@@ -1,6 +1,7 @@
 #include "server/hosted_service.hpp"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 namespace troupe::server {
@@ -13,11 +14,26 @@ hosted_service::hosted_service(service_spec specification)
 
 service_instance& hosted_service::least_loaded_instance() {
   auto* best = &instances.front();
+  if (instances.size() == 1) return *best;
+  const auto rank = [](const service_instance& instance) {
+    return std::tuple(instance.status.state != ready_state::ready, instance.stuck, instance.in_flight);
+  };
   for (auto& instance : instances)
-    if (instance.actor && (!best->actor || std::pair(instance.stuck, instance.in_flight) <
-                                               std::pair(best->stuck, best->in_flight)))
-      best = &instance;
+    if (instance.actor && (!best->actor || rank(instance) < rank(*best))) best = &instance;
   return *best;
+}
+
+readiness_status hosted_service::combined_status() const {
+  const readiness_status* unready = nullptr;
+  for (const auto& instance : instances) {
+    if (instance.status.state == ready_state::ready) {
+      if (instance.actor) return {};
+    } else if (unready == nullptr || instance.status.state == ready_state::not_ready) {
+      unready = &instance.status;
+    }
+  }
+  // If all instances are down and have no start hook, admission control rejects requests as `restarting`.
+  return unready != nullptr ? *unready : readiness_status();
 }
 
 const admission::service_time_estimator::snapshot& hosted_service::time_estimates(time_point now) {

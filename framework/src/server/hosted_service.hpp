@@ -36,6 +36,7 @@ struct service_spec {
   service_config config;
   request_handler_factory make_handler;
   security::authorizer authorizer;  // Knows the service's methods; requests for others are rejected.
+  bool has_start_hook = false;
 };
 
 /// One instance of a service: an actor that runs the service's handlers, never more than one at a time.
@@ -47,13 +48,18 @@ struct service_instance {
   std::uint32_t in_flight = 0;  // Requests delivered to this instance and not yet completed.
   admission::stuck_detector progress;
   bool stuck = false;
+  readiness_status status;
+  request_handler* handler =
+      nullptr;  // Null until it is constructed. Only work posted to `queue` may use it.
 };
 
 struct hosted_service {
   explicit hosted_service(service_spec specification);
-  /// Returns the running instance with the fewest requests in flight. An instance that is stuck (not making
-  /// progress) is chosen only if all running instances are stuck. If none is running, returns the first one.
+  /// Returns the running instance with the fewest requests in flight. Prefers instances that are ready, and
+  /// among those, instances that are not stuck. If none is running, returns the first one.
   service_instance& least_loaded_instance();
+  /// Returns the readiness of the service as a whole, which is ready if at least one running instance is.
+  readiness_status combined_status() const;
   /// Returns the current service time and queue delay estimates. They are cached for 20 microseconds to avoid
   /// contending with the service's actors for the estimator's lock.
   const admission::service_time_estimator::snapshot& time_estimates(time_point now);
@@ -66,7 +72,9 @@ struct hosted_service {
   std::uint32_t streams = 0;                // The number of open streams.
   method_metrics method_stats;              // Keyed by `incoming_request::method_number`.
   server::caller_metrics_table callers;
-  bool stuck = false;  // True if no running instance of the service is making progress.
+  bool stuck = false;           // True if no running instance of the service is making progress.
+  service_health reported;      // The health that was last reported to the node.
+  time_point next_report_at{};  // The earliest time at which the reported readiness may change again.
   std::function<void(result<void>)> on_ready;  // Set until the first instance has started or failed to start.
 
  private:

@@ -34,6 +34,11 @@ class locked_service_time_estimator {
     const auto guard = lock_if_shared();
     estimator_.on_suspend(turn_time, now);
   }
+  /// Forgets the work since the last completed request, so that it is not charged to the next one.
+  void discard_pending_work() {
+    const auto guard = lock_if_shared();
+    estimator_.discard_pending_work();
+  }
   /// Records that a suspended handler resumes.
   void on_resume(time_point now) {
     const auto guard = lock_if_shared();

@@ -174,6 +174,10 @@ void request_dispatcher::admit(std::unique_ptr<incoming_request> request,
 
 void request_dispatcher::deliver(std::unique_ptr<incoming_request> request) {
   auto& instance = request->dispatch.service->least_loaded_instance();
+  if (instance.status.state == ready_state::starting) {  // It has restarted since the request was admitted.
+    request->reject({admission::reject_reason::starting});
+    return respond(std::move(request));
+  }
   ++instance.in_flight;
   request->dispatch.instance = &instance;
   auto& queue = *instance.queue;

@@ -10,12 +10,25 @@
 #include <troupe/base/time.hpp>
 
 #include "server/incoming_request.hpp"
+#include "server/service_health.hpp"
 
 namespace troupe::server {
 
 class request_handler {
  public:
   virtual ~request_handler() = default;
+
+  struct start_options {
+    /// If true, the instance is `starting` until it reports otherwise. If false, it is `ready`.
+    bool has_start_hook = false;
+    duration timeout{0};
+    /// Receives each change of the instance's readiness.
+    std::function<void(readiness_status)> on_readiness;
+  };
+  /// Starts the service's start hook. Called once, directly after construction.
+  virtual void begin(start_options) {}
+  /// Ends the service's background work and runs its stop hook, by `deadline`. Then releases `pending`.
+  virtual void wind_down(time_point /*deadline*/, std::shared_ptr<void> /*pending*/) {}
 
   /// Makes the service's actor run again after `delay`.
   virtual void wake_after(duration delay) = 0;

@@ -21,14 +21,13 @@ server_actor::server_actor(caf::actor_config& config, caf::execution_unit* execu
     : runtime::pinned_actor(config, executor, "server"),
       loop_(shared.engine.loop()),
       timer_(std::make_unique<net::timer>(loop_, [this] { on_timer(); })),
-      supervisor_(*this, shared),
+      supervisor_(*this, shared, std::move(callbacks.on_health_changed)),
       dispatcher_(shared, options,
                   {.send_local = std::move(callbacks.send_local),
                    .wake_by = [this](time_point time) { timer_->fire_by(time); }}),
       ingress_(shared, options, std::move(listen_socket), supervisor_.services(), dispatcher_,
                std::move(callbacks.membership)),
       stuck_timeout_(options.stuck_timeout),
-      on_stuck_changed_(std::move(callbacks.on_stuck_changed)),
       last_check_(runtime::now()) {}
 
 server_actor::~server_actor() = default;
@@ -79,7 +78,7 @@ void server_actor::on_timer() {
     deadlines_.set(deadline::periodic_check, now + check_interval);
     ingress_.close_expired_connections(now);
     ingress_.release_overdue_slots(now);
-    supervisor_.detect_stuck_services(now, stuck_timeout_, on_stuck_changed_);
+    supervisor_.check_health(now, stuck_timeout_);
     last_check_ = now;
   }
   check_drained();
@@ -115,6 +114,10 @@ void server_actor::check_drained() {
     return timer_->fire_by(now + flush_poll_interval);
   deadlines_.clear(deadline::end_drain);
   std::exchange(on_drained_, nullptr)(dispatcher_.in_flight() + unflushed);
+}
+
+void server_actor::wind_down(time_point deadline, std::shared_ptr<void> pending) {
+  post([this, deadline, pending = std::move(pending)] { supervisor_.wind_down(deadline, pending); });
 }
 
 void server_actor::close_connections() {

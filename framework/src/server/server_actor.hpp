@@ -38,9 +38,9 @@ namespace troupe::server {
 class server_actor final : public runtime::pinned_actor {
  public:
   struct collaborators {
-    ingress::collaborators membership;            // Handles membership state exchanges.
-    std::function<void(wire::frame)> send_local;  // Receives the frames for callers in this process.
-    supervisor::stuck_listener on_stuck_changed;  // Called on the event loop.
+    ingress::collaborators membership;              // Handles membership state exchanges.
+    std::function<void(wire::frame)> send_local;    // Receives the frames for callers in this process.
+    supervisor::health_listener on_health_changed;  // Called on the event loop.
   };
 
   server_actor(caf::actor_config& config, caf::execution_unit* executor, const runtime::node_context& shared,
@@ -65,6 +65,9 @@ class server_actor final : public runtime::pinned_actor {
   /// once nothing is in flight and all responses have been written, or after `timeout`. `on_drained` receives
   /// the number of unfinished requests and streams, plus the number of connections with unsent output.
   void drain(std::string reason, duration timeout, std::function<void(std::size_t)> on_drained);
+  /// Ends the background work of all services and runs their stop hooks, by `deadline`. Each instance holds a
+  /// copy of `pending` until it is done.
+  void wind_down(time_point deadline, std::shared_ptr<void> pending);
   /// Stops all services, closes all connections and terminates this actor. Calls `on_stopped` just before the
   /// actor terminates.
   void stop(std::function<void()> on_stopped);
@@ -110,7 +113,6 @@ class server_actor final : public runtime::pinned_actor {
   ingress ingress_;
   deadline_set<deadline> deadlines_;
   const duration stuck_timeout_;
-  supervisor::stuck_listener on_stuck_changed_;
   std::atomic<time_point> last_check_;
   std::function<void(std::size_t)> on_drained_;  // Set while a drain is in progress.
   std::function<void()> on_stopped_;             // Set while the server is stopping.

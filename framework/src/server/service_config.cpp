@@ -53,6 +53,9 @@ constexpr std::array hosting_option_table = {
     option_of<&service_config::weight>("weight", between(1, 10'000),
                                        "The relative weight of this replica, for weighted load balancing "
                                        "policies and the placement of virtual actors."),
+    option_of<&service_config::start_timeout>(
+        "start_timeout", between(1ms, 24h),
+        "The time limit of the service's on_start hook. An instance that exceeds it is restarted."),
     option_of<&service_config::actors, &actor_options::consistency>(
         "actors.consistency", one_of(consistency_choices),
         "Which calls to a virtual actor are linearizable: no calls ('none'), calls that save state "
@@ -84,6 +87,10 @@ constexpr std::array hosting_option_table = {
     option_of<&service_config::actors, &actor_options::max_queued_calls>(
         "actors.max_queued_calls", between(1, 1'000'000).with_unit("calls"),
         "The maximum number of calls that wait for one actor. Further calls fail without being executed."),
+    option_of<&service_config::actors, &actor_options::hook_timeout>(
+        "actors.hook_timeout", between(1ms, 24h),
+        "The time limit of one run of an actor's hook, such as on_reminder, or of a task that it has "
+        "spawned."),
 };
 // Checks that every member of `service_config` has a table entry, with two exceptions: `name` is not an
 // option, and `actors` is covered field by field by the last entries of the table.

@@ -15,12 +15,16 @@ namespace {
 
 using phase = admission::service_lifecycle::phase;
 
+// Each change of readiness is gossiped to the whole cluster, so a service that flaps is reported less often.
+constexpr duration min_report_interval = 1s;
+
 error stopping_error() { return {code::unavailable, "the node is stopping"}; }
 
 }  // namespace
 
-supervisor::supervisor(runtime::pinned_actor& owner, const runtime::node_context& shared)
-    : owner_(owner), shared_(shared) {}
+supervisor::supervisor(runtime::pinned_actor& owner, const runtime::node_context& shared,
+                       health_listener on_health_changed)
+    : owner_(owner), shared_(shared), on_health_changed_(std::move(on_health_changed)) {}
 
 // --- Starting ------------------------------------------------------------------------------------------
 
@@ -32,6 +36,8 @@ void supervisor::host(service_spec spec, std::function<void(result<void>)> on_re
   auto service = std::make_unique<hosted_service>(std::move(spec));
   service->on_ready = std::move(on_ready);
   auto& hosted = *services_.emplace(service->spec.name, std::move(service)).first->second;
+  if (hosted.spec.has_start_hook)
+    for (auto& instance : hosted.instances) instance.status = {ready_state::starting};
   launch(hosted, hosted.instances.front());
 }
 
@@ -57,13 +63,23 @@ void supervisor::launch(hosted_service& service, service_instance& instance) {
     executor = instance.thread.get();
   }
   instance.queue = shared_.engine.make_run_queue();
+  instance.handler = nullptr;
   instance.lifecycle.on_launch(runtime::now());
   if (service.admission.lifecycle().current_phase() != phase::serving)
     service.admission.lifecycle().on_launch(runtime::now());
   auto factory = [factory = service.spec.make_handler, commands = owner_.commands(), name = service.spec.name,
+                  has_start_hook = service.spec.has_start_hook, timeout = service.spec.config.start_timeout,
                   this, &instance] {
     auto handler = factory();
-    commands->post([this, name, &instance] { on_instance_started(name, instance); });
+    commands->post([this, name, &instance, constructed = handler.get()] {
+      on_instance_started(name, instance, constructed);
+    });
+    const auto on_readiness = [this, commands, name, &instance](readiness_status status) {
+      commands->post([this, name, &instance, status = std::move(status)] {
+        on_readiness_changed(name, instance, status);
+      });
+    };
+    handler->begin({has_start_hook, timeout, on_readiness});
     return handler;
   };
   instance.actor = runtime::spawn_pinned<service_actor>(
@@ -72,11 +88,14 @@ void supervisor::launch(hosted_service& service, service_instance& instance) {
   owner_.monitor(instance.actor);
 }
 
-void supervisor::on_instance_started(const std::string& name, service_instance& instance) {
+void supervisor::on_instance_started(const std::string& name, service_instance& instance,
+                                     request_handler* handler) {
   auto* const service = find_service(services_, name);
   if (service == nullptr) return;  // The service was removed, so `instance` is dangling.
   instance.lifecycle.on_ready();
+  instance.handler = handler;
   service->admission.lifecycle().on_ready();
+  update_health(*service, runtime::now());
   if (!service->on_ready) return;
   const auto on_ready = std::exchange(service->on_ready, nullptr);
   if (!stopping_)
@@ -93,7 +112,7 @@ result<void> supervisor::set_fault(std::string_view service, const admission::in
   return {};
 }
 
-// --- Failure, restart and shutdown ---------------------------------------------------------------------
+// --- Failure and restart -------------------------------------------------------------------------------
 
 service_instance* supervisor::find_instance(const caf::actor_addr& address, hosted_service*& parent) {
   for (auto& [name, service] : services_)
@@ -130,11 +149,15 @@ void supervisor::schedule_restart(hosted_service& service, service_instance& ins
                                   const std::string& reason) {
   const auto now = runtime::now();
   const auto backoff = instance.lifecycle.on_crash(now);
+  instance.status = {};
+  if (service.spec.has_start_hook)
+    instance.status = {ready_state::starting, "it last failed with: " + reason};
   if (std::none_of(service.instances.begin(), service.instances.end(),
                    [](const auto& other) { return static_cast<bool>(other.actor); }))
     (void)service.admission.lifecycle().on_crash(now);
   shared_.log->error("service {} crashed ({}); restarting in {}", service.spec.name, reason,
                      format_duration(backoff));
+  update_health(service, now);
 }
 
 void supervisor::restart_due(time_point now) {
@@ -153,9 +176,42 @@ time_point supervisor::next_restart() const {
   return next;
 }
 
-void supervisor::detect_stuck_services(time_point now, duration threshold, const stuck_listener& on_change) {
+// --- Health --------------------------------------------------------------------------------------------
+
+void supervisor::on_readiness_changed(const std::string& name, service_instance& instance,
+                                      readiness_status status) {
+  auto* const service = find_service(services_, name);
+  if (service == nullptr || !instance.actor) return;
+  // The start hook's work must not count toward the execution time of the first request.
+  if (instance.status.state == ready_state::starting)
+    instance.queue->post(
+        [&estimator = service->shared_state.estimator] { estimator.discard_pending_work(); });
+  instance.status = std::move(status);
+  update_health(*service, runtime::now());
+}
+
+void supervisor::update_health(hosted_service& service, time_point now) {
+  service_health health{service.combined_status(), service.stuck};
+  service.admission.set_readiness(health.status.state);
+  if (health.status.state != service.reported.status.state && !service.on_ready) {
+    if (now < service.next_report_at) {
+      health.status = service.reported.status;
+    } else {
+      service.next_report_at = now + min_report_interval;
+      if (health.status.state == ready_state::not_ready)
+        shared_.log->warn("service {} is {}", service.spec.name, health.status.describe());
+      else
+        shared_.log->info("service {} is {}", service.spec.name, health.status.describe());
+    }
+  }
+  if (health == service.reported) return;
+  service.reported = std::move(health);
+  if (on_health_changed_) on_health_changed_(service.spec.name, service.reported);
+}
+
+void supervisor::check_health(time_point now, duration threshold) {
   for (auto& [name, service] : services_) {
-    if (service->on_ready) continue;  // The service is still starting, which has no time limit.
+    if (service->on_ready) continue;  // The service is still being constructed, which has no time limit.
     std::size_t live = 0, stuck = 0;
     for (auto& instance : service->instances) {
       const bool is_live = static_cast<bool>(instance.actor);
@@ -173,9 +229,22 @@ void supervisor::detect_stuck_services(time_point now, duration threshold, const
       live += is_live ? 1 : 0;
       stuck += instance.stuck ? 1 : 0;
     }
-    const bool all_stuck = stuck > 0 && stuck == live;
-    if (std::exchange(service->stuck, all_stuck) != all_stuck) on_change(name, all_stuck);
+    service->stuck = stuck > 0 && stuck == live;
+    update_health(*service, now);
   }
+}
+
+// --- Shutdown ------------------------------------------------------------------------------------------
+
+void supervisor::wind_down(time_point deadline, const std::shared_ptr<void>& pending) {
+  stopping_ = true;
+  for (auto& [name, service] : services_)
+    for (auto& instance : service->instances) {
+      instance.lifecycle.on_stop();
+      if (instance.actor && instance.handler != nullptr)
+        instance.queue->post(
+            [handler = instance.handler, deadline, pending] { handler->wind_down(deadline, pending); });
+    }
 }
 
 void supervisor::stop() {

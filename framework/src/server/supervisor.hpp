@@ -6,6 +6,7 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,8 +25,12 @@ namespace troupe::server {
 
 class supervisor {
  public:
+  /// Receives each change of a service's health. A service is healthy until the first call.
+  using health_listener = std::function<void(const std::string& service, const service_health& health)>;
+
   /// `owner` is the actor that monitors the services' actors. It must outlive this object.
-  supervisor(runtime::pinned_actor& owner, const runtime::node_context& shared);
+  supervisor(runtime::pinned_actor& owner, const runtime::node_context& shared,
+             health_listener on_health_changed = {});
 
   const service_table& services() const { return services_; }
 
@@ -41,12 +46,13 @@ class supervisor {
   void restart_due(time_point now);
   time_point next_restart() const;
 
-  using stuck_listener = std::function<void(const std::string& service, bool stuck)>;
   /// Samples the progress of every instance; call it every `stuck_detector::interval`. An instance is stuck
-  /// if it has work but has made no progress for `threshold`. Calls `on_change` for each service that has
-  /// become stuck or has recovered.
-  void detect_stuck_services(time_point now, duration threshold, const stuck_listener& on_change);
+  /// if it has work but has made no progress for `threshold`. Also reports the changes of readiness that
+  /// the rate limit has delayed.
+  void check_health(time_point now, duration threshold);
 
+  /// Ends all restarts, and calls `request_handler::wind_down` for each running instance.
+  void wind_down(time_point deadline, const std::shared_ptr<void>& pending);
   /// Asks the actors of all services to exit. `on_actor_exit` is called later for each of them.
   void stop();
   bool have_all_exited() const;
@@ -61,7 +67,11 @@ class supervisor {
   /// Handles an instance that crashed or could not start. If the service has run before, schedules a restart.
   /// Otherwise fails the pending `host` call and destroys `service`.
   void handle_failure(hosted_service& service, service_instance& instance, const std::string& reason);
-  void on_instance_started(const std::string& name, service_instance& instance);
+  void on_instance_started(const std::string& name, service_instance& instance, request_handler* handler);
+  void on_readiness_changed(const std::string& name, service_instance& instance, readiness_status status);
+  /// Applies the readiness of the service's instances to admission control, and reports the service's health
+  /// if it has changed.
+  void update_health(hosted_service& service, time_point now);
   void schedule_restart(hosted_service& service, service_instance& instance, const std::string& reason);
   /// Returns the instance whose actor has this address, and sets `parent` to its service. Returns null if
   /// there is no such instance.
@@ -69,6 +79,7 @@ class supervisor {
 
   runtime::pinned_actor& owner_;
   const runtime::node_context& shared_;
+  health_listener on_health_changed_;
   service_table services_;
   bool stopping_ = false;
 };

@@ -178,7 +178,9 @@ bool cluster::views_agree(down_nodes requirement) {
         return requirement == down_nodes::ignored || entry->state == membership::state::dead ||
                entry->state == membership::state::left;
       return entry->id == slot.running->self() && entry->state == membership::state::alive &&
-             entry->mode == membership::mode::ready;
+             entry->mode == membership::mode::ready && node_test_peer(*slot.running).check_started() &&
+             std::none_of(entry->registration.services.begin(), entry->registration.services.end(),
+                          [](const auto& service) { return service.readiness == ready_state::starting; });
     });
   };
   return has_current_view(client_node()) &&
@@ -193,10 +195,18 @@ void cluster::wait_for_discovery() {
   const operation guard(*this);
   if (std::any_of(slots_.begin(), slots_.end(), [](const node_slot& slot) { return !slot.faults.empty(); }))
     return;
-  if (!poll([this] { return views_agree(down_nodes::ignored); }, discovery_timeout))
-    throw start_error({code::unavailable, "the nodes did not discover each other within " +
-                                              format_duration(discovery_timeout) +
-                                              "; see the cluster's log"});
+  if (poll([this] { return views_agree(down_nodes::ignored); }, discovery_timeout)) return;
+  for (const auto& slot : slots_) {
+    if (!slot.running || slot.is_frozen) continue;
+    if (const auto started = node_test_peer(*slot.running).check_started(); !started)
+      throw start_error(
+          {code::unavailable,
+           fmt::format("on_start() did not succeed on {} within {} ({}); if it calls another "
+                       "service, add that service first",
+                       slot.name, format_duration(discovery_timeout), started.error().message)});
+  }
+  throw start_error({code::unavailable, "the nodes did not discover each other within " +
+                                            format_duration(discovery_timeout) + "; see the cluster's log"});
 }
 
 // --- Faults --------------------------------------------------------------------------------------------

@@ -3,9 +3,27 @@
 #include <algorithm>
 #include <utility>
 
+#include "api/background_tasks.hpp"
+#include "api/time_limit.hpp"
 #include "base/escape.hpp"
 
 namespace troupe::virtual_actors {
+
+namespace {
+
+/// Awaiting this lets `source` interrupt the remaining waits of the current task. It does not suspend.
+struct use_cancellation_of {
+  bool await_ready() const noexcept { return false; }
+  bool await_suspend(std::coroutine_handle<task<>::promise_type> frame) const noexcept {
+    frame.promise().set_cancellation(source);
+    return false;
+  }
+  void await_resume() const noexcept {}
+
+  const context* source;
+};
+
+}  // namespace
 
 activation::activation(const runtime_context& runtime, actor_totals& counters, actor_key key,
                        sharding::shard shard_id, sharding::term owner_term)
@@ -24,6 +42,7 @@ std::string activation::name() const {
 
 void activation::end(std::string reason) {
   if (!end_reason_) end_reason_ = std::make_unique<std::string>(std::move(reason));
+  if (cold_ && cold_->running_hook != nullptr) cold_->running_hook->cancel();
 }
 
 activation::cold_state& activation::cold_fields() {
@@ -35,6 +54,34 @@ void activation::require_turn(const char* operation) const {
   if (scheduling.is_busy) return;
   throw application_error(code::failed_precondition,
                           name() + " can " + operation + " only in a handler or a hook");
+}
+
+// --- Hooks ---------------------------------------------------------------------------------------------
+
+task<> activation::run_hook(const char* subject, task_function hook) {
+  const auto limit = runtime_.options.hook_timeout;
+  background_state hook_state{.deadline = time_after(limit)};
+  const auto ctx = runtime_.make_context(hook_state);
+  internal::context_access::set_activation(*ctx, this);
+  if (cold_) cold_->running_hook = &hook_state;
+  KJ_DEFER(if (cold_) cold_->running_hook = nullptr);
+  // The hook does not inherit the cancellation of a call, because `on_activate` also serves the calls that
+  // are queued behind the first one.
+  co_await use_cancellation_of{ctx.get()};
+  auto run = run_within(limit, hook(*ctx), subject, "hosting.actors.hook_timeout");
+  co_await std::move(run);
+}
+
+task<> activation::deactivate() {
+  return run_hook("on_deactivate()", [this](context& ctx) { return object_->on_deactivate(ctx); });
+}
+
+void activation::spawn(task<> work) {
+  spawn([held = std::make_shared<task<>>(std::move(work))](context&) { return std::move(*held); });
+}
+
+void activation::spawn(task_function work) {
+  cold_fields().spawned.push_back(run_hook("a background task", std::move(work)));
 }
 
 // --- State ---------------------------------------------------------------------------------------------
@@ -56,12 +103,11 @@ task<result<void>> activation::load() {
 }
 
 task<> activation::activate() {
-  // The activation also serves the calls that are queued behind this one, so a cancellation must not stop it.
-  co_await internal::detach_from_cancellation();
   object_ = runtime_.actors.make(key_, *this);
   object_->activation_ = this;
   ++counters_.activations;
-  co_await object_->on_activate();
+  auto hook = run_hook("on_activate()", [this](context& ctx) { return object_->on_activate(ctx); });
+  co_await std::move(hook);
   is_active_ = true;
 }
 
@@ -171,7 +217,9 @@ task<> activation::run_next_due() {
   if (!timer_lateness) co_return;
   const auto due = *cold_->timers.earliest();
   cold_->timers.advance(due, now);
-  if (due.second.should_fire(now)) co_await object_->on_timer(due.first);
+  if (!due.second.should_fire(now)) co_return;
+  auto hook = run_hook("on_timer()", [&](context& ctx) { return object_->on_timer(ctx, due.first); });
+  co_await std::move(hook);
 }
 
 task<> activation::fire_reminder(std::uint64_t wall_now) {
@@ -179,7 +227,9 @@ task<> activation::fire_reminder(std::uint64_t wall_now) {
   try {
     if (due.second.should_fire(wall_now)) {
       ++counters_.reminders;
-      co_await object_->on_reminder(due.first);
+      auto hook =
+          run_hook("on_reminder()", [&](context& ctx) { return object_->on_reminder(ctx, due.first); });
+      co_await std::move(hook);
     }
   } catch (...) {
     const auto backoff = std::clamp((wall_now - due.second.due) / 2, to_micros(1s), to_micros(1min));

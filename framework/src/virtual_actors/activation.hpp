@@ -44,6 +44,8 @@ class activation final : public activation_context {
   /// Constructs the application's actor object and runs its `on_activate` hook. Exceptions from either step
   /// propagate to the caller.
   task<> activate();
+  /// Runs the actor's `on_deactivate` hook. Propagates its exceptions.
+  task<> deactivate();
   /// Runs one spawned task, timer or reminder, if any is due. Propagates its exceptions.
   task<> run_next_due();
   bool has_saved_in_turn() const { return !superseded_.empty(); }
@@ -57,8 +59,9 @@ class activation final : public activation_context {
 
   /// Returns the time at which a spawned task, timer or reminder is next due, or `never`.
   time_point next_alarm() const;
-  /// Marks the activation as ended, so that it can no longer save state or respond to calls. If this is
-  /// called more than once, the first `reason` is kept.
+  /// Marks the activation as ended, so that it can no longer save state or respond to calls, and cancels the
+  /// context of a running timer, reminder or task. If this is called more than once, the first `reason` is
+  /// kept.
   void end(std::string reason);
   /// Returns the reason that was passed to `end` when this in-memory instance of the actor was shut down, or
   /// null if `end` has not been called.
@@ -68,7 +71,8 @@ class activation final : public activation_context {
   task<> save(const std::function<void(capnp::AnyPointer::Builder)>& change) override;
   void set_timer(std::string_view name, std::optional<schedule> timing) override;
   void set_reminder(std::string_view name, std::optional<schedule> timing) override;
-  void spawn(task<> work) override { cold_fields().spawned.push_back(std::move(work)); }
+  void spawn(task<> work) override;
+  void spawn(task_function work) override;
 
   /// The state that `activation_table` and `activation_manager` keep in order to schedule this virtual
   /// actor's calls, timers and deactivation.
@@ -94,10 +98,13 @@ class activation final : public activation_context {
     timer_set timers, reminders;
     bool reminders_changed = false;
     std::list<task<>> spawned;
+    background_state* running_hook = nullptr;  // cancelled if the activation ends
   };
 
   cold_state& cold_fields();
   void require_turn(const char* operation) const;
+  /// Runs a hook or a spawned task with a context of its own, within `hosting.actors.hook_timeout`.
+  task<> run_hook(const char* subject, task_function hook);
   task<> commit(actor_record new_record, std::uint64_t expected_version);
   task<> fire_reminder(std::uint64_t wall_now);
   std::uint64_t timer_clock() const { return to_micros(runtime_.now().time_since_epoch()); }

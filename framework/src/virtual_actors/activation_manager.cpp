@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include <troupe/affinity.hpp>
 #include <troupe/detail/api/exception_message.hpp>
 
 namespace troupe::virtual_actors {
@@ -192,6 +193,7 @@ void activation_manager::tick() {
       start_background_task(fire_timer(due.key(), due.shard()));
   collect_idle(now);
   reminders_.tick(now);
+  activate_resident(now);
   counters_.health_problem = coordinator_.health_problem(now);
   if (on_totals_) on_totals_(counters_);
   if (on_left_ && coordinator_.has_left()) std::exchange(on_left_, nullptr)();
@@ -227,7 +229,7 @@ task<> activation_manager::deactivate(activation_ptr actor) {
   actor->scheduling.turn_started = runtime_.now();
   table_.unlist(*actor);
   try {
-    co_await actor->object()->on_deactivate();
+    co_await actor->deactivate();
     if (actor->has_unsaved_reminders()) co_await actor->save_reminders();
   } catch (...) {
     runtime_.log_error("on_deactivate() of '" + actor->key().text + "' " + describe_current_exception());
@@ -251,6 +253,15 @@ task<> activation_manager::fire_timer(actor_key key, sharding::shard shard) {
   actor->scheduling.is_firing = false;
   table_.update(*actor, std::max(actor->next_alarm(), runtime_.now() + retry_delay));
   schedule_tick_by(actor->scheduling.alarm);
+}
+
+void activation_manager::activate_resident(time_point now) {
+  const auto& key = runtime_.actors.resident_key;
+  if (!key || now < next_resident_attempt_) return;
+  const auto shard = sharding::shard_of(affinity_of(capnp::Text::Reader(key->text.c_str())));
+  if (!coordinator_.serves(shard, now) || table_.find(shard, key->text)) return;
+  next_resident_attempt_ = now + 1s;  // in case the activation fails
+  start_background_task(fire_timer(*key, shard));
 }
 
 void activation_manager::on_reminder_due(const storage::row& row) {

@@ -60,6 +60,11 @@ class activation_manager {
   /// Starts `work` and keeps it alive until it completes. The task must not throw.
   void start_background_task(task<> work);
 
+  /// Sets `runtime_context::make_context`. Must be called before the first turn, unless it was already set.
+  void set_context_factory(decltype(runtime_context::make_context) factory) {
+    runtime_.make_context = std::move(factory);
+  }
+
   const runtime_context& runtime() const { return runtime_; }
   const sharding::shard_lease_manager& leases() const { return coordinator_.leases(); }
   const activation_table& table() const { return table_; }
@@ -88,6 +93,8 @@ class activation_manager {
   /// REQUIRES: `actor` is not busy.
   task<> deactivate(activation_ptr actor);
   task<> fire_timer(actor_key key, sharding::shard shard);
+  /// Activates the actor of `actor_class::resident_key` if this replica owns it and it is not in memory.
+  void activate_resident(time_point now);
   void on_reminder_due(const storage::row& row);
 
   runtime_context runtime_;
@@ -98,6 +105,7 @@ class activation_manager {
   handoff_manager handoffs_;
   std::function<void()> on_left_;
   time_point next_tick_ = never;
+  time_point next_resident_attempt_{};
   std::list<task<>> background_tasks_;
   reminder_service reminders_;
 };

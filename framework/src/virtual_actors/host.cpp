@@ -33,6 +33,14 @@ host::host(const interface_descriptor& descriptor, runtime_context actor_context
   handle->manager_ = &manager_;
 }
 
+task<> host::on_start(context& ctx) {
+  manager_.set_context_factory([&channel = internal::context_access::channel(ctx),
+                                &owner = internal::context_access::host(ctx)](background_state& state) {
+    return std::make_unique<context>(state, channel, owner);
+  });
+  co_return;
+}
+
 task<> host::dispatch(context& ctx, std::uint64_t interface_id, std::uint16_t ordinal,
                       capnp::AnyPointer::Reader, capnp::AnyPointer::Builder) {
   const auto* const method = interface_.find(interface_id, ordinal);

@@ -38,6 +38,8 @@ class host final : public service {
        const std::shared_ptr<activation_manager_handle>& handle);
 
   const interface_descriptor& interface() const override { return interface_; }
+  /// Connects the actors' hooks to the service's actor. It does not suspend, so it runs before any turn.
+  task<> on_start(context& ctx) override;
   task<> dispatch(context& ctx, std::uint64_t interface_id, std::uint16_t ordinal,
                   capnp::AnyPointer::Reader params, capnp::AnyPointer::Builder results) override;
 

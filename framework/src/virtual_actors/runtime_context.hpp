@@ -34,6 +34,8 @@ struct runtime_context {
   std::function<void(std::function<void(sharding::membership_snapshot)>)> fetch_membership;
   /// Logs an error. Messages may be dropped by rate limiting.
   std::function<void(const std::string&)> log_error;
+  /// Creates the context of one run of a hook.
+  std::function<std::unique_ptr<context>(background_state&)> make_context;
 
   // Awaitable versions of the store's operations. They move from their argument when they are awaited.
   auto load(storage::row& query) const {

@@ -19,6 +19,7 @@ using json = nlohmann::ordered_json;
 using wire::text_of;
 
 constexpr auto event_poll_interval = std::chrono::milliseconds(100);
+constexpr auto reason_fetch_time = std::chrono::seconds(1);
 
 /// Summarizes a member's health problems, such as "shop.Cart is stuck", or returns "healthy".
 std::string health_summary(admin::Member::Reader member) {
@@ -26,6 +27,9 @@ std::string health_summary(admin::Member::Reader member) {
   std::vector<std::string> reporters;
   for (const auto reporter : member.getLossReporters()) reporters.push_back(text_of(reporter));
   for (const auto service : member.getStuckServices()) conditions.push_back(text_of(service) + " is stuck");
+  for (const auto service : member.getUnreadyServices())
+    conditions.push_back(text_of(service.getName()) + " is " + text_of(service.getState()) +
+                         (service.getReason().size() > 0 ? " (" + text_of(service.getReason()) + ")" : ""));
   if (member.getDegraded())
     conditions.push_back("degraded (packet loss reported by " + join_strings(reporters) + ")");
   if (member.getWorkerLag() > 0)
@@ -68,16 +72,35 @@ void print_members(admin::Admin::MembersResults::Reader reply) {
   output.print();
 }
 
+/// Asks each live member that has an unready service for the reason, which gossip does not carry.
+void fetch_readiness_reasons(const connection& cluster, admin::Admin::MembersResults::Builder view) {
+  const auto deadline = std::chrono::steady_clock::now() + reason_fetch_time;
+  for (auto member : view.getMembers()) {
+    if (member.getUnreadyServices().size() == 0 || member.getState() != "alive") continue;
+    if (std::chrono::steady_clock::now() >= deadline) return;
+    const auto own_view =
+        cluster.admin().members().to_node(node_id{member.getId()}).timeout(reason_fetch_time).wait();
+    if (!own_view) continue;
+    for (const auto entry : own_view->getMembers())
+      if (entry.getId() == member.getId()) member.setUnreadyServices(entry.getUnreadyServices());
+  }
+}
+
 void list_members(const common_options& common, const std::string& node_name) {
   connection cluster(common);
   const auto source = cluster.select_member(node_name);
   const auto reply = response_or_throw(cluster.admin().members().to_node(source.id.node).wait());
   cluster.warn_if_insecure();
-  if (common.format == format::table) return print_members(*reply);
-  print_json(json::object({{"cluster", cluster.cluster_name()},
-                           {"insecure", cluster.is_insecure()},
-                           {"seenBy", source.name},
-                           {"members", to_json(capnp::DynamicStruct::Reader(*reply)).at("members")}}));
+  capnp::MallocMessageBuilder message;
+  message.setRoot(*reply);
+  const auto view = message.getRoot<admin::Admin::MembersResults>();
+  fetch_readiness_reasons(cluster, view);
+  if (common.format == format::table) return print_members(view.asReader());
+  print_json(
+      json::object({{"cluster", cluster.cluster_name()},
+                    {"insecure", cluster.is_insecure()},
+                    {"seenBy", source.name},
+                    {"members", to_json(capnp::DynamicStruct::Reader(view.asReader())).at("members")}}));
 }
 
 color event_color(const std::string& kind) {

@@ -20,13 +20,15 @@ struct wait_options {
   duration timeout = std::chrono::seconds(30);
 };
 
-/// Returns the names of the alive members that host `service`.
+/// Returns the names of the alive members that have a ready replica of `service`.
 std::vector<std::string> alive_replica_names(const connection& cluster, const std::string& service) {
   std::vector<std::string> names;
   for (const auto& member : cluster.members()) {
     const auto& offered = member.registration.services;
     if (member.state == membership::state::alive &&
-        std::any_of(offered.begin(), offered.end(), [&](const auto& entry) { return entry.name == service; }))
+        std::any_of(offered.begin(), offered.end(), [&](const auto& entry) {
+          return entry.name == service && entry.readiness == ready_state::ready;
+        }))
       names.push_back(member.name);
   }
   return names;

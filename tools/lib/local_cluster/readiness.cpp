@@ -19,6 +19,13 @@ constexpr auto poll_interval = std::chrono::milliseconds(10);
 constexpr duration query_timeout = std::chrono::milliseconds(300);
 constexpr std::size_t max_log_lines = 20;
 
+/// Returns true if the member has finished its setup, and the start hooks of its services have returned.
+bool has_started(admin::Member::Reader member) {
+  for (const auto service : member.getUnreadyServices())
+    if (service.getState() == "starting") return false;
+  return member.getMode() == "ready";
+}
+
 /// Asks the member `target` which of `nodes` are alive and ready, and returns their names. Entries about a
 /// node's earlier process, from before a restart, do not count. Fails only with `permission_denied`; any
 /// other error yields an empty set, so that the caller polls again.
@@ -31,8 +38,8 @@ result<std::set<std::string>> query_ready_nodes(const node& observer, node_id ta
   if (!reply) return ready;
   for (const auto member : reply->getMembers())
     for (const auto& node : nodes)
-      if (node.name == member.getName().cStr() && member.getState() == "alive" &&
-          member.getMode() == "ready" && static_cast<std::int64_t>(member.getEpoch()) >= node.started_micros)
+      if (node.name == member.getName().cStr() && member.getState() == "alive" && has_started(member) &&
+          static_cast<std::int64_t>(member.getEpoch()) >= node.started_micros)
         ready.insert(node.name);
   return ready;
 }

@@ -25,6 +25,7 @@ nav:
       - guides/blocking-code.md
       - guides/caf.md
       - guides/virtual-actors.md
+      - guides/background-work.md
       - guides/singleton-job.md
       - guides/schema-evolution.md
       - guides/testing.md

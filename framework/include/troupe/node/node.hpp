@@ -31,6 +31,7 @@
 #include <troupe/router/core/service_options.hpp>
 #include <troupe/server/service_config.hpp>
 #include <troupe/service.hpp>
+#include <troupe/singleton_job.hpp>
 #include <troupe/virtual_actor.hpp>
 #include <troupe/virtual_actors/storage/store.hpp>
 
@@ -86,17 +87,20 @@ class node {
 
   /// Starts serving `Service`, which must derive from a generated service base class. The service is
   /// constructed on its own actor from copies of `arguments`, now and after each restart. Throws
-  /// `start_error` if this node already hosts a service with that name, or if the constructor throws.
+  /// `start_error` if this node already hosts a service with that name, or if the constructor throws. Does
+  /// not wait for `service::on_start`.
   template <class Service, class... Arguments>
   void host(const service_config& config, Arguments... arguments) {
     static_assert(!std::is_base_of_v<virtual_actor, Service>, "use host_virtual() to host a virtual actor");
-    host_service(descriptor_of<Service>(), config, [packed = std::make_tuple(std::move(arguments)...)] {
+    auto factory = [packed = std::make_tuple(std::move(arguments)...)] {
       return std::apply(
           [](const auto&... argument) -> std::unique_ptr<service> {
             return std::make_unique<Service>(argument...);
           },
           packed);
-    });
+    };
+    host_service(descriptor_of<Service>(), config, std::move(factory),
+                 internal::overridden_hooks::of<Service>());
   }
   template <class Service>
   void host() {
@@ -119,6 +123,18 @@ class node {
   void host_virtual(const std::shared_ptr<storage::store>& store, Arguments... arguments) {
     host_virtual<Actor>(service_config{}, store, std::move(arguments)...);
   }
+
+  /// Runs `work` once per `period`, on one of the nodes that call this function with the same `name` and
+  /// `store`. The job runs at least once per period: a run that throws, times out or loses its node is
+  /// repeated, and can overlap with its repetition if the node was only paused or partitioned. The job is the
+  /// virtual actor `name` of the service "troupe.job.NAME". See framework/docs/guides/singleton-job.md.
+  ///
+  /// Throws `start_error` as `host_virtual` does, or if `period` is below 1 ms.
+  void host_singleton_job(const std::string& name, const std::shared_ptr<storage::store>& store,
+                          duration period, job_function work, const job_options& options = {});
+  /// An overload for a job that needs no fencing token.
+  void host_singleton_job(const std::string& name, const std::shared_ptr<storage::store>& store,
+                          duration period, task_function work, const job_options& options = {});
 
   /// Returns a stub for `Interface`. Stubs are cheap to copy. After the node has stopped, their calls fail
   /// with UNAVAILABLE.
@@ -144,8 +160,8 @@ class node {
   /// detached, blocking or scoped actors outlive the node, the system is never freed and a warning is logged.
   caf::actor_system& system();
 
-  /// Announces to the cluster that this node has started all of its services. `troupe up` waits for this.
-  /// `run` and `join` call it automatically.
+  /// Announces to the cluster that this node has hosted all of its services. `/ready` and `troupe up` wait
+  /// for this, and for the services' `on_start` hooks. `run` and `join` call it automatically.
   void mark_ready();
 
   /// Returns a snapshot of all members known to this node, including itself. Empty after the node has
@@ -195,9 +211,9 @@ class node {
   const std::vector<std::string>& arguments() const;
 
   /// Shuts the node down gracefully. The node hands its virtual actors off to other nodes, stops admitting
-  /// requests and waits for those in flight, for at most `node_options::drain_timeout` in total. It then
-  /// leaves the cluster and stops all services and threads. Returns the number of requests still in flight at
-  /// the timeout.
+  /// requests, waits for those in flight, cancels background work and runs the `on_stop` hooks, for at most
+  /// `node_options::drain_timeout` in total. It then leaves the cluster and stops all services and threads.
+  /// Returns the number of requests still in flight when the drain ended.
   ///
   /// Calling `stop` again waits for the shutdown to finish and returns 0. Calling it from a handler or on the
   /// event loop would deadlock, so that throws `application_error`. `stop` never returns while a handler or
@@ -214,7 +230,7 @@ class node {
   friend class node_test_peer;
 
   void host_service(const interface_descriptor& interface, const service_config& config,
-                    std::function<std::unique_ptr<service>()> factory);
+                    std::function<std::unique_ptr<service>()> factory, internal::overridden_hooks hooks = {});
   void host_actors(const interface_descriptor& interface, const service_config& config,
                    std::shared_ptr<storage::store> store, actor_class actors);
   std::shared_ptr<router::channel> channel() const;
@@ -234,7 +250,7 @@ node connect(const std::string& address, node_options options = {});
 /// - 1 if startup failed or the cluster rejected the node. The reason is printed to stderr.
 /// - 2 if the command line is invalid.
 ///
-/// A second signal, or a signal before the node is ready, terminates the process immediately. If shutdown
+/// A second signal, or a signal before `setup` has returned, terminates the process immediately. If shutdown
 /// takes longer than `drain_timeout` (at least 2 s), the process exits with status 1. The last second of that
 /// time is reserved for leaving the cluster.
 ///

@@ -59,6 +59,8 @@ struct service_config {
   /// The relative weight of this replica, from 1 to 10,000, for weighted load balancing and the placement of
   /// virtual actors.
   std::uint32_t weight = 100;
+  /// The time limit of `service::on_start`, from 1 ms to 24 h. An instance that exceeds it is restarted.
+  duration start_timeout = std::chrono::minutes(1);
   /// The name under which the service is registered. If empty, the name from the IDL is used. Set it to serve
   /// one interface as several services with separate replicas, such as "search.Shard.2". A name has 1 to 128
   /// characters from `A-Z a-z 0-9 . _ -`, and must not start with `.` or `-`.

@@ -75,8 +75,9 @@ class cluster {
 
   /// Starts `count` nodes named GROUP-1, GROUP-2 and so on, and returns their indexes. A cluster has at most
   /// 250 nodes. `setup` hosts the services, as in `troupe::run`, and is called again on each restart. Unless
-  /// a network fault is active, waits until all nodes have discovered each other. Throws `start_error`, or
-  /// the exception that `setup` throws.
+  /// a network fault is active, waits for up to 60 s until all nodes have discovered each other and all
+  /// `on_start` hooks have returned. Add a service after the services that its `on_start` calls. Throws
+  /// `start_error`, or the exception that `setup` throws.
   nodes add(const std::string& group, std::size_t count, const std::function<void(node&)>& setup);
 
   /// Adds one node per replica of `Service` and returns a stub for it. The nodes are named after the service,

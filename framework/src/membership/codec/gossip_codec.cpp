@@ -70,6 +70,7 @@ void write(idl::Registration::Builder builder, const membership::registration& s
     services[i].setInterfaceId(service.interface_id);
     services[i].setWeight(service.weight);
     services[i].setStuck(service.stuck);
+    services[i].setReadiness(static_cast<idl::Service::Readiness>(service.readiness));
     services[i].setMethods(kj::arrayPtr(service.methods.bounds.data(), service.methods.bounds.size()));
   }
 }
@@ -128,6 +129,9 @@ result<membership::registration> read_registration(idl::Registration::Reader rea
     if (!name) return name.error();
     parsed.services.push_back({std::move(*name), service.getInterfaceId(), service.getWeight()});
     parsed.services.back().stuck = service.getStuck();
+    // A state that a newer release has added counts as not ready.
+    parsed.services.back().readiness =
+        static_cast<ready_state>(std::min(service.getReadiness(), idl::Service::Readiness::NOT_READY));
     for (const auto bound : service.getMethods()) parsed.services.back().methods.bounds.push_back(bound);
   }
   if (!membership::is_within_limits(parsed))

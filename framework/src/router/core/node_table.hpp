@@ -34,6 +34,7 @@ struct node_view {
     std::string name;
     std::uint32_t weight = 100;
     method_set methods;
+    bool is_ready = true;  // if false, the replica is avoided like one on a draining node
   };
   std::vector<service> services;
 };
@@ -71,6 +72,7 @@ struct node_state {
     balancing::replica_index index = 0;
     // Whether the replica is in the subset of the service's replicas that this router connects to.
     enum class subset_position : bool { outside, inside } position = subset_position::inside;
+    bool is_ready = true;
     bool is_outside_subset() const { return position == subset_position::outside; }
   };
   std::vector<replica> replicas;  // at most one per service
@@ -83,7 +85,8 @@ struct node_state {
   }
   const replica* find(service_ref service) const { return const_cast<node_state*>(this)->find(service); }
   bool serves(service_ref service) const {
-    return status == node_status::serving && find(service) != nullptr;
+    const auto* const hosted = find(service);
+    return status == node_status::serving && hosted != nullptr && hosted->is_ready;
   }
 
   bool accepts_calls() const { return link == link_state::up && !congested; }

@@ -83,6 +83,7 @@ void peer_manager::update_replicas(node_state& node, const node_view& view, time
     } else {
       add_replica(node, service, std::move(info), now, out);
     }
+    node.find(service)->is_ready = advertised.is_ready;
     services_[service].availability.set_methods(node.find(service)->index, advertised.methods);
   }
 }

@@ -7,7 +7,8 @@ void update_replica_health(const node_state& node, service_table& services) {
   for (const node_state::replica& replica : node.replicas) {
     balancing::replica_set& replicas = services[replica.service].replicas;
     replicas.set_flag(replica.index, health_flag::unreachable, !node.accepts_calls());
-    replicas.set_flag(replica.index, health_flag::draining, node.status == node_status::draining);
+    replicas.set_flag(replica.index, health_flag::draining,
+                      node.status == node_status::draining || !replica.is_ready);
     replicas.set_flag(replica.index, health_flag::unresponsive, node.unresponsive);
     replicas.set_flag(replica.index, health_flag::suspected, node.suspected);
     replicas.set_flag(replica.index, health_flag::degraded, node.degraded);

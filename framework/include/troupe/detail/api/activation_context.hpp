@@ -11,6 +11,7 @@
 
 #include <troupe/schedule.hpp>
 #include <troupe/task.hpp>
+#include <troupe/timer.hpp>
 
 namespace troupe {
 
@@ -27,6 +28,7 @@ class activation_context {
   virtual void set_timer(std::string_view name, std::optional<schedule> timer_schedule) = 0;
   virtual void set_reminder(std::string_view name, std::optional<schedule> reminder_schedule) = 0;
   virtual void spawn(task<> background_task) = 0;
+  virtual void spawn(task_function background_task) = 0;
 
  protected:
   ~activation_context() = default;

@@ -11,6 +11,7 @@
 
 #include <troupe/base/endpoint.hpp>
 #include <troupe/base/ids.hpp>
+#include <troupe/base/ready_state.hpp>
 #include <troupe/detail/base/method_set.hpp>
 
 namespace troupe::membership {
@@ -33,6 +34,7 @@ struct service_entry {
   std::uint32_t weight = 100;      // relative weight for load balancing; 1 to 10,000
   method_set methods;
   bool stuck = false;  // true if the service has work but makes no progress
+  ready_state readiness = ready_state::ready;
   friend bool operator==(const service_entry&, const service_entry&) = default;
 };
 

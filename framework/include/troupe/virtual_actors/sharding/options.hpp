@@ -53,6 +53,9 @@ struct options {
   /// The limit on calls queued for one actor, from 1 to 1,000,000. Further calls fail with
   /// `resource_exhausted`, so that a hot key cannot use up the capacity of the whole service.
   std::uint32_t max_queued_calls = 256;
+  /// The time limit of one run of an actor's hook, such as `on_reminder`, or of a task that it has spawned.
+  /// From 1 ms to 24 h. The actor's calls wait during such a run.
+  duration hook_timeout = 1min;
 };
 
 }  // namespace troupe::sharding

@@ -14,6 +14,7 @@ const ranks = {dead: 0, suspect: 1, degraded: 2, changing: 3, ready: 4, left: 5}
 function rankOf(member) {
   if (member.state !== "alive") return ranks[member.state] ?? 0;
   if (member.degraded || member.workerLag > 0 || member.stuckServices?.length) return ranks.degraded;
+  if (member.unreadyServices?.some(service => service.state !== "starting")) return ranks.degraded;
   return member.mode === "ready" ? ranks.ready : ranks.changing;
 }
 export const countUnhealthy = list => list.filter(member => rankOf(member) <= ranks.degraded).length;
@@ -33,6 +34,7 @@ function describeProblems(member) {
   if (member.degraded) problems.push(`degraded: packet loss reported by ${member.lossReporters.join(", ")}`);
   else if (member.lossReporters?.length) problems.push(`packet loss reported by ${member.lossReporters.join(", ")}`);
   for (const service of member.stuckServices ?? []) problems.push(`${service} is stuck`);
+  for (const service of member.unreadyServices ?? []) problems.push(`${service.name} is ${service.state}`);
   if (member.workerLag > 0) problems.push(workerLagDescriptions[member.workerLag] ?? `worker lag ${member.workerLag}`);
   return problems.join("; ") || "–";
 }

@@ -1,0 +1,48 @@
+// The lifecycle of one service instance: it runs `on_start` and `on_stop`, and reports the instance's
+// readiness. See framework/docs/guides/background-work.md. Not thread-safe: only the instance's actor may use
+// this class.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include <troupe/service.hpp>
+
+#include "api/background_tasks.hpp"
+#include "api/handler_host.hpp"
+#include "server/request_handler.hpp"
+
+namespace troupe {
+
+class service_hooks {
+ public:
+  /// The referenced arguments must outlive this object.
+  service_hooks(service& instance, std::string service_name, const std::shared_ptr<router::channel>& channel,
+                handler_host& host);
+
+  /// Runs `on_start` as a background task. If it fails, that task throws `restart_service`.
+  void start(server::request_handler::start_options options);
+  /// Cancels the background tasks, gives them half of the time until `deadline` to finish, and then runs
+  /// `on_stop`. Logs any failure, and releases `pending` at the end.
+  void stop(time_point deadline, std::shared_ptr<void> pending);
+  /// See `context::set_ready`. Takes effect once `on_start` has returned.
+  void set_ready(bool is_ready, std::string_view reason);
+
+ private:
+  task<> run_start_hook(context& ctx);
+  task<> run_stop_sequence(time_point deadline);
+  task<> end_background_tasks(time_point deadline);
+
+  service& service_;
+  const std::string service_name_;
+  const std::shared_ptr<router::channel>& channel_;
+  handler_host& host_;
+  server::request_handler::start_options options_;
+  bool has_started_ = false;
+  server::readiness_status status_;  // as set by the service
+  std::shared_ptr<void> pending_stop_;
+  task<> stopping_;
+};
+
+}  // namespace troupe

@@ -1,0 +1,61 @@
+// The health of a node's services, as gossip, `/ready` and the admin service report it.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <mutex>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include <troupe/base/ready_state.hpp>
+#include <troupe/base/result.hpp>
+
+namespace troupe::server {
+
+/// Whether a service, or one of its instances, accepts requests.
+struct readiness_status {
+  ready_state state = ready_state::ready;
+  std::string reason;  // may be empty
+
+  /// Returns a phrase such as "not ready: the database is down".
+  std::string describe() const {
+    return std::string(to_string(state)) + (reason.empty() ? "" : ": " + reason);
+  }
+  friend bool operator==(const readiness_status&, const readiness_status&) = default;
+};
+
+struct service_health {
+  readiness_status status;
+  bool stuck = false;  // no running instance is making progress
+  friend bool operator==(const service_health&, const service_health&) = default;
+};
+
+/// The latest health that the supervisor has reported for each service. Thread-safe.
+class service_health_table {
+ public:
+  void set(const std::string& service, service_health health) {
+    const std::lock_guard lock(mutex_);
+    services_[service] = std::move(health);
+  }
+  /// A service without a report is healthy.
+  service_health get(std::string_view service) const {
+    const std::lock_guard lock(mutex_);
+    const auto found = services_.find(service);
+    return found != services_.end() ? found->second : service_health();
+  }
+  /// Fails with `unavailable` and names the service if one is still starting.
+  result<void> check_started() const {
+    const std::lock_guard lock(mutex_);
+    for (const auto& [name, health] : services_)
+      if (health.status.state == ready_state::starting)
+        return error{code::unavailable, "service " + name + " is " + health.status.describe()};
+    return {};
+  }
+
+ private:
+  mutable std::mutex mutex_;
+  std::map<std::string, service_health, std::less<>> services_;
+};
+
+}  // namespace troupe::server

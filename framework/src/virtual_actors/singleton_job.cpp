@@ -1,0 +1,76 @@
+#include "virtual_actors/singleton_job.hpp"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include <troupe/job.troupe.hpp>
+
+#include "api/time_limit.hpp"
+#include "runtime/clock.hpp"
+
+namespace troupe::virtual_actors {
+
+namespace {
+
+struct job_definition {
+  std::string name;
+  schedule timing;
+  job_function work;
+};
+
+class job_actor final : public job::JobService {
+ public:
+  using State = job::JobState;
+
+  job_actor(const actor_key& key, state<State> saved, std::shared_ptr<const job_definition> definition)
+      : state_(saved), job_(std::move(definition)) {
+    // Without this check, a `status` call with another key would start a second copy of the job.
+    if (key.text != job_->name)
+      throw application_error(code::not_found, "the only key of this job is '" + job_->name + "'");
+  }
+
+  task<> on_activate(context&) override {
+    const auto period = to_micros(job_->timing.period);
+    if (state_->getPeriodMicros() == period) co_return;
+    cancel_reminder(reminder_name);  // `on_activate` cannot replace an existing reminder
+    set_reminder(reminder_name, job_->timing);
+    co_await state_.save([&](State::Builder next) { next.setPeriodMicros(period); });
+  }
+
+  task<> on_reminder(context& ctx, const std::string&) override {
+    // This save fails if another owner has saved in the meantime, so no two runs get the same token.
+    co_await state_.save([](State::Builder next) { next.setFencingToken(next.getFencingToken() + 1); });
+    co_await job_->work(ctx, state_->getFencingToken());
+    co_await state_.save([](State::Builder next) { next.setLastSuccessMicros(runtime::wall_micros()); });
+  }
+
+  task<> status(context&, StatusParams::Reader, StatusResults::Builder results) override {
+    results.setState(*state_);
+    co_return;
+  }
+
+ private:
+  static constexpr std::string_view reminder_name = "run";
+
+  state<State> state_;
+  std::shared_ptr<const job_definition> job_;
+};
+
+}  // namespace
+
+job_service make_job_service(const std::string& name, duration period, job_function work,
+                             const job_options& options) {
+  const schedule timing{.delay = std::max<duration>(options.first_delay.value_or(period), 0s),
+                        .period = period};
+  job_service hosted{job_actor::descriptor(),
+                     {.name = "troupe.job." + name},
+                     actor_class::of<job_actor>(std::make_shared<const job_definition>(
+                         job_definition{name, timing, std::move(work)}))};
+  hosted.config.actors.hook_timeout =
+      options.timeout.value_or(std::min<duration>(default_run_timeout(period), 24h));
+  hosted.actors.resident_key = actor_key{name};
+  return hosted;
+}
+
+}  // namespace troupe::virtual_actors
