@@ -129,6 +129,9 @@ struct Welcome {
   features @3 :List(Feature);
   cluster @4 :Text;
   # Lets a client that sent no cluster name learn it. Older releases leave it empty.
+  maxMessageSize @5 :UInt64;
+  # The largest message that the server accepts, in bytes. The client fails a larger request without sending it,
+  # because the server would close the connection. Older releases send 0, which means that the limit is unknown.
 }
 
 struct Rejection {

@@ -382,6 +382,27 @@ TEST_CASE("an oversized message fails its call but not the other calls on the co
   CHECK(held_call_succeeded.get_future().get());
 }
 
+TEST_CASE("a request above the server's size limit fails without being sent and names the limit") {
+  auto server_options = lab::options_of("server");
+  server_options.connections.frames.max_message_size = 128u << 10;
+  const node_pair nodes({}, server_options);
+  std::promise<bool> held_call_succeeded;
+  nodes.bench.hold().then([&](auto reply) { held_call_succeeded.set_value(static_cast<bool>(reply)); });
+  REQUIRE(eventually([&] { return nodes.state->executed == 1; }));
+  for (int i = 0; i < 20; ++i) {  // enough to eject the replica if these calls counted as its failures
+    const auto failure = nodes.bench.bulk([](auto params) { params.initData(1u << 20); }).wait().error();
+    CHECK(failure.code == code::resource_exhausted);
+    CHECK(failure.message ==
+          "the request size is 1.0 MiB, over the limit of 128 KiB (connections.frames.max_message_size) of "
+          "node server; send less data, or raise the limit on that node");
+    CHECK_FALSE(failure.may_have_executed);
+    CHECK(failure.attempts.size() == 1);
+  }
+  CHECK(nodes.bench.bulk([](auto params) { params.initData(120u << 10); }).wait());
+  nodes.state->release = true;
+  CHECK(held_call_succeeded.get_future().get());
+}
+
 TEST_CASE("a response can be read repeatedly without reaching the traversal limit") {
   const node_pair nodes;
   const auto reply = nodes.bench.bulk([](auto params) { params.setBytes(1u << 20); }).wait();

@@ -129,6 +129,7 @@ void connection::read_some() {
 
 void connection::close_on_framing_error(const error& failure) {
   failed_to_open_ = splitter_.is_handshake_pending();
+  had_framing_error_ = true;
   for (const char character : splitter_.error_reply()) output_.push_back(static_cast<std::byte>(character));
   close(failure.message);
 }

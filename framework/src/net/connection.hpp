@@ -121,6 +121,8 @@ class connection final : public watched_fd {
   /// an accepted peer sent invalid bytes instead of a hello. Stays false if the peer closed the connection or
   /// the event loop reported a socket error, even during establishment.
   bool failed_to_open() const { return failed_to_open_; }
+  /// Returns true if the connection was closed because the peer sent an invalid or oversized frame.
+  bool had_framing_error() const { return had_framing_error_; }
   /// Reports whether the connection failed because the peer rejected this node's credentials.
   auth_rejection rejection() const { return transport_->rejection(); }
   /// The address that was dialed, or the source address of an accepted connection.
@@ -185,6 +187,7 @@ class connection final : public watched_fd {
   bool congested_ = false;
   bool is_io_scheduled_ = false;
   bool failed_to_open_ = false;
+  bool had_framing_error_ = false;
   wire::frame_splitter splitter_;
   std::vector<wire::frame> frames_;
   bool peer_accepts_chunks_ = false;

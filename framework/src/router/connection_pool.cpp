@@ -108,7 +108,8 @@ std::optional<connection_pool::established_connection> connection_pool::find(nod
   const auto found = peers_.find(node);
   if (found == peers_.end() || !found->second.is_established || !found->second.connection)
     return std::nullopt;
-  return established_connection{found->second.connection.get(), found->second.features};
+  return established_connection{found->second.connection.get(), found->second.features,
+                                found->second.max_message_size};
 }
 
 std::optional<connection_pool::established_connection> connection_pool::assign(node_id node,
@@ -118,7 +119,8 @@ std::optional<connection_pool::established_connection> connection_pool::assign(n
     return std::nullopt;
   // The router resends a rejected attempt under the same id, so remove the id from any old connection.
   for (auto& old : found->second.draining) old.attempts.erase(attempt);
-  return established_connection{found->second.connection.get(), found->second.features};
+  return established_connection{found->second.connection.get(), found->second.features,
+                                found->second.max_message_size};
 }
 
 net::connection* connection_pool::connection_for(node_id node, attempt_id attempt) {
@@ -245,6 +247,7 @@ void connection_pool::complete_handshake(peer& remote, const wire::message& mess
   remote.is_established = true;
   remote.instance = welcome.from;
   remote.features = features;
+  remote.max_message_size = welcome.max_message_size;
   remote.connection->complete_handshake(features);
   remote.dial_deadline = never;
   remote.renewal = router::link_renewal(context_.connection_limits.max_connection_age,
@@ -320,6 +323,7 @@ result<void> connection_pool::switch_to_replacement(peer& remote, wire::frame we
   remote.draining.push_back(
       {std::exchange(remote.connection, std::move(remote.replacement)), remote.health, attempts});
   remote.instance = negotiated->first.from;
+  remote.max_message_size = negotiated->first.max_message_size;
   remote.health = {.keepalive = net::keep_alive(context_.keepalive, now)};
   remote.renewal = router::link_renewal(context_.connection_limits.max_connection_age,
                                         remaining_validity(*remote.connection), now);

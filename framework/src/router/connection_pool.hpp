@@ -108,7 +108,8 @@ class connection_pool final : public net::connection::owner {
   void disconnect(node_id node, const std::string& reason);
   struct established_connection {
     net::connection* connection;
-    wire::feature_set features;  // negotiated in the handshake
+    wire::feature_set features;      // negotiated in the handshake
+    std::uint64_t max_message_size;  // the peer's limit in bytes, or 0 if it is unknown
   };
   /// Returns the current connection to `node`, or nullopt if its handshake has not completed.
   std::optional<established_connection> find(node_id node);
@@ -161,6 +162,7 @@ class connection_pool final : public net::connection::owner {
     bool is_established = false;
     identity instance;           // the process instance that completed the handshake
     wire::feature_set features;  // negotiated in the handshake
+    std::uint64_t max_message_size = 0;
     time_point dial_deadline = never;
     liveness health;
     router::link_renewal renewal;

@@ -224,7 +224,14 @@ void router_actor::perform(router::send_attempt command, time_point now) {
         now, actions_);
   stamp_request(call, command, target->features, now);
   auto& message = call.envelope().message();
-  switch (target->connection->needs_chunking(wire::message_words(message))
+  const auto words = wire::message_words(message);
+  if (const auto limit = target->max_message_size; limit != 0 && words * sizeof(capnp::word) > limit)
+    return core_.on_request_too_large(
+        command.attempt,
+        "the request size is " + wire::describe_oversize(words, {.max_message_size = limit}) + " of node " +
+            connections_.label_of(command.to).name + "; send less data, or raise the limit on that node",
+        now, actions_);
+  switch (target->connection->needs_chunking(words)
               ? target->connection->send_chunked(message, owned_call, command.attempt.value)
               : target->connection->send(message, net::connection::when_full::reject)) {
     case net::connection::send_result::queued:

@@ -172,6 +172,8 @@ void ingress::on_closed(net::connection& connection, const std::string& reason) 
   if (connection.failed_to_open()) {
     ++counters_.failed_handshakes;
     log_error_("the handshake with " + to_string(peer.address) + " failed: " + reason);
+  } else if (connection.had_framing_error() && peer.session.caller != nullptr) {
+    log_error_("closed the connection from " + peer.session.caller->name + ": " + reason);
   }
   handshakes_.remove(connection.tag, peer.address);
   if (peer.session.caller != nullptr) peers_.remove_connection(peer.usage.name, peer.address);
@@ -343,7 +345,9 @@ result<void> ingress::read_hello(connection_id id, inbound_connection& peer, con
   connection.peer_name = hello->name;
   shared_.log->debug("accepted connection {} from {} at {} with features: {}", id, hello->name,
                      to_string(peer.address), to_string(*features));
-  connection.send(wire::control_frame_builder(wire::make_welcome(local_hello)), when_full::append);
+  auto welcome = wire::make_welcome(local_hello);
+  welcome.max_message_size = shared_.connection_limits.frames.max_message_size;
+  connection.send(wire::control_frame_builder(welcome), when_full::append);
   return {};
 }
 

@@ -88,6 +88,7 @@ result<welcome> read(idl::Welcome::Reader reader) {
   parsed.from = read(reader.getFrom());
   if (!parsed.from.node) return protocol_error("the handshake response has no node id");
   parsed.features = read_features(reader);
+  parsed.max_message_size = reader.getMaxMessageSize();
   return parsed;
 }
 
@@ -150,6 +151,7 @@ result<hello> read_hello(const message& source) {
 
 void write(capnp::MessageBuilder& builder, const welcome& payload) {
   auto fields = builder.initRoot<idl::Frame>().initWelcome();
+  fields.setMaxMessageSize(payload.max_message_size);
   fields.setVersion(payload.version);
   fill(fields.initCluster(size_of(payload.cluster)), payload.cluster);
   fill(fields.initName(size_of(payload.name)), payload.name);

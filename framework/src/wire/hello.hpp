@@ -42,7 +42,8 @@ struct welcome {
   identity from;
   std::string name;
   feature_set features = feature_set::all();
-  std::string cluster;  // Empty if the peer is an older release.
+  std::string cluster;                 // Empty if the peer is an older release.
+  std::uint64_t max_message_size = 0;  // The server's limit in bytes, or 0 if the peer is an older release.
 };
 
 struct rejection {

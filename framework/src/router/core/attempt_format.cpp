@@ -80,6 +80,8 @@ std::string describe_next_step(const attempt_record& record, const attempt_recor
   if (next != nullptr && next->started < record.ended)
     return "hedged on another replica while waiting for a response";
   if (record.code == code::cancelled) return "the response is no longer needed";
+  if (record.outcome == retry::attempt_outcome::never_sent && record.code == code::resource_exhausted)
+    return "not retried: the request is too large";
   if (next == nullptr) return reason_not_to_retry(decision);
   if (record.outcome == retry::attempt_outcome::redirected)
     return next->node == record.node

@@ -53,6 +53,7 @@ class call_manager {
   void cancel(call_id id, time_point now, actions& out);
   void on_response(attempt_id attempt, const attempt_response& response, time_point now, actions& out);
   void on_send_failed(attempt_id attempt, std::string_view reason, time_point now, actions& out);
+  void on_request_too_large(attempt_id attempt, std::string_view reason, time_point now, actions& out);
   void on_probe_response(node_id node, service_ref service, const rpc::load_report& load, time_point now);
 
   // --- Node events ------------------------------------------------------------------------------------

@@ -97,6 +97,17 @@ void call_manager::on_send_failed(attempt_id attempt, std::string_view reason, t
   on_attempt_failed(*call, index, now, out);
 }
 
+void call_manager::on_request_too_large(attempt_id attempt, std::string_view reason, time_point now,
+                                        actions& out) {
+  const auto [call, index] = find_attempt(slab_, attempt);
+  if (call == nullptr) return;
+  call->records[index].outcome = retry::attempt_outcome::never_sent;
+  call->records[index].code = code::resource_exhausted;
+  end_attempt(*call, index, balancing::outcome::cancelled, nullptr, service_of(*call), now);
+  if (call->attempts_in_flight == 0)
+    finish_call(*call, {}, {code::resource_exhausted, std::string(reason)}, now, out);
+}
+
 void call_manager::lose_attempts_on(node_id node, std::string_view reason, time_point now, actions& out) {
   for (std::uint32_t slot = 1; slot < slab_.size(); ++slot) {
     call_state& call = slab_.at(slot);

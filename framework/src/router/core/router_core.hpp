@@ -114,6 +114,12 @@ class router_core {
   void on_send_failed(attempt_id attempt, std::string_view reason, time_point now, actions& out) {
     calls_.on_send_failed(attempt, reason, advance_clock(now), out);
   }
+  /// Reports that a `send_attempt` action was not performed because the request exceeds the replica's message
+  /// size limit. This does not count against the replica. Unless another attempt is in flight, the call fails
+  /// with RESOURCE_EXHAUSTED and the message `reason`.
+  void on_request_too_large(attempt_id attempt, std::string_view reason, time_point now, actions& out) {
+    calls_.on_request_too_large(attempt, reason, advance_clock(now), out);
+  }
 
   /// Returns the latest time that was passed to any method.
   time_point now() const { return clock_; }
