@@ -1,6 +1,8 @@
 // Tests that text from another node cannot inject terminal escape sequences or forge log lines.
 #include "base/escape.hpp"
 
+#include <string>
+
 #include <doctest/doctest.h>
 
 using namespace troupe;
@@ -22,4 +24,11 @@ TEST_CASE("newlines and tabs and non-ASCII letters are not escaped") {
 TEST_CASE("continuation lines are indented so that they cannot pass for log entries") {
   CHECK(escape_log_entry("refused:\n2026-01-01 info all is well") ==
         "refused:\n    2026-01-01 info all is well");
+}
+
+TEST_CASE("a summarized message is one bounded line of valid UTF-8") {
+  CHECK(summarize_message("no such cart") == "no such cart");
+  CHECK(summarize_message("one\ntwo\x1b") == "one\\ntwo\\x1b");
+  CHECK(summarize_message(std::string(512, 'a')) == std::string(512, 'a'));
+  CHECK(summarize_message(std::string(511, 'a') + "\xc3\xa9") == std::string(511, 'a') + "...");
 }

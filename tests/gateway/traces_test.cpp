@@ -81,7 +81,7 @@ TEST_CASE_FIXTURE(tracing_fixture, "a failed call is exported even if its trace 
   const auto exported = wait_for_spans(2);
   for (const auto& span : exported) {
     CHECK(span.at("status").at("code") == 2);
-    CHECK(span.at("status").at("message") == "NOT_FOUND");
+    CHECK(span.at("status").at("message") == "NOT_FOUND: no such cart");
   }
   CHECK(exported[0].at("traceId") == exported[1].at("traceId"));
 }

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "admin_json.hpp"
+#include "base/escape.hpp"
 #include "connection.hpp"
 #include "fan_out.hpp"
 #include "output.hpp"
@@ -109,6 +110,8 @@ class call_tree {
                   format_micros(traced.call.getChainAgeMicros()),
                   format_micros(traced.call.getElapsedMicros()), wire::text_of(traced.call.getCode()),
                   wire::text_of(traced.call.getRecordReason())});
+    if (const auto message = wire::view_of(traced.call.getMessage()); !message.empty())
+      rows.add_row({indent + "  error", "", "", "", summarize_message(message)});
     for (const auto attempt : traced.call.getAttempts()) {
       rows.add_row({indent + "  at " + wire::text_of(attempt.getNode()),
                     format_micros(traced.call.getChainAgeMicros() + attempt.getStartedMicros()),

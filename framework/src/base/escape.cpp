@@ -51,4 +51,12 @@ std::string escape_json_control_characters(std::string_view text) {
 }
 std::string escape_log_entry(std::string_view text) { return escape_string(text, "\n    "); }
 
+std::string summarize_message(std::string_view text) {
+  constexpr std::size_t max_bytes = 512;
+  if (text.size() <= max_bytes) return escape_string(text, "\\n");
+  auto size = max_bytes;
+  while (size > 0 && (static_cast<unsigned char>(text[size]) & 0xc0) == 0x80) --size;  // keeps UTF-8 valid
+  return escape_string(text.substr(0, size), "\\n") + "...";
+}
+
 }  // namespace troupe

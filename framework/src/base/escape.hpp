@@ -19,4 +19,8 @@ std::string escape_json_control_characters(std::string_view text);
 /// forge a separate log entry.
 std::string escape_log_entry(std::string_view text);
 
+/// Returns an error message in the form in which call records and spans keep it: on one line, with control
+/// characters escaped, and cut off with "..." after 512 bytes of `text`.
+std::string summarize_message(std::string_view text);
+
 }  // namespace troupe

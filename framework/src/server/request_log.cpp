@@ -2,6 +2,8 @@
 
 #include <troupe/detail/wire/call.hpp>
 
+#include "base/escape.hpp"
+
 namespace troupe::server {
 
 void request_log::on_request_completed(incoming_request& request, std::string_view service, code status) {
@@ -16,6 +18,8 @@ void request_log::on_request_completed(incoming_request& request, std::string_vi
   entry.completed = request.completed();
   entry.timings = request.timings();
   entry.code = status;
+  const auto failure = status != code::ok ? request.reply().failed() : std::nullopt;
+  entry.message = failure ? summarize_message(failure->message) : std::string();
   entry.sequence = ++last_sequence_;
 }
 

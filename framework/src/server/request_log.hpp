@@ -36,6 +36,7 @@ struct served_request {
   time_point completed{};
   rpc::time_spent timings;
   troupe::code code = troupe::code::ok;
+  std::string message;         // The error message, shortened and escaped. Empty if the request succeeded.
   std::uint64_t sequence = 0;  // Numbered from 1, in order of completion.
 };
 

@@ -70,6 +70,17 @@ TEST_CASE("a failed call is recorded with its error and the reason why it was no
   CHECK(recorded_call(fixture, parked).attempts().empty());
 }
 
+TEST_CASE("a handler's error message is recorded in a bounded and escaped form") {
+  router_fixture fixture;
+  fixture.connect_nodes(1);
+  const auto call = fixture.start_call();
+  const auto message = "no\ncart" + std::string(10'000, '!');
+  fixture.core.on_response(fixture.last<send_attempt>().attempt,
+                           {retry::attempt_outcome::responded, code::not_found, message}, fixture.now,
+                           fixture.out);
+  CHECK(recorded_call(fixture, call).message == "no\\ncart" + std::string(505, '!') + "...");
+}
+
 TEST_CASE("the record of a call distinguishes a hedge from a retry") {
   router_fixture fixture;
   fixture.connect_nodes(2);

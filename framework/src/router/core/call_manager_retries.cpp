@@ -2,6 +2,7 @@
 // it.
 #include <algorithm>
 
+#include "base/escape.hpp"
 #include "router/core/attempt.hpp"
 #include "router/core/call_manager.hpp"
 #include "router/core/owner_routing.hpp"
@@ -75,7 +76,8 @@ void call_manager::on_response(attempt_id attempt, const attempt_response& respo
   end_attempt(*call, index, classify_response(effective), effective.load, service, now);
   if (record.outcome == retry::attempt_outcome::responded) {
     if (call->has_owner) service.owners->set_owner(*call->spec.affinity, record.node);
-    return finish_call(*call, attempt, {}, now, out);
+    if (record.code == code::ok) return finish_call(*call, attempt, {}, now, out);
+    return finish_call(*call, attempt, {record.code, summarize_message(response.message)}, now, out);
   }
   record.note = effective.message;
   if (call->has_owner && is_temporarily_unavailable(record))

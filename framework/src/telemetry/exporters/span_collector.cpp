@@ -72,7 +72,7 @@ void add_call(std::vector<span>& spans, const router::recent_call& call, const i
   call_span.attributes.insert(call_span.attributes.end(),
                               {{"troupe.call_id", call_name(caller, call.id)},
                                {"troupe.record_reason", std::string(to_string(call.record_reason))}});
-  if (!call.message.empty()) call_span.error_message = call.message;
+  if (!call.message.empty()) call_span.error_message += ": " + call.message;
   const auto attempts = call.attempts();
   if (attempts.size() == 1) {
     call_span.id = rpc::span_of(attempts[0].id, caller);
@@ -100,6 +100,7 @@ void add_request(std::vector<span>& spans, const server::served_request& request
   const auto* const method = interface != nullptr ? interface->find_by_number(request.method) : nullptr;
   auto server_span =
       make_span(request.service, method != nullptr ? std::string(method->name) : "?", request.code);
+  if (!request.message.empty()) server_span.error_message += ": " + request.message;
   server_span.trace = request.trace;
   server_span.id = rpc::server_span_of(request.trace.span);
   server_span.span_kind = span::kind::server;

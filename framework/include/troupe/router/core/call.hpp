@@ -106,7 +106,7 @@ struct attempt_response {
   /// Only the values `responded`, `rejected` and `redirected` are valid here.
   retry::attempt_outcome outcome = retry::attempt_outcome::responded;
   troupe::code code = troupe::code::ok;  // the handler's status, or the status of the rejection
-  std::string_view message;              // the reason for a rejection
+  std::string_view message;              // the handler's error message, or the reason for a rejection
   const rpc::load_report* load = nullptr;
   rpc::retry_advice advice = rpc::retry_advice::may_retry;  // set by a rejection
   node_id from{};   // the responding node, which must be the attempt's node; 0 disables that check

@@ -53,7 +53,7 @@ struct recent_call {
   duration elapsed{0};
   duration timeout{0};
   troupe::code code = code::ok;  // the status of the response or of the failure
-  std::string message;           // the error message, if the call failed without a response
+  std::string message;           // the error message; a handler's message is shortened and escaped
   std::string resumption;        // describes the stream that this call resumed; empty if there was none
   reason record_reason = reason::sampled;
   std::uint64_t sequence = 0;  // increases in the order in which calls end
