@@ -137,3 +137,12 @@ interface Stream @0xdb8741535e6fd749 (Item) {}
 # struct, Text, Data or a list. The other results of the method are sent before the first item, as the head of the
 # stream. The method's timeout limits the time until the head arrives, not the lifetime of the stream.
 # See framework/docs/guides/streaming.md.
+
+interface Error @0xc35d7a91e4b2f608 (Details) {}
+# A marker type that declares a method's typed error: a struct that a handler can attach to a status code and message.
+# It is never implemented.
+#
+#   book @0 (rider :Text) -> (driver :Text, error :Troupe.Error(BookingError));
+#
+# It must be a direct result of a method, and that result must be named `error`. `Details` is a non-generic struct.
+# See framework/docs/guides/error-handling.md.

@@ -273,6 +273,11 @@ struct Failure {
   owner @6 :UInt64;
   # If a request for a virtual actor was not executed, the id of the node that owns the actor's key. This can be the
   # responding node itself, if it is about to take over the key. `redirected` is also set.
+  detailsType @7 :UInt64;
+  # The Cap'n Proto id of the struct in `details`, or 0 if the failure has no details.
+  details @8 :Data;
+  # The method's typed error (`Troupe.Error` in annotations.capnp), as a separate message in the standard stream
+  # framing. The receiver drops details that are malformed or larger than 64 KiB, and keeps the rest of the failure.
 }
 
 struct LoadQuery {

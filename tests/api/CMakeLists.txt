@@ -11,6 +11,7 @@ troupe_add_test(api
     await_state_test.cpp
     stream_test.cpp
     task_test.cpp
+    typed_error_test.cpp
     upload_test.cpp
     waits_test.cpp
     when_all_test.cpp
@@ -18,5 +19,5 @@ troupe_add_test(api
   SECONDS 120)
 include(annotation_combinations.cmake)
 write_annotation_combinations("${CMAKE_CURRENT_BINARY_DIR}/combinations.capnp")
-troupe_add_idl(troupe_test_api feed.capnp grown.capnp lab.capnp odd_names.capnp ring.capnp store.capnp waits.capnp
+troupe_add_idl(troupe_test_api booking.capnp feed.capnp grown.capnp lab.capnp odd_names.capnp ring.capnp store.capnp waits.capnp
   "${CMAKE_CURRENT_BINARY_DIR}/combinations.capnp")

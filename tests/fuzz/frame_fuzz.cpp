@@ -152,6 +152,11 @@ void check_reply(const wire::message& message) {
     wire::reply_envelope copy;
     copy.fail(*reply->failed);
     consume(reply->failed->message);
+    if (const auto details = wire::details_of(*reply->failed)) {
+      expect(details.bytes().size() <= error_details::max_bytes, "error details are within their size limit");
+      expect(details.content().targetSize().wordCount * sizeof(capnp::word) <= details.bytes().size(),
+             "error details are no larger than their encoding");
+    }
   } else {
     const auto results = reply->results;
     consume(results.targetSize().wordCount);

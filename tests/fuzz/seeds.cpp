@@ -92,7 +92,11 @@ bytes reply_frame() {
 
 bytes failure_frame() {
   wire::reply_envelope reply;
-  reply.fail({code::unavailable, wire::execution_status::rejected, rpc::retry_advice::may_retry, "not now"});
+  const auto details = error_details::make<wire::idl::Entry>([](auto entry) { entry.setKey("reason"); });
+  reply.fail({.code = code::unavailable,
+              .message = "not now",
+              .details_type = details.type_id(),
+              .details = details.bytes()});
   return frame_of(reply.message());
 }
 

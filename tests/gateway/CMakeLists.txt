@@ -13,9 +13,10 @@ troupe_add_test(gateway
     partial_messages_test.cpp
     http/reply_test.cpp
     http/request_test.cpp
+    http/typed_error_test.cpp
     rpc_test.cpp
     streams_test.cpp
     traces_test.cpp
   LINKS troupe_static_gateway nlohmann_json::nlohmann_json OpenSSL::SSL
   SECONDS 120)
-troupe_add_idl(troupe_test_gateway ../reflection/desk.capnp ../api/lab.capnp ../api/store.capnp)
+troupe_add_idl(troupe_test_gateway ../reflection/desk.capnp ../api/booking.capnp ../api/lab.capnp ../api/store.capnp)

@@ -10,13 +10,19 @@ interface Accounts $Troupe.service("billing.Accounts") $Troupe.idempotency(readO
   verify @1 () -> ();
   parse @2 (amount :Text) -> (cents :Int64);
 
-  quote @3 (cents :Int64) -> (result :Quote);
-  struct Quote {
-    union {
-      feeCents @0 :Int64;
-      missingCents @1 :Int64;  # the account has insufficient funds
-    }
+  withdraw @3 (account :Text, cents :Int64) -> (balance :Int64, error :Troupe.Error(WithdrawError))
+      $Troupe.idempotency(none);
+}
+
+struct WithdrawError {
+  union {
+    missingCents @0 :Int64;  # the account has insufficient funds
+    frozen @1 :Void;
   }
+}
+
+interface Wallet $Troupe.service("billing.Wallet") $Troupe.virtualActor {
+  pay @0 (account :Text $Troupe.affinityKey, cents :Int64) -> (error :Troupe.Error(WithdrawError));
 }
 
 interface Statements $Troupe.service("billing.Statements") $Troupe.idempotency(readOnly) {

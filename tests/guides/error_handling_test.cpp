@@ -44,6 +44,15 @@ class accounts_service final : public AccountsService {
     co_return;
   }
 
+  troupe::task<> withdraw(troupe::context& ctx, WithdrawParams::Reader params,
+                          WithdrawResults::Builder results) override {
+    std::int64_t& cents = balances_.at(params.getAccount().cStr());
+    if (params.getCents() > cents)
+      co_return ctx.fail(results, troupe::code::failed_precondition, "insufficient funds",
+                         [&](auto error) { error.setMissingCents(params.getCents() - cents); });
+    results.setBalance(cents -= params.getCents());
+  }
+
  private:
   bool is_consistent() const { return balances_.empty(); }
 
@@ -64,6 +73,40 @@ class statements_service final : public StatementsService {
  private:
   troupe::client<Accounts> accounts_;
 };
+
+class wallet_actor final : public WalletService {
+ public:
+  wallet_actor(const troupe::actor_key&, troupe::client<Accounts> accounts)
+      : accounts_(std::move(accounts)) {}
+
+  troupe::task<> pay(troupe::context& ctx, PayParams::Reader params, PayResults::Builder) override {
+    const auto reply = co_await accounts_.withdraw(ctx, params.getAccount(), params.getCents());
+    if (!reply) co_return ctx.fail(reply.error());
+  }
+
+ private:
+  troupe::client<Accounts> accounts_;
+};
+
+void print_withdrawal(const troupe::client<Accounts>& accounts, std::int64_t cents, std::ostream& out) {
+  const auto reply = accounts.withdraw("ann", cents).wait();
+  if (reply)
+    out << reply->getBalance() << " cents left\n";
+  else if (const auto details = reply.error_details(); details && details->isMissingCents())
+    out << details->getMissingCents() << " cents short\n";
+  else
+    out << reply.error().explain() << '\n';
+}
+
+void print_payment(const troupe::client<Wallet>& wallet, std::int64_t cents, std::ostream& out) {
+  const auto reply = wallet.pay("ann", cents).wait();
+  try {
+    (void)reply.value();
+  } catch (const troupe::call_failed& failure) {
+    const auto details = failure.error().details.as<WithdrawError>();
+    if (details && details->isMissingCents()) out << details->getMissingCents() << " cents short\n";
+  }
+}
 
 void print_balance(const troupe::client<Accounts>& accounts, const std::string& account, std::ostream& out) {
   const auto reply = accounts.balance(account).wait();
@@ -87,6 +130,18 @@ TEST_CASE("error handling: a handler's error reaches the caller, also through an
     const auto failure = statements.total("bob").wait().error();
     sim.check(failure.describe() == "NOT_FOUND: unknown account bob", "code and message propagate");
     sim.check(failure.may_have_executed, "an error from a handler counts as executed");
+  }));
+}
+
+TEST_CASE("error handling: a typed error reaches the caller, also through a virtual actor") {
+  CHECK(troupe::testing::simulate(1, [](simulation& sim) {
+    const auto accounts = sim.host<accounts_service>(1, &sim.make_fixture<int>(0));
+    const auto wallet = sim.host<wallet_actor>(1, troupe::testing::client_of<Accounts>);
+    std::ostringstream out;
+    print_withdrawal(accounts, 50, out);
+    print_withdrawal(accounts, 300, out);
+    print_payment(wallet, 500, out);
+    sim.check(out.str() == "200 cents left\n100 cents short\n300 cents short\n", "the details arrive");
   }));
 }
 

@@ -3,6 +3,7 @@ troupe_add_test(wire
     annotations_test.cpp
     call_test.cpp
     chunks_test.cpp
+    error_details_test.cpp
     features_test.cpp
     frame_test.cpp
     hello_test.cpp

@@ -67,6 +67,7 @@ TEST_CASE("the known annotations match those declared in idl/troupe/annotations.
     CHECK(declared[std::string(trait.name)] == trait.annotation);
   CHECK(declared.size() == others.size() + rpc::declared_traits().size());
   CHECK(capnp::typeId<annotations::Stream<>>() == stream_id);
+  CHECK(capnp::typeId<annotations::Error<>>() == error_id);
   CHECK(static_cast<int>(annotations::Idempotency::READ_ONLY) ==
         static_cast<int>(rpc::idempotency::read_only));
   CHECK(static_cast<int>(annotations::Criticality::CRITICAL) == static_cast<int>(rpc::criticality::critical));

@@ -4,6 +4,7 @@ troupe_add_tool(capnpc-troupe
   SOURCES
     capabilities.cpp
     emit.cpp
+    error_type.cpp
     main.cpp
     model.cpp
     names.cpp

@@ -225,6 +225,7 @@ $traits$       return traits;
   if (!method.affinity.empty()) text += expand(",\n     .affinity = $base$_$title$_affinity", variables);
   if (service.is_virtual()) text += expand(",\n     .key = $base$_$title$_key", variables);
   if (!method.position.empty()) text += expand(",\n     .resume = $base$_$title$_resume", variables);
+  if (method.error_type != 0) text += ",\n     .error_type = " + hex(method.error_type);
   if (!method.allow.empty()) text += ",\n     .allow = \"" + method.allow + "\"";
   return text + "},\n";
 }

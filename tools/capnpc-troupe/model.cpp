@@ -10,6 +10,7 @@
 
 #include "base/name_validation.hpp"
 #include "capabilities.hpp"
+#include "error_type.hpp"
 #include "names.hpp"
 #include "rpc/annotation_table.hpp"
 #include "security/authorization/authorization_policy.hpp"
@@ -267,6 +268,10 @@ class schema_reader {
     parsed.param_item = read_stream(
         names_.node(proto.getParamStructType()), [&decl](const char* field) { return decl.parameter(field); },
         decl.file);
+    parsed.error_type = read_error_type(names_.node(proto.getResultStructType()), names_, capabilities_,
+                                        [&](const char* field, const std::string& problem) {
+                                          report(decl.file, decl.result(field), problem);
+                                        });
     read_positions(proto, decl, parsed);
     read_overloads(names_.node(proto.getParamStructType()), parsed);
     read_affinity(proto, decl, parsed);
@@ -337,7 +342,8 @@ class schema_reader {
     for (const auto field : params.getStruct().getFields())
       if (!is_stream(field)) check_capabilities(field, decl.file, decl.parameter(field.getName().cStr()));
     for (const auto field : results.getStruct().getFields())
-      if (!is_stream(field)) check_capabilities(field, decl.file, decl.result(field.getName().cStr()));
+      if (!is_stream(field) && !is_error(field))
+        check_capabilities(field, decl.file, decl.result(field.getName().cStr()));
     return is_supported;
   }
 
@@ -349,7 +355,7 @@ class schema_reader {
       if (!is_stream(field)) continue;
       const auto location = locate(field.getName().cStr());
       if (!item.empty()) report(file, location, "a method can have only one stream in each direction");
-      const auto type = stream_type_argument(field);
+      const auto type = marker_argument(field);
       item = type ? item_type(names_, *type) : "";
       if (!item.empty()) {
         check_items(*type, file, location);
@@ -386,7 +392,7 @@ class schema_reader {
     if (positions.size() != 1)
       return reject("exactly one field of " + names_.path(*item) + " must have $Troupe.position; found " +
                     std::to_string(positions.size()));
-    if (!have_same_key_type(resume.front(), positions.front()))
+    if (!have_same_key_type(names_, resume.front(), positions.front()))
       return reject("the parameter and " + names_.path(*item) + "." + positions.front().getName().cStr() +
                     " must have the same type: an integer, enum, Text or Data");
     target.resume_after = title_case(member_name(resume.front()));
@@ -396,17 +402,10 @@ class schema_reader {
   std::optional<std::uint64_t> item_struct_of(schema::Method::Reader proto) const {
     for (const auto field : names_.node(proto.getResultStructType()).getStruct().getFields()) {
       if (!is_stream(field)) continue;
-      if (const auto type = stream_type_argument(field); type && type->isStruct())
+      if (const auto type = marker_argument(field); type && type->isStruct())
         return type->getStruct().getTypeId();
     }
     return std::nullopt;
-  }
-
-  bool have_same_key_type(schema::Field::Reader left, schema::Field::Reader right) const {
-    if (!left.isSlot() || !right.isSlot()) return false;
-    const auto type = left.getSlot().getType();
-    return can_be_key(type) &&
-           argument_type(names_, type) == argument_type(names_, right.getSlot().getType());
   }
 
   void check_items(schema::Type::Reader type, std::uint64_t file, const std::string& location) {

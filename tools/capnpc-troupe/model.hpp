@@ -31,10 +31,11 @@ struct method {
   std::string title;     // The prefix of its struct names, such as "Delete" in `DeleteParams`.
   std::uint64_t interface_id = 0;
   std::uint16_t ordinal = 0;
-  std::string params;       // The parameters' C++ type, such as "::shop::Cart::DeleteParams".
-  std::string results;      // The C++ type, such as "::shop::Cart::DeleteResults".
-  std::string result_item;  // The C++ item type of the result stream; empty if it has none.
-  std::string param_item;   // The C++ item type of the parameter stream; empty if it has none.
+  std::string params;            // The parameters' C++ type, such as "::shop::Cart::DeleteParams".
+  std::string results;           // The C++ type, such as "::shop::Cart::DeleteResults".
+  std::string result_item;       // The C++ item type of the result stream; empty if it has none.
+  std::string param_item;        // The C++ item type of the parameter stream; empty if it has none.
+  std::uint64_t error_type = 0;  // The id of the `Troupe.Error` struct; 0 if it has none.
   /// The argument lists of the overloads that take plain values, shortest first. Trailing parameters that
   /// have a default value may be omitted.
   std::vector<std::vector<argument>> overloads;

@@ -104,12 +104,20 @@ std::string item_type(const node_names& names, schema::Type::Reader type) {
   }
 }
 
-bool is_stream(schema::Field::Reader field) {
-  return field.isSlot() && field.getSlot().getType().isInterface() &&
-         field.getSlot().getType().getInterface().getTypeId() == wire::stream_id;
+bool have_same_key_type(const node_names& names, schema::Field::Reader left, schema::Field::Reader right) {
+  if (!left.isSlot() || !right.isSlot()) return false;
+  const auto type = left.getSlot().getType();
+  return can_be_key(type) && argument_type(names, type) == argument_type(names, right.getSlot().getType());
 }
 
-std::optional<schema::Type::Reader> stream_type_argument(schema::Field::Reader field) {
+bool is_marker(schema::Field::Reader field, std::uint64_t marker_id) {
+  return field.isSlot() && field.getSlot().getType().isInterface() &&
+         field.getSlot().getType().getInterface().getTypeId() == marker_id;
+}
+
+bool is_stream(schema::Field::Reader field) { return is_marker(field, wire::stream_id); }
+
+std::optional<schema::Type::Reader> marker_argument(schema::Field::Reader field) {
   const auto scopes = field.getSlot().getType().getInterface().getBrand().getScopes();
   const bool has_argument = scopes.size() == 1 && scopes[0].isBind() && scopes[0].getBind()[0].isType();
   return has_argument ? std::optional(scopes[0].getBind()[0].getType()) : std::nullopt;

@@ -1,6 +1,7 @@
 // Maps schema types to the C++ types of generated code, and decides which types can be keys or stream items.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -24,11 +25,17 @@ std::string argument_type(const node_names& names, schema::Type::Reader type);
 /// an empty string if the type cannot be streamed.
 std::string item_type(const node_names& names, schema::Type::Reader type);
 
+/// Returns true if both fields have the same type, and `can_be_key` accepts it.
+bool have_same_key_type(const node_names& names, schema::Field::Reader left, schema::Field::Reader right);
+
+/// Returns true if the field's type is the marker interface with this id, such as `wire::stream_id`.
+bool is_marker(schema::Field::Reader field, std::uint64_t marker_id);
+
 /// Returns true if the field has the type `Troupe.Stream`.
 bool is_stream(schema::Field::Reader field);
 
-/// Returns the `T` of a `Stream(T)` field, or nullopt if the type argument is missing. REQUIRES:
-/// `is_stream(field)`.
-std::optional<schema::Type::Reader> stream_type_argument(schema::Field::Reader field);
+/// Returns the `T` of a `Stream(T)` or `Error(T)` field, or nullopt if the type argument is missing.
+/// REQUIRES: the field's type is an interface.
+std::optional<schema::Type::Reader> marker_argument(schema::Field::Reader field);
 
 }  // namespace troupe::capnpc

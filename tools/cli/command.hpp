@@ -6,12 +6,14 @@
 #include <optional>
 #include <stdexcept>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <CLI/CLI.hpp>
 
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
+#include <troupe/reflection/json.hpp>
 #include <troupe/router/call_error.hpp>
 
 namespace troupe::command {
@@ -32,19 +34,27 @@ class command_error : public std::runtime_error {
   command_error(exit_code code, const std::string& message) : std::runtime_error(message), code_(code) {}
   command_error(exit_code code, const std::string& message, troupe::code status)
       : std::runtime_error(message), code_(code), status_(status) {}
-  /// Reports a failed call. The message is the call's full explanation, including its attempts.
-  command_error(exit_code code, const call_error& cause)
-      : std::runtime_error(cause.explain()), code_(code), status_(cause.code), cause_(cause) {}
+  /// Reports a failed call. The message is the call's full explanation, including its attempts and its
+  /// typed error, `details`.
+  command_error(exit_code code, const call_error& cause, std::optional<reflection::json_details> details = {})
+      : std::runtime_error(cause.explain() +
+                           (details ? "\n  details: " + details->type + " " + details->fields : "")),
+        code_(code),
+        status_(cause.code),
+        cause_(cause),
+        details_(std::move(details)) {}
 
   exit_code code() const { return code_; }
   /// Returns the status code of the failed operation, if it had one.
   std::optional<troupe::code> status() const { return status_; }
   const std::optional<call_error>& cause() const { return cause_; }
+  const std::optional<reflection::json_details>& details() const { return details_; }
 
  private:
   exit_code code_;
   std::optional<troupe::code> status_;
   std::optional<call_error> cause_;
+  std::optional<reflection::json_details> details_;
 };
 
 /// Returns the value of `outcome`, or throws `command_error`. The exit code is `exit_not_found` for a

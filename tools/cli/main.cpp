@@ -48,7 +48,8 @@ nlohmann::ordered_json command_error_json(const command_error& failure) {
                                   : failure.code() == exit_not_found ? troupe::code::not_found
                                                                      : troupe::code::unknown,
                                   failure.what()};
-  const auto http_error = failure.cause() ? error_reply(*failure.cause()) : error_reply(local_error);
+  const auto http_error =
+      failure.cause() ? error_reply(*failure.cause(), failure.details()) : error_reply(local_error);
   return {{"error", nlohmann::ordered_json::parse(http_error.body)}, {"exitCode", failure.code()}};
 }
 

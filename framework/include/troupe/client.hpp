@@ -28,6 +28,7 @@
 
 #include <troupe/application_error.hpp>
 #include <troupe/context.hpp>
+#include <troupe/detail/api/declared_error.hpp>
 #include <troupe/detail/router/channel.hpp>
 #include <troupe/detail/router/incoming_stream.hpp>
 #include <troupe/detail/router/outgoing_call.hpp>
@@ -43,6 +44,12 @@ namespace internal {
 [[noreturn]] void throw_no_results(const router::call_ptr& call);
 /// Returns the error of `call`. Throws `bad_result_access` if the call succeeded or is null.
 const call_error& error_of(const router::call_ptr& call);
+/// Returns the typed error of `call`, which may be null, if it has the type that `Results` declares.
+template <class Results>
+std::optional<typename declared_error<Results>::Reader> details_of(const router::call_ptr& call) {
+  if (!call || !call->failure()) return std::nullopt;
+  return call->failure()->details.as<declared_error<Results>>();
+}
 /// Throws `std::logic_error` because `object`, such as "a stream", was used after it was moved from.
 [[noreturn]] void throw_moved_from(const char* object);
 }  // namespace internal
@@ -99,6 +106,12 @@ class [[nodiscard]] response {
   /// Returns the reason for the failure. Throws `bad_result_access` if the call succeeded.
   const call_error& error() const& { return internal::error_of(call_); }
   call_error error() const&& { return internal::error_of(call_); }
+  /// Returns an optional reader of the typed error that the method declares with `Troupe.Error`. It is empty
+  /// if the call succeeded or failed without that error, as on a timeout. This object owns the data.
+  auto error_details() const& requires internal::declares_error<Results> {
+    return internal::details_of<Results>(call_);
+  }
+  void error_details() const&& = delete;
 
  private:
   router::call_ptr call_;

@@ -24,6 +24,7 @@
 #include <troupe/base/time.hpp>
 #include <troupe/detail/api/activation_context.hpp>
 #include <troupe/detail/api/await_state.hpp>
+#include <troupe/detail/api/declared_error.hpp>
 #include <troupe/detail/router/channel.hpp>
 #include <troupe/detail/runtime/logger.hpp>
 #include <troupe/detail/runtime/run_queue.hpp>
@@ -121,9 +122,26 @@ class context {
   void fail(code code, std::string_view message);
   void fail(const error& failure) { fail(failure.code, failure.message); }
   /// Fails the request with the error of a downstream call, including whether that error advises against a
-  /// retry. This is a template so that `fail({code, message})` unambiguously selects the `error` overload.
+  /// retry. Its typed details are passed on only if this method declares the same error type.
+  /// This is a template so that `fail({code, message})` unambiguously selects the `error` overload.
   template <std::same_as<call_error> CallError>
   void fail(const CallError& failure) {
+    fail_with_advice(failure);
+  }
+  /// Fails the request with the typed error that the method declares with `Troupe.Error`. `results` is the
+  /// handler's argument, which selects the type, and `build` is called with the error's `Builder`. Throws
+  /// `std::length_error` if the error exceeds `error_details::max_bytes`.
+  ///
+  ///   co_return ctx.fail(results, code::not_found, "no driver", [](auto error) { error.setWait(30); });
+  template <class ResultsBuilder, class Build>
+  requires internal::declares_error<typename ResultsBuilder::Builds>
+  void fail([[maybe_unused]] const ResultsBuilder& results, code code, std::string_view message,
+            Build&& build) {
+    using details_type = internal::declared_error<typename ResultsBuilder::Builds>;
+    call_error failure;
+    failure.code = code;
+    failure.message = message;
+    failure.details = error_details::make<details_type>(std::forward<Build>(build));
     fail_with_advice(failure);
   }
 

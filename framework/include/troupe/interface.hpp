@@ -34,6 +34,8 @@ struct method_descriptor {
   /// Updates `params` so that a new call resumes the stream after `item`. Null if the stream is not
   /// resumable.
   void (*resume)(capnp::AnyPointer::Builder params, capnp::AnyPointer::Reader item) = nullptr;
+  /// The Cap'n Proto id of the struct that the method declares with `Troupe.Error`, or 0 if it declares none.
+  std::uint64_t error_type = 0;
   /// The principals that may call the method, from `$Troupe.allow`; see framework/docs/guides/security.md.
   std::string_view allow;
 };

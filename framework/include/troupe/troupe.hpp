@@ -48,6 +48,7 @@
 #include <troupe/stream_response.hpp>
 #include <troupe/timer.hpp>
 #include <troupe/upload.hpp>
+#include <troupe/wire/error_details.hpp>
 
 // Virtual actors: keys, persistent state, timers and stores.
 #include <troupe/actor_key.hpp>

@@ -241,6 +241,11 @@ class [[nodiscard]] upload : public outgoing_stream<Sent> {
   explicit operator bool() const { return call_ && !call_->failure(); }
   /// Returns the reason why the call failed to start. Throws `bad_result_access` if it did not fail.
   const call_error& error() const& { return internal::error_of(call_); }
+  /// Returns the typed error with which the call failed to start, like `response::error_details`.
+  auto error_details() const& requires internal::declares_error<Results> {
+    return internal::details_of<Results>(call_);
+  }
+  void error_details() const&& = delete;
 
   /// Closes the stream and returns the service's response, which you receive with `co_await`, `wait()` or
   /// `then()`. Throws `std::logic_error` if called twice.

@@ -148,7 +148,10 @@ void context::fail(code code, std::string_view message) {
 
 void context::fail_with_advice(const call_error& failure) {
   if (!request_) throw call_failed(failure);
-  request_->fail(failure.code, failure.message, server::incoming_request::executed::yes, failure.advice);
+  // Details of another type belong to a downstream service, and are not part of this method's contract.
+  const bool is_declared = failure.details.type_id() == host_.error_type_of(*request_);
+  request_->fail(failure.code, failure.message, server::incoming_request::executed::yes, failure.advice,
+                 is_declared ? failure.details : error_details());
 }
 
 capnp::AnyPointer::Builder context::results_builder() {

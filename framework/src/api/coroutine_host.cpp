@@ -52,6 +52,11 @@ const method_descriptor* coroutine_host::find_method(const server::incoming_requ
   return service_->interface().find(request.method().interface_id, request.method().ordinal);
 }
 
+std::uint64_t coroutine_host::error_type_of(const server::incoming_request& request) const {
+  const auto* const method = find_method(request);
+  return method != nullptr ? method->error_type : 0;
+}
+
 bool coroutine_host::is_read_only(const server::incoming_request& request) const {
   const auto* const method = find_method(request);
   return method != nullptr && method->traits.idempotency == rpc::idempotency::read_only;

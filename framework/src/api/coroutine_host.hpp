@@ -58,6 +58,7 @@ class coroutine_host final : public server::request_handler, private handler_hos
   service_hooks* hooks() override { return &hooks_; }
   spdlog::logger& log() override { return *log_; }
   bool is_read_only(const server::incoming_request& request) const override;
+  std::uint64_t error_type_of(const server::incoming_request& request) const override;
   const method_descriptor* find_method(const server::incoming_request& request) const;
   /// Logs the current exception, which `source` threw, or rethrows it if it is a `restart_service`.
   void log_exception(const std::string& source);

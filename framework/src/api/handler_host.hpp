@@ -1,6 +1,8 @@
 // The operations that a request's `context` needs from the object that runs the service's handlers.
 #pragma once
 
+#include <cstdint>
+
 #include <troupe/detail/runtime/logger.hpp>
 
 #include "server/incoming_request.hpp"
@@ -20,6 +22,8 @@ class handler_host {
   virtual spdlog::logger& log() = 0;
   /// Returns true if the request's method is declared `readOnly`.
   virtual bool is_read_only(const server::incoming_request& request) const = 0;
+  /// Returns the id of the error type that the request's method declares, or 0 if it declares none.
+  virtual std::uint64_t error_type_of(const server::incoming_request&) const { return 0; }
 
  protected:
   ~handler_host() = default;

@@ -44,6 +44,10 @@ std::string method_view::signature() const {
   return info.name + " " + fields_text(params) + " -> " + fields_text(results);
 }
 
+bool method_view::has_result_values() const {
+  return results.getFields().size() > (result_item_type ? 1u : 0u) + (error_type ? 1u : 0u);
+}
+
 result<interface_view> interface_view::load(const std::string& service, std::uint64_t interface_id,
                                             capnp::List<capnp::schema::Node>::Reader nodes) {
   return load_all(service, interface_id, nodes);
@@ -98,6 +102,7 @@ void interface_view::add_methods(capnp::InterfaceSchema interface, std::vector<s
     method.info.policy = policy_;
     method.params = declared.getParamType();
     method.results = declared.getResultType();
+    method.error_type = wire::declared_error_type(method.results);
     for (const auto field : method.results.getFields())
       if (const auto item = wire::item_type(field)) method.result_item_type = item;
     for (const auto field : method.params.getFields())

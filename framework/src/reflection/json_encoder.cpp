@@ -21,6 +21,8 @@
 #include <troupe/reflection/json.hpp>
 
 #include "base/json_writer.hpp"
+#include "reflection/schema_text.hpp"
+#include "wire/annotations.hpp"
 
 namespace troupe::reflection {
 
@@ -303,6 +305,15 @@ result<std::string> to_json_line(capnp::AnyPointer::Reader item, capnp::Type typ
            : type.isText() ? value_reader(item.getAs<capnp::Text>())
                            : value_reader(item.getAs<capnp::Data>());
   });
+}
+
+std::optional<json_details> details_to_json(const error_details& details, capnp::StructSchema results) {
+  constexpr std::size_t max_bytes = 1u << 20;
+  const auto type = wire::declared_error_type(results);
+  if (!details || !type || type->getProto().getId() != details.type_id()) return std::nullopt;
+  auto fields = to_json_line(details.content(), *type, max_bytes);
+  if (!fields) return std::nullopt;
+  return json_details{path_of(*type), *std::move(fields)};
 }
 
 }  // namespace troupe::reflection

@@ -76,6 +76,11 @@ std::string type_name(capnp::Type type) {
   return "?";
 }
 
+std::string path_of(capnp::Schema type) {
+  const std::string display_name = type.getProto().getDisplayName().cStr();
+  return display_name.substr(display_name.rfind(':') + 1);
+}
+
 std::string fields_text(capnp::StructSchema type) {
   std::string text;
   for (const auto field : type.getFields()) {
@@ -101,6 +106,8 @@ class type_lister {
     for (const auto field : type.getFields()) {
       if (field.getProto().isGroup())
         add_fields(field.getType().asStruct());
+      else if (const auto details = wire::error_type(field))
+        add(*details);
       else
         add(innermost_type(wire::item_type(field).value_or(field.getType())));
     }

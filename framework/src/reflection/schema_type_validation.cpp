@@ -81,6 +81,7 @@ class type_validator {
     for (const auto field : type.getFields()) {
       visit_use(type, field.getType());
       (void)wire::item_type(field);  // Throws if the stream type is not generic.
+      (void)wire::error_type(field);
     }
   }
 

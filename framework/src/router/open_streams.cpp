@@ -166,7 +166,8 @@ bool open_streams::on_final_response(node_id node, const wire::reply& response, 
     resume_or_fail(response.attempt, std::move(entry), response.failed->code,
                    std::string(response.failed->message), now);
   } else {
-    fail_stream(entry, response.failed->code, std::string(response.failed->message));
+    fail_stream(entry, response.failed->code, std::string(response.failed->message),
+                wire::details_of(*response.failed));
   }
   return true;
 }
@@ -320,8 +321,10 @@ void open_streams::resume(attempt_id attempt, stream entry, const std::string& r
   hooks_.start_call(next_call, delay);
 }
 
-void open_streams::fail_stream(const stream& entry, code code, const std::string& reason) {
+void open_streams::fail_stream(const stream& entry, code code, const std::string& reason,
+                               error_details details) {
   auto failure = std::make_unique<call_error>(entry.call->make_error(code, reason));
+  failure->details = std::move(details);
   const auto items = entry.policy.items();
   if (!entry.replay_buffer || items > 0) failure->message += " (after " + format_item_count(items) + ")";
   entry.call->response_stream->end(std::move(failure));

@@ -150,7 +150,8 @@ class open_streams {
   void resume_or_fail(attempt_id attempt, stream entry, code code, const std::string& reason, time_point now);
   /// Fails an open stream with `reason` and cancels it at its replica.
   void cancel(attempt_id attempt, const error& reason);
-  static void fail_stream(const stream& entry, code code, const std::string& reason);
+  static void fail_stream(const stream& entry, code code, const std::string& reason,
+                          error_details details = {});
   /// Removes and returns the streams on `node` that satisfy `predicate`.
   template <class Predicate>
   std::unordered_map<std::uint64_t, stream> extract(node_id node, Predicate predicate);

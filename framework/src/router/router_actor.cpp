@@ -332,6 +332,7 @@ void router_actor::perform(router::finish& command, time_point now) {
     call->succeed(std::move(current_response_.message), current_response_.results);
   } else {
     auto failure = build_call_error(*call, command, now);
+    if (is_handler_error) failure.details = std::move(current_response_.details);
     // If another call will try to resume the stream, detach the stream so that this failure does not end it.
     if (call->response_stream && streams_.retry_resumption(*call, failure.code, now))
       call->response_stream = nullptr;

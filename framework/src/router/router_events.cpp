@@ -78,8 +78,10 @@ result<void> router_actor::on_response(node_id node, wire::message_ptr response,
     attempt_result.message = failed->message;
     attempt_result.owner = failed->owner;
     attempt_result.advice = current_response_.advice = failed->advice;
-    if (attempt_result.outcome == retry::attempt_outcome::responded)
+    if (attempt_result.outcome == retry::attempt_outcome::responded) {
       current_response_.handler_error = error{attempt_result.code, std::string(attempt_result.message)};
+      current_response_.details = wire::details_of(*failed);
+    }
   }
   current_response_.message = std::move(response);
   current_response_.results = parsed->results;

@@ -130,10 +130,15 @@ void incoming_request::redirect_for_load() {
 }
 
 void incoming_request::fail(code code, std::string_view message, executed was_executed,
-                            rpc::retry_advice advice) {
+                            rpc::retry_advice advice, const error_details& details) {
   const auto status =
       was_executed == executed::yes ? wire::execution_status::executed : wire::execution_status::rejected;
-  reply_.fail({.code = code, .status = status, .advice = advice, .message = message});
+  reply_.fail({.code = code,
+               .status = status,
+               .advice = advice,
+               .message = message,
+               .details_type = details.type_id(),
+               .details = details.bytes()});
   // For a stream, `outcome_` describes the initial response only, so record the failure separately.
   if (has_stream()) return void(stream_ = stream::failed);
   outcome_ = outcome::failed;

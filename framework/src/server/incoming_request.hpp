@@ -224,7 +224,7 @@ class incoming_request final : public runtime::queued_request, public wire::pool
   /// Fails the request and discards any results. `was_executed` reports to the caller whether the handler may
   /// have run.
   void fail(code code, std::string_view message, executed was_executed,
-            rpc::retry_advice advice = rpc::retry_advice::may_retry);
+            rpc::retry_advice advice = rpc::retry_advice::may_retry, const error_details& details = {});
   /// Fails the request, unexecuted, because admission control rejected it.
   void reject(const admission::rejection& rejected);
   /// Fails the request with `DEADLINE_EXCEEDED`, and reports to the caller that the handler did not run.

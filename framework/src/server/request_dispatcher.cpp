@@ -415,6 +415,12 @@ void request_dispatcher::send_end(const incoming_request& request,
   final_reply.set_attempt_id(request.attempt());
   final_reply.set_load(make_load_report(*request.dispatch.service, session, runtime::now()));
   if (failure) final_reply.fail(*failure);
+  // A long message or large error details may exceed a low size limit, which would close the connection.
+  if (const auto words = wire::message_words(final_reply.message());
+      words > shared_.connection_limits.frames.max_message_words()) {
+    const auto cause = oversize_error("the size of the stream's error is", words);
+    return send_end(request, executed_failure(cause), session);
+  }
   send_on_stream(request.attempt(), final_reply.message(), session);
 }
 

@@ -58,6 +58,15 @@ void apply_annotations(annotation_list annotations, rpc::method_traits& traits,
   }
 }
 
+/// Returns the `T` of a field of type `Marker(T)`, where `Marker` is the interface with the id `marker_id`.
+std::optional<capnp::Type> marker_argument(capnp::StructSchema::Field field, std::uint64_t marker_id) {
+  if (!field.getType().isInterface()) return std::nullopt;
+  const auto marker = field.getType().asInterface();
+  if (marker.getProto().getId() != marker_id) return std::nullopt;
+  const auto arguments = marker.getBrandArgumentsAtScope(marker_id);
+  return arguments.size() == 1 ? std::optional(arguments[0]) : std::nullopt;
+}
+
 }  // namespace
 
 std::optional<schema::Value::Reader> find_annotation(annotation_list annotations, std::uint64_t id) {
@@ -83,11 +92,18 @@ std::string_view declared_policy(annotation_list interface_annotations) {
 }
 
 std::optional<capnp::Type> item_type(capnp::StructSchema::Field field) {
-  if (!field.getType().isInterface()) return std::nullopt;
-  const auto marker = field.getType().asInterface();
-  if (marker.getProto().getId() != stream_id) return std::nullopt;
-  const auto items = marker.getBrandArgumentsAtScope(stream_id);
-  return items.size() == 1 ? std::optional(items[0]) : std::nullopt;
+  return marker_argument(field, stream_id);
+}
+
+std::optional<capnp::StructSchema> error_type(capnp::StructSchema::Field field) {
+  const auto type = marker_argument(field, error_id);
+  return type && type->isStruct() ? std::optional(type->asStruct()) : std::nullopt;
+}
+
+std::optional<capnp::StructSchema> declared_error_type(capnp::StructSchema results) {
+  for (const auto field : results.getFields())
+    if (const auto type = error_type(field)) return type;
+  return std::nullopt;
 }
 
 parsed_traits read_traits(annotation_list interface_annotations, annotation_list method_annotations) {

@@ -35,6 +35,8 @@ inline constexpr known_annotation position_annotation{"position", 0xbe80c9d9db3a
 inline constexpr known_annotation resume_annotation{"resumeAfter", 0xd8b263f893015a2f};
 /// The id of the marker interface `Troupe.Stream`.
 inline constexpr std::uint64_t stream_id = 0xdb8741535e6fd749;
+/// The id of the marker interface `Troupe.Error`.
+inline constexpr std::uint64_t error_id = 0xc35d7a91e4b2f608;
 
 /// Returns the value of the first annotation with this id, or nullopt if there is none.
 std::optional<capnp::schema::Value::Reader> find_annotation(annotation_list annotations, std::uint64_t id);
@@ -50,6 +52,10 @@ std::string_view declared_policy(annotation_list interface_annotations);
 
 /// Returns the item type of a stream field, or nullopt if the field is not a stream.
 std::optional<capnp::Type> item_type(capnp::StructSchema::Field field);
+/// Returns the struct `T` of a field of type `Troupe.Error(T)`, or nullopt for any other field.
+std::optional<capnp::StructSchema> error_type(capnp::StructSchema::Field field);
+/// Returns the error type that a method declares among its `results`, or nullopt if it declares none.
+std::optional<capnp::StructSchema> declared_error_type(capnp::StructSchema results);
 
 /// The result of `read_traits`: a method's call settings (traits), such as its timeout and idempotency. An
 /// annotation on the method overrides one on its interface, which overrides the default. An invalid value is

@@ -50,6 +50,7 @@ request_head read(idl::Request::Reader reader) {
 
 failure read(idl::Failure::Reader reader) {
   const auto status_code = code_from_wire(reader.getCode());
+  const auto details = reader.getDetails();
   return {.code = status_code == code::ok ? code::unknown : status_code,
           .status = reader.getAbandoned()    ? execution_status::abandoned
                     : reader.getExecuted()   ? execution_status::executed
@@ -57,7 +58,9 @@ failure read(idl::Failure::Reader reader) {
                                              : execution_status::rejected,
           .advice = reader.getNoRetry() ? rpc::retry_advice::do_not_retry : rpc::retry_advice::may_retry,
           .message = view_of(reader.getMessage()),
-          .owner = {reader.getOwner()}};
+          .owner = {reader.getOwner()},
+          .details_type = reader.getDetailsType(),
+          .details = std::as_bytes(std::span(details.begin(), details.size()))};
 }
 
 }  // namespace
@@ -158,16 +161,25 @@ reply_envelope::reply_envelope()
     : message_(kj::arrayPtr(scratch_.data(), scratch_.size())),
       reply_(message_.initRoot<idl::Frame>().initReply()) {}
 
-void reply_envelope::fail(const failure& details) {
+void reply_envelope::fail(const failure& cause) {
   auto builder = reply_.initFailure();
-  builder.setCode(static_cast<std::uint16_t>(details.code));
-  builder.setExecuted(details.status == execution_status::executed ||
-                      details.status == execution_status::abandoned);
-  builder.setAbandoned(details.status == execution_status::abandoned);
-  builder.setRedirected(details.status == execution_status::redirected);
-  builder.setNoRetry(details.advice == rpc::retry_advice::do_not_retry);
-  builder.setOwner(details.owner.value);
-  fill(builder.initMessage(size_of(details.message)), details.message);
+  builder.setCode(static_cast<std::uint16_t>(cause.code));
+  builder.setExecuted(cause.status == execution_status::executed ||
+                      cause.status == execution_status::abandoned);
+  builder.setAbandoned(cause.status == execution_status::abandoned);
+  builder.setRedirected(cause.status == execution_status::redirected);
+  builder.setNoRetry(cause.advice == rpc::retry_advice::do_not_retry);
+  builder.setOwner(cause.owner.value);
+  fill(builder.initMessage(size_of(cause.message)), cause.message);
+  if (cause.details_type == 0) return;
+  builder.setDetailsType(cause.details_type);
+  builder.setDetails({reinterpret_cast<const kj::byte*>(cause.details.data()), cause.details.size()});
+}
+
+error_details details_of(const failure& source) {
+  if (source.details_type == 0) return {};
+  auto decoded = error_details::decode(source.details_type, source.details);
+  return decoded ? *std::move(decoded) : error_details();
 }
 
 void reply_envelope::set_load(const rpc::load_report& report) {

@@ -45,21 +45,34 @@ reflection::interface_view load_interface_from_file(const call_options& options,
                                           format_alternatives(service, names));
 }
 
+/// Returns the command's error for a failed call of `method`, including the method's typed error.
+command_error failed_call_error(exit_code code, const call_error& failure,
+                                const reflection::method_view& method) {
+  return {code, failure, reflection::details_to_json(failure.details, method.results)};
+}
+
+/// Returns the results of `method` as JSON. Throws `command_error` if the call failed.
+std::string format_results(const reflection::method_view& method, const response<capnp::AnyPointer>& reply) {
+  if (!reply) throw failed_call_error(exit_code_of(reply.error()), reply.error(), method);
+  return value_or_throw(reflection::to_json_text(reply->getAs<capnp::DynamicStruct>(method.results)));
+}
+
 /// Prints the response of each replica. Throws `command_error` afterwards if any of the calls failed.
-template <class Responses, class Formatter>
+template <class Responses>
 void print_replica_responses(const common_options& common, const std::vector<membership::member>& replicas,
-                             const Responses& responses, const Formatter& format_response) {
+                             const Responses& responses, const reflection::method_view& method) {
   auto results = nlohmann::ordered_json::object();
   std::string errors;
   for (std::size_t i = 0; i < replicas.size(); ++i) {
     const auto& node = replicas[i].name;
     if (!responses[i]) {
-      errors += (errors.empty() ? "" : "\n") + node + ": " + responses[i].error().explain();
+      errors += (errors.empty() ? "" : "\n") + node + ": " +
+                failed_call_error(exit_failed, responses[i].error(), method).what();
       continue;
     }
-    results[node] = nlohmann::ordered_json::parse(format_response(responses[i]));
-    if (common.format == format::table)
-      std::printf("%s: %s\n", node.c_str(), format_response(responses[i]).c_str());
+    const auto text = format_results(method, responses[i]);
+    results[node] = nlohmann::ordered_json::parse(text);
+    if (common.format == format::table) std::printf("%s: %s\n", node.c_str(), text.c_str());
   }
   if (common.format == format::json) print_json(results);
   if (!errors.empty()) throw command_error(exit_failed, errors);
@@ -84,16 +97,16 @@ void send_stdin_items(const reflection::method_view& method, Stream& stream) {
 /// fields besides the stream, prints those fields first.
 template <class Stream>
 void print_stream(const reflection::method_view& method, Stream& items) {
-  if (!items) throw command_error(exit_failed, items.error());
+  if (!items) throw failed_call_error(exit_failed, items.error(), method);
   const auto print = [](capnp::AnyPointer::Reader value, capnp::Type type) {
     std::puts(value_or_throw(reflection::to_json_line(value, type)).c_str());
     std::fflush(stdout);
   };
-  if (method.results.getFields().size() > 1) print(*items, method.results);
+  if (method.has_result_values()) print(*items, method.results);
   try {
     while (const auto item = items.next().wait()) print(*item, *method.result_item_type);
   } catch (const call_failed& failure) {
-    throw command_error(exit_failed, failure.error());
+    throw failed_call_error(exit_failed, failure.error(), method);
   }
 }
 
@@ -107,12 +120,9 @@ void call_streaming_method(const reflection::dynamic_client& client, const refle
   }
   if (!method.result_item_type) {
     auto request_stream = configure(client.start_upload(method, params)).wait();
-    if (!request_stream) throw command_error(exit_failed, request_stream.error());
+    if (!request_stream) throw failed_call_error(exit_failed, request_stream.error(), method);
     send_stdin_items(method, request_stream);
-    const auto reply = response_or_throw(request_stream.finish().wait());
-    std::puts(
-        value_or_throw(reflection::to_json_text(reply->template getAs<capnp::DynamicStruct>(method.results)))
-            .c_str());
+    std::puts(format_results(method, request_stream.finish().wait()).c_str());
     return;
   }
   auto stream = configure(client.start_bidi(method, params)).wait();
@@ -172,20 +182,15 @@ void run_call(const common_options& common, const call_options& options) {
   const auto make_call = [&] {
     return apply_options(cluster.observer().dynamic_client().start(method, params.asReader()));
   };
-  const auto format_response = [&](const auto& reply) {
-    return value_or_throw(
-        reflection::to_json_text(reply->template getAs<capnp::DynamicStruct>(method.results)));
-  };
   if (options.all) {
     const auto replicas = cluster.members_serving(interface.service());
     const auto responses =
         fan_out(replicas, [&](const auto& replica) { return make_call().to_node(replica.id.node); });
-    return print_replica_responses(common, replicas, responses, format_response);
+    return print_replica_responses(common, replicas, responses, method);
   }
-  const auto reply = response_or_throw(options.node.empty()
-                                           ? make_call().wait()
-                                           : make_call().to_node(cluster.require_node(options.node)).wait());
-  std::puts(format_response(reply).c_str());
+  const auto reply = options.node.empty() ? make_call().wait()
+                                          : make_call().to_node(cluster.require_node(options.node)).wait();
+  std::puts(format_results(method, reply).c_str());
 }
 
 }  // namespace

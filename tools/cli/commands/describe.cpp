@@ -43,6 +43,7 @@ json method_json(const reflection::method_view& method) {
   for (const auto& trait : rpc::declared_traits()) object[std::string(trait.name)] = trait.format(traits);
   object["timeoutMicros"] = to_micros(traits.timeout);
   object["affinityKey"] = affinity_name(method);
+  if (method.error_type) object["errorType"] = reflection::path_of(*method.error_type);
   return object;
 }
 

@@ -108,6 +108,7 @@ class service_changes {
       }
       compare_ordinals(old_method, *new_method);
       compare_annotations(old_method, *new_method);
+      compare_error_ids(old_method, *new_method);
       types_.compare_method(name_of(old_method), old_method, *new_method);
     }
     for (const auto& new_method : after_.methods()) {
@@ -151,6 +152,16 @@ class service_changes {
           describe_renumbering(old_method.info.ordinal, new_method.info.ordinal));
     else if (old_method.info.name != new_method.info.name)
       add(breaks::source, no_party, old_method, "renamed to " + new_method.info.name);
+  }
+
+  // Unlike other types, an error type is identified by its id on the wire.
+  void compare_error_ids(const method_view& old_method, const method_view& new_method) {
+    if (!old_method.error_type || !new_method.error_type) return;
+    const auto old_id = old_method.error_type->getProto().getId();
+    if (old_id != new_method.error_type->getProto().getId())
+      add(breaks::wire, all_callers, old_method,
+          "error type id changed, so callers no longer recognize the error; give the struct the id @0x" +
+              to_hex(old_id));
   }
 
   void compare_annotations(const method_view& old_method, const method_view& new_method) {

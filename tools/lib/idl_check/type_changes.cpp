@@ -18,18 +18,14 @@ namespace troupe::idl_check {
 
 namespace {
 
+using reflection::path_of;
+
 /// The maximum number of instantiations of one generic struct to compare. A recursive generic can have
 /// infinitely many.
 constexpr std::size_t max_instantiations = 1000;
 /// The maximum nesting depth of Cap'n Proto groups. A malformed schema from a remote node could nest a group
 /// inside itself.
 constexpr std::size_t max_group_depth = 64;
-
-/// Returns the type's name within its file, such as "Cart.Item".
-std::string path_of(capnp::Schema type) {
-  const std::string display_name = type.getProto().getDisplayName().cStr();
-  return display_name.substr(display_name.rfind(':') + 1);
-}
 
 /// Returns true for the unnamed struct that Cap'n Proto generates for a parameter or result list.
 bool is_implicit_struct(capnp::StructSchema type) { return type.getProto().getScopeId() == 0; }
@@ -249,6 +245,9 @@ void type_changes::compare_structs(const struct_pair& structs) {
     if (wire::item_type(new_slot.field))
       changes_.push_back({breaks::wire, all_callers, location,
                           "stream added, which changes how the method is called; add a new method instead"});
+    else if (wire::error_type(new_slot.field))
+      changes_.push_back({breaks::nothing, no_party, location,
+                          "error type added; old callers receive only the code and the message"});
     else
       changes_.push_back({breaks::nothing, no_party, location,
                           new_slot.in_union
@@ -319,9 +318,10 @@ bool type_changes::compare_types(const std::string& location, capnp::Type before
   } else if (before.isInterface()) {
     const auto old_interface = before.asInterface(), new_interface = after.asInterface();
     if (old_interface.getProto().getId() != new_interface.getProto().getId()) return false;
-    return old_interface.getProto().getId() != wire::stream_id ||
-           compare_types(location, old_interface.getBrandArgumentsAtScope(wire::stream_id)[0],
-                         new_interface.getBrandArgumentsAtScope(wire::stream_id)[0], direction);
+    const auto id = old_interface.getProto().getId();
+    return (id != wire::stream_id && id != wire::error_id) ||
+           compare_types(location, old_interface.getBrandArgumentsAtScope(id)[0],
+                         new_interface.getBrandArgumentsAtScope(id)[0], direction);
   }
   return true;
 }

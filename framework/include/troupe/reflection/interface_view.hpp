@@ -29,6 +29,8 @@ struct method_view {
   std::optional<capnp::Type> result_item_type;
   /// The item type of the parameter stream, if the method takes one.
   std::optional<capnp::Type> param_item_type;
+  /// The struct that the method declares with `Troupe.Error`, if any.
+  std::optional<capnp::StructSchema> error_type;
   /// Set if the result stream is resumable. The pair holds a method parameter and a field of the item type.
   /// To resume after an item, copy that field of the item into the parameter.
   std::optional<std::pair<capnp::StructSchema::Field, capnp::StructSchema::Field>> resume_fields;
@@ -38,6 +40,9 @@ struct method_view {
 
   /// Returns the signature in IDL syntax: "get (user :Text) -> (items :List(Item))".
   std::string signature() const;
+  /// Returns true if the method has results other than a stream and an error. If it returns a stream, these
+  /// results precede the items.
+  bool has_result_values() const;
 };
 
 class interface_view {

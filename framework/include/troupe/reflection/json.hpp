@@ -11,6 +11,7 @@
 
 #include <troupe/base/result.hpp>
 #include <troupe/reflection/interface_view.hpp>
+#include <troupe/wire/error_details.hpp>
 
 namespace troupe::reflection {
 
@@ -46,5 +47,14 @@ result<std::string> to_json_text(capnp::DynamicStruct::Reader results,
 /// Like `to_json_text`, but converts one stream item to a single line.
 result<std::string> to_json_line(capnp::AnyPointer::Reader item, capnp::Type type,
                                  std::optional<std::size_t> max_bytes = std::nullopt);
+
+/// A typed error in JSON form.
+struct json_details {
+  std::string type;    // the struct's name within its file, such as "BookingError"
+  std::string fields;  // a JSON object on a single line
+};
+/// Converts the typed error of a failed call to JSON. `results` is `method_view::results`. Returns nullopt if
+/// `details` is empty, does not have the type that the method declares, or cannot be encoded in 1 MiB.
+std::optional<json_details> details_to_json(const error_details& details, capnp::StructSchema results);
 
 }  // namespace troupe::reflection

@@ -8,6 +8,7 @@
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
 #include <troupe/rpc/idempotency.hpp>
+#include <troupe/wire/error_details.hpp>
 
 namespace troupe {
 
@@ -33,6 +34,9 @@ struct call_error : error {
   bool may_have_executed = true;
   /// Whether retrying the call is advisable. It is `do_not_retry` if the whole service is overloaded.
   rpc::retry_advice advice = rpc::retry_advice::may_retry;
+  /// The typed error that the handler returned, if any. Read it with `details.as<Type>()`. It is always empty
+  /// for errors that Troupe itself produces, such as a timeout.
+  error_details details{};
 
   /// Formats the error for a log, with one line per attempt:
   ///

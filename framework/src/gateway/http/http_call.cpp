@@ -251,7 +251,7 @@ kj::Promise<void> http_call::call_client_stream() {
                               .limit_memory(std::move(admit)))
       .then([this, response_memory = std::move(response_memory)](
                 std::shared_ptr<request_stream_reader::stream> upload_stream) -> kj::Promise<void> {
-        if (!*upload_stream) return output_.send(error_reply(upload_stream->error()));
+        if (!*upload_stream) return output_.send(error_reply(upload_stream->error(), method_->results));
         auto reader = kj::heap<request_stream_reader>(body_, std::move(upload_stream), *method_,
                                                       request_.body, deps_.config, deps_.timer, *memory_);
         auto responded = reader->run().then([this, response_memory](reply response) {

@@ -9,6 +9,8 @@
 
 #include <troupe/rpc/idempotency.hpp>
 
+#include "reflection/schema_text.hpp"
+
 namespace troupe::gateway {
 
 namespace {
@@ -87,8 +89,7 @@ class schema_builder {
   /// Returns a unique component name. For example, "shop.capnp:Item" becomes "Item", or "Item_2" if that name
   /// is taken.
   std::string unique_name(capnp::StructSchema type) {
-    std::string name = type.getProto().getDisplayName().cStr();
-    name.erase(0, name.rfind(':') + 1);
+    std::string name = reflection::path_of(type);
     for (auto& character : name)
       if (character == '$') character = '.';
     const auto base_name = name;
@@ -98,13 +99,28 @@ class schema_builder {
   }
 
   std::map<std::uint64_t, std::string> names_;
-  // For each component name in use, the last numeric suffix given to a duplicate, as in "Item_2".
-  std::map<std::string, int> last_suffix_;
+  // For each component name in use, the last numeric suffix given to a duplicate, as in "Item_2". "Error" is
+  // reserved for the gateway's error format.
+  std::map<std::string, int> last_suffix_{{"Error", 1}};
   std::deque<capnp::StructSchema> pending_;  // structs whose JSON Schema is not built yet
 };
 
 json make_content(const char* media_type, json schema) {
   return {{media_type, {{"schema", std::move(schema)}}}};
+}
+
+/// Returns the schema of a method's error responses. A typed error is one of the entries of `details`.
+json error_schema(const reflection::method_view& method, schema_builder& builder) {
+  json common = {{"$ref", "#/components/schemas/Error"}};
+  if (!method.error_type) return common;
+  json typed_entry = {{"type", "object"}, {"required", json::array({"type", "debug"})}};
+  typed_entry["properties"]["type"] = {{"const", reflection::path_of(*method.error_type)}};
+  typed_entry["properties"]["debug"] = builder.schema_of(*method.error_type);
+  const json other_entry = {{"type", "object"}};
+  json extension = {{"type", "object"}};
+  extension["properties"]["details"] = {{"type", "array"}};
+  extension["properties"]["details"]["items"]["anyOf"] = json::array({std::move(typed_entry), other_entry});
+  return {{"allOf", json::array({std::move(common), std::move(extension)})}};
 }
 
 json describe_responses(const reflection::method_view& method, schema_builder& builder) {
@@ -117,7 +133,7 @@ json describe_responses(const reflection::method_view& method, schema_builder& b
     success["content"] = make_content("application/json", builder.schema_of(method.results));
   }
   json failure = {{"description", "The call failed"}};
-  failure["content"] = make_content("application/json", {{"$ref", "#/components/schemas/Error"}});
+  failure["content"] = make_content("application/json", error_schema(method, builder));
   return {{"200", std::move(success)}, {"default", std::move(failure)}};
 }
 

@@ -17,6 +17,12 @@ json_object error_json(const error& failure) {
   return json_object().add("code", connect_code_name(failure.code)).add("message", failure.message);
 }
 
+std::string detail_json(const std::string& type, const std::string& fields) {
+  // Connect clients decode `value` as a Protocol Buffers message, so it stays empty. `debug` holds the
+  // human-readable form.
+  return json_object().add("type", type).add("value", "").add_json("debug", fields).text();
+}
+
 std::string attempts_detail_json(const call_error& failure) {
   std::vector<std::string> attempts;
   for (const auto& attempt : failure.attempts) {
@@ -28,9 +34,7 @@ std::string attempts_detail_json(const call_error& failure) {
   debug.add("call", failure.call_id).add("target", failure.target).add_json("attempts", json_array(attempts));
   debug.add_json("mayHaveExecuted", failure.may_have_executed ? "true" : "false");
   if (!failure.hint.empty()) debug.add("hint", failure.hint);
-  // Connect clients decode `value` as a Protocol Buffers message, so it stays empty. `debug` holds the
-  // human-readable form.
-  return json_object().add("type", "troupe.Attempts").add("value", "").add_json("debug", debug.text()).text();
+  return detail_json("troupe.Attempts", debug.text());
 }
 
 }  // namespace
@@ -81,13 +85,18 @@ reply error_reply(const error& failure) { return error_reply(http_status_of(fail
 
 reply error_reply(unsigned status, const error& failure) { return {status, error_json(failure).text()}; }
 
-reply error_reply(const call_error& failure) {
-  const auto details = json_array({attempts_detail_json(failure)});
-  return {http_status_of(failure.code), error_json(failure).add_json("details", details).text()};
+reply error_reply(const call_error& failure, const std::optional<reflection::json_details>& typed_error) {
+  std::vector<std::string> details{attempts_detail_json(failure)};
+  if (typed_error) details.push_back(detail_json(typed_error->type, typed_error->fields));
+  return {http_status_of(failure.code), error_json(failure).add_json("details", json_array(details)).text()};
+}
+
+reply error_reply(const call_error& failure, capnp::StructSchema results_schema) {
+  return error_reply(failure, reflection::details_to_json(failure.details, results_schema));
 }
 
 reply encode_reply(const response<capnp::AnyPointer>& call_response, capnp::StructSchema results_schema) {
-  if (!call_response) return error_reply(call_response.error());
+  if (!call_response) return error_reply(call_response.error(), results_schema);
   auto json =
       reflection::to_json_text(call_response->getAs<capnp::DynamicStruct>(results_schema), max_json_bytes);
   return json ? reply{200, *std::move(json)} : error_reply(json.error());

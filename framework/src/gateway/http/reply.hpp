@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 
 #include <capnp/any.h>
@@ -12,6 +13,7 @@
 
 #include <troupe/base/result.hpp>
 #include <troupe/client.hpp>
+#include <troupe/reflection/json.hpp>
 #include <troupe/router/call_error.hpp>
 
 namespace troupe::gateway {
@@ -40,7 +42,10 @@ reply error_reply(unsigned status, const error& failure);
 /// Encodes the results of a dynamically typed call as JSON. Returns an error response if the call or the
 /// encoding failed.
 reply encode_reply(const response<capnp::AnyPointer>& call_response, capnp::StructSchema results_schema);
-/// Returns the error response for a failed call. Its details include the call ID and each attempt.
-reply error_reply(const call_error& failure);
+/// Returns the error response for a failed call. Its details include the call ID and each attempt,
+/// followed by `typed_error` if it is set.
+reply error_reply(const call_error& failure, const std::optional<reflection::json_details>& typed_error = {});
+/// Like the function above, with the typed error of the method whose results are `results_schema`.
+reply error_reply(const call_error& failure, capnp::StructSchema results_schema);
 
 }  // namespace troupe::gateway

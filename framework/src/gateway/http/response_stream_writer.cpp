@@ -62,7 +62,7 @@ kj::Promise<void> response_stream_writer::respond(const responder& output, std::
                                                   const reflection::method_view& method,
                                                   request::stream_format format, kj::Timer& timer,
                                                   shutdown_signal& shutdown) {
-  if (!*source) return output.send(error_reply(source->error()));
+  if (!*source) return output.send(error_reply(source->error(), method.results));
   const bool is_sse = format == request::stream_format::sse;
   auto writer = kj::heap<response_stream_writer>(
       output.start_stream(is_sse ? "text/event-stream" : "application/x-ndjson"), std::move(source), method,
@@ -85,7 +85,7 @@ kj::Promise<void> response_stream_writer::respond(const responder& output, std::
 }
 
 kj::Promise<void> response_stream_writer::run() {
-  if (method_.results.getFields().size() < 2) return read_next();
+  if (!method_.has_result_values()) return read_next();
   return write_encoded(head_bytes_, [this]() -> result<std::string> {
     auto head = reflection::to_json_line(**source_, method_.results, max_json_bytes);
     if (!head) return head.error();
@@ -138,7 +138,7 @@ kj::Promise<void> response_stream_writer::write_next() {
       return written;
     }
   } catch (const call_failed& failure) {
-    return fail(error_reply(failure.error()));
+    return fail(error_reply(failure.error(), method_.results));
   }
   if (format_ == request::stream_format::sse) return write(format_event("end", "{}"));
   return kj::READY_NOW;

@@ -9,6 +9,7 @@
 
 #include <array>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <span>
@@ -29,6 +30,7 @@
 #include <troupe/rpc/criticality.hpp>
 #include <troupe/rpc/idempotency.hpp>
 #include <troupe/rpc/trace_context.hpp>
+#include <troupe/wire/error_details.hpp>
 
 namespace troupe::wire {
 
@@ -152,7 +154,13 @@ struct failure {
   rpc::retry_advice advice = rpc::retry_advice::may_retry;
   std::string_view message;
   node_id owner{};  // If a call to a virtual actor was redirected, the node that owns the actor.
+  std::uint64_t details_type = 0;        // The type id of the method's typed error, or 0 without one.
+  std::span<const std::byte> details{};  // The encoded typed error, not validated; see `details_of`.
 };
+
+/// Returns a copy of the failure's typed error. The copy is empty if that is absent, malformed or too
+/// large, so that the caller still receives the code and the message.
+error_details details_of(const failure& source);
 
 struct reply {
   attempt_id attempt;
@@ -173,7 +181,7 @@ class reply_envelope {
   void set_attempt_id(attempt_id attempt) { reply_.setAttemptId(attempt.value); }
   capnp::AnyPointer::Builder results() { return reply_.getResults(); }
   /// Replaces any results with a failure. The discarded results still take up space in the message.
-  void fail(const failure& details);
+  void fail(const failure& cause);
   void set_load(const rpc::load_report& report);
   rpc::load_report load();
   /// Marks this reply as the initial response of a stream. `credit` is the initial flow-control window for

@@ -1,0 +1,82 @@
+// Tests for typed errors (`Troupe.Error`) in the gateway's JSON errors and in its OpenAPI document.
+#include <nlohmann/json.hpp>
+#include <string>
+
+#include <doctest/doctest.h>
+
+#include "api/booking.hpp"
+#include "api/lab.hpp"
+#include "gateway/http.hpp"
+#include "gateway/http/reply.hpp"
+
+using namespace troupe;
+
+namespace {
+
+struct booking_gateway {
+  booking_gateway() { server.host<booking::desk_service>({}, server.client<booking::Desk>()); }
+
+  http::response post(const std::string& method, const std::string& params) const {
+    return http::post(*server.gateway_address(), "/booking.Desk/" + method, params);
+  }
+  static node_options options() {
+    auto config = lab::options_of("desk");
+    config.gateway.listen = "127.0.0.1:0";
+    return config;
+  }
+
+  const std::string typed_detail =
+      R"({"type":"Error","value":"","debug":{"waitSeconds":30,"reason":"rush hour"}}]})";
+  node server{options()};
+};
+
+}  // namespace
+
+TEST_CASE_FIXTURE(booking_gateway, "a typed error is the last detail of a JSON error") {
+  for (const auto& response : {post("book", "{}"), post("follow", R"({"items":0})")}) {
+    CHECK(response.status == 404);
+    CHECK(response.body.starts_with(R"({"code":"not_found","message":"no driver","details":[)"));
+    CHECK(response.body.find(typed_detail) != std::string::npos);
+  }
+  CHECK(post("relayUntyped", "{}").body.find("rush hour") == std::string::npos);
+  CHECK(nlohmann::json::parse(post("book", R"({"scenario":"success"})").body).dump() ==
+        R"({"driver":"ann"})");
+}
+
+TEST_CASE_FIXTURE(booking_gateway, "a typed error ends a stream and does not give the stream a head") {
+  const auto response = post("follow", R"({"items":1})");
+  CHECK(response.status == 200);
+  CHECK(response.body.starts_with("7\r\n\"here\"\n"));
+  CHECK(response.body.find(typed_detail) != std::string::npos);
+}
+
+TEST_CASE_FIXTURE(booking_gateway, "/openapi.json describes the typed error of a method") {
+  const auto document = nlohmann::json::parse(http::get(*server.gateway_address(), "/openapi.json").body);
+  const auto schema_of = [&](const std::string& method) {
+    const auto& responses = document.at("paths").at("/booking.Desk/" + method).at("post").at("responses");
+    return responses.at("default").at("content").at("application/json").at("schema");
+  };
+  CHECK(schema_of("relayUntyped").at("$ref") == "#/components/schemas/Error");
+  const auto entry = schema_of("book").at(
+      nlohmann::json::json_pointer("/allOf/1/properties/details/items/anyOf/0/properties"));
+  CHECK(entry.at("type").at("const") == "Error");
+  CHECK(entry.at("debug").at("$ref") == "#/components/schemas/Error_2");
+  const auto& types = document.at("components").at("schemas");
+  CHECK(types.at("Error_2").at("properties").contains("waitSeconds"));
+  CHECK(types.at("Error").at("properties").contains("code"));
+}
+
+TEST_CASE("a JSON error omits details that are undeclared or do not match their schema") {
+  const auto has_typed_detail = [](const error_details& details) {
+    call_error failure;
+    failure.details = details;
+    const auto body = gateway::error_reply(failure, capnp::Schema::from<booking::Desk::BookResults>()).body;
+    return body.find("waitSeconds") != std::string::npos;
+  };
+  CHECK(has_typed_detail(error_details::make<booking::Error>([](auto) {})));
+  CHECK_FALSE(has_typed_detail(error_details::make<booking::OtherError>([](auto) {})));
+  // This struct has a struct where `booking::Error` has its text.
+  const auto forged = error_details::make<wire::idl::Reply>([](auto reply) { reply.initLoad(); });
+  CHECK_FALSE(
+      has_typed_detail(error_details::decode(capnp::typeId<booking::Error>(), forged.bytes()).value()));
+}
