@@ -1,35 +1,10 @@
 #include "base/json_writer.hpp"
 
-#include <cstddef>
+#include "base/utf8.hpp"
 
 namespace troupe {
 
 namespace {
-
-struct utf8_sequence {
-  std::size_t size;
-  bool is_valid;
-};
-
-/// Measures the first UTF-8 sequence in `text`, which must not be empty. For an invalid sequence, the size is
-/// the number of bytes to replace with a single U+FFFD.
-/// Source: the Unicode Standard, section 3.9, table 3-7 and "U+FFFD Substitution of Maximal Subparts".
-utf8_sequence first_utf8_sequence(std::string_view text) {
-  const auto lead = static_cast<unsigned char>(text[0]);
-  if (lead < 0x80) return {1, true};
-  if (lead < 0xc2 || lead > 0xf4) return {1, false};
-  const std::size_t size = lead < 0xe0 ? 2 : lead < 0xf0 ? 3 : 4;
-  // The range of the second byte excludes overlong forms, surrogates and values above U+10FFFF.
-  int low = lead == 0xe0 ? 0xa0 : lead == 0xf0 ? 0x90 : 0x80;
-  int high = lead == 0xed ? 0x9f : lead == 0xf4 ? 0x8f : 0xbf;
-  for (std::size_t i = 1; i < size; ++i) {
-    const int byte = i < text.size() ? static_cast<unsigned char>(text[i]) : 0;
-    if (byte < low || byte > high) return {i, false};
-    low = 0x80;
-    high = 0xbf;
-  }
-  return {size, true};
-}
 
 /// Appends a code point below U+00A0, escaping it if necessary.
 void append_json_character(std::string& json, unsigned char character) {
@@ -54,7 +29,7 @@ std::string json_string(std::string_view text) {
     const auto [size, is_valid] = first_utf8_sequence(text);
     const auto last = static_cast<unsigned char>(text[size - 1]);
     if (!is_valid)
-      json += "\xef\xbf\xbd";
+      json += replacement_character;
     else if (size == 1 || (text[0] == '\xc2' && last < 0xa0))
       append_json_character(json, last);
     else
