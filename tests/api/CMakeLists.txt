@@ -2,6 +2,8 @@ troupe_add_test(api
   SOURCES
     admission_test.cpp
     chain_test.cpp
+    custom_metrics_test.cpp
+    tracer_test.cpp
     offload_test.cpp
     handlers_test.cpp
     interceptor_test.cpp

@@ -54,6 +54,7 @@ std::string different_value(const option& spec, const void* object) {
     const bool is_address = spec.name == "listen" || spec.name == "advertise" ||
                             spec.name == "metrics_listen" || spec.name == "rpc_listen";
     if (spec.name == "otlp_endpoint") return "http://127.0.0.1:4318";
+    if (spec.name == "otlp_headers" || spec.name == "resource_attributes") return "key=value";
     if (spec.name == "allow") return "others # this comment prevents the file location from being appended";
     return spec.kind == option_kind::string_list ? "other:1" : is_address ? "127.0.0.1:7001" : "another-1";
   }

@@ -11,7 +11,7 @@ function(troupe_add_fuzzer name)
   add_dependencies(fuzzers fuzz_${name})
 endfunction()
 
-foreach(name frame packet sealed sync)
+foreach(name frame packet sealed sync telemetry)
   troupe_add_fuzzer(${name})
 endforeach()
 troupe_add_fuzzer(authorization troupe_security_authorization)

@@ -2,6 +2,7 @@ troupe_add_test(gateway
   SOURCES
     authenticator_test.cpp
     backpressure_test.cpp
+    custom_spans_test.cpp
     gateway_test.cpp
     health_test.cpp
     hostile_test.cpp
@@ -19,4 +20,5 @@ troupe_add_test(gateway
     traces_test.cpp
   LINKS troupe_static_gateway nlohmann_json::nlohmann_json OpenSSL::SSL
   SECONDS 120)
-troupe_add_idl(troupe_test_gateway ../reflection/desk.capnp ../api/booking.capnp ../api/lab.capnp ../api/store.capnp)
+troupe_add_idl(troupe_test_gateway ../reflection/desk.capnp ../api/booking.capnp ../api/lab.capnp ../api/store.capnp
+  ../guides/custom_metrics.capnp)

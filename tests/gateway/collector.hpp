@@ -32,6 +32,11 @@ class fake_collector {
     const std::lock_guard lock(mutex_);
     return bodies_;
   }
+  /// Returns the request line and the headers of the last stored request.
+  std::string last_head() {
+    const std::lock_guard lock(mutex_);
+    return last_head_;
+  }
   /// Returns the spans of all stored requests.
   std::vector<nlohmann::json> spans() {
     std::vector<nlohmann::json> all_spans;
@@ -74,6 +79,7 @@ class fake_collector {
     const int status = status_;
     if (status == 200) {
       const std::lock_guard lock(mutex_);
+      last_head_ = request.substr(0, body_offset());
       bodies_.push_back(request.starts_with("POST /v1/traces HTTP/1.1\r\n") ? request.substr(body_offset())
                                                                             : "{}");
     }
@@ -88,5 +94,6 @@ class fake_collector {
   std::atomic<bool> is_stopping_{false};
   std::mutex mutex_;
   std::vector<std::string> bodies_;
+  std::string last_head_;
   std::thread thread_;
 };

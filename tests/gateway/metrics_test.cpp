@@ -82,3 +82,19 @@ TEST_CASE_FIXTURE(metrics_fixture, "promtool reports no problems with the metric
   CHECK(std::fwrite(metrics.data(), 1, metrics.size(), promtool) == metrics.size());
   CHECK(::pclose(promtool) == 0);
 }
+
+TEST_CASE_FIXTURE(metrics_fixture, "custom metrics are scraped, and label values cannot break the format") {
+  const auto registry = server.metrics();
+  registry.counter_family("shop_orders_total", "Orders", {"item"}).with("a\"}\\\n\xff").increment(2);
+  registry.gauge("shop_open_orders", "Open orders").set(-3);
+  const auto sizes = registry.histogram_family("shop_sizes", "Sizes", {"kind"}, {1, 10}).with("box");
+  for (const double size : {1, 5, 20}) sizes.observe(size);
+  const auto text = scrape();
+  CHECK(text.find("# HELP shop_orders_total Orders\n# TYPE shop_orders_total counter\n") !=
+        std::string::npos);
+  CHECK(metric_value(text, "shop_orders_total{item=\"a\\\"}\\\\\xef\xbf\xbd\xef\xbf\xbd\"}") == "2");
+  CHECK(metric_value(text, "shop_open_orders") == "-3");
+  CHECK(metric_value(text, R"(shop_sizes_bucket{kind="box",le="10"})") == "2");
+  CHECK(metric_value(text, R"(shop_sizes_bucket{kind="box",le="+Inf"})") == "3");
+  CHECK(metric_value(text, R"(shop_sizes_sum{kind="box"})") == "26");
+}

@@ -12,6 +12,7 @@ troupe_add_test(node
     ../config/registry_test.cpp
     ../config/help_test.cpp
     ../config/options_test.cpp
+    ../config/otel_variables_test.cpp
     process_test.cpp
     ../config/program_options_test.cpp
     run_test.cpp

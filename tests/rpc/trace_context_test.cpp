@@ -53,3 +53,13 @@ TEST_CASE("shedding priorities are uniform and equal within a trace and change o
   CHECK(similar_after_rotation < count / 4);
   CHECK(trace_context{}.shedding_priority(0) == 1);
 }
+
+TEST_CASE("every node agrees with the sampling decision of the node that started a trace") {
+  using troupe::rpc::trace_context;
+  for (std::uint64_t i = 1; i <= 1000; ++i) {
+    const auto low = troupe::mix(i);
+    CHECK(!trace_context::start(1, low, 0).is_sampled());
+    CHECK(trace_context::start(1, low, 1).is_sampled());
+    CHECK(trace_context::start(1, low, 1. / 64).is_sampled() == (low % 64 == 0));
+  }
+}

@@ -183,6 +183,13 @@ class [[nodiscard("a call is not sent until you use wait(), then() or co_await")
   /// Makes the call part of a trace that started outside Troupe. See `trace_context::parse`.
   call&& parent_trace(const trace_context& parent)&& {
     unsent().trace = parent;
+    call_->local_parent_span = 0;
+    return std::move(*this);
+  }
+  /// Makes the call a child of a custom span, instead of the server span of the handler's request.
+  call&& parent_span(const trace_span& parent)&& {
+    unsent().trace = parent.origin_;
+    call_->local_parent_span = parent.id_;
     return std::move(*this);
   }
 

@@ -28,11 +28,13 @@
 #include <troupe/detail/router/channel.hpp>
 #include <troupe/detail/runtime/logger.hpp>
 #include <troupe/detail/runtime/run_queue.hpp>
+#include <troupe/metrics.hpp>
 #include <troupe/rpc/criticality.hpp>
 #include <troupe/rpc/trace_context.hpp>
 #include <troupe/sleep.hpp>
 #include <troupe/task.hpp>
 #include <troupe/timer.hpp>
+#include <troupe/trace_span.hpp>
 
 namespace troupe {
 
@@ -116,6 +118,14 @@ class context {
   /// Returns a logger that tags each line with this call's id. To find the lines, use `troupe logs --call` or
   /// `troupe trace`.
   spdlog::logger& log();
+  /// Returns the node's registry of custom metrics, as `node::metrics` does.
+  const metrics::registry& metrics() const;
+  /// Starts a child of the request's server span. In a context without a request, the span starts a new
+  /// trace.
+  trace_span start_span(std::string_view name) const;
+  /// Sets an attribute on the request's server span; see trace_span.hpp for the limits. Does nothing if there
+  /// is no request, or if the handler has started its stream, which ends the server span.
+  void set_span_attribute(std::string_view key, const rpc::attribute_value& value);
 
   /// Makes the request fail with an error instead of returning results. It does not stop the handler, so
   /// write `co_return ctx.fail(...)`. If called more than once, the last error is sent.

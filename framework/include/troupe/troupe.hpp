@@ -50,6 +50,10 @@
 #include <troupe/upload.hpp>
 #include <troupe/wire/error_details.hpp>
 
+// Custom metrics and spans.
+#include <troupe/metrics.hpp>
+#include <troupe/trace_span.hpp>
+
 // Virtual actors: keys, persistent state, timers and stores.
 #include <troupe/actor_key.hpp>
 #include <troupe/schedule.hpp>

@@ -10,6 +10,7 @@
 
 #include <troupe/config/options.hpp>
 
+#include "api/node_telemetry.hpp"
 #include "membership/gossip_actor.hpp"
 #include "router/router_actor.hpp"
 #include "runtime/node_context.hpp"
@@ -66,6 +67,8 @@ class managed_node {
   server::service_health_table health;
   /// The recent log lines of this node's handlers.
   const std::shared_ptr<call_log_buffer> call_logs = std::make_shared<call_log_buffer>();
+  /// The application's custom metrics and spans.
+  node_telemetry telemetry;
 
  protected:
   explicit managed_node(node_options config) : options(std::move(config)) {}

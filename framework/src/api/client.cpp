@@ -86,6 +86,7 @@ void client_base::prepare(const router::call_ptr& call, const interface_descript
     if (!outgoing.traits.criticality) outgoing.traits.criticality = ctx->criticality();
     outgoing.parent_deadline = ctx->deadline();
     outgoing.trace = ctx->trace();
+    if (outgoing.trace) outgoing.local_parent_span = rpc::server_span_of(outgoing.trace.span);
     if (const auto trace_state = ctx->metadata(rpc::trace_state_key); !trace_state.empty())
       router::set_metadata(outgoing.metadata, rpc::trace_state_key, std::string(trace_state));
     if (internal::context_access::has_request(*ctx))

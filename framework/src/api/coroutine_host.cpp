@@ -15,11 +15,13 @@
 namespace troupe {
 
 coroutine_host::coroutine_host(std::unique_ptr<service> instance, std::shared_ptr<router::channel> channel,
-                               const std::shared_ptr<spdlog::logger>& logger, std::string service_name,
+                               const std::shared_ptr<spdlog::logger>& logger, node_telemetry destinations,
+                               std::string service_name,
                                std::vector<std::shared_ptr<interceptor>> interceptors)
     : service_(std::move(instance)),
       channel_(std::move(channel)),
       log_(logger),
+      telemetry_(std::move(destinations)),
       error_log_(logger, service_name),
       interceptors_(std::move(interceptors)),
       hooks_(*service_, std::move(service_name), channel_, *this),

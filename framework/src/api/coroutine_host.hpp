@@ -16,6 +16,7 @@
 #include "api/background_tasks.hpp"
 #include "api/handler_host.hpp"
 #include "api/service_hooks.hpp"
+#include "api/node_telemetry.hpp"
 #include "runtime/rate_limited_logger.hpp"
 #include "server/request_handler.hpp"
 
@@ -27,8 +28,8 @@ class coroutine_host final : public server::request_handler, private handler_hos
   /// under `service_name`, at a limited rate. An `application_error` or `call_failed` thrown by a handler is
   /// an intended response and is not logged.
   coroutine_host(std::unique_ptr<service> instance, std::shared_ptr<router::channel> channel,
-                 const std::shared_ptr<spdlog::logger>& logger, std::string service_name,
-                 std::vector<std::shared_ptr<interceptor>> interceptors = {});
+                 const std::shared_ptr<spdlog::logger>& logger, node_telemetry destinations,
+                 std::string service_name, std::vector<std::shared_ptr<interceptor>> interceptors = {});
 
   void wake_after(duration delay) override {
     channel_->run_after(delay, runtime::run_queue::current(), [] {});
@@ -57,6 +58,7 @@ class coroutine_host final : public server::request_handler, private handler_hos
   background_tasks& background() override { return background_; }
   service_hooks* hooks() override { return &hooks_; }
   spdlog::logger& log() override { return *log_; }
+  const node_telemetry& telemetry() const override { return telemetry_; }
   bool is_read_only(const server::incoming_request& request) const override;
   std::uint64_t error_type_of(const server::incoming_request& request) const override;
   const method_descriptor* find_method(const server::incoming_request& request) const;
@@ -70,6 +72,7 @@ class coroutine_host final : public server::request_handler, private handler_hos
   std::unique_ptr<service> service_;
   std::shared_ptr<router::channel> channel_;
   std::shared_ptr<spdlog::logger> log_;
+  node_telemetry telemetry_;
   runtime::rate_limited_logger error_log_;
   std::vector<std::shared_ptr<interceptor>> interceptors_;
   service_hooks hooks_;

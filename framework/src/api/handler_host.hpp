@@ -11,6 +11,7 @@ namespace troupe {
 
 class background_tasks;
 class service_hooks;
+struct node_telemetry;
 
 class handler_host {
  public:
@@ -20,6 +21,8 @@ class handler_host {
   virtual service_hooks* hooks() { return nullptr; }
   /// Returns the logger that handlers write to.
   virtual spdlog::logger& log() = 0;
+  /// Returns the destinations of the node's custom metrics and spans.
+  virtual const node_telemetry& telemetry() const = 0;
   /// Returns true if the request's method is declared `readOnly`.
   virtual bool is_read_only(const server::incoming_request& request) const = 0;
   /// Returns the id of the error type that the request's method declares, or 0 if it declares none.

@@ -155,7 +155,8 @@ accumulate instead of replacing each other. Some options can also be set
 
 The environment variables `TROUPE_KEYRING`, `TROUPE_CLUSTER_KEY`, `TROUPE_CERTIFICATE`,
 `TROUPE_CERTIFICATE_KEY` and `TROUPE_CERTIFICATE_AUTHORITY` set the options of the same names. They override
-the TOML file, but not the command line.
+the TOML file, but not the command line. OpenTelemetry's
+[standard variables](../guides/observability.md#use-the-otel-environment-variables) set the defaults for tracing.
 
 The defaults below are those of the `lan` profile. If the `local` profile has a different default, it follows
 in parentheses. The option `profile` selects the profile.

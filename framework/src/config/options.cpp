@@ -147,8 +147,8 @@ constexpr std::array node_option_table = {
 };
 
 // Checks at compile time that no member of `node_options` was left out of the table above by mistake.
-// - Nine members have no entry: `membership`, `discovery`, `server`, `connections`, `keepalive` and
-//   `hosting` have their own tables, and `features`, `interceptors` and `configure_caf` are only for code.
+// - Nine members have no entry: `membership`, `discovery`, `server`, `connections`, `keepalive`, `tracing`
+//   and `hosting` have their own tables, and `features`, `interceptors` and `configure_caf` are only for code.
 // - Three members have several entries, which adds eleven: `trust` has ten, `gateway` two and `log` two.
 constexpr std::size_t members_without_option = 9, additional_entries = 11;
 static_assert(covers_all_members<node_options>(node_option_table,
@@ -189,9 +189,8 @@ result<void> validate_addresses(const node_options& options) {
                           "ADDRESS:PORT, such as 127.0.0.1:9100");
   if (options.gateway.otlp_endpoint.find('@') != std::string::npos)
     return error{code::invalid_argument,
-                 "option otlp_endpoint has a user name or password in its URL, which is not supported: send "
-                 "traces to a "
-                 "local collector that adds the credentials"};
+                 "option otlp_endpoint has a user name or password in its URL, which is not supported; pass "
+                 "credentials in the option tracing.otlp_headers"};
   if (const auto& url = options.gateway.otlp_endpoint; !url.empty() && !parse_http_url(url))
     return invalid_option("otlp_endpoint", url, "the URL of a collector, such as http://127.0.0.1:4318");
   for (const auto& seed : options.join)
@@ -241,6 +240,7 @@ result<void> node_options::validate() const {
   if (auto status = server::server_options::list().check(server); !status) return status;
   if (auto status = connections.validate(); !status) return status;
   if (auto status = keepalive.validate(); !status) return status;
+  if (auto status = tracing.validate(); !status) return status;
   if (auto status = gateway.validate(); !status) return status;
   return routing.validate();
 }

@@ -15,6 +15,7 @@
 #include <troupe/reflection/dynamic_client.hpp>
 #include <troupe/reflection/interface_view.hpp>
 
+#include "base/key_value_list.hpp"
 #include "telemetry/exporters/otlp.hpp"
 #include "telemetry/exporters/span.hpp"
 
@@ -41,8 +42,16 @@ using text_writer = std::function<std::string()>;
 /// Takes a snapshot of the node's metrics, and passes `on_done` a function that formats the snapshot.
 using metrics_source = std::function<void(std::function<void(text_writer)> on_done)>;
 
+/// How the exporter connects to the OpenTelemetry collector; see `tracing_options`.
+struct collector_settings {
+  key_value_list headers;  // secret
+  duration timeout{0};
+  std::string certificate_authority;
+};
+
 struct node_interface {
   std::string name;
+  std::string cluster;
   reflection::dynamic_client cluster_client;
   interface_finder find_interface;
   service_lister list_services;
@@ -58,6 +67,7 @@ struct node_interface {
   metrics_source collect_metrics;
   telemetry::span_source collect_spans;
   telemetry::span_origin origin;
+  collector_settings collector;
   std::function<void(const std::string&)> warn;  // writes a warning to the node's log
   /// Logs at most one message per second. Use this for errors that clients can trigger at will. Must be
   /// called only on the gateway's thread.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "admin/managed_node.hpp"
+#include "base/key_value_list.hpp"
 #include "base/name_validation.hpp"
 #include "gateway/interface/gateway_handle.hpp"
 #include "gateway/readiness.hpp"
@@ -21,6 +22,7 @@ namespace {
 node_interface make_node_interface(managed_node& node) {
   return {
       .name = node.shared->name,
+      .cluster = node.shared->cluster,
       .cluster_client = reflection::dynamic_client(node.port),
       .find_interface =
           [&node](const std::string& service, std::function<void(interface_result)> on_done) {
@@ -66,7 +68,9 @@ node_interface make_node_interface(managed_node& node) {
           [&node](telemetry::span_position position, std::function<void(telemetry::span_writer)> on_done) {
             collect_spans(node, position, std::move(on_done));
           },
-      .origin = {node.shared->cluster, trace_service_name(node.shared->name), node.shared->name},
+      .origin = describe_origin(node),
+      .collector = {parse_header_list(node.options.tracing.otlp_headers).value(),
+                    node.options.tracing.otlp_timeout, node.options.tracing.otlp_certificate_authority},
       .warn = [&node](const std::string& message) { node.shared->log->warn(message); },
       .log_throttled = runtime::rate_limited_logger(node.shared->log, "gateway")};
 }

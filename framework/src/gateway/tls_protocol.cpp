@@ -21,10 +21,10 @@ tls_protocol::tls_protocol(const options& config, const node_interface& node, kj
       timer_(timer),
       inner_(kj::mv(inner)),
       loaded_version_(security::version_of(files_)) {
-  if (!files_.authority.empty() && node_.origin.cluster.empty())
+  if (!files_.authority.empty() && node_.cluster.empty())
     throw std::runtime_error(
         "gateway.client_ca needs the cluster's name to verify client certificates; set the option 'cluster'");
-  auto loaded = net::tls_server_config::read(files_, node_.origin.cluster);
+  auto loaded = net::tls_server_config::read(files_, node_.cluster);
   if (!loaded) throw std::runtime_error(loaded.error().message);
   tls_ = std::move(*loaded);
 }
@@ -34,7 +34,7 @@ void tls_protocol::reload_if_changed() {
   next_check_ = timer_.now() + 1 * kj::SECONDS;
   auto version = security::version_of(files_);
   if (version == loaded_version_) return;
-  auto loaded = net::tls_server_config::read(files_, node_.origin.cluster);
+  auto loaded = net::tls_server_config::read(files_, node_.cluster);
   if (loaded) {
     tls_ = std::move(*loaded);
     loaded_version_ = std::move(version);

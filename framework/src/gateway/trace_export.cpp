@@ -2,12 +2,15 @@
 
 #include <algorithm>
 #include <memory>
+#include <stdexcept>
 #include <utility>
+#include <vector>
 
 #include <troupe/detail/wire/kj_errors.hpp>
 
 #include "base/url.hpp"
 #include "gateway/promise_adapter.hpp"
+#include "security/private_file.hpp"
 #include "telemetry/exporters/otlp.hpp"
 
 namespace troupe::gateway {
@@ -16,7 +19,6 @@ namespace {
 
 constexpr auto export_interval = 1 * kj::SECONDS;
 constexpr auto max_backoff = 30 * kj::SECONDS;
-constexpr auto export_timeout = 10 * kj::SECONDS;
 constexpr std::uint64_t max_response_bytes = 64 << 10;
 
 /// Returns true for the statuses that the OTLP specification defines as retryable.
@@ -24,10 +26,33 @@ bool is_retryable(kj::uint status) {
   return status == 429 || status == 502 || status == 503 || status == 504;
 }
 
-kj::TlsContext::Options default_tls_options() {
+/// Reads each certificate of a PEM file. Throws `std::runtime_error` or `kj::Exception` if it is invalid.
+std::vector<kj::TlsCertificate> read_collector_roots(const std::string& path) {
+  constexpr std::string_view marker = "-----BEGIN CERTIFICATE-----";
+  const auto pem = security::read_trusted_file("the file tracing.otlp_certificate_authority", path);
+  if (!pem) throw std::runtime_error(pem.error().message);
+  std::vector<kj::TlsCertificate> roots;
+  // KJ would treat the whole file as one chain, and trust only its first certificate.
+  for (auto begin = pem->find(marker); begin != std::string::npos;) {
+    const auto end = pem->find(marker, begin + 1);
+    const auto block = pem->substr(begin, end - begin);
+    roots.emplace_back(kj::StringPtr(block.c_str()));
+    begin = end;
+  }
+  if (roots.empty())
+    throw std::runtime_error("option tracing.otlp_certificate_authority: " + path +
+                             " has no PEM certificate");
+  return roots;
+}
+
+/// Trusts the root certificates in the file at `roots_path`, or those of the system if the path is empty.
+kj::TlsContext make_collector_tls(const std::string& roots_path) {
+  const auto roots =
+      roots_path.empty() ? std::vector<kj::TlsCertificate>() : read_collector_roots(roots_path);
   kj::TlsContext::Options tls_options;
-  tls_options.useSystemTrustStore = true;
-  return tls_options;
+  tls_options.useSystemTrustStore = roots.empty();
+  tls_options.trustedCertificates = kj::arrayPtr(roots.data(), roots.size());
+  return kj::TlsContext(kj::mv(tls_options));
 }
 
 }  // namespace
@@ -38,7 +63,7 @@ trace_export::trace_export(kj::Timer& timer, kj::Network& network, const kj::Htt
       table_(table),
       node_(node),
       url_(telemetry::traces_url(url)),
-      tls_(default_tls_options()),
+      tls_(make_collector_tls(node.collector.certificate_authority)),
       tls_network_(tls_.wrapNetwork(network)),
       client_(kj::newHttpClient(timer, table, network, *tls_network_)),
       delay_(export_interval) {}
@@ -91,24 +116,28 @@ kj::Promise<trace_export::outcome> trace_export::post(std::string body) {
   auto payload = kj::heap<std::string>(std::move(body));
   kj::HttpHeaders headers(table_);
   headers.set(kj::HttpHeaderId::CONTENT_TYPE, "application/json");
+  for (const auto& [name, value] : node_.collector.headers) headers.add(name.c_str(), value.c_str());
   auto request = client_->request(kj::HttpMethod::POST, url_, headers, payload->size());
   auto sent = request.body->write(payload->data(), payload->size()).attach(kj::mv(request.body));
   auto responded =
       sent.then([response = kj::mv(request.response)]() mutable { return kj::mv(response); })
-          .then([](kj::HttpClient::Response&& response) {
+          .then([this](kj::HttpClient::Response&& response) {
             const auto status = response.statusCode;
             return response.body->readAllText(max_response_bytes)
                 .attach(kj::mv(response.body))
-                .then([status](const kj::String& response_text) {
+                .then([this, status](const kj::String& response_text) {
                   if (status / 100 == 2) return outcome{.is_final = true};
+                  // The response could repeat a secret header, so quote it only if no headers are set.
+                  const std::size_t max_quoted = node_.collector.headers.empty() ? 200 : 0;
                   return outcome{
                       .is_final = !is_retryable(status),
-                      .error_message = "HTTP status " + std::to_string(status) + " " +
-                                       std::string(response_text.begin(),
-                                                   std::min<std::size_t>(response_text.size(), 200))};
+                      .error_message =
+                          "HTTP status " + std::to_string(status) + (max_quoted > 0 ? " " : "") +
+                          std::string(response_text.begin(), std::min(response_text.size(), max_quoted))};
                 });
           });
-  return timer_.timeoutAfter(export_timeout, kj::mv(responded)).attach(kj::mv(payload));
+  return timer_.timeoutAfter(to_micros(node_.collector.timeout) * kj::MICROSECONDS, kj::mv(responded))
+      .attach(kj::mv(payload));
 }
 
 }  // namespace troupe::gateway

@@ -21,7 +21,7 @@ namespace troupe::gateway {
 class trace_export {
  public:
   /// `url` is the collector's base URL, as given in the option `otlp_endpoint`. The other arguments must
-  /// outlive the exporter.
+  /// outlive the exporter. Throws `std::runtime_error` if the file of root certificates cannot be read.
   trace_export(kj::Timer& timer, kj::Network& network, const kj::HttpHeaderTable& table,
                const node_interface& node, const std::string& url);
 

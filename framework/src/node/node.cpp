@@ -116,6 +116,8 @@ std::shared_ptr<router::channel> node::channel() const { return impl_->port; }
 
 caf::actor_system& node::system() { return impl_->share_system(); }
 
+metrics::registry node::metrics() const { return impl_->telemetry.registry; }
+
 void node::mark_ready() {
   if (!impl_->stopped()) impl_->mark_ready();
 }

@@ -81,6 +81,12 @@ std::shared_ptr<spdlog::logger> clone_with_sink(spdlog::sink_ptr sink, spdlog::l
   return logger;
 }
 
+node_telemetry make_telemetry(const node_options& options, const runtime::node_context& shared) {
+  const auto seed = mix(mix(shared.self.node().value) ^ shared.self.epoch().value);
+  return {metrics::registry(shared.log), std::make_shared<tracer>(seed, options.tracing.sample_ratio,
+                                                                  !options.gateway.otlp_endpoint.empty())};
+}
+
 endpoint advertised_address(const node_options& options, const endpoint& bound) {
   if (options.advertise.empty()) return bound;
   auto address = parse_endpoint(options.advertise).value();
@@ -162,13 +168,15 @@ node_impl::node_impl(node_options config) : managed_node(std::move(config)), sta
       .features = options.features,
       .is_encrypted = (!keys->empty() || *credentials) && options.trust.tls != net::tls_mode::permissive,
       .certificate_principal = certified,
+      .trace_sample_ratio = options.tracing.sample_ratio,
   });
   handler_log_ = clone_with_sink(call_logs, *shared->log);
+  telemetry = make_telemetry(options, *shared);
   port = std::make_shared<router::channel_impl>();
   spawn_actors(std::move(*sockets), std::move(*keys));
-  task_runner_ = runtime::spawn_pinned<task_runner>(runtime_->system(),
-                                                    runtime_->has_threads() ? nullptr : runtime_->loop_unit(),
-                                                    runtime_->make_run_queue(), port, handler_log_);
+  task_runner_ = runtime::spawn_pinned<task_runner>(
+      runtime_->system(), runtime_->has_threads() ? nullptr : runtime_->loop_unit(),
+      runtime_->make_run_queue(), port, handler_log_, telemetry);
   runtime::actor_runtime::detach_current_thread();
   install_interceptors();
   if (options.role == membership::role::member)
@@ -307,10 +315,10 @@ result<void> node_impl::host(const interface_descriptor& interface, const servic
   auto authorizer = authorization_->authorizer_for(name, interface);
   if (!authorizer) return authorizer.error();
   server::service_spec spec{name, interface.id, config,
-                            [factory = std::move(factory), channel = port, log = handler_log_, name,
-                             interceptors = options.interceptors] {
-                              return std::make_unique<coroutine_host>(factory(), channel, log, name,
-                                                                      interceptors);
+                            [factory = std::move(factory), channel = port, log = handler_log_,
+                             destinations = telemetry, name, interceptors = options.interceptors] {
+                              return std::make_unique<coroutine_host>(factory(), channel, log, destinations,
+                                                                      name, interceptors);
                             },
                             std::move(*authorizer)};
   spec.has_start_hook = hooks.on_start;

@@ -131,8 +131,9 @@ std::string first_option_in(const std::vector<std::string>& arguments) {
 
 class program_run {
  public:
-  program_run(int argc, char** argv, program_options* program_opts, const node_options& defaults)
+  program_run(int argc, char** argv, program_options* program_opts, node_options defaults)
       : program_(argc > 0 ? argv[0] : "troupe"),
+        environment_warnings_(apply_otel_environment(defaults)),
         command_line_(read_command_line(argc, argv, defaults, program_opts)) {}
 
   int operator()(const std::function<void(node&)>& setup) {
@@ -151,6 +152,7 @@ class program_run {
       options.drain_timeout = shutdown_watchdog::request_time_for(options.drain_timeout);
       node running_node(std::move(options));
       KJ_DEFER(watchdog.arm());  // If `setup` throws, this still puts a time limit on the shutdown in ~node.
+      for (const auto& warning : environment_warnings_) running_node.impl_->shared->log->warn(warning);
       running_node.impl_->arguments = command_line_->arguments;
       running_node.on_shutdown_request([](const std::string&) { ::sem_post(&stop_requested); });
       systemd_notifier notifier(running_node.impl_->gossip().make_poster());
@@ -181,6 +183,8 @@ class program_run {
 
  private:
   const char* program_;
+  std::vector<std::string>
+      environment_warnings_;  // initialized first, because that step changes the defaults
   result<command_line> command_line_;
 };
 

@@ -8,11 +8,12 @@ namespace troupe {
 
 task_runner::task_runner(caf::actor_config& config, caf::execution_unit* executor,
                          std::shared_ptr<runtime::run_queue> queue, std::shared_ptr<router::channel> channel,
-                         std::shared_ptr<spdlog::logger> logger)
+                         std::shared_ptr<spdlog::logger> logger, node_telemetry destinations)
     : pinned_actor(config, executor, "task runner"),
       queue_(std::move(queue)),
       channel_(std::move(channel)),
       log_(logger),
+      telemetry_(std::move(destinations)),
       error_log_(std::move(logger), "node"),
       tasks_(std::make_unique<background_tasks>(
           channel_, static_cast<handler_host&>(*this),

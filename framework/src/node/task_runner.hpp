@@ -8,6 +8,7 @@
 
 #include "api/background_tasks.hpp"
 #include "api/handler_host.hpp"
+#include "api/node_telemetry.hpp"
 #include "runtime/pinned_actor.hpp"
 #include "runtime/rate_limited_logger.hpp"
 
@@ -17,7 +18,7 @@ class task_runner final : public runtime::pinned_actor, private handler_host {
  public:
   task_runner(caf::actor_config& config, caf::execution_unit* executor,
               std::shared_ptr<runtime::run_queue> queue, std::shared_ptr<router::channel> channel,
-              std::shared_ptr<spdlog::logger> logger);
+              std::shared_ptr<spdlog::logger> logger, node_telemetry destinations);
 
   /// Starts `work` on this actor, with a context that has no request and expires at `deadline`. An exception
   /// is logged under `name`. If the actor exits first, `work` and its task are destroyed. Thread-safe.
@@ -30,11 +31,13 @@ class task_runner final : public runtime::pinned_actor, private handler_host {
 
   background_tasks& background() override { return *tasks_; }
   spdlog::logger& log() override { return *log_; }
+  const node_telemetry& telemetry() const override { return telemetry_; }
   bool is_read_only(const server::incoming_request&) const override { return false; }
 
   const std::shared_ptr<runtime::run_queue> queue_;
   const std::shared_ptr<router::channel> channel_;
   std::shared_ptr<spdlog::logger> log_;
+  node_telemetry telemetry_;
   runtime::rate_limited_logger error_log_;
   std::unique_ptr<background_tasks> tasks_;  // null after the actor has exited
   std::vector<runtime::run_queue::item> batch_;

@@ -137,8 +137,9 @@ void router_actor::start_call(call_ptr call, time_point now) {
     return complete_call(std::move(call));
   }
   if (!request.trace)
-    request.trace = {.high = mix(node_context_.self.node().value ^ node_context_.self.epoch().value),
-                     .low = mix(++random_counter_)};
+    request.trace =
+        rpc::trace_context::start(mix(node_context_.self.node().value ^ node_context_.self.epoch().value),
+                                  mix(++random_counter_), node_context_.trace_sample_ratio);
   if (request.replica_calls) return start_broadcast(std::move(call), now);
   auto& envelope = request.envelope();
   if (envelope.is_forwarded())
@@ -148,6 +149,7 @@ void router_actor::start_call(call_ptr call, time_point now) {
                          .method = request.method_ids,
                          .traits = request.traits,
                          .trace = request.trace,
+                         .local_parent_span = request.local_parent_span,
                          .shedding_priority = rpc::effective_shedding_priority(
                              envelope.shedding_priority(), request.trace, runtime::wall_seconds()),
                          .deadline = request.deadline,

@@ -56,6 +56,7 @@ struct node_context {
   wire::feature_set features = wire::feature_set::all();  // the protocol features that this node supports
   bool is_encrypted = false;                              // peers must present a cluster key or a certificate
   std::optional<principal> certificate_principal;         // set if this node has a certificate
+  double trace_sample_ratio = 0;                          // the option `tracing.sample_ratio`
 
   /// Returns the message with which this node starts a handshake.
   wire::hello make_hello() const {

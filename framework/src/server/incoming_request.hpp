@@ -32,6 +32,7 @@
 
 #include "admission/admission_controller.hpp"
 #include "admission/request_queue.hpp"
+#include "rpc/span_attributes.hpp"
 #include "security/authorization/authorizer.hpp"
 #include "server/peer_budget.hpp"
 #include "server/service_shared_state.hpp"
@@ -215,6 +216,9 @@ class incoming_request final : public runtime::queued_request, public wire::pool
   void return_to_server() noexcept override;
 
   dispatch_state dispatch;  // Used only by the server actor.
+  /// The attributes that the handler has set on the server span, or null. They must not change after
+  /// `begin_stream`.
+  std::unique_ptr<rpc::span_attributes> span_attributes;
 
   // --- Response ------------------------------------------------------------------------------------------
 

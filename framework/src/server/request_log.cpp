@@ -14,6 +14,7 @@ void request_log::on_request_completed(incoming_request& request, std::string_vi
   entry.service = service;
   entry.method = request.method_number();
   entry.caller = request.caller_name();
+  entry.attributes = request.span_attributes ? *request.span_attributes : rpc::span_attributes();
   entry.arrived = request.arrived();
   entry.completed = request.completed();
   entry.timings = request.timings();

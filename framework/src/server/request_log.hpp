@@ -14,6 +14,7 @@
 #include <troupe/detail/rpc/load_report.hpp>
 #include <troupe/rpc/trace_context.hpp>
 
+#include "rpc/span_attributes.hpp"
 #include "server/incoming_request.hpp"
 
 namespace troupe::server {
@@ -32,6 +33,7 @@ struct served_request {
   std::string service;
   std::uint64_t method = 0;  // Identifies the method within its service (`incoming_request::method_number`).
   std::string caller;
+  rpc::span_attributes attributes;  // Set by the handler.
   time_point arrived{};
   time_point completed{};
   rpc::time_spent timings;

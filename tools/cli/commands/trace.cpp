@@ -40,8 +40,7 @@ void show_trace(const common_options& common, const std::string& call_or_trace_i
   tree.print();
   std::printf(
       "\ntrace %s; fast calls that succeed on the first attempt are recorded only for sampled traces (one in "
-      "64, "
-      "or those with the sampled flag)\n",
+      "64 by default, or those with the sampled flag)\n",
       trace_id.c_str());
 }
 

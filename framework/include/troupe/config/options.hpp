@@ -18,6 +18,7 @@
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
 #include <troupe/config/program_options.hpp>
+#include <troupe/config/tracing_options.hpp>
 #include <troupe/gateway/interface/options.hpp>
 #include <troupe/interceptor.hpp>
 #include <troupe/membership/discovery_options.hpp>
@@ -106,6 +107,7 @@ struct node_options {
   /// The time limit for graceful shutdown; see `node::stop`.
   duration drain_timeout = std::chrono::seconds(10);
   log_options log;
+  tracing_options tracing;
   /// Whether faults may be injected into this node. For tests and experiments only.
   bool allow_faults = false;
 

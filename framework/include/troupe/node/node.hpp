@@ -26,6 +26,7 @@
 #include <troupe/client.hpp>
 #include <troupe/config/options.hpp>
 #include <troupe/membership/swim/member.hpp>
+#include <troupe/metrics.hpp>
 #include <troupe/reflection/dynamic_client.hpp>
 #include <troupe/router/core/recent_calls.hpp>
 #include <troupe/router/core/service_options.hpp>
@@ -193,6 +194,10 @@ class node {
   /// `not_found` if the call was not recorded, and `invalid_argument` if `name` is malformed.
   result<router::recent_call> explain_call(std::string_view name) const;
 
+  /// Returns the registry for the application's own metrics, which this node serves at /metrics. It can be
+  /// passed to a service's constructor.
+  metrics::registry metrics() const;
+
   const std::string& name() const;
   const std::string& cluster() const;
   const endpoint& address() const;
@@ -242,6 +247,12 @@ class node {
 /// nothing. `address` is the HOST:PORT of any member, and the cluster name may be left empty. Blocks and
 /// throws as `node::join` does.
 node connect(const std::string& address, node_options options = {});
+
+/// Overwrites the tracing options for which a standard OpenTelemetry environment variable, such as
+/// OTEL_EXPORTER_OTLP_ENDPOINT, is set. Returns a warning for each variable that is invalid or unsupported.
+/// `run` applies this to its `defaults`, so call it only if you construct a `node` yourself. See
+/// framework/docs/guides/observability.md.
+std::vector<std::string> apply_otel_environment(node_options& options);
 
 /// Implements `main` for a server. Parses the command line (--help lists the options), starts a node, calls
 /// `setup` to host services, serves until SIGTERM or SIGINT, and shuts down gracefully. Returns the exit

@@ -3,6 +3,7 @@
 // `call::parent_trace`.
 #pragma once
 
+#include <bit>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -19,6 +20,15 @@ struct trace_context {
   std::uint64_t low = 0;
   std::uint64_t span = 0;  // span id, different for each attempt
   std::uint8_t flags = 0;
+
+  /// Starts a trace with a random id, and samples it with probability `sample_ratio`. The decision is encoded
+  /// in the result, so that `is_sampled` gives the same result on all nodes, whatever their own ratio.
+  static trace_context start(std::uint64_t random_high, std::uint64_t random_low, double sample_ratio) {
+    // The rotation makes a ratio of 1/64 select exactly the ids that are multiples of 64.
+    if (static_cast<double>(std::rotr(random_low, 6) >> 11) * 0x1.0p-53 < sample_ratio)
+      return {.high = random_high, .low = random_low, .flags = 1};
+    return {.high = random_high, .low = (random_low & 63) == 0 ? random_low + 1 : random_low};
+  }
 
   /// Returns true if the trace id is set.
   explicit operator bool() const { return (high | low) != 0; }

@@ -49,6 +49,9 @@ inline constexpr per_node<client<Interface>> client_of{
     [](node& host_node) { return host_node.client<Interface>(); }};
 /// Pass this to `cluster::host` to give each replica's constructor the name of its node.
 inline constexpr per_node<std::string> node_name{[](node& host_node) { return host_node.name(); }};
+/// Pass this to `cluster::host` to give each replica's constructor the metrics registry of its node.
+inline constexpr per_node<metrics::registry> node_metrics{
+    [](node& host_node) { return host_node.metrics(); }};
 
 /// A cluster of nodes that run inside the test process. Use it only from the thread that created it, and
 /// never from a handler. Its functions throw `std::logic_error` if a node index is out of range or the node

@@ -58,6 +58,7 @@ void record_call(recent_calls& recent, recent_call::reason reason, const call_st
   recent_call& entry = recent.add(reason);
   entry.id = call.id;
   entry.trace = call.spec.trace;
+  entry.local_parent_span = call.spec.local_parent_span;
   entry.service = service.name;
   if (call.spec.method_name.empty())
     entry.method = std::to_string(call.spec.method.ordinal);

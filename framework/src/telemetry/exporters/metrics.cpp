@@ -4,12 +4,15 @@
 #include <iterator>
 #include <limits>
 #include <memory>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include <prometheus/metric_family.h>
 #include <prometheus/text_serializer.h>
+
+#include <troupe/metrics.hpp>
 
 #include "runtime/clock.hpp"
 
@@ -56,17 +59,17 @@ void add(MetricFamily& family, labels label_set, Number value) {
   family.metric.push_back(std::move(metric));
 }
 
-void add_histogram(MetricFamily& family, labels label_set, const method_totals& totals) {
+/// `counts` has one element more than `bounds`, for the values above the last bound.
+void add_histogram(MetricFamily& family, labels label_set, const std::vector<double>& bounds,
+                   std::span<const std::uint64_t> counts, double sum) {
   ClientMetric metric;
   metric.label = std::move(label_set);
   auto& distribution = metric.histogram;
-  distribution.sample_sum = to_seconds(totals.total_duration);
-  for (std::size_t i = 0; i < totals.bucket_counts.size(); ++i) {
-    distribution.sample_count += totals.bucket_counts[i];
-    const bool is_last = i == method_totals::bucket_bounds.size();
+  distribution.sample_sum = sum;
+  for (std::size_t i = 0; i < counts.size(); ++i) {
+    distribution.sample_count += counts[i];
     distribution.bucket.push_back(
-        {distribution.sample_count,
-         is_last ? std::numeric_limits<double>::infinity() : to_seconds(method_totals::bucket_bounds[i])});
+        {distribution.sample_count, i < bounds.size() ? bounds[i] : std::numeric_limits<double>::infinity()});
   }
   family.metric.push_back(std::move(metric));
 }
@@ -82,7 +85,8 @@ struct rpc_families {
                     {{"service", service}, {"method", method}, {"code", to_string(static_cast<code>(i))}},
                     totals.counts_by_code[i]);
     if (totals.bucket_counts != decltype(totals.bucket_counts){})
-      add_histogram(durations, {{"service", service}, {"method", method}}, totals);
+      add_histogram(durations, {{"service", service}, {"method", method}}, metrics::latency_buckets(),
+                    totals.bucket_counts, to_seconds(totals.total_duration));
   }
 };
 
@@ -250,11 +254,33 @@ families node_families(const node_snapshot& snapshot, const managed_node& node) 
   return output;
 }
 
+families custom_families(const metrics::registry& registry) {
+  families output;
+  for (const auto& [definition, all_series] : registry.snapshot()) {
+    const auto type = definition.type == metrics::metric_type::counter ? MetricType::Counter
+                      : definition.type == metrics::metric_type::gauge ? MetricType::Gauge
+                                                                       : MetricType::Histogram;
+    output.push_back({definition.name, definition.help, type, {}});
+    for (const auto& series : all_series) {
+      labels label_set;
+      for (std::size_t i = 0; i < definition.labels.size(); ++i)
+        label_set.push_back({definition.labels[i], series.label_values[i]});
+      if (type == MetricType::Histogram)
+        add_histogram(output.back(), std::move(label_set), definition.buckets, series.bucket_counts,
+                      series.value);
+      else
+        add(output.back(), std::move(label_set), series.value);
+    }
+  }
+  return output;
+}
+
 std::string render_metrics(const node_snapshot& snapshot, const managed_node& node) {
   families output;
-  for (auto group : {node_families(snapshot, node), cluster_families(snapshot),
-                     server_families(snapshot.server_report, node),
-                     actor_families(snapshot.server_report, node), client_families(snapshot.calls)})
+  for (auto group :
+       {node_families(snapshot, node), cluster_families(snapshot),
+        server_families(snapshot.server_report, node), actor_families(snapshot.server_report, node),
+        client_families(snapshot.calls), custom_families(node.telemetry.registry)})
     std::move(group.begin(), group.end(), std::back_inserter(output));
   std::erase_if(output, [](const auto& family) { return family.metric.empty(); });
   return prometheus::TextSerializer().Serialize(output);

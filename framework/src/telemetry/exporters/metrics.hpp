@@ -2,7 +2,8 @@
 //
 // The exporter keeps no state: each scrape queries the server, the router and the membership protocol for
 // statistics that they maintain anyway. Names and units follow https://prometheus.io/docs/practices/naming.
-// Label values are mainly services, methods, status codes and node names.
+// Label values are mainly services, methods, status codes and node names. The application's own metrics
+// follow those of Troupe.
 #pragma once
 
 #include "admin/managed_node.hpp"

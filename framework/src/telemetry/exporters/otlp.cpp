@@ -26,6 +26,8 @@ std::string attribute_json(std::string_view key, const span::value& value) {
   // Protobuf's JSON mapping encodes 64-bit integers as strings.
   else if (const auto* const number = std::get_if<std::int64_t>(&value))
     typed.add("intValue", std::to_string(*number));
+  else if (const auto* const flag = std::get_if<bool>(&value))
+    typed.add_json("boolValue", *flag ? "true" : "false");
   else
     typed.add_json("doubleValue", double_json(std::get<double>(value)));
   return json_object().add("key", key).add_json("value", typed.text()).text();
@@ -42,6 +44,8 @@ std::string span_json(const span& source) {
   std::vector<std::string> attributes;
   for (const auto& [key, value] : source.attributes) attributes.push_back(attribute_json(key, value));
   json.add_json("attributes", json_array(attributes));
+  if (source.dropped_attributes > 0)
+    json.add_json("droppedAttributesCount", std::to_string(source.dropped_attributes));
   if (source.failed) {
     constexpr std::string_view status_error = "2";
     json_object status;
@@ -54,15 +58,14 @@ std::string span_json(const span& source) {
 }  // namespace
 
 std::string encode_otlp(const std::vector<span>& spans, const span_origin& origin) {
-  const auto attributes = json_array({attribute_json("service.name", origin.service),
-                                      attribute_json("service.namespace", origin.cluster),
-                                      attribute_json("service.instance.id", origin.node)});
+  std::vector<std::string> attributes;
+  for (const auto& [key, value] : origin) attributes.push_back(attribute_json(key, value));
   std::vector<std::string> encoded;
   for (const auto& source : spans) encoded.push_back(span_json(source));
   json_object scope_spans;
   scope_spans.add_json("scope", R"({"name":"troupe"})").add_json("spans", json_array(encoded));
   json_object resource_spans;
-  resource_spans.add_json("resource", json_object().add_json("attributes", attributes).text());
+  resource_spans.add_json("resource", json_object().add_json("attributes", json_array(attributes)).text());
   resource_spans.add_json("scopeSpans", json_array({scope_spans.text()}));
   return json_object().add_json("resourceSpans", json_array({resource_spans.text()})).text();
 }

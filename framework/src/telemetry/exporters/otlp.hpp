@@ -3,6 +3,7 @@
 // Source: https://opentelemetry.io/docs/specs/otlp. Attribute names follow the semantic conventions for RPC.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -10,12 +11,9 @@
 
 namespace troupe::telemetry {
 
-/// The OpenTelemetry resource that produced the spans. Tracing tools group spans by `service`.
-struct span_origin {
-  std::string cluster;
-  std::string service;
-  std::string node;
-};
+/// The attributes of the OpenTelemetry resource that produced the spans. Tracing tools group spans by
+/// "service.name".
+using span_origin = std::map<std::string, std::string>;
 
 /// Returns the JSON body of an export request.
 std::string encode_otlp(const std::vector<span>& spans, const span_origin& origin);

@@ -5,18 +5,19 @@
 #include <functional>
 #include <string>
 #include <utility>
-#include <variant>
 #include <vector>
 
 #include <troupe/rpc/trace_context.hpp>
+
+#include "rpc/span_attributes.hpp"
 
 namespace troupe::telemetry {
 
 struct span {
   /// The values match OpenTelemetry's `SpanKind`. A call with several attempts is an `internal` span, with
-  /// one `client` span for each attempt.
+  /// one `client` span for each attempt. Custom spans are `internal` too.
   enum class kind : std::uint8_t { internal = 1, server = 2, client = 3 };
-  using value = std::variant<std::string, std::int64_t, double>;
+  using value = rpc::span_attributes::value;
 
   rpc::trace_context trace;  // `trace.span` is the parent span, or 0 for a root span.
   std::uint64_t id = 0;
@@ -25,15 +26,17 @@ struct span {
   std::uint64_t start_micros = 0;  // Both times are in microseconds since the Unix epoch.
   std::uint64_t end_micros = 0;
   std::vector<std::pair<std::string, value>> attributes;
+  std::uint32_t dropped_attributes = 0;
   bool failed = false;
   std::string error_message{};  // Set if `failed` is true.
 };
 
 /// The exporter's read position: the last sequence number that it has read from the node's log of outgoing
-/// calls, and from its log of served requests.
+/// calls, from its log of served requests, and from its custom spans.
 struct span_position {
   std::uint64_t calls = 0;
   std::uint64_t requests = 0;
+  std::uint64_t custom_spans = 0;
 
   friend bool operator==(const span_position&, const span_position&) = default;
 };

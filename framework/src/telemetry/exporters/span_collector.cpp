@@ -8,6 +8,8 @@
 #include <troupe/base/endpoint.hpp>
 #include <troupe/rpc/trace_context.hpp>
 
+#include "api/tracer.hpp"
+#include "base/key_value_list.hpp"
 #include "router/core/attempt_format.hpp"
 #include "runtime/clock.hpp"
 
@@ -18,7 +20,7 @@ namespace {
 using telemetry::span;
 
 // The maximum number of outgoing calls in one batch of spans. The same limit applies separately to incoming
-// requests.
+// requests and to custom spans.
 constexpr std::size_t max_batch_size = 512;
 
 /// Converts time points of the node's clock to microseconds since the Unix epoch.
@@ -67,6 +69,7 @@ void add_call(std::vector<span>& spans, const router::recent_call& call, const i
               const wall_clock_converter& clock) {
   auto call_span = make_span(call.service, call.method, call.code);
   call_span.trace = call.trace;
+  if (call.local_parent_span != 0) call_span.trace.span = call.local_parent_span;
   call_span.start_micros = clock.micros(call.started);
   call_span.end_micros = clock.micros(call.started + call.elapsed);
   call_span.attributes.insert(call_span.attributes.end(),
@@ -95,6 +98,31 @@ void add_call(std::vector<span>& spans, const router::recent_call& call, const i
   spans.push_back(std::move(call_span));
 }
 
+/// Adds the application's attributes to `target`, except those whose keys Troupe has already used.
+void add_custom_attributes(span& target, const rpc::span_attributes& custom) {
+  target.dropped_attributes = custom.dropped;
+  for (const auto& attribute : custom.entries) {
+    const auto has_same_key = [&attribute](const auto& other) { return other.first == attribute.first; };
+    if (std::any_of(target.attributes.begin(), target.attributes.end(), has_same_key))
+      ++target.dropped_attributes;
+    else
+      target.attributes.push_back(attribute);
+  }
+}
+
+void add_custom_span(std::vector<span>& spans, const custom_span& custom, const wall_clock_converter& clock) {
+  auto& exported = spans.emplace_back();
+  exported.trace = custom.trace;
+  exported.id = custom.id;
+  exported.name = custom.name;
+  exported.span_kind = span::kind::internal;
+  exported.start_micros = clock.micros(custom.started);
+  exported.end_micros = clock.micros(custom.ended);
+  exported.failed = custom.error_message.has_value();
+  exported.error_message = custom.error_message.value_or("");
+  add_custom_attributes(exported, custom.attributes);
+}
+
 void add_request(std::vector<span>& spans, const server::served_request& request,
                  const interface_descriptor* interface, const wall_clock_converter& clock) {
   const auto* const method = interface != nullptr ? interface->find_by_number(request.method) : nullptr;
@@ -111,14 +139,17 @@ void add_request(std::vector<span>& spans, const server::served_request& request
       {{"troupe.caller", request.caller},
        {"troupe.queue_time_us", to_int64(to_micros(request.timings.queued))},
        {"troupe.execution_time_us", to_int64(to_micros(request.timings.executing))}});
+  add_custom_attributes(server_span, request.attributes);
   spans.push_back(std::move(server_span));
 }
 
 telemetry::span_batch make_batch(const managed_node& node, telemetry::span_position since,
                                  const std::vector<router::recent_call>& calls,
                                  const std::vector<server::served_request>& requests) {
-  telemetry::span_batch batch{.next_position = since,
-                              .has_more = std::max(calls.size(), requests.size()) == max_batch_size};
+  const auto custom_spans = node.telemetry.spans->since(since.custom_spans, max_batch_size);
+  telemetry::span_batch batch{
+      .next_position = since,
+      .has_more = std::max({calls.size(), requests.size(), custom_spans.size()}) == max_batch_size};
   const wall_clock_converter clock;
   const auto admin_name = admin::AdminService::descriptor().service;
   for (const auto& call : calls) {
@@ -130,6 +161,10 @@ telemetry::span_batch make_batch(const managed_node& node, telemetry::span_posit
     batch.next_position.requests = request.sequence;
     if (request.service != admin_name)
       add_request(batch.spans, request, node.interface_of(request.service), clock);
+  }
+  for (const auto& custom : custom_spans) {
+    batch.next_position.custom_spans = custom.sequence;
+    add_custom_span(batch.spans, custom, clock);
   }
   return batch;
 }
@@ -149,6 +184,17 @@ void collect_spans(managed_node& node, telemetry::span_position since,
               });
             });
       });
+}
+
+telemetry::span_origin describe_origin(const managed_node& node) {
+  telemetry::span_origin origin = {{"service.name", trace_service_name(node.shared->name)},
+                                   {"service.namespace", node.shared->cluster},
+                                   {"service.instance.id", node.shared->name}};
+  const auto& options = node.options.tracing;
+  const auto configured = parse_key_value_list(options.resource_attributes);
+  for (const auto& [key, value] : configured.value()) origin[key] = value;
+  if (!options.service_name.empty()) origin["service.name"] = options.service_name;
+  return origin;
 }
 
 std::string trace_service_name(const std::string& node) {

@@ -64,6 +64,11 @@ class outgoing_call final : public runtime::completed_call {
   std::string_view service;
   std::string_view method;
   [[no_unique_address]] method_id method_ids;
+
+ private:
+  std::atomic<bool> finished_{false};  // declared here to use the padding of `method_ids`
+
+ public:
   /// True if the target service is waiting for this call and should admit it anyway.
   bool is_reentrant = false;
   /// Set by the router, which may receive the cancellation before it receives the call.
@@ -78,7 +83,8 @@ class outgoing_call final : public runtime::completed_call {
   time_point chain_started{};          // when the outermost upstream call started; unset if there is none
   std::optional<std::uint64_t> affinity;
   node_id pinned_node;
-  rpc::trace_context trace;  // the parent trace; if unset, the call starts a new trace
+  rpc::trace_context trace;             // the parent trace; if unset, the call starts a new trace
+  std::uint64_t local_parent_span = 0;  // see `recent_call::local_parent_span`
   router::metadata metadata;
   std::shared_ptr<const void> name_storage;  // owns the `string_view` members' text, unless it is static
   /// Receives the items of a streaming method, and is null for other methods. If the replica responds without

@@ -32,6 +32,7 @@ struct call_spec {
   rpc::method_traits traits;
 
   rpc::trace_context trace;               // the call's trace and, if it has one, its parent span
+  std::uint64_t local_parent_span = 0;    // see `recent_call::local_parent_span`
   double shedding_priority = 1;           // in [0, 1]; calls with a lower value are shed first
   time_point deadline{};                  // absolute; takes precedence over the timeout in `traits`
   std::optional<std::uint64_t> affinity;  // hash of the affinity key

@@ -3,7 +3,7 @@
 //
 // Most calls succeed on the first attempt and are not recorded. The log keeps calls that failed, needed
 // several attempts, returned an error, resumed a stream or were slow. For comparison, it also keeps the calls
-// of one trace in 64, and every node samples the same traces. Each reason has its own ring buffer, so a flood
+// of sampled traces, and every node samples the same traces. Each reason has its own ring buffer, so a flood
 // of one kind does not evict the others.
 //
 // Adding a call is O(1) and reuses the storage of the evicted entry. Queries are rare, so they scan all
@@ -43,6 +43,9 @@ struct recent_call {
 
   call_id id;
   rpc::trace_context trace;  // includes the parent span, which is 0 if this call started the trace
+  /// The server span or custom span on this node within which the call was made, or 0. It is the parent in
+  /// exported traces. `trace.span` remains the upstream attempt, by which `troupe trace` nests calls.
+  std::uint64_t local_parent_span = 0;
   std::string service;
   std::string method;  // the method's name, or its ordinal if the name is unknown
   std::string policy;  // the load-balancing policy in effect when the call ended
