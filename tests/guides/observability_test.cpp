@@ -1,10 +1,6 @@
 // Tests the code in framework/docs/guides/observability.md.
-#include <atomic>
-#include <cstdint>
-#include <memory>
 #include <string>
 #include <string_view>
-#include <utility>
 
 #include <doctest/doctest.h>
 
@@ -25,15 +21,6 @@ class orders_service final : public OrdersService {
   }
 };
 
-class mobile_request_counter final : public troupe::interceptor {
- public:
-  void after_request(troupe::context& ctx, std::string_view, troupe::duration) override {
-    if (ctx.metadata("platform") == "mobile") ++count;
-  }
-
-  std::atomic<std::uint64_t> count{0};
-};
-
 auto place_in_trace(const troupe::client<Orders>& orders, std::string_view traceparent_header) {
   const auto parent = troupe::trace_context::parse(traceparent_header);
   auto reply = orders.place("tea").parent_trace(parent.value_or(troupe::trace_context{})).wait();
@@ -52,19 +39,6 @@ TEST_CASE("observability: a call continues an external trace, and its handler lo
     // Without a valid header, the call starts a new trace.
     const auto untraced = place_in_trace(orders, "");
     CHECK(troupe::trace_context::parse(untraced.value().getTraceparent().cStr()).has_value());
-  });
-  CHECK_MESSAGE(static_cast<bool>(result), result);
-}
-
-TEST_CASE("observability: an interceptor feeds a custom metric") {
-  const auto result = troupe::testing::simulate(1, [](troupe::testing::simulation& sim) {
-    const auto counter = std::make_shared<mobile_request_counter>();
-    sim.options.interceptors.push_back(counter);
-    const auto orders = sim.host<orders_service>(1);
-
-    CHECK(orders.place("tea").metadata("platform", "mobile").wait());
-    CHECK(orders.place("tea").wait());
-    CHECK(sim.eventually([&] { return counter->count == 1; }));
   });
   CHECK_MESSAGE(static_cast<bool>(result), result);
 }

@@ -44,6 +44,7 @@ nav:
       - guides/security.md
       - guides/certificate-rotation.md
       - guides/observability.md
+      - guides/custom-metrics.md
       - guides/slow-calls.md
       - guides/troubleshooting.md
   - Concepts:
