@@ -226,6 +226,7 @@ $traits$       return traits;
   if (service.is_virtual()) text += expand(",\n     .key = $base$_$title$_key", variables);
   if (!method.position.empty()) text += expand(",\n     .resume = $base$_$title$_resume", variables);
   if (method.error_type != 0) text += ",\n     .error_type = " + hex(method.error_type);
+  if (!method.result_item.empty() || !method.param_item.empty()) text += ",\n     .is_streaming = true";
   if (!method.allow.empty()) text += ",\n     .allow = \"" + method.allow + "\"";
   return text + "},\n";
 }

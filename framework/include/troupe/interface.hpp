@@ -36,6 +36,7 @@ struct method_descriptor {
   void (*resume)(capnp::AnyPointer::Builder params, capnp::AnyPointer::Reader item) = nullptr;
   /// The Cap'n Proto id of the struct that the method declares with `Troupe.Error`, or 0 if it declares none.
   std::uint64_t error_type = 0;
+  bool is_streaming = false;  // true if the method takes or returns a stream
   /// The principals that may call the method, from `$Troupe.allow`; see framework/docs/guides/security.md.
   std::string_view allow;
 };

@@ -11,11 +11,16 @@ void Feed_Watch_resume(::capnp::AnyPointer::Builder params, ::capnp::AnyPointer:
 
 constexpr ::troupe::method_descriptor Feed_methods[] = {
     {.interface_id = 0xd6071f7bfb0920f2ULL, .ordinal = 0, .name = "watch",
-     .resume = Feed_Watch_resume},
-    {.interface_id = 0xd6071f7bfb0920f2ULL, .ordinal = 1, .name = "lines"},
-    {.interface_id = 0xd6071f7bfb0920f2ULL, .ordinal = 2, .name = "rows"},
-    {.interface_id = 0xd6071f7bfb0920f2ULL, .ordinal = 3, .name = "store"},
-    {.interface_id = 0xd6071f7bfb0920f2ULL, .ordinal = 4, .name = "talk"},
+     .resume = Feed_Watch_resume,
+     .is_streaming = true},
+    {.interface_id = 0xd6071f7bfb0920f2ULL, .ordinal = 1, .name = "lines",
+     .is_streaming = true},
+    {.interface_id = 0xd6071f7bfb0920f2ULL, .ordinal = 2, .name = "rows",
+     .is_streaming = true},
+    {.interface_id = 0xd6071f7bfb0920f2ULL, .ordinal = 3, .name = "store",
+     .is_streaming = true},
+    {.interface_id = 0xd6071f7bfb0920f2ULL, .ordinal = 4, .name = "talk",
+     .is_streaming = true},
 };
 
 constexpr ::troupe::interface_descriptor Feed_descriptor = {
