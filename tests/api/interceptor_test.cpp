@@ -1,4 +1,4 @@
-// Tests interceptors, which run before and after every outgoing call and incoming request of a node.
+// Tests interceptors, on a node with real threads. tests/interceptors covers their rules in virtual time.
 #include <atomic>
 #include <memory>
 #include <string>
@@ -14,18 +14,16 @@ using namespace troupe;
 
 namespace {
 
-class tenant_interceptor final : public interceptor {
+class tenant_interceptor final : public client_interceptor, public server_interceptor {
  public:
-  result<void> before_call(intercepted_call& call) override {
-    if (call.method() == "walk") return error{code::permission_denied, "nobody walks here"};
+  task<> intercept(context&, intercepted_call& call) override {
+    if (call.method() == "walk") call.fail(code::permission_denied, "nobody walks here");
     call.add_metadata("tenant", "acme");
-    return {};
+    co_await call.proceed();
+    ++(call.failure() != nullptr ? failed : succeeded);
   }
-  void after_call(const intercepted_call& call, const call_error* failure, duration elapsed) override {
-    if (call.service() == "lab.Bench") ++(failure != nullptr ? failed : succeeded);
-    CHECK(elapsed >= 0s);
-  }
-  void before_request(context& ctx, std::string_view method) override {
+  task<> intercept(context& ctx, intercepted_request& request) override {
+    const auto method = request.method();
     if (method == "charge")
       ctx.fail(code::unauthenticated, "tenant " + std::string(ctx.metadata("tenant")) + " has not paid");
     if (method == "about") {
@@ -34,8 +32,7 @@ class tenant_interceptor final : public interceptor {
       cached_results.initFacts().setMetadata("from the cache");
       ctx.respond<lab::Bench::AboutResults>(cached_results);
     }
-  }
-  void after_request(context&, std::string_view method, duration) override {
+    co_await request.proceed();
     if (method == "echo" || method == "charge") ++served;
   }
 
@@ -47,7 +44,7 @@ class tenant_interceptor final : public interceptor {
 TEST_CASE("an interceptor can add metadata and can reject or respond to or observe a call") {
   const auto tenants = std::make_shared<tenant_interceptor>();
   auto options = lab::options_of("server");
-  options.interceptors = {tenants};
+  options.interceptors = {.server = {tenants}, .client = {tenants}};
   node server(options);
   lab::host_bench(server, std::make_shared<lab::bench_state>());
   const auto bench = server.client<lab::Bench>();
@@ -70,13 +67,15 @@ TEST_CASE("an interceptor can add metadata and can reject or respond to or obser
 
 namespace {
 
-class throwing_interceptor final : public interceptor {
+class throwing_interceptor final : public client_interceptor, public server_interceptor {
  public:
-  void after_call(const intercepted_call& call, const call_error*, duration) override {
-    if (call.service() == "lab.Bench") throw std::runtime_error("out of ink");
+  task<> intercept(context&, intercepted_call& call) override {
+    co_await call.proceed();
+    if (call.method() == "tally") throw std::runtime_error("out of ink");
   }
-  void after_request(context&, std::string_view method, duration) override {
-    if (method == "about") throw std::runtime_error("out of paper");
+  task<> intercept(context&, intercepted_request& request) override {
+    co_await request.proceed();
+    if (request.method() == "about") throw std::runtime_error("out of paper");
   }
 };
 
@@ -93,7 +92,8 @@ class throwing_policy final : public balancing::policy {
 
 TEST_CASE("an exception in a custom interceptor or policy fails at most one call") {
   auto options = lab::options_of("server");
-  options.interceptors = {std::make_shared<throwing_interceptor>()};
+  const auto thrower = std::make_shared<throwing_interceptor>();
+  options.interceptors = {.server = {thrower}, .client = {thrower}};
   const auto state = std::make_shared<lab::bench_state>();
   node server(options);
   lab::host_bench(server, state);
@@ -103,9 +103,10 @@ TEST_CASE("an exception in a custom interceptor or policy fails at most one call
   const auto failed = bench.about("").wait();
   REQUIRE_FALSE(failed);
   CHECK(failed.error().code == code::internal);
+  CHECK(bench.tally(false).wait().error().code == code::internal);
   CHECK(bench.echo("x").wait());
   CHECK(state->constructed == 1);
-  options.interceptors = {nullptr};
+  options.interceptors.client = {nullptr};
   CHECK_THROWS_AS(node{options}, start_error);
 }
 
@@ -128,13 +129,15 @@ namespace {
 /// Injects failures into incoming requests. The first attempt of `put` ends without telling the caller
 /// whether it took effect, as when a virtual actor cannot save its state. Later attempts of `put` fail, and
 /// all attempts of `charge` are rejected.
-class rejecting_interceptor final : public interceptor {
+class rejecting_interceptor final : public server_interceptor {
  public:
-  void before_request(context& ctx, std::string_view method) override {
+  task<> intercept(context& ctx, intercepted_request& request) override {
+    const auto method = request.method();
     if (method == "put" && ctx.attempt() == 1)
-      return troupe::internal::context_access::request(ctx).abandon("the save was not confirmed");
-    if (method == "put") return ctx.fail(code::resource_exhausted, "the queue is full");
-    if (method == "charge") ctx.reject(code::resource_exhausted, "the queue is full");
+      co_return troupe::internal::context_access::request(ctx).abandon("the save was not confirmed");
+    if (method == "put") co_return ctx.fail(code::resource_exhausted, "the queue is full");
+    if (method == "charge") co_return ctx.reject(code::resource_exhausted, "the queue is full");
+    co_await request.proceed();
   }
 };
 
@@ -142,7 +145,7 @@ class rejecting_interceptor final : public interceptor {
 
 TEST_CASE("a rejection of the last attempt does not hide that an earlier attempt may have been executed") {
   auto options = lab::options_of("server");
-  options.interceptors = {std::make_shared<rejecting_interceptor>()};
+  options.interceptors.server = {std::make_shared<rejecting_interceptor>()};
   node server(options);
   lab::host_bench(server, std::make_shared<lab::bench_state>());
   const auto bench = server.client<lab::Bench>();

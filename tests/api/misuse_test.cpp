@@ -224,18 +224,18 @@ TEST_CASE_FIXTURE(
   CHECK(started == 2);
 }
 
-TEST_CASE("an exception in before_call fails only that call") {
-  struct throwing final : interceptor {
-    result<void> before_call(intercepted_call& call) override {
+TEST_CASE("an exception in a client interceptor fails only that call") {
+  struct throwing final : client_interceptor {
+    task<> intercept(context&, intercepted_call& call) override {
       if (call.method() == "urgent") throw std::runtime_error("no token");
-      return {};
+      co_await call.proceed();
     }
   };
   auto options = lab::options_of("server");
-  options.interceptors = {std::make_shared<throwing>()};
+  options.interceptors.client = {std::make_shared<throwing>()};
   const misuse_fixture test(options);
   CHECK(test.aide.urgent().wait().error().message ==
-        "an interceptor's before_call threw an exception: no token");
+        "client interceptor 1 of 1 threw an exception: no token");
   CHECK(test.aide.about(0).wait());
 }
 

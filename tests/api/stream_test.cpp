@@ -440,21 +440,20 @@ TEST_CASE("when_all opens several streams concurrently") {
 namespace {
 
 /// Adds `token` to each outgoing `follow` call, and records the token of each incoming one in `received`.
-class token_interceptor final : public interceptor {
+class token_interceptor final : public client_interceptor, public server_interceptor {
  public:
   static constexpr int revoked = -1, broken = -2;
 
-  result<void> before_call(intercepted_call& call) override {
-    if (call.method() != "follow") return {};
-    if (token == revoked) return error{code::unauthenticated, "the token was revoked"};
+  task<> intercept(context&, intercepted_call& call) override {
+    if (token == revoked) co_return call.fail(code::unauthenticated, "the token was revoked");
     if (token == broken) throw std::runtime_error("no token file");
     resumed += call.resumes_stream() ? 1 : 0;
     call.add_metadata("token", std::to_string(token));
-    return {};
+    co_await call.proceed();
   }
-  void before_request(context& ctx, std::string_view method) override {
-    if (method == "follow" && ctx.metadata("tenant") == "acme")
-      received = std::stoi(std::string(ctx.metadata("token")));
+  task<> intercept(context& ctx, intercepted_request& request) override {
+    if (ctx.metadata("tenant") == "acme") received = std::stoi(std::string(ctx.metadata("token")));
+    co_await request.proceed();
   }
 
   std::atomic<int> token{1}, received{0}, resumed{0};
@@ -462,14 +461,14 @@ class token_interceptor final : public interceptor {
 
 }  // namespace
 
-TEST_CASE("a resumed stream runs the before_call interceptors again") {
+TEST_CASE("a resumed stream runs the client interceptors again") {
   const auto tokens = std::make_shared<token_interceptor>();
   auto server_options = lab::options_of("server");
-  server_options.interceptors = {tokens};
+  server_options.interceptors.server = {tokens};
   node server(server_options);
   server.host<feed_service>({}, std::make_shared<feed_state>(), server.client<feed::Feed>());
   auto reader_options = lab::options_of("reader", {lab::address_of(server)});
-  reader_options.interceptors = {tokens};
+  reader_options.interceptors.client = {tokens};
   const node reader(reader_options);
   REQUIRE(eventually([&] { return lab::known_replica_count(reader, "feed.Feed") == 1; }));
   auto numbers = reader.client<feed::Feed>().follow(1'000'000, 0).metadata("tenant", "acme").wait();

@@ -33,21 +33,27 @@ class store_service final : public StoreService {
 };
 
 /// A token bucket that limits the method `search`, with a burst of one second's requests.
-class search_rate_limit final : public troupe::interceptor {
+class search_rate_limit final : public troupe::server_interceptor {
  public:
   explicit search_rate_limit(double per_second) : rate_(per_second), tokens_(per_second) {}
 
-  void before_request(troupe::context& ctx, std::string_view method) override {
-    if (method != "search") return;
+  troupe::task<> intercept(troupe::context& ctx, troupe::intercepted_request& request) override {
+    if (request.method() == "search" && !take_token())
+      co_return ctx.fail(troupe::code::resource_exhausted, "search rate limit exceeded");
+    co_await request.proceed();
+  }
+
+ private:
+  bool take_token() {
     const std::lock_guard lock(mutex_);
     const auto now = troupe::steady_now();
     tokens_ = std::min(rate_, tokens_ + rate_ * troupe::to_seconds(now - refilled_at_));
     refilled_at_ = now;
-    if (tokens_ < 1) return ctx.fail(troupe::code::resource_exhausted, "search rate limit exceeded");
+    if (tokens_ < 1) return false;
     tokens_ -= 1;
+    return true;
   }
 
- private:
   std::mutex mutex_;
   double rate_, tokens_;
   troupe::time_point refilled_at_ = troupe::steady_now();
@@ -87,7 +93,7 @@ TEST_CASE("load shedding: max_in_flight reserves capacity for more critical requ
 TEST_CASE("load shedding: an interceptor limits the rate of one method") {
   const auto result = troupe::testing::simulate(1, [](troupe::testing::simulation& sim) {
     auto& options = sim.options;
-    options.interceptors.push_back(std::make_shared<search_rate_limit>(10));
+    options.interceptors.server.push_back(std::make_shared<search_rate_limit>(10));
     const auto store = sim.host<store_service>(1);
 
     CHECK(count_successes(sim, 25, [&] { return store.search("tea"); }) == 10);

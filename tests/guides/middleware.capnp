@@ -8,3 +8,8 @@ $Cxx.namespace("guides::middleware");
 interface Orders $Troupe.service("store.Orders") {
   place @0 (item :Text) -> (accepted :Bool);
 }
+
+interface Tokens $Troupe.service("store.Tokens") {
+  issue @0 () -> (token :Text);
+  verify @1 (token :Text) -> (valid :Bool) $Troupe.idempotency(readOnly);
+}

@@ -1,15 +1,12 @@
 // Checks the code and the claims in framework/docs/guides/middleware.md.
-#include <atomic>
-#include <cstdint>
 #include <memory>
-#include <set>
+#include <stdexcept>
 #include <string>
-#include <string_view>
-#include <utility>
 
 #include <doctest/doctest.h>
 
 #include <troupe/admin.troupe.hpp>
+#include <troupe/clock.hpp>
 #include <troupe/testing/simulate.hpp>
 #include <troupe/troupe.hpp>
 
@@ -19,109 +16,131 @@ namespace guides::middleware {
 
 using troupe::testing::simulation;
 
-bool is_valid_token(std::string_view token) { return token == "secret"; }
-
-class require_token final : public troupe::interceptor {
+class access_log final : public troupe::server_interceptor {
  public:
-  void protect(const troupe::interface_descriptor& service) {
-    for (const auto& method : service.methods) protected_methods_.insert(method.name);
+  troupe::task<> intercept(troupe::context& ctx, troupe::intercepted_request& request) override {
+    const auto start = troupe::steady_now();
+    const auto status = co_await request.proceed();
+    ctx.log().info("{}.{} {} in {}", request.service(), request.method(), troupe::to_string(status),
+                   troupe::format_duration(troupe::steady_now() - start));
   }
-
-  void before_request(troupe::context& ctx, std::string_view method) override {
-    if (!protected_methods_.contains(method)) return;  // for example, a method of troupe.Admin
-    if (!is_valid_token(ctx.metadata("token")))
-      ctx.fail(troupe::code::unauthenticated, "missing or invalid token");
-  }
-
- private:
-  std::set<std::string_view> protected_methods_;
 };
 
-class send_token final : public troupe::interceptor {
+class require_token final : public troupe::server_interceptor {
  public:
-  explicit send_token(std::string token) : token_(std::move(token)) {}
+  troupe::task<> intercept(troupe::context& ctx, troupe::intercepted_request& request) override {
+    const auto verdict = co_await request.client<Tokens>().verify(ctx, ctx.metadata("token"));
+    if (!verdict) co_return ctx.fail(verdict.error());
+    if (!verdict->getValid()) co_return ctx.fail(troupe::code::unauthenticated, "invalid token");
+    co_await request.proceed();
+  }
+};
 
-  troupe::result<void> before_call(troupe::intercepted_call& call) override {
-    if (call.service() == "store.Orders") call.add_metadata("token", token_);
-    return {};
+class hide_internal_errors final : public troupe::server_interceptor {
+ public:
+  troupe::task<> intercept(troupe::context& ctx, troupe::intercepted_request& request) override {
+    const auto status = co_await request.proceed();
+    if (status == troupe::code::internal) ctx.fail(status, "internal error in call " + ctx.call_id());
+  }
+};
+
+class send_token final : public troupe::client_interceptor {
+ public:
+  troupe::task<> intercept(troupe::context& ctx, troupe::intercepted_call& call) override {
+    if (token_.empty()) {
+      const auto issued = co_await call.client<Tokens>().issue(ctx);
+      if (!issued) co_return call.fail(issued.error().code, issued.error().message);
+      token_ = issued->getToken().cStr();
+    }
+    call.add_metadata("token", token_);
+    const auto status = co_await call.proceed();
+    if (status == troupe::code::unauthenticated) token_.clear();  // the next call gets a new one
   }
 
  private:
   std::string token_;
 };
 
-class count_failures final : public troupe::interceptor {
- public:
-  void after_call(const troupe::intercepted_call&, const troupe::call_error* failure,
-                  troupe::duration) override {
-    if (failure != nullptr) ++failures;
-  }
-
-  std::atomic<std::uint64_t> failures{0};
-};
-
 class orders_service final : public OrdersService {
  public:
-  troupe::task<> place(troupe::context&, PlaceParams::Reader, PlaceResults::Builder results) override {
+  troupe::task<> place(troupe::context&, PlaceParams::Reader params, PlaceResults::Builder results) override {
+    if (params.getItem() == "bug") throw std::runtime_error("cannot open /etc/orders");
     results.setAccepted(true);
     co_return;
   }
 };
 
-troupe::node_options server_options() {
-  auto authentication = std::make_shared<require_token>();
-  authentication->protect(OrdersService::descriptor());
+/// Only the latest token is valid.
+class tokens_service final : public TokensService {
+ public:
+  troupe::task<> issue(troupe::context&, IssueParams::Reader, IssueResults::Builder results) override {
+    token_ += "!";
+    results.setToken(token_.c_str());
+    co_return;
+  }
+  troupe::task<> verify(troupe::context&, VerifyParams::Reader params,
+                        VerifyResults::Builder results) override {
+    results.setValid(token_ == params.getToken().cStr());
+    co_return;
+  }
 
-  troupe::node_options options;
-  options.interceptors.push_back(authentication);
-  return options;
+ private:
+  std::string token_ = "secret";
+};
+
+void host_orders(troupe::node& node) {
+  node.host<orders_service>({.interceptors = {std::make_shared<require_token>()}});
 }
 
 int server_main(int argc, char** argv) {
-  return troupe::run(argc, argv, server_options(), [](troupe::node& node) { node.host<orders_service>({}); });
+  troupe::node_options options;
+  options.interceptors.server.push_back(std::make_shared<access_log>());
+  return troupe::run(argc, argv, options, host_orders);
 }
 
-TEST_CASE("middleware: a service needs a token, and troupe.Admin does not") {
+TEST_CASE("middleware: a service needs a token, and every request is logged") {
   CHECK(troupe::testing::simulate(1, [](simulation& sim) {
-    sim.options.interceptors = server_options().interceptors;
-    const auto orders = sim.host<orders_service>();
+    sim.options.interceptors.server.push_back(std::make_shared<access_log>());
+    sim.host<tokens_service>();
+    sim.add("orders", 1, host_orders);
+    const auto orders = sim.client<Orders>();
     const auto denied = orders.place("tea").wait();
     sim.check(!denied && denied.error().code == troupe::code::unauthenticated, "no token");
     sim.check(denied.error().attempts.size() == 1, "the call is not retried");
     sim.check(!orders.place("tea").metadata("token", "guess").wait(), "a wrong token");
     const auto reply = orders.place("tea").metadata("token", "secret").wait();
     sim.check(reply && reply->getAccepted(), "the right token");
-    sim.check(sim.client<troupe::admin::Admin>().members().to_node(reply.replica()).wait(),
-              "the call with which troupe up checks readiness succeeds");
+    sim.check(sim.log().find("store.Orders.place UNAUTHENTICATED in ") != std::string::npos, "the log");
   }));
 }
 
-TEST_CASE("middleware: an interceptor that rejects every request also blocks troupe.Admin") {
-  struct require_token_everywhere final : troupe::interceptor {
-    void before_request(troupe::context& ctx, std::string_view) override {
-      if (ctx.metadata("token").empty()) ctx.fail(troupe::code::unauthenticated, "missing token");
-    }
-  };
+TEST_CASE("middleware: an interceptor for all services does not block troupe.Admin") {
   CHECK(troupe::testing::simulate(1, [](simulation& sim) {
-    sim.options.interceptors = {std::make_shared<require_token_everywhere>()};
-    const auto reply = sim.host<orders_service>().place("tea").metadata("token", "secret").wait();
-    const auto members = sim.client<troupe::admin::Admin>().members().to_node(reply.replica()).wait();
-    sim.check(!members && members.error().code == troupe::code::unauthenticated, "Admin is intercepted");
+    sim.options.interceptors.server.push_back(std::make_shared<require_token>());
+    sim.check(!sim.host<orders_service>().place("tea").wait(), "the service is protected");
+    sim.check(sim.client<troupe::admin::Admin>().members().wait(), "troupe up can check readiness");
   }));
 }
 
-TEST_CASE("middleware: client interceptors add metadata and observe failures") {
+TEST_CASE("middleware: an interceptor replaces an error") {
   CHECK(troupe::testing::simulate(1, [](simulation& sim) {
-    const auto counter = std::make_shared<count_failures>();
-    sim.options.interceptors = server_options().interceptors;
-    sim.options.interceptors.push_back(std::make_shared<send_token>("secret"));
-    sim.options.interceptors.push_back(counter);
-    const auto orders = sim.host<orders_service>();
-    sim.check(orders.place("tea").wait(), "the interceptor adds the token");
-    sim.check(counter->failures == 0, "no call has failed");
-    sim.kill(0);
-    sim.check(!orders.place("tea").wait(), "the only replica is down");
-    sim.check(counter->failures == 1, "after_call runs once per call");
+    sim.options.interceptors.server.push_back(std::make_shared<hide_internal_errors>());
+    const auto reply = sim.host<orders_service>().place("bug").wait();
+    sim.check(reply.error().message.starts_with("internal error in call "), "the path is hidden");
+  }));
+}
+
+TEST_CASE("middleware: a client interceptor fetches a token, and replaces it once it is rejected") {
+  CHECK(troupe::testing::simulate(1, [](simulation& sim) {
+    auto& options = sim.options;
+    options.interceptors.client_by_service["store.Orders"].push_back(std::make_shared<send_token>());
+    const auto tokens = sim.host<tokens_service>();
+    sim.add("orders", 1, host_orders);
+    const auto orders = sim.client<Orders>();
+    sim.check(orders.place("tea").wait(), "the interceptor adds a token");
+    sim.check(tokens.issue().wait(), "that token is revoked");
+    sim.check(!orders.place("tea").wait(), "the cached token is rejected");
+    sim.check(orders.place("tea").wait(), "the next call has a new token");
   }));
 }
 

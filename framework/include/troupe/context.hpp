@@ -159,7 +159,8 @@ class context {
   /// replica, even if the method is non-idempotent, so call this only before any side effects.
   void reject(code code, std::string_view message);
 
-  /// Responds with a copy of `results` and skips the handler. For use in `interceptor::before_request`.
+  /// Responds with a copy of `results`, which replaces any earlier results or error. For use in a
+  /// `server_interceptor`. Throws `std::logic_error` if the request's stream has already started.
   template <class Results>
   void respond(typename Results::Reader results) {
     results_builder().setAs<Results>(results);
@@ -227,6 +228,8 @@ struct internal::context_access {
   static server::incoming_request& request(const context& ctx) { return *ctx.request_; }
   static const std::shared_ptr<router::channel>& channel(const context& ctx) { return ctx.channel_; }
   static handler_host& host(const context& ctx) { return ctx.host_; }
+  /// REQUIRES: `!has_request(ctx)`.
+  static background_state& background(const context& ctx) { return *ctx.background_; }
   /// Registers an outgoing read-only call, so that it is cancelled if the request of `ctx` is cancelled.
   static void track_read(const context& ctx, const router::call_ptr& call,
                          const std::shared_ptr<router::channel>& channel);

@@ -1,70 +1,144 @@
-// Interceptors: hooks that run around every call that a node makes and every request that it executes. Use
-// them for authentication tokens, tenancy, auditing or custom metrics. Register them in
-// `node_options::interceptors`; they run in that order.
+// Interceptors: coroutines that wrap the requests that a node executes and the calls that it makes, like
+// gRPC's interceptors and Orleans' call filters. Use them for authentication, tenancy, auditing or metrics.
 //
-//   class tenant_interceptor final : public troupe::interceptor {
-//     troupe::result<void> before_call(troupe::intercepted_call& call) override {
-//       call.add_metadata("tenant", current_tenant());
-//       return {};
+//   class require_tenant final : public troupe::server_interceptor {
+//     troupe::task<> intercept(troupe::context& ctx, troupe::intercepted_request& request) override {
+//       if (ctx.metadata("tenant").empty()) co_return ctx.fail(troupe::code::invalid_argument, "no tenant");
+//       const auto status = co_await request.proceed();
+//       ctx.log().info("{} ended with {}", request.method(), troupe::to_string(status));
 //     }
 //   };
 //
-// Interceptors also see the calls of the built-in `troupe.Admin` service, which `troupe up` and the other
-// commands use. Before you reject requests in `before_request`, read framework/docs/guides/middleware.md.
+//   options.interceptors.server.push_back(std::make_shared<require_tenant>());
+//
+// An interceptor that throws, or is still waiting at the deadline for anything but `proceed`, fails its call
+// and is logged. See framework/docs/guides/middleware.md.
 #pragma once
 
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
+
+#include <capnp/dynamic.h>
 
 #include <troupe/base/result.hpp>
-#include <troupe/base/time.hpp>
+#include <troupe/client.hpp>
 #include <troupe/context.hpp>
-#include <troupe/detail/router/outgoing_call.hpp>
+#include <troupe/task.hpp>
 
 namespace troupe {
 
-/// An interceptor's view of an outgoing call. It is valid only until the hook returns.
-class intercepted_call {
+/// The members that `intercepted_request` and `intercepted_call` have in common. The object is valid until
+/// `intercept` finishes. Not thread-safe.
+class intercepted_rpc {
  public:
-  explicit intercepted_call(router::outgoing_call& outgoing) : call_(outgoing) {}
+  /// Returns the name under which the service is hosted, such as "shop.Cart".
+  virtual std::string_view service() const = 0;
+  /// Returns the method's unqualified name, such as "checkout".
+  virtual std::string_view method() const = 0;
+  /// Returns true if the method takes or returns a stream.
+  virtual bool is_streaming() const = 0;
 
-  std::string_view service() const { return call_.service; }
-  std::string_view method() const { return call_.method; }
-  /// Returns true, in `before_call`, if the router made this call to resume an interrupted stream. Such a
-  /// call initially has the metadata of the interrupted call.
-  bool resumes_stream() const { return call_.has_stream_started(); }
-  /// Adds a metadata entry, which the handler reads with `context::metadata`. It replaces any existing entry
-  /// with the same key.
-  void add_metadata(std::string key, std::string value) {
-    router::set_metadata(call_.metadata, std::move(key), std::move(value));
+  /// Runs the later interceptors and then the handler or the call, and yields the status code. For a stream,
+  /// it finishes when the stream has ended. It runs nothing if this interceptor has already set the outcome.
+  /// Throws `std::logic_error` if it is awaited a second time.
+  virtual task<code> proceed() = 0;
+
+  /// Returns a stub that calls from this node. Pass `name` only if the service is hosted under a name other
+  /// than the one in the IDL.
+  template <class Interface>
+  troupe::client<Interface> client(std::string name = {}) const {
+    return troupe::client<Interface>(internal::context_access::channel(ctx_), std::move(name));
   }
 
+ protected:
+  explicit intercepted_rpc(const context& ctx) : ctx_(ctx) {}
+  ~intercepted_rpc() = default;
+
  private:
-  router::outgoing_call& call_;
+  const context& ctx_;
 };
 
-/// The base class of interceptors. All threads of a node share one instance, so it must be thread-safe.
-class interceptor {
+/// A server interceptor's view of a request. The caller's identity and metadata are in the `context`.
+class intercepted_request : public intercepted_rpc {
  public:
-  virtual ~interceptor() = default;
+  /// Returns the parameters. Read them by name, as in `params().get("user")`, or convert them with
+  /// `params().as<GetParams>()`. Both throw `kj::Exception` if the method has other parameters.
+  virtual capnp::DynamicStruct::Reader params() const = 0;
+  /// Returns the request's error, or nothing if the request has not failed so far.
+  virtual std::optional<error> failure() const = 0;
 
-  /// Runs before a call is sent, on the calling thread. Returning an error fails the call without sending it.
-  ///
-  /// It runs again each time a stream is resumed, so that it can replace an expired token. That happens on
-  /// the event loop thread, where it must not block. An error or an exception then ends the stream.
-  virtual result<void> before_call(intercepted_call&) { return {}; }
-  /// Runs when a call has completed, on the event loop thread, so it must not block. `failure` is null if the
-  /// call succeeded.
-  virtual void after_call(const intercepted_call&, const call_error* /*failure*/, duration /*elapsed*/) {}
+ protected:
+  using intercepted_rpc::intercepted_rpc;
+  ~intercepted_request() = default;
+};
 
-  /// Runs before the handler, on the service's actor. Calling `ctx.fail`, `ctx.respond` or `ctx.reject` skips
-  /// the handler and the remaining `before_request` hooks. After `ctx.reject`, the caller may retry on
-  /// another replica.
-  virtual void before_request(context&, std::string_view /*method*/) {}
-  /// Runs on the service's actor after the handler has finished, or after an interceptor has responded in its
-  /// place.
-  virtual void after_request(context&, std::string_view /*method*/, duration /*elapsed*/) {}
+/// A client interceptor's view of an outgoing call, which includes all of the call's retries.
+class intercepted_call : public intercepted_rpc {
+ public:
+  /// Returns true if the router made this call to resume an interrupted stream. Such a call starts with the
+  /// metadata of the interrupted call, and its `proceed` finishes as soon as the stream is open again.
+  virtual bool resumes_stream() const = 0;
+  /// Returns the metadata value for `key`, or an empty string if the key is missing.
+  virtual std::string metadata(std::string_view key) const = 0;
+  /// Adds a metadata entry, or replaces the entry with the same key. Throws `std::logic_error` if the call
+  /// has already been sent.
+  virtual void add_metadata(std::string key, std::string value) = 0;
+  /// Fails the call. Before `proceed`, this prevents the call from being sent. Afterwards it replaces the
+  /// results or the error, unless a stream was opened, which the caller is already reading.
+  virtual void fail(code code, std::string_view message) = 0;
+  /// Returns the call's error, or null if the call has not failed so far. `fail` invalidates the pointer.
+  virtual const call_error* failure() const = 0;
+
+ protected:
+  using intercepted_rpc::intercepted_rpc;
+  ~intercepted_call() = default;
+};
+
+/// Wraps incoming requests. It runs on the actor of the request's service, so an object that several
+/// services, instances or nodes share must be thread-safe.
+class server_interceptor {
+ public:
+  virtual ~server_interceptor() = default;
+
+  /// Handles one attempt of a call, with the same context as the handler. It must either await
+  /// `request.proceed()` or call `ctx.fail`, `ctx.reject` or `ctx.respond`; otherwise the request fails with
+  /// INTERNAL. After `proceed`, `ctx.fail` and `ctx.respond` replace the outcome. The response is sent when
+  /// all interceptors have finished.
+  virtual task<> intercept(context& ctx, intercepted_request& request) = 0;
+};
+
+/// Wraps outgoing calls. All client interceptors of a node run on its event loop thread, so they must not
+/// block, and they need no locks unless other threads or nodes share them.
+class client_interceptor {
+ public:
+  virtual ~client_interceptor() = default;
+
+  /// Handles one call. It must either await `call.proceed()` or call `call.fail`; otherwise the call fails
+  /// with INTERNAL. `ctx` has no request, but has the call's deadline and is cancelled with the call. Calls
+  /// that this coroutine makes skip all client interceptors.
+  virtual task<> intercept(context& ctx, intercepted_call& call) = 0;
+};
+
+/// A node's interceptors. In each list, the first one is the outermost. No pointer may be null.
+struct interceptor_options {
+  /// For the requests to all services except `troupe.Admin`. They wrap those in
+  /// `service_config::interceptors`.
+  std::vector<std::shared_ptr<server_interceptor>> server;
+  /// For the requests to `troupe.Admin`, on which the `troupe` command and the gateway depend.
+  std::vector<std::shared_ptr<server_interceptor>> admin;
+  /// For the calls to all services except `troupe.Admin`. They wrap those in `client_by_service`.
+  std::vector<std::shared_ptr<client_interceptor>> client;
+  /// For the calls to one service, such as "shop.Cart" or "troupe.Admin".
+  std::map<std::string, std::vector<std::shared_ptr<client_interceptor>>, std::less<>> client_by_service;
+
+  /// Returns `invalid_argument` if a list contains a null pointer.
+  result<void> validate() const;
 };
 
 }  // namespace troupe

@@ -156,7 +156,9 @@ void context::fail_with_advice(const call_error& failure) {
 
 capnp::AnyPointer::Builder context::results_builder() {
   if (!request_) throw std::logic_error("respond() was called in a task that has no request to respond to");
-  return request_->results();
+  if (request_->has_stream())
+    throw std::logic_error("respond() was called after the stream had started; only fail() can end it");
+  return request_->reply().reset_results();
 }
 
 void context::skip_handler() { request_->mark_succeeded(); }

@@ -17,13 +17,13 @@ namespace troupe {
 coroutine_host::coroutine_host(std::unique_ptr<service> instance, std::shared_ptr<router::channel> channel,
                                const std::shared_ptr<spdlog::logger>& logger, node_telemetry destinations,
                                std::string service_name,
-                               std::vector<std::shared_ptr<interceptor>> interceptors)
+                               server_interceptors::list interceptors)
     : service_(std::move(instance)),
       channel_(std::move(channel)),
       log_(logger),
       telemetry_(std::move(destinations)),
       error_log_(logger, service_name),
-      interceptors_(std::move(interceptors)),
+      interceptors_(std::move(interceptors), *this),
       hooks_(*service_, std::move(service_name), channel_, *this),
       background_(channel_, *this, [this](const std::string& name) { log_exception(name); }) {
   router::enable_timers(runtime::run_queue::current(), channel_);
@@ -91,24 +91,19 @@ time_point coroutine_host::start(server::request_ptr request) {
   auto& incoming = internal::context_access::request(record.ctx);
   try {
     const auto& method = incoming.method();
-    for (const auto& hook : interceptors_)
-      if (!incoming.has_outcome()) hook->before_request(record.ctx, method_name(record.ctx));
-    if (incoming.has_outcome()) {
-      finished_.push_back(record.self);
-    } else {
-      record.body = service_->dispatch(record.ctx, method.interface_id, method.ordinal, incoming.params(),
-                                       incoming.results());
-      record.body.start(on_handler_done, &record, &record.ctx);
-    }
+    record.body = interceptors_.empty() ? service_->dispatch(record.ctx, method.interface_id, method.ordinal,
+                                                             incoming.params(), incoming.results())
+                                        : interceptors_.serve(record.ctx, *service_);
+    record.body.start(on_handler_done, &record, &record.ctx);
   } catch (...) {
-    // The exception comes from an interceptor, or from `dispatch` if the parameters are unreadable. An
-    // exception from the handler is stored in its task instead.
+    // `dispatch` throws if the parameters are unreadable. An exception from the handler is stored in its task
+    // instead.
     fail_with_exception(record.ctx, std::current_exception());
     finished_.push_back(record.self);
   }
   const auto now = runtime::now();
   background_.reap();
-  if (finished_.empty())
+  if (finished_.empty() && !pending_restart_)
     incoming.suspend(now);
   else
     reap(incoming.execution_start(), now);
@@ -124,16 +119,10 @@ void coroutine_host::on_handler_done(void* record) {
 
 bool coroutine_host::reap(time_point began, time_point now) {
   background_.reap();
-  if (finished_.empty()) return false;
+  // A restart does not wait for the interceptors of the request that asked for it.
+  if (finished_.empty() && !pending_restart_) return false;
   for (const auto record : finished_) {
     if (const auto exception = record->body.failure()) fail_with_exception(record->ctx, exception);
-    try {
-      for (const auto& hook : interceptors_)
-        hook->after_request(record->ctx, method_name(record->ctx),
-                            now - internal::context_access::request(record->ctx).execution_start());
-    } catch (...) {
-      fail_with_exception(record->ctx, std::current_exception());
-    }
     internal::context_access::request(record->ctx).complete(std::exchange(began, now), now);
     in_flight_.erase(record);
   }

@@ -10,26 +10,28 @@
 #include <vector>
 
 #include <troupe/detail/wire/pool_allocator.hpp>
-#include <troupe/interceptor.hpp>
 #include <troupe/service.hpp>
 
 #include "api/background_tasks.hpp"
 #include "api/handler_host.hpp"
 #include "api/service_hooks.hpp"
 #include "api/node_telemetry.hpp"
+#include "api/server_interceptors.hpp"
 #include "runtime/rate_limited_logger.hpp"
 #include "server/request_handler.hpp"
 
 namespace troupe {
 
-class coroutine_host final : public server::request_handler, private handler_host {
+class coroutine_host final : public server::request_handler,
+                             private handler_host,
+                             private server_interceptors::error_handler {
  public:
   /// Creates the host that runs the handlers of `instance`. Unexpected exceptions are logged to `logger`
   /// under `service_name`, at a limited rate. An `application_error` or `call_failed` thrown by a handler is
   /// an intended response and is not logged.
   coroutine_host(std::unique_ptr<service> instance, std::shared_ptr<router::channel> channel,
                  const std::shared_ptr<spdlog::logger>& logger, node_telemetry destinations,
-                 std::string service_name, std::vector<std::shared_ptr<interceptor>> interceptors = {});
+                 std::string service_name, server_interceptors::list interceptors = {});
 
   void wake_after(duration delay) override {
     channel_->run_after(delay, runtime::run_queue::current(), [] {});
@@ -66,15 +68,15 @@ class coroutine_host final : public server::request_handler, private handler_hos
   void log_exception(const std::string& source);
   std::string_view method_name(context& ctx) const;
   static void on_handler_done(void* record);
-  void fail_with_exception(context& ctx, const std::exception_ptr& exception);
-  void log_failure(context& ctx, const std::string& message);
+  void fail_with_exception(context& ctx, const std::exception_ptr& exception) override;
+  void log_failure(context& ctx, const std::string& message) override;
 
   std::unique_ptr<service> service_;
   std::shared_ptr<router::channel> channel_;
   std::shared_ptr<spdlog::logger> log_;
   node_telemetry telemetry_;
   runtime::rate_limited_logger error_log_;
-  std::vector<std::shared_ptr<interceptor>> interceptors_;
+  server_interceptors interceptors_;
   service_hooks hooks_;
   background_tasks background_;
   request_list in_flight_;

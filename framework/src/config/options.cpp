@@ -232,8 +232,7 @@ result<void> node_options::validate() const {
   if (auto status = validate_names(*this); !status) return status;
   if (auto status = validate_addresses(*this); !status) return status;
   if (auto status = validate_hosting(*this); !status) return status;
-  if (std::find(interceptors.begin(), interceptors.end(), nullptr) != interceptors.end())
-    return {code::invalid_argument, "node_options::interceptors contains a null pointer"};
+  if (auto status = interceptors.validate(); !status) return status;
   if (membership)
     if (auto status = membership->validate(); !status) return status;
   if (auto status = membership::discovery_options::list().check(discovery); !status) return status;

@@ -9,7 +9,6 @@
 #include <caf/send.hpp>
 #include <unistd.h>
 
-#include <troupe/detail/api/exception_message.hpp>
 #include <troupe/membership/swim/member.hpp>
 
 #include "admin/admin_service.hpp"
@@ -177,8 +176,8 @@ node_impl::node_impl(node_options config) : managed_node(std::move(config)), sta
   task_runner_ = runtime::spawn_pinned<task_runner>(
       runtime_->system(), runtime_->has_threads() ? nullptr : runtime_->loop_unit(),
       runtime_->make_run_queue(), port, handler_log_, telemetry);
+  start_client_interceptors();
   runtime::actor_runtime::detach_current_thread();
-  install_interceptors();
   if (options.role == membership::role::member)
     if (const auto hosted = host(admin::AdminService::descriptor(), {.runs_on = placement::event_loop},
                                  [this] { return std::make_unique<admin_service>(*this); });
@@ -213,26 +212,6 @@ void node_impl::open_gateway(std::vector<gateway::listening_port> ports) {
     shared->log->info("node {} is serving Cap'n Proto RPC at {}", shared->name, to_string(*address));
   if (const auto* const address = gateway_address(gateway::route_set::monitoring))
     shared->log->info("node {} is serving metrics at http://{}/metrics", shared->name, to_string(*address));
-}
-
-void node_impl::install_interceptors() {
-  if (options.interceptors.empty()) return;
-  port->set_before_call_hook(
-      [interceptors = options.interceptors](router::outgoing_call& call) -> result<void> {
-        intercepted_call intercepted(call);
-        try {
-          for (const auto& hook : interceptors)
-            if (auto status = hook->before_call(intercepted); !status) return status;
-        } catch (...) {
-          return error{code::internal, "an interceptor's before_call " + describe_current_exception()};
-        }
-        return {};
-      });
-  router().set_after_call_hook([interceptors = options.interceptors](router::outgoing_call& call) {
-    const intercepted_call intercepted(call);
-    const auto elapsed = runtime::now() - call.started;
-    for (const auto& hook : interceptors) hook->after_call(intercepted, call.failure().get(), elapsed);
-  });
 }
 
 void node_impl::spawn_actors(net::listening_sockets sockets, security::keyring keys) {
@@ -314,9 +293,11 @@ result<void> node_impl::host(const interface_descriptor& interface, const servic
     return status;
   auto authorizer = authorization_->authorizer_for(name, interface);
   if (!authorizer) return authorizer.error();
+  auto chain = interceptors_of(name, config);
+  if (!chain) return chain.error();
   server::service_spec spec{name, interface.id, config,
                             [factory = std::move(factory), channel = port, log = handler_log_,
-                             destinations = telemetry, name, interceptors = options.interceptors] {
+                             destinations = telemetry, name, interceptors = std::move(*chain)] {
                               return std::make_unique<coroutine_host>(factory(), channel, log, destinations,
                                                                       name, interceptors);
                             },
@@ -459,6 +440,10 @@ void node_impl::stop_actors() {
   wait_for_actor([this](auto on_done) { server().stop(std::move(on_done)); });
   caf::anon_send_exit(task_runner_, caf::exit_reason::user_shutdown);
   runtime_->wait_for_exit({task_runner_});
+  if (interceptor_runner_) {
+    caf::anon_send_exit(interceptor_runner_, caf::exit_reason::user_shutdown);
+    runtime_->wait_for_exit({std::exchange(interceptor_runner_, nullptr)});
+  }
   wait_for_actor([this](auto on_done) { gossip().stop(std::move(on_done)); });
   wait_for_actor([this](auto on_done) { router().stop(std::move(on_done)); });
   if (certificate_watch_)

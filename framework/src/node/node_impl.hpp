@@ -91,7 +91,10 @@ class node_impl final : public managed_node {
   void wind_down_services(time_point deadline);
   void stop_actors();
   void spawn_actors(net::listening_sockets sockets, security::keyring keys);
-  void install_interceptors();
+  void start_client_interceptors();
+  /// Returns the interceptors of a hosted service, outermost first.
+  result<std::vector<std::shared_ptr<server_interceptor>>> interceptors_of(
+      const std::string& service, const service_config& config) const;
   os::thread_pool::options blocking_pool_options();
   void open_gateway(std::vector<gateway::listening_port> ports);
   std::vector<membership::service_entry> advertised_services() const;
@@ -110,6 +113,7 @@ class node_impl final : public managed_node {
   caf::actor router_;
   caf::actor gossip_;
   caf::actor task_runner_;
+  caf::actor interceptor_runner_;  // runs the client interceptors; null if there are none
   time_point started_{};
   std::once_flag stop_once_;
   std::atomic<bool> stopped_{false};    // set when shutdown begins

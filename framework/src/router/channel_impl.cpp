@@ -18,7 +18,11 @@ duration clamp_delay(duration delay) { return std::clamp<duration>(delay, durati
 void channel_impl::submit(call_ptr call) {
   call->started = runtime::now();
   call->deadline = std::min(call->started + clamp_delay(call->traits.timeout), call->parent_deadline);
-  intercept(*call);
+  if (interception_ && interception_->intercept(call)) return;
+  enqueue(std::move(call));
+}
+
+void channel_impl::enqueue(call_ptr call) {
   item wrapped = std::move(call);
   if (inbox_.put(wrapped)) return;
   auto& rejected_call = std::get<call_ptr>(wrapped);
@@ -29,10 +33,14 @@ void channel_impl::submit(call_ptr call) {
   outgoing_call::finish(std::move(rejected_call));
 }
 
-void channel_impl::intercept(outgoing_call& call) const {
-  if (!before_call_hook_) return;
-  if (const auto hook_result = before_call_hook_(call); !hook_result)
-    call.fail(call.make_error(hook_result.error().code, hook_result.error().message));
+void channel_impl::deliver(call_ptr call) {
+  if (call->completion_queue || !call->on_done) return outgoing_call::finish(std::move(call));
+  inbox_.post(delivery{std::move(call)});
+}
+
+void channel_impl::cancel(call_ptr call) {
+  if (interception_) interception_->on_cancelled(call);
+  inbox_.post(cancellation{std::move(call)});
 }
 
 void channel_impl::run_after(duration delay, std::shared_ptr<runtime::run_queue> queue,

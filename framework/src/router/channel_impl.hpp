@@ -18,6 +18,21 @@
 
 namespace troupe::router {
 
+/// The interface through which the channel and the router pass calls to the node's client interceptors. All
+/// functions are thread-safe.
+class call_interception {
+ public:
+  virtual ~call_interception() = default;
+
+  /// Returns false if no interceptor applies to `call`. Otherwise takes over the call, and later passes it to
+  /// `channel_impl::enqueue`.
+  virtual bool intercept(const call_ptr& call) = 0;
+  virtual void on_cancelled(const call_ptr& call) = 0;
+  /// Takes over a completed call that had `is_intercepted` set, and later passes it to
+  /// `channel_impl::deliver`.
+  virtual void on_completed(call_ptr call) = 0;
+};
+
 class channel_impl final : public channel {
  public:
   /// A callback to run at time `due`, on the actor that owns `queue`, or on the event loop if `queue` is
@@ -31,10 +46,14 @@ class channel_impl final : public channel {
   struct cancellation {
     call_ptr call;
   };
-  using item = std::variant<call_ptr, delayed_callback, wire::frame, stream_command, cancellation>;
+  /// A completed call whose callback must run on the event loop.
+  struct delivery {
+    call_ptr call;
+  };
+  using item = std::variant<call_ptr, delayed_callback, wire::frame, stream_command, cancellation, delivery>;
 
   void submit(call_ptr call) override;
-  void cancel(call_ptr call) override { inbox_.post(cancellation{std::move(call)}); }
+  void cancel(call_ptr call) override;
   void run_after(duration delay, std::shared_ptr<runtime::run_queue> queue,
                  std::function<void()> callback) override;
   void post_stream_command(stream_command command) override { inbox_.post(std::move(command)); }
@@ -43,19 +62,23 @@ class channel_impl final : public channel {
   /// Delivers a response or stream frame from a service hosted on this node.
   void post_local_response(wire::frame response);
 
+  // --- Interception ------------------------------------------------------------------------------------
+
+  /// Must be called before the first call is submitted.
+  void set_interception(std::unique_ptr<call_interception> hooks) { interception_ = std::move(hooks); }
+  /// Returns null if the node has no client interceptors.
+  call_interception* interception() const { return interception_.get(); }
+  /// Passes a submitted call to the router, or fails it if the router has stopped.
+  void enqueue(call_ptr call);
+  /// Passes a completed call to its caller.
+  void deliver(call_ptr call);
+
   // --- Called by the router, on the event loop ---------------------------------------------------------
 
   /// `set_loop_thread` and `open` must be called before the first call is submitted. The channel calls `wake`
   /// to tell the router that items are waiting.
   void set_loop_thread(std::thread::id loop_thread) { loop_thread_ = loop_thread; }
   void open(std::function<void()> wake) { inbox_.open(std::move(wake)); }
-  /// Sets a hook that runs before each call and can reject it by returning an error. Must be called before
-  /// the first call is submitted.
-  void set_before_call_hook(std::function<result<void>(outgoing_call&)> hook) {
-    before_call_hook_ = std::move(hook);
-  }
-  /// Runs the hook set by `set_before_call_hook`, and fails `call` if the hook returns an error. Thread-safe.
-  void intercept(outgoing_call& call) const;
   void take(std::vector<item>& items) { inbox_.take(items); }
   /// Closes the channel and returns the items that are still queued. Calls submitted afterwards fail
   /// immediately.
@@ -64,7 +87,7 @@ class channel_impl final : public channel {
  private:
   runtime::inbox<item> inbox_;
   std::thread::id loop_thread_;
-  std::function<result<void>(outgoing_call&)> before_call_hook_;
+  std::unique_ptr<call_interception> interception_;
   os::process_mark process_;
 };
 

@@ -28,6 +28,7 @@ bool incoming_stream::begin(attempt_id attempt) {
 }
 
 void incoming_stream::end(std::unique_ptr<call_error> stream_error) {
+  if (is_end_observed_.exchange(false)) end_observer_(stream_error.get());
   items_.end(std::move(stream_error));
   if (writer) writer->close();
 }
@@ -61,6 +62,11 @@ void incoming_stream::cancel() {
   is_cancelled_ = true;
   const attempt_id attempt{attempt_};
   if (items_.stop_reading() && attempt) channel_->post_stream_command({.attempt = attempt});
+  if (!is_end_observed_.exchange(false)) return;
+  call_error reason;
+  reason.code = code::cancelled;
+  reason.message = "the caller stopped reading the stream";
+  end_observer_(&reason);
 }
 
 }  // namespace troupe::router

@@ -104,6 +104,8 @@ void router_actor::turn() {
       streams_.handle_command(std::move(*command));
     else if (const auto* cancellation = std::get_if<channel_impl::cancellation>(&item))
       cancel_call(*cancellation->call, now);
+    else if (auto* delivery = std::get_if<channel_impl::delivery>(&item))
+      deliver_to_caller(std::move(delivery->call));
     else
       delayed_callbacks_.add(std::move(std::get<channel_impl::delayed_callback>(item)));
   }
@@ -295,17 +297,7 @@ void router_actor::resume_stream(call_ptr call, duration delay) {
   const auto start = [this, call = std::move(call)] {
     call->started = runtime::now();
     call->deadline = call->started + std::min<duration>(call->traits.timeout, wire::max_timeout);
-    try {
-      channel_->intercept(*call);
-    } catch (const std::exception& exception) {
-      call->fail(call->make_error(
-          code::internal,
-          std::string("an interceptor's before_call threw an exception: ") + exception.what()));
-    } catch (...) {
-      call->fail(call->make_error(
-          code::internal,
-          "an interceptor's before_call threw an exception that does not derive from std::exception"));
-    }
+    if (channel_->interception() != nullptr && channel_->interception()->intercept(call)) return;
     start_call(call, call->started);
   };
   // Do not start the call from inside `run_actions`. That could overwrite the attempt history of a call that
@@ -369,13 +361,14 @@ call_error router_actor::build_call_error(outgoing_call& call, router::finish& c
 
 void router_actor::complete_call(call_ptr call) {
   if (call->response_stream) streams_.on_call_completed(*call);
+  if (std::exchange(call->is_intercepted, false))
+    channel_->interception()->on_completed(std::move(call));
+  else
+    deliver_to_caller(std::move(call));
+}
+
+void router_actor::deliver_to_caller(call_ptr call) {
   // An exception from user code must not stop the router.
-  try {
-    if (after_call_hook_) after_call_hook_(*call);
-  } catch (...) {
-    error_log_("an interceptor's after_call threw an exception for a call to " +
-               call->make_error(code::internal, "").target);
-  }
   const auto service = call->service;
   const auto method = call->method;
   const auto name_storage = call->name_storage;
@@ -451,6 +444,8 @@ void router_actor::stop(std::function<void()> on_stopped) {
       complete_call(std::exchange(call, nullptr));
     }
     for (auto& pending : channel_->close()) {
+      if (auto* delivery = std::get_if<channel_impl::delivery>(&pending))
+        deliver_to_caller(std::move(delivery->call));
       auto* call = std::get_if<call_ptr>(&pending);
       if (call == nullptr) continue;
       (*call)->fail(node_stopped_error(**call));

@@ -78,9 +78,6 @@ class router_actor final : public runtime::pinned_actor,
   enum class unknown_service_mode : bool { reject, accept };
   void set_options(std::string service, router::service_options overrides, unknown_service_mode unknown_mode,
                    std::function<void(result<void>)> on_applied);
-  /// Sets a hook that runs on the event loop after each call completes. Not thread-safe; must be called
-  /// before the first call.
-  void set_after_call_hook(std::function<void(outgoing_call&)> hook) { after_call_hook_ = std::move(hook); }
   /// Removes the runtime overrides of `service`. Fails with `not_found` if the service is unknown.
   void clear_overrides(std::string service, std::function<void(result<void>)> on_applied);
   /// Installs a custom load-balancing policy, which is used and destroyed on the event loop.
@@ -143,6 +140,7 @@ class router_actor final : public runtime::pinned_actor,
   void resume_stream(call_ptr call, duration delay);
   void perform(router::finish& command, time_point now);
   void complete_call(call_ptr call);
+  void deliver_to_caller(call_ptr call);
   call_error build_call_error(outgoing_call& call, router::finish& command, time_point now);
   void on_timer();
   void arm_timer();
@@ -179,7 +177,6 @@ class router_actor final : public runtime::pinned_actor,
   response_state current_response_;
   std::vector<channel_impl::item> inbox_batch_;
   timer_queue delayed_callbacks_;
-  std::function<void(outgoing_call&)> after_call_hook_;
 };
 
 }  // namespace troupe::router

@@ -92,10 +92,10 @@ constexpr std::array hosting_option_table = {
         "The time limit of one run of an actor's hook, such as on_reminder, or of a task that it has "
         "spawned."),
 };
-// Checks that every member of `service_config` has a table entry, with two exceptions: `name` is not an
-// option, and `actors` is covered field by field by the last entries of the table.
+// Checks that every member of `service_config` has a table entry, with three exceptions: `name` and
+// `interceptors` are not options, and `actors` is covered field by field by the last entries of the table.
 static_assert(covers_all_members<service_config>(
-    std::span(hosting_option_table).first(hosting_option_table.size() - field_count<actor_options>()), 2));
+    std::span(hosting_option_table).first(hosting_option_table.size() - field_count<actor_options>()), 3));
 
 }  // namespace
 

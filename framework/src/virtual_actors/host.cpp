@@ -9,6 +9,12 @@
 
 namespace troupe::virtual_actors {
 
+namespace {
+
+task<> skip_handler() { co_return; }
+
+}  // namespace
+
 void activation_manager_handle::post(std::function<void(activation_manager&)> callback) const {
   const std::lock_guard lock(mutex_);
   if (run_queue_)
@@ -54,6 +60,8 @@ task<> host::serve(context& ctx, const method_descriptor& method) {
       .shard = sharding::shard_of(method.affinity(request.params())),
       .work =
           [&ctx, &method](activation& actor) {
+            // An interceptor may have given up on the request while it waited for the actor.
+            if (internal::context_access::request(ctx).has_outcome()) return skip_handler();
             internal::context_access::set_activation(ctx, &actor);
             return actor.object()->dispatch(ctx, method.interface_id, method.ordinal,
                                             internal::context_access::request(ctx).params(),

@@ -125,8 +125,8 @@ struct node_options {
   /// Overrides of `service_config` options, by service name. They take precedence over the values passed to
   /// `node::host`.
   std::map<std::string, std::vector<option_setting>, std::less<>> hosting;
-  /// Interceptors for all outgoing calls and incoming requests of this node. They run in this order.
-  std::vector<std::shared_ptr<interceptor>> interceptors;
+  /// Middleware for the requests that this node executes and the calls that it makes.
+  interceptor_options interceptors;
   /// Adjusts the configuration of the node's CAF actor system before it starts, for example to add message
   /// types. Troupe overrides the scheduler, its number of threads and the middleman. Unused in a simulation.
   std::function<void(caf::actor_system_config&)> configure_caf;

@@ -10,8 +10,10 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <troupe/admission/options.hpp>
 #include <troupe/base/option_list.hpp>
@@ -19,6 +21,8 @@
 #include <troupe/virtual_actors/sharding/options.hpp>
 
 namespace troupe {
+
+class server_interceptor;
 
 /// The thread on which a service's handlers run.
 enum class placement : std::uint8_t {
@@ -67,6 +71,9 @@ struct service_config {
   std::string name;
   /// The options for virtual actors. Ignored for an ordinary service.
   sharding::options actors;
+  /// Middleware for this service only, outermost first. It runs inside `interceptor_options::server`. No
+  /// pointer may be null.
+  std::vector<std::shared_ptr<server_interceptor>> interceptors;
 
   /// Returns `name`, or `declared` (the name from the IDL) if `name` is empty.
   std::string name_for(std::string_view declared) const {

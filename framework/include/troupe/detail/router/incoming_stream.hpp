@@ -64,6 +64,12 @@ class incoming_stream {
   void add(attempt_id attempt, wire::message_ptr item) { items_.add({attempt, std::move(item)}); }
   /// Ends the stream, successfully if `stream_error` is null. Only the first call has an effect.
   void end(std::unique_ptr<call_error> stream_error = nullptr);
+  /// Sets a function that is called once, on any thread, when the stream ends or the reader cancels it. Its
+  /// argument is null after a normal end. Must be called before the router starts the call.
+  void observe_end(std::function<void(const call_error*)> observer) {
+    end_observer_ = std::move(observer);
+    is_end_observed_ = true;
+  }
 
   // --- Called by the reader, one thread at a time ------------------------------------------------------
 
@@ -110,6 +116,8 @@ class incoming_stream {
   std::size_t deferred_credit_ = 0;
 
   std::atomic<bool> is_cancelled_{false};
+  std::atomic<bool> is_end_observed_{false};  // true until a thread claims the call to `end_observer_`
+  std::function<void(const call_error*)> end_observer_;
 };
 
 }  // namespace troupe::router

@@ -75,6 +75,8 @@ class outgoing_call final : public runtime::completed_call {
   bool is_cancelled = false;
   /// Set by `finish` to unblock `wait`.
   std::atomic<bool> is_finished{false};
+  /// True if client interceptors are waiting for the outcome, which they get before the caller does.
+  bool is_intercepted = false;
   std::string_view policy;  // the interface's load-balancing policy, if it declares one
   /// The method's settings, such as timeout and idempotency, with the caller's overrides applied. The timeout
   /// starts when the call is submitted to the router.

@@ -180,6 +180,8 @@ class reply_envelope {
 
   void set_attempt_id(attempt_id attempt) { reply_.setAttemptId(attempt.value); }
   capnp::AnyPointer::Builder results() { return reply_.getResults(); }
+  /// Replaces any results or failure with empty results.
+  capnp::AnyPointer::Builder reset_results() { return reply_.initResults(); }
   /// Replaces any results with a failure. The discarded results still take up space in the message.
   void fail(const failure& cause);
   void set_load(const rpc::load_report& report);

@@ -1,0 +1,6 @@
+troupe_add_test(interceptors
+  SOURCES
+    client_interceptor_test.cpp
+    server_interceptor_test.cpp
+  LINKS troupe_static_testing)
+troupe_add_idl(troupe_test_interceptors kiosk.capnp)
