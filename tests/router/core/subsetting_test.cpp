@@ -308,3 +308,16 @@ TEST_CASE("an on-demand connection is kept for one minute") {
   CHECK(actions_of_type<disconnect>(parts.out).size() == 1);
   CHECK(node.link == link_state::idle);
 }
+
+TEST_CASE("removing an aperture override makes the router connect to the configured number of replicas") {
+  router_fixture fixture(with_aperture(20));
+  add_callers(fixture);
+  for (int i = 1; i <= 100; ++i) fixture.add_node(i);
+  REQUIRE(fixture.core.set_options("test.Echo", {.aperture = 10}));
+  fixture.start_call();
+  fixture.advance(200ms);
+  REQUIRE(dialed_nodes(fixture).size() == 10);
+  REQUIRE(fixture.core.restore("test.Echo"));
+  fixture.advance(1ms);
+  CHECK(dialed_nodes(fixture).size() == 20);
+}

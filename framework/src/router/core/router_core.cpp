@@ -129,4 +129,10 @@ result<void> router_core::set_options(std::string_view service, const service_op
   return status;
 }
 
+result<void> router_core::restore(std::string_view service) {
+  auto status = services_.restore(service);
+  if (status) peers_.subsets().update_on_next_tick();
+  return status;
+}
+
 }  // namespace troupe::router

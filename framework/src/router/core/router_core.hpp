@@ -180,7 +180,7 @@ class router_core {
   result<void> set_policy(std::string_view service, balancing::policy_kind kind);
   result<void> set_policy(std::string_view service, std::unique_ptr<balancing::policy> custom_policy);
   result<void> set_options(std::string_view service, const service_options& overrides);
-  result<void> restore(std::string_view service) { return services_.restore(service); }
+  result<void> restore(std::string_view service);
   void declare_policy(service_ref service, std::string_view policy) {
     services_.declare_policy(service, policy);
   }
