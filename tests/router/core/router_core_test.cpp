@@ -253,3 +253,20 @@ TEST_CASE("the router's clock does not move backward if it is given an earlier t
           reference.core.retry_budget(reference.echo, reference.now));
   }
 }
+
+TEST_CASE("a runtime override of a retry option applies until it is removed") {
+  router_fixture fixture;
+  warm_up_replicas(fixture, 3);
+  const auto attempts_after_a_rejection = [&] {
+    fixture.out.clear();
+    fixture.start_call();
+    fixture.reject(fixture.last<send_attempt>().attempt, code::resource_exhausted);
+    return fixture.sent_count();
+  };
+  service_options overrides;
+  REQUIRE(overrides.set("retry.max_attempts", "1"));
+  REQUIRE(fixture.core.set_options("test.Echo", overrides));
+  CHECK(attempts_after_a_rejection() == 1);
+  REQUIRE(fixture.core.restore("test.Echo"));
+  CHECK(attempts_after_a_rejection() == 2);
+}

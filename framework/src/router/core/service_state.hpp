@@ -74,6 +74,13 @@ struct service_state {
     if (settings.has_own_policy(name)) policy_source = balancing::policy_source::options;
   }
 
+  /// Replaces the retry options, and resets the retry and hedge budgets, which depend on them.
+  void set_retry_options(const retry::options& settings, time_point now) {
+    retry_options = settings;
+    budget = retry::budget(settings.retry_budget(), now);
+    hedges = hedge_gate(settings.hedge_budget(), now);
+  }
+
   /// The number of client-side throttles per service. Each pair of original caller and method is hashed to
   /// one of them, so that rejections caused by one heavy caller do not throttle the other callers.
   static constexpr std::size_t throttle_count = 128;

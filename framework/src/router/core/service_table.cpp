@@ -70,8 +70,11 @@ result<void> service_table::set_options(std::string_view service, const service_
   const auto found = find(service);
   if (!found) return unknown_service_error(service);
   service_state& state = *states_[*found];
-  const auto balancing = with_weights(state.balancing, overrides.weights);
+  const auto balancing = overrides.apply_to(state.balancing);
   if (!balancing) return balancing.error();
+  const auto retries = overrides.apply_to(state.retry_options);
+  if (!retries) return retries.error();
+  if (!overrides.overrides.empty()) state.set_retry_options(*retries, created_at_);
   state.balancing = *balancing;
   state.replicas.on_options_changed();
   if (overrides.aperture) state.aperture = *overrides.aperture;
@@ -85,6 +88,7 @@ result<void> service_table::restore(std::string_view service) {
   state.balancing = settings_.balancing_options_of(state.name);
   state.replicas.on_options_changed();
   state.aperture = settings_.aperture_of(state.name);
+  state.set_retry_options(settings_.retry_options_of(state.name), created_at_);
   state.policy = balancing::make_policy(settings_.policy_of(state.name));
   state.policy_source = settings_.has_own_policy(state.name) ? balancing::policy_source::options
                                                              : balancing::policy_source::built_in_default;
