@@ -166,3 +166,19 @@ TEST_CASE("an observer receives the full view in its first sync and only changes
   CHECK(sync_and_count_changes() == 1);
   CHECK(view.members().at({6}).state == state::alive);
 }
+
+TEST_CASE("an observer forgets departed members so that it can add new ones") {
+  observer_fixture env;
+  env.sync({make_update(2)});
+  for (std::uint64_t node = 3; node < 300; ++node) {
+    env.now += 1s;
+    env.sync({make_update(node)});
+    REQUIRE(env.changed.size() == 1);
+    env.sync({make_update(node, state::left)});
+  }
+  CHECK(env.view.size() == 100);
+  CHECK(env.member_of(2).state == state::alive);
+  CHECK(env.member_of(298).state == state::left);
+  env.sync({make_update(3, state::left)});  // Members remember departed nodes for longer.
+  CHECK_FALSE(env.view.find({3}));
+}

@@ -94,11 +94,26 @@ bool observer_view::set_state(member& record, state new_state, node_id reporter,
   return true;
 }
 
+/// Removes the member that has been dead or gone for the longest time. Returns false if all members are live.
+bool observer_view::forget_departed_member() {
+  const member* oldest = nullptr;
+  for (const auto& [node, record] : members_)
+    if (!is_live(record.state) && (oldest == nullptr || record.state_since < oldest->state_since))
+      oldest = &record;
+  if (oldest == nullptr) return false;
+  const node_id node = oldest->id.node;
+  digest_.remove(digest_of(*oldest));
+  alive_until_.erase(node);
+  members_.erase(node);
+  return true;
+}
+
 /// Merges `member_update` into the member list, unless it is outdated. Returns true if the member changed.
 bool observer_view::apply_update(const membership::update& member_update, time_point now) {
   const auto node = member_update.subject.node;
-  if (!member_update.attributes || (!members_.contains(node) && members_.size() >= max_members_))
-    return false;
+  if (!member_update.attributes) return false;
+  const bool needs_space = !members_.contains(node) && members_.size() >= max_members_;
+  if (needs_space && !(is_live(member_update.state) && forget_departed_member())) return false;
   const auto [entry, is_new] = members_.try_emplace(node);
   auto& record = entry->second;
   const auto is_new_epoch = is_new || member_update.subject.epoch > record.id.epoch;

@@ -23,7 +23,8 @@ namespace troupe::membership {
 
 class observer_view final : public membership::sync_view {
  public:
-  /// New members are ignored once the view holds `max_members`.
+  /// The view holds at most `max_members`. When it is full, a new live member replaces one that has died or
+  /// left. If all members are live, the new member is ignored.
   explicit observer_view(std::size_t max_members) : max_members_(max_members) {}
 
   const std::map<node_id, membership::member>& members() const { return members_; }
@@ -50,6 +51,7 @@ class observer_view final : public membership::sync_view {
   membership::update update_of(node_id node, with_registration include) const override;
 
  private:
+  bool forget_departed_member();
   bool apply_update(const membership::update& member_update, time_point now);
   bool set_state(membership::member& record, membership::state new_state, node_id reporter, time_point now);
 
