@@ -278,6 +278,10 @@ struct Failure {
   details @8 :Data;
   # The method's typed error (`Troupe.Error` in annotations.capnp), as a separate message in the standard stream
   # framing. The receiver drops details that are malformed or larger than 64 KiB, and keeps the rest of the failure.
+  retryAfterMicros @9 :UInt64;
+  # If not 0, the request was not executed because the caller has exceeded its rate limit, and this is the time until
+  # the server admits its next request. The client must not retry the request, or count it as overload or as a failure
+  # of the server. `executed` is also set, so that releases that predate this field do not retry it either.
 }
 
 struct LoadQuery {

@@ -3,6 +3,7 @@ troupe_add_test(admission
     admission_controller_test.cpp
     fair_share_test.cpp
     service_lifecycle_test.cpp
+    rate_limiter_test.cpp
     request_queue_test.cpp
     sample_window_test.cpp
     service_time_estimator_test.cpp

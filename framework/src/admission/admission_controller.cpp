@@ -26,6 +26,13 @@ admission_decision admission_controller::admit_within_limits(service_admission& 
     return reject({reject_reason::memory_limit, request_bytes_, max_request_bytes_});
   const auto effect = service.fault().draw_effect(random_);
   if (effect == injected_fault::effect::reject) return reject({reject_reason::injected_fault});
+  // The rate limit comes last, so that a request that is redirected or rejected above costs no token.
+  if (auto* const limiter = service.rate_limiter_.get())
+    if (const auto wait = limiter->try_acquire(request.caller, request.arrived); wait > duration::zero())
+      return reject({.reason = reject_reason::rate_limit,
+                     .limit = limiter->burst(),
+                     .allowed_rate = limiter->per_second(),
+                     .retry_after = wait});
 
   ++service.in_flight_;
   ++service.counters_.requests;

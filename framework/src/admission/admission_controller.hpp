@@ -12,6 +12,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string_view>
 #include <utility>
 
 #include <troupe/base/random.hpp>
@@ -32,6 +33,10 @@ struct arriving_request {
   /// unexecuted, so that the caller can try a less loaded replica. 0 disables redirects.
   std::uint32_t redirect_threshold = 0;
   std::size_t bytes = 0;
+  /// The caller whose token bucket pays for the request, and the arrival time. Both are needed only if the
+  /// service has a rate limit.
+  std::string_view caller{};
+  time_point arrived{};
 };
 
 class admission_controller {

@@ -1,6 +1,7 @@
 #include "admission/admission_decision.hpp"
 
 #include <cmath>
+#include <cstdio>
 
 #include "base/format_bytes.hpp"
 
@@ -20,6 +21,14 @@ std::string describe_queue(const rejection& rejected) {
 std::string describe_priority(const rejection& rejected) {
   return "criticality " + std::string(rpc::to_string(rejected.criticality)) + ", shedding priority " +
          percent(rejected.shedding_priority);
+}
+
+std::string describe_rate_limit(const rejection& rejected) {
+  std::array<char, 32> rate{};
+  std::snprintf(rate.data(), rate.size(), "%.7g", rejected.allowed_rate);
+  return "too many requests (rate_limit): each caller is limited to " + std::string(rate.data()) +
+         " per second on this replica, with a burst of " + std::to_string(rejected.limit) + "; retry after " +
+         format_duration(rejected.retry_after) + ", or raise hosting.rate_limit";
 }
 
 std::string describe_overload(const rejection& rejected) {
@@ -64,7 +73,7 @@ std::string_view to_string(reject_reason reason) {
   constexpr std::array<std::string_view, reject_reason_count> names = {
       "in_flight_limit", "memory_limit",      "peer_memory_limit", "queue_size_limit", "queue_delay_limit",
       "deadline_check",  "priority_shedding", "fair_queuing",      "draining",         "starting",
-      "restarting",      "not_ready",         "injected_fault"};
+      "restarting",      "not_ready",         "injected_fault",    "rate_limit"};
   return names[static_cast<std::size_t>(reason)];
 }
 
@@ -80,6 +89,8 @@ std::string describe(const rejection& rejected) {
       return "the service has reported that it is not ready (troupe members shows why)";
     case reject_reason::injected_fault:
       return "rejected by fault injection";
+    case reject_reason::rate_limit:
+      return describe_rate_limit(rejected);
     default:
       return "overloaded (" + std::string(to_string(rejected.reason)) + "): " + describe_overload(rejected);
   }

@@ -34,14 +34,16 @@ enum class reject_reason : std::uint8_t {
   restarting,
   not_ready,
   injected_fault,
+  rate_limit,
 };
-inline constexpr std::size_t reject_reason_count = 13;
+inline constexpr std::size_t reject_reason_count = 14;
 
 /// Returns the name of the enumerator, as shown in errors, metrics and `troupe stats`.
 std::string_view to_string(reject_reason reason);
 constexpr bool is_caused_by_load(reject_reason reason) { return reason < reject_reason::draining; }
 constexpr code code_of(reject_reason reason) {
-  return is_caused_by_load(reason) ? code::resource_exhausted : code::unavailable;
+  return is_caused_by_load(reason) || reason == reject_reason::rate_limit ? code::resource_exhausted
+                                                                          : code::unavailable;
 }
 
 /// Returns the flag for the load report that is sent to the caller with a rejection. A request that is
@@ -61,7 +63,7 @@ constexpr rpc::retry_advice retry_advice_for(rpc::attempt_kind attempt) {
 struct rejection {
   reject_reason reason = reject_reason::in_flight_limit;
   std::size_t count = 0;  // requests in flight, bytes in use, or requests in the queue
-  std::size_t limit = 0;  // the limit on `count`
+  std::size_t limit = 0;  // the limit on `count`, or the burst size of a rate limit
   rpc::criticality criticality = rpc::criticality::normal;
   double shedding_priority = 0;  // 0 to 1; lower values are shed first
   double work_share = 0;         // fraction of all arriving work that has the same original caller and method
@@ -69,6 +71,8 @@ struct rejection {
   duration expected_wait{0};     // predicted additional wait for the requests ahead
   duration allowed_wait{0};  // the longest further wait that the deadline and `max_queue_delay` would allow
   duration execution_time{0};
+  double allowed_rate = 0;  // the rate limit, in requests per second
+  duration retry_after{0};  // time until the rate limit admits the caller's next request
 };
 
 /// Returns the error message for the caller: the reason, the measurements and the remedy.

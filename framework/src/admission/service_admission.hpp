@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 
 #include <troupe/admission/options.hpp>
 #include <troupe/base/ready_state.hpp>
@@ -12,6 +13,7 @@
 
 #include "admission/admission_decision.hpp"
 #include "admission/injected_fault.hpp"
+#include "admission/rate_limiter.hpp"
 #include "admission/service_lifecycle.hpp"
 #include "admission/service_time_estimator.hpp"
 
@@ -19,7 +21,12 @@ namespace troupe::admission {
 
 class service_admission {
  public:
-  explicit service_admission(const options& config) : options_(config) {}
+  explicit service_admission(const options& config) : options_(config) {
+    if (config.rate_limit > 0)
+      rate_limiter_ = std::make_unique<rate_limiter>(config.rate_limit, config.rate_limit_burst);
+  }
+
+  bool has_rate_limit() const { return rate_limiter_ != nullptr; }
 
   std::uint32_t in_flight() const { return in_flight_; }
   /// Returns the number of requests that are still executing long after their deadline. They do not count as
@@ -71,6 +78,7 @@ class service_admission {
   service_lifecycle lifecycle_;
   ready_state readiness_ = ready_state::ready;
   injected_fault fault_;
+  std::unique_ptr<rate_limiter> rate_limiter_;  // null if the service has no rate limit
   std::uint32_t in_flight_ = 0;
   std::uint32_t overdue_ = 0;
   admission_counters counters_;

@@ -16,11 +16,12 @@ enum class outcome : std::uint8_t {
   /// An error that indicates an unhealthy replica, or a timeout although the replica had enough time to
   /// respond.
   failure,
-  overloaded,  // rejected for lack of capacity; lowers the capacity estimate but is not a failure
-  expired,     // not started because the deadline was too close; not a failure
-  redirected,  // the replica sent it back unexecuted, being busier than the router expected
-  cancelled,   // the caller stopped waiting, so the elapsed time is a lower bound on the latency
-  lost,        // the connection broke; `replica_set::on_connection_lost` counts that as one failure
+  overloaded,    // rejected for lack of capacity; lowers the capacity estimate but is not a failure
+  expired,       // not started because the deadline was too close; not a failure
+  redirected,    // the replica sent it back unexecuted, being busier than the router expected
+  rate_limited,  // the caller exceeded its rate limit, which reveals nothing about the replica
+  cancelled,     // the caller stopped waiting, so the elapsed time is a lower bound on the latency
+  lost,          // the connection broke; `replica_set::on_connection_lost` counts that as one failure
 };
 
 struct attempt_result {

@@ -117,6 +117,13 @@ void outlier_detector::on_inconclusive(std::size_t index, time_point started, ti
     eject(index, cause::failed_trial, now);
 }
 
+void outlier_detector::repeat_trial(std::size_t index, time_point started) {
+  entry& replica = entries_[index];
+  if (replica.state != health::probing || !replica.trial_in_flight || started < replica.trial_started) return;
+  replica.trial_in_flight = false;
+  ++version_;
+}
+
 void outlier_detector::expire_ejection(std::size_t index, time_point now) {
   entry& replica = entries_[index];
   if (replica.state != health::ejected || now < ejected_until(index)) return;

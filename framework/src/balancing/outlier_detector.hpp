@@ -59,6 +59,9 @@ class outlier_detector {
   /// first or the replica was overloaded. If the attempt was the one call that tests whether an ejected
   /// replica has recovered (the trial call), the replica is ejected again.
   void on_inconclusive(std::size_t index, time_point started, time_point now);
+  /// Records an attempt that ended for a reason that concerns only its caller. If it was the trial call, the
+  /// next call becomes the trial call instead.
+  void repeat_trial(std::size_t index, time_point started);
 
   /// If the replica's ejection time is over, changes its state from `ejected` to `probing`, in which one test
   /// call decides whether it returns to service.

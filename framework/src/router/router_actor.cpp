@@ -342,6 +342,8 @@ call_error router_actor::build_call_error(outgoing_call& call, router::finish& c
   failure.advice = command.advice;
   if (command.call) failure.call_id = call_name(node_context_.self, command.call);
   const auto history = core_.history(call.id);
+  if (!history.empty() && failure.code == code::resource_exhausted)
+    failure.retry_after = history.back().retry_after;
   failure.may_have_executed = call.has_stream_started() || router::may_have_executed(history);
   router::append_unknown_outcome_warning(failure.message, history, call.traits.idempotency);
   for (std::size_t i = 0; i < history.size(); ++i) {

@@ -77,6 +77,7 @@ result<void> router_actor::on_response(node_id node, wire::message_ptr response,
     attempt_result.code = failed->code;
     attempt_result.message = failed->message;
     attempt_result.owner = failed->owner;
+    attempt_result.retry_after = failed->retry_after;
     attempt_result.advice = current_response_.advice = failed->advice;
     if (attempt_result.outcome == retry::attempt_outcome::responded) {
       current_response_.handler_error = error{attempt_result.code, std::string(attempt_result.message)};

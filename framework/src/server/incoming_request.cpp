@@ -108,6 +108,14 @@ void incoming_request::expire() {
 
 void incoming_request::reject(const admission::rejection& rejected) {
   rejection_ = std::make_unique<admission::rejection>(rejected);
+  if (rejected.reason == admission::reject_reason::rate_limit) {
+    reply_.fail({.code = admission::code_of(rejected.reason),
+                 .advice = rpc::retry_advice::do_not_retry,
+                 .message = admission::describe(rejected),
+                 .retry_after = rejected.retry_after});
+    outcome_ = outcome::failed;
+    return;
+  }
   const auto advice = admission::is_caused_by_load(rejected.reason) ? admission::retry_advice_for(kind())
                                                                     : rpc::retry_advice::may_retry;
   fail(admission::code_of(rejected.reason), admission::describe(rejected), executed::no, advice);

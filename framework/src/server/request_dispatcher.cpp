@@ -21,6 +21,14 @@ std::string_view calling_service(const incoming_request& request) {
   return rpc::last_in_chain(request.chain());
 }
 
+/// Returns the name under which the rate limit counts an authorized request from `connection_peer`. That is
+/// the principal for which a gateway calls, or else the principal in the peer's certificate, or else the name
+/// of the calling node.
+std::string_view rate_limit_key(const incoming_request& request, const sender& connection_peer) {
+  if (!request.on_behalf_of().empty()) return request.on_behalf_of();
+  return connection_peer.peer.principal.empty() ? connection_peer.name : connection_peer.peer.principal;
+}
+
 /// Updates the per-method and per-caller metrics, and returns the request's status code.
 code record_metrics(incoming_request& request, hosted_service& service) {
   const auto failure = request.failed() ? request.reply().failed() : std::nullopt;
@@ -108,6 +116,10 @@ void request_dispatcher::on_request(std::unique_ptr<incoming_request> request, c
   if (!charge_or_reject(*request)) return respond(std::move(request));
   auto arriving = request->as_arriving();
   if (!session.features.has(wire::feature::redirects)) arriving.redirect_threshold = 0;
+  if (service->admission.has_rate_limit()) {
+    arriving.caller = rate_limit_key(*request, *session.caller);
+    arriving.arrived = runtime::now();
+  }
   const auto decision = admission_.admit(service->admission, arriving,
                                          [&] { return service->shared_state.estimator.in_progress(); });
   switch (decision.action) {

@@ -47,6 +47,14 @@ constexpr std::array hosting_option_table = {
     option_of<&service_config::fair_queuing>(
         "fair_queuing", any_value(),
         "Whether a congested queue prefers callers that send no more than their fair share of the work."),
+    option_of<&service_config::rate_limit>(
+        "rate_limit", between(0, 1'000'000).with_unit("requests per second"),
+        "The rate at which each caller may make requests to this replica. Further requests are rejected and "
+        "not retried. 0 means no limit."),
+    option_of<&service_config::rate_limit_burst>(
+        "rate_limit_burst", between(0, 1'000'000).with_unit("requests"),
+        "The number of requests that a caller may make at once after a pause. 0 means the value of "
+        "rate_limit, rounded up."),
     option_of<&service_config::instances>("instances", between(1, 256),
                                           "The number of service objects that run concurrently, each with "
                                           "its own state. On the event loop, all of them share one thread."),
@@ -112,7 +120,9 @@ admission::options service_config::admission_options() const {
           .deadline_check = deadline_check,
           .priority_shedding = priority_shedding,
           .fair_queuing = fair_queuing,
-          .workers = instances};
+          .workers = instances,
+          .rate_limit = rate_limit,
+          .rate_limit_burst = rate_limit_burst};
 }
 
 option_list<service_config> service_config::list() { return {"hosting", hosting_option_table}; }

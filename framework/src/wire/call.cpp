@@ -51,8 +51,10 @@ request_head read(idl::Request::Reader reader) {
 failure read(idl::Failure::Reader reader) {
   const auto status_code = code_from_wire(reader.getCode());
   const auto details = reader.getDetails();
+  const auto retry_after_micros = std::min(reader.getRetryAfterMicros(), to_micros(max_timeout));
   return {.code = status_code == code::ok ? code::unknown : status_code,
           .status = reader.getAbandoned()    ? execution_status::abandoned
+                    : retry_after_micros > 0 ? execution_status::rejected
                     : reader.getExecuted()   ? execution_status::executed
                     : reader.getRedirected() ? execution_status::redirected
                                              : execution_status::rejected,
@@ -60,7 +62,8 @@ failure read(idl::Failure::Reader reader) {
           .message = view_of(reader.getMessage()),
           .owner = {reader.getOwner()},
           .details_type = reader.getDetailsType(),
-          .details = std::as_bytes(std::span(details.begin(), details.size()))};
+          .details = std::as_bytes(std::span(details.begin(), details.size())),
+          .retry_after = std::chrono::microseconds(retry_after_micros)};
 }
 
 }  // namespace
@@ -165,7 +168,10 @@ void reply_envelope::fail(const failure& cause) {
   auto builder = reply_.initFailure();
   builder.setCode(static_cast<std::uint16_t>(cause.code));
   builder.setExecuted(cause.status == execution_status::executed ||
-                      cause.status == execution_status::abandoned);
+                      cause.status == execution_status::abandoned ||
+                      cause.retry_after > duration::zero());
+  builder.setRetryAfterMicros(
+      static_cast<std::uint64_t>(std::chrono::ceil<std::chrono::microseconds>(cause.retry_after).count()));
   builder.setAbandoned(cause.status == execution_status::abandoned);
   builder.setRedirected(cause.status == execution_status::redirected);
   builder.setNoRetry(cause.advice == rpc::retry_advice::do_not_retry);

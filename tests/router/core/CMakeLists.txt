@@ -17,6 +17,7 @@ troupe_add_test(router_core
     peer_manager_test.cpp
     node_table_test.cpp
     options_test.cpp
+    rate_limited_test.cpp
     recent_calls_test.cpp
     method_availability_test.cpp
     replica_selection_test.cpp

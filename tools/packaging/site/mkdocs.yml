@@ -32,6 +32,7 @@ nav:
       - guides/load-balancing.md
       - guides/load-shedding.md
       - guides/broadcast.md
+      - guides/rate-limiting.md
       - guides/canary-releases.md
       - guides/http-gateway.md
       - guides/load-testing.md

@@ -32,11 +32,15 @@ struct call_error : error {
   /// True if any attempt got a response (even an error) or has an unknown outcome, or if a stream had
   /// started. Do not infer this from `code`, which describes only the last attempt.
   bool may_have_executed = true;
-  /// Whether retrying the call is advisable. It is `do_not_retry` if the whole service is overloaded.
+  /// Whether retrying the call is advisable. It is `do_not_retry` if the whole service is overloaded, or if
+  /// the caller has exceeded a rate limit.
   rpc::retry_advice advice = rpc::retry_advice::may_retry;
   /// The typed error that the handler returned, if any. Read it with `details.as<Type>()`. It is always empty
   /// for errors that Troupe itself produces, such as a timeout.
   error_details details{};
+  /// If a replica's rate limit rejected the call, the time until that replica admits the caller's next
+  /// request, at most 24 h. Otherwise 0.
+  duration retry_after{0};
 
   /// Formats the error for a log, with one line per attempt:
   ///

@@ -55,6 +55,12 @@ struct service_config {
   /// While the queue is congested, prefers requests from callers that send no more than their fair share of
   /// the work.
   bool fair_queuing = true;
+  /// The number of requests per second that each caller may make to this replica, or 0 for no limit. Further
+  /// requests fail with `RESOURCE_EXHAUSTED`, and are neither executed nor retried. See
+  /// framework/docs/guides/rate-limiting.md.
+  double rate_limit = 0;
+  /// The number of requests that a caller may make at once after a pause. 0 means `rate_limit`, rounded up.
+  std::uint32_t rate_limit_burst = 0;
   /// The number of service objects that run concurrently, from 1 to 256. Each has its own state, and its
   /// handlers never run in parallel. A request goes to the instance with the fewest requests in flight. Raise
   /// it to use several cores of the pool, or several dedicated threads, for a service that needs no shared

@@ -83,9 +83,10 @@ void service_stats::on_attempt_end(replica_index replica, const attempt_result& 
   fleet_.on_attempt_end();
   if (attempt.load != nullptr) {
     update_predictability(stats, method, attempt.load->spent, now_seconds);
-    const auto source = attempt.outcome == outcome::redirected   ? report_source::redirect
-                        : attempt.outcome == outcome::overloaded ? report_source::probe
-                                                                 : report_source::request;
+    const auto source = attempt.outcome == outcome::redirected ? report_source::redirect
+                        : attempt.outcome == outcome::overloaded || attempt.outcome == outcome::rate_limited
+                            ? report_source::probe
+                            : report_source::request;
     apply_load_report(stats, *attempt.load, source, now_seconds);
   }
   switch (attempt.outcome) {
@@ -103,6 +104,8 @@ void service_stats::on_attempt_end(replica_index replica, const attempt_result& 
       if (attempt.load == nullptr || attempt.load->has(rpc::load_flag::overloaded))
         stats.cut_capacity(now_seconds);
       break;
+    case outcome::rate_limited:
+      return method.outliers().repeat_trial(replica, attempt.started);
     case outcome::cancelled:
       record_latency_lower_bound(stats, method, attempt, now_seconds);
       break;

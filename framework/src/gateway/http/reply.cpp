@@ -88,7 +88,9 @@ reply error_reply(unsigned status, const error& failure) { return {status, error
 reply error_reply(const call_error& failure, const std::optional<reflection::json_details>& typed_error) {
   std::vector<std::string> details{attempts_detail_json(failure)};
   if (typed_error) details.push_back(detail_json(typed_error->type, typed_error->fields));
-  return {http_status_of(failure.code), error_json(failure).add_json("details", json_array(details)).text()};
+  return {.status = http_status_of(failure.code),
+          .body = error_json(failure).add_json("details", json_array(details)).text(),
+          .retry_after = failure.retry_after};
 }
 
 reply error_reply(const call_error& failure, capnp::StructSchema results_schema) {

@@ -27,6 +27,7 @@ struct reply {
   unsigned status = 200;
   std::string body;
   const char* content_type = "application/json";  // must have static storage duration
+  duration retry_after{0};                        // if positive, it is sent in the Retry-After header
 };
 
 /// Returns the Connect name of an error code, such as "deadline_exceeded".

@@ -59,6 +59,8 @@ kj::Promise<void> responder::send(reply content) const {
               "default-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'");
   headers.set(names_.content_type_options, "nosniff");
   if (content.status == 401) headers.set(names_.www_authenticate, "Bearer");
+  if (content.retry_after > duration::zero())
+    headers.add("Retry-After", kj::str(std::chrono::ceil<std::chrono::seconds>(content.retry_after).count()));
   auto body_stream =
       response_.send(content.status, reason_phrase(content.status), headers, content.body.size());
   auto body = kj::heap<std::string>(std::move(content.body));

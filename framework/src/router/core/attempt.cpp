@@ -59,8 +59,9 @@ void end_attempt(call_state& call, std::size_t attempt, balancing::outcome outco
 
 void record_overload(const call_state& call, std::size_t attempt, const attempt_response& response,
                      service_state& service, time_point now) {
-  const bool overloaded =
-      response.outcome == retry::attempt_outcome::rejected && response.code == code::resource_exhausted;
+  const bool overloaded = response.outcome == retry::attempt_outcome::rejected &&
+                          response.code == code::resource_exhausted &&
+                          response.retry_after == duration::zero();
   if (overloaded && !call.is_pinned() && service.retry_options.throttle)
     service.throttle_for(call.spec).on_rejected(call.spec.traits.criticality_or_normal(),
                                                 call.records[attempt].started, now);
@@ -72,6 +73,7 @@ void record_overload(const call_state& call, std::size_t attempt, const attempt_
 
 balancing::outcome classify_response(const attempt_response& response) {
   if (response.outcome == retry::attempt_outcome::redirected) return balancing::outcome::redirected;
+  if (response.retry_after > duration::zero()) return balancing::outcome::rate_limited;
   // The replica does not own the virtual actor. Like an expired request, that is not a failure of the
   // replica.
   if (response.owner) return balancing::outcome::expired;

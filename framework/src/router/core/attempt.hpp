@@ -53,4 +53,7 @@ balancing::outcome classify_response(const attempt_response& response);
 /// will fail.
 bool is_temporarily_unavailable(const attempt_record& record);
 
+/// Returns true if the replica rejected the attempt because the caller has exceeded its rate limit.
+inline bool is_rate_limited(const attempt_record& record) { return record.retry_after > duration::zero(); }
+
 }  // namespace troupe::router

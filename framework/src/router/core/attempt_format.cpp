@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string_view>
 
+#include "router/core/attempt.hpp"
 #include "router/retry/retry_policy.hpp"
 
 namespace troupe::router {
@@ -82,6 +83,7 @@ std::string describe_next_step(const attempt_record& record, const attempt_recor
   if (record.code == code::cancelled) return "the response is no longer needed";
   if (record.outcome == retry::attempt_outcome::never_sent && record.code == code::resource_exhausted)
     return "not retried: the request is too large";
+  if (is_rate_limited(record)) return "not retried: the caller has exceeded its rate limit";
   if (next == nullptr) return reason_not_to_retry(decision);
   if (record.outcome == retry::attempt_outcome::redirected)
     return next->node == record.node

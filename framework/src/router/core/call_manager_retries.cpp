@@ -67,6 +67,7 @@ void call_manager::on_response(attempt_id attempt, const attempt_response& respo
   attempt_record& record = call->records[index];
   record.outcome = effective.outcome;
   record.code = effective.code;
+  record.retry_after = effective.retry_after;
   const attempt_state& state = call->states[index];
   service_state& service = service_of(*call);
   if (is_replica_present(state, service) &&
@@ -162,6 +163,9 @@ void call_manager::on_attempt_failed(call_state& call, std::size_t attempt, time
     return try_stall_hedge(call, now, out);
   }
   const attempt_record last = call.records[attempt];
+  // A retry on another replica would multiply the caller's limit, and the cost of each rejected call.
+  if (is_rate_limited(last))
+    return finish_call(call, {}, rate_limited_error(view_of(call, now), last), now, out);
   switch (retry::decide(last.outcome, call.spec.traits.idempotency)) {
     case retry::retry_decision::always_free:
       return retry_call(call, last, retry_cost::free, now, out);

@@ -188,6 +188,10 @@ error budget_exhausted_error(const failure_view& view, const attempt_record& las
                     describe_replicas(view)};
 }
 
+error rate_limited_error(const failure_view& view, const attempt_record& last) {
+  return {code::resource_exhausted, view.service().name + ": " + reason_of(last) + "."};
+}
+
 error service_overloaded_error(const failure_view& view, const attempt_record& last) {
   return {code::resource_exhausted,
           describe_last_attempt(view, last) +

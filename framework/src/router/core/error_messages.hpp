@@ -52,5 +52,7 @@ error unimplemented_error(const failure_view& view, const attempt_record& last);
 error poison_call_error(const failure_view& view, const attempt_record& last);
 error budget_exhausted_error(const failure_view& view, const attempt_record& last);
 error service_overloaded_error(const failure_view& view, const attempt_record& last);
+/// A replica rejected the call because the caller has exceeded its rate limit.
+error rate_limited_error(const failure_view& view, const attempt_record& last);
 
 }  // namespace troupe::router

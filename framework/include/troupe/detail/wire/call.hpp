@@ -156,6 +156,8 @@ struct failure {
   node_id owner{};  // If a call to a virtual actor was redirected, the node that owns the actor.
   std::uint64_t details_type = 0;        // The type id of the method's typed error, or 0 without one.
   std::span<const std::byte> details{};  // The encoded typed error, not validated; see `details_of`.
+  /// If positive, the caller's rate limit rejected the request, and admits the next one after this time.
+  duration retry_after{0};
 };
 
 /// Returns a copy of the failure's typed error. The copy is empty if that is absent, malformed or too

@@ -56,7 +56,8 @@ struct attempt_record {
   retry::attempt_outcome outcome =
       retry::attempt_outcome::never_sent;  // equal to `lost` until the attempt ends
   troupe::code code = troupe::code::ok;
-  std::string note;  // the failure detail, such as "overloaded"; empty on success
+  std::string note;         // the failure detail, such as "overloaded"; empty on success
+  duration retry_after{0};  // positive if the replica's rate limit rejected the attempt
 };
 
 // The router's state machine does no I/O. It returns the following actions for its caller to perform.
@@ -110,8 +111,9 @@ struct attempt_response {
   std::string_view message;              // the handler's error message, or the reason for a rejection
   const rpc::load_report* load = nullptr;
   rpc::retry_advice advice = rpc::retry_advice::may_retry;  // set by a rejection
-  node_id from{};   // the responding node, which must be the attempt's node; 0 disables that check
-  node_id owner{};  // if the wrong node got a virtual actor's call, the node that owns the actor
+  node_id from{};           // the responding node, which must be the attempt's node; 0 disables that check
+  node_id owner{};          // if the wrong node got a virtual actor's call, the node that owns the actor
+  duration retry_after{0};  // positive if the replica's rate limit rejected the attempt
 };
 
 }  // namespace troupe::router
