@@ -124,6 +124,13 @@ interface Admin $Troupe.service("troupe.Admin") $Troupe.timeout("2s") {
   # Streams one in every `sampleOneIn` of the calls that this node executes for a service, until the node stops. An
   # empty `method` matches all methods. Streaming calls are not recorded. Fails with FAILED_PRECONDITION unless the
   # option `allow_recording` is set.
+
+  canary @23 (service :Text, version :Text, percent :Float64) -> ()
+      $Troupe.idempotency(idempotent) $Troupe.allow(.operators);
+  # Makes this node advertise, until it stops, that the replicas with the label `version` get `percent` (0 to 100) of a
+  # service's calls. Send it to all replicas of the service, because callers use the lowest percentage that any of them
+  # has been given. An empty `version` removes all such overrides for the service. Fails with NOT_FOUND if this node
+  # does not host the service, and with FAILED_PRECONDITION if the service consists of virtual actors.
 }
 
 struct Seed {
@@ -171,7 +178,9 @@ struct Member {
   # The names of the members that report packet loss, even if they are too few to set `degraded`.
   stuckServices @15 :List(Text);
   # The services that have work but make no progress, as reported by the member itself.
-  unreadyServices @16 :List(UnreadyService);
+  version @16 :Text;
+  # The version label of the application, or empty if it has none.
+  unreadyServices @17 :List(UnreadyService);
   # The services that accept no requests on this member.
 
   struct UnreadyService {
@@ -307,6 +316,18 @@ struct Explanation {
   # The source of the policy: "default", "interface", "options", or "runtime" if `Admin.policy` or the program set it.
   interfaceId @7 :UInt64;
   # The interface that declares `method`, or 0 if it is unknown.
+  canaries @8 :List(Canary);
+  # The versions that have a canary percentage. All other replicas share the remaining calls.
+}
+
+struct Canary {
+  version @0 :Text;
+  percent @1 :Float64;
+  # The percentage that was set, 0 to 100.
+  isOverride @2 :Bool;
+  # True if `Admin.canary` set it, and false if a replica's options did.
+  replicas @3 :UInt32;
+  # The number of replicas that have this version.
 }
 
 struct MethodTimes {
@@ -337,6 +358,8 @@ struct Candidate {
   # The probability, 0 to 1, that the replica receives the next call.
   weight @8 :UInt32;
   # The weight that the replica has registered.
+  version @9 :Text;
+  # The version label of the replica's node, or empty if it has none.
 }
 
 struct Term {

@@ -149,6 +149,24 @@ struct Registration {
 
   services @2 :List(Service);
   # At most 1,024 entries.
+
+  versionLabel @3 :Text;
+  # The version of the application, at most 64 bytes. Empty if the node has none.
+
+  canaries @4 :List(Canary);
+  # At most 32 entries. Older releases drop this field and `versionLabel` when they forward a registration.
+}
+
+struct Canary {
+  # A rule that sends a share of a service's calls to the replicas with a version label. Callers ignore it unless the
+  # same registration lists the service.
+
+  service @0 :Text;
+  version @1 :Text;
+  basisPoints @2 :UInt16;
+  # The share in hundredths of a percent, 0 to 10,000.
+  isOverride @3 :Bool;
+  # True if an operator set the rule at runtime. If replicas disagree, an override wins, and then the lowest share.
 }
 
 struct Service {

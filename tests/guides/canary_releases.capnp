@@ -5,6 +5,6 @@ using Troupe = import "/troupe/annotations.capnp";
 using Cxx = import "/capnp/c++.capnp";
 $Cxx.namespace("guides::canary_releases");
 
-interface Search $Troupe.service("shop.Search") $Troupe.policy("weighted") {
+interface Search $Troupe.service("shop.Search") {
   find @0 (query :Text) -> (version :UInt32) $Troupe.idempotency(readOnly);
 }

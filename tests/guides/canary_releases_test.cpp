@@ -1,9 +1,12 @@
 // Tests the code and the traffic shares in framework/docs/guides/canary-releases.md.
 #include <cstdint>
+#include <limits>
 #include <string>
+#include <utility>
 
 #include <doctest/doctest.h>
 
+#include <troupe/admin.troupe.hpp>
 #include <troupe/testing/simulate.hpp>
 #include <troupe/troupe.hpp>
 
@@ -40,20 +43,66 @@ troupe::client<Search> search_for(const troupe::node& node, const std::string& u
   return node.client<Search>(is_canary_user ? "shop.Search.canary" : "shop.Search");
 }
 
-TEST_CASE("canary releases: a weight of 16 beside three replicas gets 5% of the calls") {
+/// Starts three stable replicas and two canaries at 5%, and returns the canaries.
+troupe::testing::cluster::nodes start_replicas(troupe::testing::simulation& sim) {
+  sim.host<search_service>(3, 1u);
+  sim.options.version_label = "v2";
+  return sim.add("canary", 2,
+                 [](troupe::node& node) { node.host<search_service>({.canary_percent = 5}, 2u); });
+}
+
+TEST_CASE("canary releases: a 5% canary gets 4 to 6% of 10,000 calls, and none once its replicas are gone") {
+  const auto result = troupe::testing::replay("1:", [](troupe::testing::simulation& sim) {
+    const auto canaries = start_replicas(sim);
+    const auto search = sim.client<Search>();
+    const int canary_calls = count_canary_calls(search, 10'000);
+    CHECK(canary_calls >= 400);
+    CHECK(canary_calls <= 600);
+
+    sim.drain(canaries[0]);
+    sim.kill(canaries[1]);
+    CHECK(count_canary_calls(search, 200) == 0);
+  });
+  CHECK_MESSAGE(static_cast<bool>(result), result);
+}
+
+TEST_CASE("canary releases: a rollback reaches new callers and survives a restart of the canaries") {
   const auto result = troupe::testing::simulate(1, [](troupe::testing::simulation& sim) {
-    const auto search = sim.host<search_service>(3, 1u);
-    const auto canary =
-        sim.add("canary", 1, [](troupe::node& node) { node.host<search_service>({.weight = 16}, 2u); });
-    count_canary_calls(search, 10);  // Connects to the replicas.
-    sim.wait(1s);
+    const auto canaries = start_replicas(sim);
+    const auto search = sim.client<Search>();
+    const auto replicas = sim[0].members();
+    const auto set_canary = [&](const char* version, double percent) {
+      bool succeeded = true;
+      for (const auto& replica : replicas) {
+        auto call = sim.client<troupe::admin::Admin>().canary("shop.Search", version, percent);
+        succeeded &= static_cast<bool>(std::move(call).to_node(replica.id.node).wait());
+      }
+      sim.wait(2s);
+      return succeeded;
+    };
+    CHECK_FALSE(set_canary("v2", 101));
+    CHECK_FALSE(set_canary("v2", std::numeric_limits<double>::quiet_NaN()));
+    CHECK_FALSE(set_canary("v 2", 5));
+    CHECK(set_canary("v2", 100));
+    CHECK(count_canary_calls(search, 50) == 50);
 
-    const int canary_calls = count_canary_calls(search, 400);
-    CHECK(canary_calls >= 19);
-    CHECK(canary_calls <= 21);
+    CHECK(set_canary("v2", 0));
+    for (const auto canary : canaries) sim.restart(canary);
+    const auto late_caller = sim.add("front", 1, [](troupe::node&) {}).front();
+    CHECK(count_canary_calls(search, 150) == 0);
+    CHECK(count_canary_calls(sim[late_caller].client<Search>(), 150) == 0);
 
-    sim.drain(canary.front());
-    CHECK(count_canary_calls(search, 40) == 0);
+    CHECK(set_canary("", 0));
+    CHECK(count_canary_calls(search, 200) > 0);
+  });
+  CHECK_MESSAGE(static_cast<bool>(result), result);
+}
+
+TEST_CASE("canary releases: a percentage requires a version label") {
+  const auto result = troupe::testing::simulate(1, [](troupe::testing::simulation& sim) {
+    sim.add("canary", 1, [](troupe::node& node) {
+      CHECK_THROWS_AS(node.host<search_service>({.canary_percent = 5}, 2u), troupe::start_error);
+    });
   });
   CHECK_MESSAGE(static_cast<bool>(result), result);
 }

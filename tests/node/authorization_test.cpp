@@ -339,6 +339,18 @@ TEST_CASE("authorization through a gateway matches the reference with and withou
   }
 }
 
+TEST_CASE("a rate limit counts each user of a gateway separately") {
+  cluster nodes;
+  nodes.server.host<vault>({.rate_limit = .001, .rate_limit_burst = 2}, nodes.gate);
+  nodes.server.mark_ready();
+  const auto status_for = [&](const std::string& principal) {
+    return post_as(nodes.server, principal, "/guard.Vault/forAnonymous").status;
+  };
+  for (int i = 0; i < 40; ++i) CHECK(status_for("client:low") == (i < 2 ? 200 : 429));
+  CHECK(status_for("client:clerk") == 200);
+  CHECK(status_for("anonymous") == 200);
+}
+
 TEST_CASE("a gateway without an impersonate rule can forward only anonymous calls") {
   cluster nodes;
   nodes.host_services();

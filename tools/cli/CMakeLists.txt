@@ -8,7 +8,7 @@ set(commands
   "Calling services" call describe gateway wait
   "Inspection" members rtt services stats top graph explain calls trace tap
   "Virtual actors" actors locate inspect store
-  "Cluster management" join leave drain policy
+  "Cluster management" join leave drain policy canary
   "Fault injection and simulation" kill pause resume fault chaos sim
   "Load testing" bench record replay
   "Security" keyring certs can-i

@@ -47,6 +47,9 @@ class admin_service final : public admin::AdminService {
   task<> locate(context& ctx, LocateParams::Reader params, LocateResults::Builder results) override;
   task<> inspect(context& ctx, InspectParams::Reader params, InspectResults::Builder results) override;
 
+  // Canary releases (admin_canary.cpp).
+  task<> canary(context& ctx, CanaryParams::Reader params, CanaryResults::Builder results) override;
+
   // Traffic recording (admin_recording.cpp).
   task<> record(context& ctx, RecordParams::Reader params, RecordResults::Builder results,
                 sink<admin::RecordedItem> items) override;

@@ -36,6 +36,7 @@ void write_candidate(admin::Candidate::Builder builder, const balancing::candida
   builder.setShare(candidate.share);
   builder.setPickProbability(candidate.pick_probability);
   builder.setWeight(candidate.weight);
+  builder.setVersion(candidate.version);
   std::string state = candidate.exclusion_reason.empty() ? "healthy" : candidate.exclusion_reason;
   if (candidate.ejected_until > now && candidate.ejected_until != never)
     state += ", " + format_duration(candidate.ejected_until - now) + " remaining";
@@ -104,6 +105,7 @@ void write_member(admin::Member::Builder builder, const membership::member& memb
   if (member.reporter) builder.setReporter(name_of(member.reporter, members));
   builder.setRoundTripMicros(to_micros(member.round_trip));
   builder.setZone(member.registration.zone);
+  builder.setVersion(member.registration.version_label);
   auto services = builder.initServices(static_cast<capnp::uint>(member.registration.services.size()));
   for (capnp::uint i = 0; i < services.size(); ++i) services.set(i, member.registration.services[i].name);
   std::vector<capnp::Text::Reader> stuck;
@@ -223,6 +225,14 @@ void write_explanation(admin::Explanation::Builder builder, const router::router
   auto candidates = builder.initCandidates(static_cast<capnp::uint>(view.replicas.candidates.size()));
   for (capnp::uint i = 0; i < candidates.size(); ++i)
     write_candidate(candidates[i], view.replicas.candidates[i], now);
+  auto canaries = builder.initCanaries(static_cast<capnp::uint>(view.replicas.canaries.size()));
+  for (capnp::uint i = 0; i < canaries.size(); ++i) {
+    const auto& canary = view.replicas.canaries[i];
+    canaries[i].setVersion(canary.version);
+    canaries[i].setPercent(canary.percent);
+    canaries[i].setIsOverride(canary.is_override);
+    canaries[i].setReplicas(canary.replicas);
+  }
   auto methods = builder.initMethods(static_cast<capnp::uint>(view.times.size()));
   for (capnp::uint i = 0; i < methods.size(); ++i) {
     methods[i].setMethod(view.times[i].method.ordinal);

@@ -123,7 +123,8 @@ void replica_set::expire_ejections(std::uint32_t group, time_point now) {
 candidates replica_set::candidates_for(const pick_args& args, time_point now) {
   const replica_estimates view = refresh_group(args.group, now);
   const score_cache& cache = caches_[args.group];
-  const bool is_unrestricted = args.tried.empty() && args.subset.empty() && !args.pinned_node;
+  const bool is_unrestricted =
+      args.tried.empty() && args.subset.empty() && !args.pinned_node && args.version_fits.empty();
   if (is_unrestricted) return {view, cache, scores_};
   filter_eligible(view, args, narrowed_);
   return {view, cache, narrowed_, scores_};

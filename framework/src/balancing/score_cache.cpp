@@ -96,13 +96,19 @@ void score_cache::collect_eligible(const replica_estimates& estimates) {
 
 void filter_eligible(const replica_estimates& estimates, const pick_args& args,
                      std::vector<replica_index>& eligible) {
-  enum : unsigned { ejected = 1, tried = 2, draining = 4 };
+  // The two lowest bits of a penalty hold the `version_fit`.
+  enum : unsigned { ejected = 4, tried = 8, standby = 16, draining = 32 };
+  bool has_regular_replica = false;  // one that is reachable, and neither on standby nor draining
   lowest_penalty_collector collector(eligible);
   const replica_table& table = estimates.all_replicas();
   const auto consider = [&](replica_index i) {
     if (table.has_flag(i, health_flag::unreachable)) return;
     if (args.pinned_node && table.info(i).node != args.pinned_node) return;
     unsigned penalty = table.has_flag(i, health_flag::draining) ? draining : 0u;
+    if (!args.version_fits.empty())
+      penalty |= args.version_fits[i] == version_fit::standby ? standby
+                                                              : static_cast<unsigned>(args.version_fits[i]);
+    has_regular_replica |= penalty < standby;
     if (std::find(args.tried.begin(), args.tried.end(), i) != args.tried.end()) {
       if (args.reuse_tried == pick_args::reuse_policy::no) return;
       penalty |= tried;
@@ -114,6 +120,9 @@ void filter_eligible(const replica_estimates& estimates, const pick_args& args,
   } else {
     for (const replica_index i : args.subset) consider(i);
   }
+  // A call that has already tried every regular replica must not move on to a version that gets 0%.
+  if (has_regular_replica && !args.version_fits.empty())
+    std::erase_if(eligible, [&](replica_index i) { return args.version_fits[i] == version_fit::standby; });
 }
 
 }  // namespace troupe::balancing

@@ -69,9 +69,11 @@ class score_cache {
   double rotation_ = 0;       // position in `eligible_` of the round-robin refresh of old scores
 };
 
-/// Overwrites `eligible` with the replicas for a call that is pinned to a node, is limited to a subset, or
-/// has already tried some replicas. Only the best available class is returned: healthy replicas, then ejected
-/// ones, then those already tried, then draining ones. The result is in ascending order if `args.subset` is.
+/// Overwrites `eligible` with the replicas for a call that is pinned to a node, is limited to a subset,
+/// prefers a version, or has already tried some replicas. Only the best available class is returned: healthy
+/// replicas, then ejected ones, then those already tried, then those on standby, then draining ones. Within
+/// that class, only the replicas with the best `version_fit` are returned. The result is in ascending order
+/// if `args.subset` is.
 void filter_eligible(const replica_estimates& estimates, const pick_args& args,
                      std::vector<replica_index>& eligible);
 

@@ -13,6 +13,7 @@ inline constexpr std::size_t max_cluster_name_bytes = 64;
 inline constexpr std::size_t max_node_name_bytes = 64;
 inline constexpr std::size_t max_service_name_bytes = 128;
 inline constexpr std::size_t max_zone_bytes = 64;
+inline constexpr std::size_t max_version_bytes = 64;
 
 /// A description of the characters allowed in a name, for use in error messages.
 inline constexpr std::string_view name_characters = "A-Z a-z 0-9 . _ -, not beginning with . or -";

@@ -257,9 +257,10 @@ std::string options_page() {
   page.append(page_service_section).append(table_header);
   for (const auto& spec : router::service_options::list().options) append_row(page, spec.name, "", spec);
   const service_config default_config;
-  for (const auto& spec : service_config::list().options)
-    append_row(page, service_config::list().full_name(spec), "`" + spec.format_value(&default_config) + "`",
-               spec);
+  for (const auto& spec : service_config::list().options) {
+    const auto value = spec.format_value(&default_config);
+    append_row(page, service_config::list().full_name(spec), value.empty() ? "" : "`" + value + "`", spec);
+  }
   return page + page_program_section;
 }
 

@@ -30,6 +30,7 @@ constexpr std::array tls_modes = {option_choice{"strict", net::tls_mode::strict}
 
 constexpr double max_name_length = max_node_name_bytes;
 constexpr double max_zone_length = max_zone_bytes;
+constexpr double max_version_length = max_version_bytes;
 constexpr double max_cluster_length = max_cluster_name_bytes;
 
 constexpr std::array node_option_table = {
@@ -57,6 +58,11 @@ constexpr std::array node_option_table = {
     option_of<&node_options::zone>("zone", between(0, max_zone_length),
                                    "The locality of this node, such as its availability zone. Load balancing "
                                    "uses it to prefer replicas in the same zone."),
+    option_of<&node_options::version_label>(
+        "version_label", between(0, max_version_length),
+        "The version label of the application that this node runs, such as "
+        "'v2'. A canary release sends a percentage "
+        "of the calls to the replicas that have a given label."),
     option_of<&node_options::keyring>(
         "keyring", any_value(),
         "The file that holds the cluster keys, which encrypt connections and gossip. The node rewrites the "
@@ -164,6 +170,8 @@ result<void> validate_names(const node_options& options) {
     return invalid_option("name", options.name, requirement);
   if (!options.cluster.empty() && !is_valid_name(options.cluster, max_cluster_name_bytes))
     return invalid_option("cluster", options.cluster, requirement);
+  if (!options.version_label.empty() && !is_valid_name(options.version_label, max_version_bytes))
+    return invalid_option("version_label", options.version_label, requirement);
   if (!is_valid_zone(options.zone))
     return invalid_option("zone", options.zone, "made up of the characters A-Z a-z 0-9 . _ - and /");
   return {};

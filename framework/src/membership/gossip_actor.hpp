@@ -52,6 +52,13 @@ class gossip_actor final : public runtime::pinned_actor, private sync_streams::d
   /// Replaces the list of services that this node advertises. Does nothing if this node only observes the
   /// cluster without being a member.
   void publish(std::vector<membership::service_entry> services);
+  /// Advertises the application's version.
+  void set_version_label(std::string label);
+  /// Advertises a canary rule, in place of any rule with the same service, version and `is_override`. Reports
+  /// `resource_exhausted` if the registration has no space for it. REQUIRES: the fields of `rule` are valid.
+  void set_canary(membership::canary_rule rule, std::function<void(result<void>)> on_done);
+  /// Removes the canary rules of `service` that were set at runtime.
+  void clear_canary_overrides(std::string service);
   void set_mode(membership::mode mode);
   /// Reports that traffic from `peers` arrived on a connection, which proves that they are alive.
   void report_alive(std::vector<identity> peers);

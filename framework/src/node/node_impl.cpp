@@ -17,6 +17,7 @@
 #include "net/os_interface.hpp"
 #include "net/process.hpp"
 #include "node/ask_actor.hpp"
+#include "node/canary_registration.hpp"
 #include "node/keyring_loader.hpp"
 #include "router/node_change.hpp"
 #include "runtime/clock.hpp"
@@ -61,9 +62,14 @@ router::node_change node_change_of(const membership::member& member) {
                                                             : router::node_status::serving;
   view.suspected = member.state == membership::state::suspect;
   view.degraded = member.degraded || member.worker_lag > 0;
-  for (const auto& service : member.registration.services)
+  view.version = member.registration.version_label;
+  for (const auto& service : member.registration.services) {
     view.services.push_back(
         {service.name, service.weight, service.methods, service.readiness == ready_state::ready});
+    for (const auto& rule : member.registration.canaries)
+      if (rule.service == service.name)
+        view.services.back().canaries.push_back({rule.version, rule.basis_points, rule.is_override});
+  }
   return {std::move(view), member.address};
 }
 
@@ -265,6 +271,7 @@ void node_impl::spawn_actors(net::listening_sockets sockets, security::keyring k
                 publish_services();
               }});
   router().serve_locally(server().local_requests());
+  if (!options.version_label.empty()) gossip().set_version_label(options.version_label);
   router().set_liveness_callback(
       [this](std::vector<identity> peers) { gossip().report_alive(std::move(peers)); });
   warn_about_tls_mode(options.trust.tls, *shared->log);
@@ -295,6 +302,7 @@ result<void> node_impl::host(const interface_descriptor& interface, const servic
   if (!authorizer) return authorizer.error();
   auto chain = interceptors_of(name, config);
   if (!chain) return chain.error();
+  if (auto status = publish_canary(*this, name, config); !status) return status;
   server::service_spec spec{name, interface.id, config,
                             [factory = std::move(factory), channel = port, log = handler_log_,
                              destinations = telemetry, name, interceptors = std::move(*chain)] {
@@ -327,7 +335,7 @@ std::vector<membership::service_entry> node_impl::advertised_services() const {
 }
 
 result<void> node_impl::check_registration_size(membership::service_entry new_service) const {
-  membership::registration registration{1, options.zone, advertised_services()};
+  membership::registration registration{1, options.zone, advertised_services(), options.version_label};
   registration.services.push_back(std::move(new_service));
   const auto max_bytes = effective_membership_options(options).max_registration_bytes;
   const auto bytes = membership::size_bound(registration);

@@ -96,6 +96,11 @@ result<void> virtual_actor_registry::host(node_impl& host_node, const interface_
     return error{code::invalid_argument, name +
                                              ": hosting.instances must be 1 for virtual actors; to use more "
                                              "cores, run more nodes or offload computation with on_pool"};
+  if (config.canary_percent)
+    return error{code::invalid_argument,
+                 name +
+                     ": hosting.canary_percent does not apply to virtual actors, whose calls always go to "
+                     "the actor's owner; use hosting.weight to give a replica fewer actors"};
   auto actor_context = make_runtime_context(host_node, name);
   actor_context.actors = std::move(actors);
   actor_context.store = std::move(store);

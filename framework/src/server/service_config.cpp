@@ -64,6 +64,11 @@ constexpr std::array hosting_option_table = {
     option_of<&service_config::start_timeout>(
         "start_timeout", between(1ms, 24h),
         "The time limit of the service's on_start hook. An instance that exceeds it is restarted."),
+    option_of<&service_config::canary_percent>(
+        "canary_percent", between(0, 100),
+        "The percentage of the service's calls that all replicas with this node's version label receive "
+        "together. "
+        "Set it on the canary replicas. 'troupe canary' overrides it."),
     option_of<&service_config::actors, &actor_options::consistency>(
         "actors.consistency", one_of(consistency_choices),
         "Which calls to a virtual actor are linearizable: no calls ('none'), calls that save state "

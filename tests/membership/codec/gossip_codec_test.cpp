@@ -55,6 +55,10 @@ update random_update(random_source& random) {
     node_registration.services.push_back(
         {random_length_string(random, 1, max_service_name_bytes), random(), 1 + random.below(max_weight),
          i % 2 == 0 ? method_set() : method_set::from_keys({i, 7, 8}), i % 3 == 1});
+  if (service_count % 2 == 1) node_registration.version_label = "v" + std::to_string(random.below(1 << 30));
+  for (std::uint32_t i = 2; i < service_count; ++i)
+    node_registration.canaries.push_back({node_registration.services[i].name, "v" + std::to_string(random()),
+                                          static_cast<std::uint16_t>(random.below(10'001)), i % 2 == 0});
   generated.registration = share_registration(std::move(node_registration));
   return generated;
 }
@@ -243,6 +247,14 @@ TEST_CASE("a message is rejected entirely if any field is out of bounds") {
   CHECK(rejects_registration("", {{"x", 1, 1, {{1, 2, 3}}}}));
   CHECK(rejects_registration("", {{"x", 1, 1, {{4, 3, 2, 1}}}}));
   CHECK(rejects_registration("", std::vector<service_entry>(1025, {"x", 1, 1})));
+  const auto rejects_canaries = [&](std::string label, std::vector<canary_rule> rules) {
+    return rejects([&](update& u) { u.registration = share_registration({1, "", {}, label, rules}); });
+  };
+  CHECK_FALSE(rejects_canaries("v2", {{"x", "v2", 10'000}}));
+  CHECK(rejects_canaries("v 2", {}));
+  CHECK(rejects_canaries("", {{"x", "", 500}}));
+  CHECK(rejects_canaries("", {{"x", "v2", 10'001}}));
+  CHECK(rejects_canaries("", std::vector<canary_rule>(max_canary_rules + 1, {"x", "v2", 500})));
   CHECK(membership::decode_packet(std::vector<std::byte>(70'000), local_cluster).error().code ==
         code::resource_exhausted);
   CHECK_FALSE(membership::decode_packet({}, local_cluster));

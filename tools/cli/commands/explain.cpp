@@ -156,11 +156,23 @@ void print_candidates(admin::Explanation::Reader explanation) {
   for (const auto& note : state_notes) print_line(note);
 }
 
+void print_canaries(admin::Explanation::Reader explanation) {
+  for (const auto canary : explanation.getCanaries()) {
+    std::vector<std::string> nodes;
+    for (const auto candidate : explanation.getCandidates())
+      if (candidate.getVersion() == canary.getVersion()) nodes.push_back(text_of(candidate.getNode()));
+    print_line("canary " + text_of(canary.getVersion()) + " is set to " +
+               format_fixed(canary.getPercent(), 2) +
+               " % of the calls: " + (nodes.empty() ? "no replicas" : join_strings(nodes)));
+  }
+}
+
 void print_view(const router_view& view, const method_names& names) {
   const auto explanation = view.reply->getExplanation();
   std::printf("%s.%s as seen by %s, policy %s\n", explanation.getService().cStr(),
               names.name_of(explanation).c_str(), view.node.c_str(), explanation.getPolicy().cStr());
   print_candidates(explanation);
+  print_canaries(explanation);
   print_method_latencies(explanation, names);
 }
 

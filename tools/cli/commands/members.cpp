@@ -38,15 +38,19 @@ std::string health_summary(admin::Member::Reader member) {
 }
 
 void print_members(admin::Admin::MembersResults::Reader reply) {
-  table output({{"NODE"},
-                {"STATE"},
-                {"SINCE", align::right},
-                {"MODE"},
-                {"CONDITION"},
-                {"ADDRESS"},
-                {"RTT", align::right},
-                {"ZONE"},
-                {"SERVICES"}});
+  std::vector<column> columns({{"NODE"},
+                               {"STATE"},
+                               {"SINCE", align::right},
+                               {"MODE"},
+                               {"CONDITION"},
+                               {"ADDRESS"},
+                               {"RTT", align::right},
+                               {"ZONE"},
+                               {"SERVICES"}});
+  bool has_versions = false;
+  for (const auto member : reply.getMembers()) has_versions |= member.getVersion().size() > 0;
+  if (has_versions) columns.insert(columns.end() - 1, {"VERSION"});
+  table output(std::move(columns));
   std::vector<admin::Member::Reader> sorted;
   for (const auto member : reply.getMembers()) sorted.push_back(member);
   std::sort(sorted.begin(), sorted.end(),
@@ -56,7 +60,7 @@ void print_members(admin::Admin::MembersResults::Reader reply) {
     for (const auto service : member.getServices())
       if (text_of(service) != admin_service_name) services.push_back(text_of(service));
     const auto state = text_of(member.getState());
-    output.add_row(
+    std::vector<cell> row(
         {text_of(member.getName()),
          {member.getReporter().size() > 0 ? state + " (reported by " + text_of(member.getReporter()) + ")"
                                           : state,
@@ -68,6 +72,9 @@ void print_members(admin::Admin::MembersResults::Reader reply) {
          format_micros(member.getRoundTripMicros()),
          member.getZone().size() > 0 ? text_of(member.getZone()) : "-",
          join_strings(services)});
+    if (has_versions)
+      row.emplace(row.end() - 1, member.getVersion().size() > 0 ? text_of(member.getVersion()) : "-");
+    output.add_row(std::move(row));
   }
   output.print();
 }

@@ -18,15 +18,23 @@ enum class builtin_services : bool { hidden, shown };
 void list_services(const common_options& common, builtin_services builtins) {
   connection cluster(common);
   std::map<std::string, std::vector<std::string>> nodes_by_service;
-  for (const auto& member : cluster.live_members())
+  std::map<std::string, std::string> version_by_node;
+  for (const auto& member : cluster.live_members()) {
+    version_by_node[member.name] = member.registration.version_label;
     for (const auto& service : member.registration.services)
       if (builtins == builtin_services::shown || service.name != admin_service_name)
         nodes_by_service[service.name].push_back(member.name);
+  }
   json services_json = json::array();
   table output({{"SERVICE"}, {"REPLICAS", align::right}, {"NODES"}});
   for (auto& [name, replicas] : nodes_by_service) {
     std::sort(replicas.begin(), replicas.end());
     services_json.push_back(json::object({{"name", name}, {"nodes", replicas}}));
+    for (auto& replica : replicas)
+      if (const auto& version = version_by_node[replica]; !version.empty()) {
+        services_json.back()["versions"][replica] = version;
+        replica += " (" + version + ")";
+      }
     output.add_row({name, std::to_string(replicas.size()), join_strings(replicas)});
   }
   if (common.format == format::json)

@@ -241,8 +241,9 @@ class reader {
   }
 
   result<node_group> read_group(const toml::table& table) const {
-    if (const auto checked = check_keys(table, {"name", "run", "replicas", "arguments", "zone", "port",
-                                                "config", "working_directory", "env"});
+    if (const auto checked =
+            check_keys(table, {"name", "run", "replicas", "arguments", "zone", "version_label", "port",
+                               "config", "working_directory", "env"});
         !checked)
       return checked.error();
     node_group group;
@@ -297,11 +298,13 @@ class reader {
 
   result<void> read_process_settings(const toml::table& table, node_group& group) const {
     const auto zone = read_string(table, "zone", "\"eu/a\"");
+    const auto version = read_string(table, "version_label", "\"v2\"");
     const auto config = read_string(table, "config", "\"cart.toml\"");
     const auto directory = read_string(table, "working_directory", "\"data/{name}\"");
-    for (const auto* setting : {&zone, &config, &directory})
+    for (const auto* setting : {&zone, &version, &config, &directory})
       if (!*setting) return setting->error();
     if (!zone->empty()) group.arguments.insert(group.arguments.end(), {"--zone", *zone});
+    if (!version->empty()) group.arguments.insert(group.arguments.end(), {"--version-label", *version});
     if (!config->empty()) {
       if (!fs::exists(resolve_path(*config)))
         return make_error(table.get("config")->source(),

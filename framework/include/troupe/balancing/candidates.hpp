@@ -76,7 +76,7 @@ class candidates : public replica_estimates {
 
   /// Returns the replica for an affinity key, by consistent hashing with bounded loads. This is the first
   /// candidate in the key's preference order whose load, including the new request, is at most `bound`.
-  /// Returns `nullopt` if no candidate qualifies. O(1).
+  /// Returns `nullopt` if no candidate qualifies. O(1), or O(size) if few replicas are candidates.
   std::optional<replica_index> owner(std::uint64_t key, double bound) const;
   /// Returns the load above which a replica's affinity keys are sent to another replica, for policies that
   /// treat affinity only as a preference. The value is `options::hash_balance_factor` * (mean load + 1).

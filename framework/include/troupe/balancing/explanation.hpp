@@ -33,6 +33,15 @@ struct candidate {
   /// Empty if it can be picked.
   std::string exclusion_reason;
   std::uint32_t weight = 0;  // the static weight that the replica's node advertises
+  std::string version;       // the version label of the replica's node; may be empty
+};
+
+/// A version that receives a fixed percentage of a service's calls.
+struct canary {
+  std::string version;
+  double percent = 0;          // in [0, 100]
+  bool is_override = false;    // true if it was set at runtime rather than in a replica's options
+  std::uint32_t replicas = 0;  // the number of replicas that have this version
 };
 
 /// The source of a service's load balancing policy. Later enumerators override earlier ones. `interface`
@@ -45,6 +54,7 @@ struct explanation {
   std::string policy;
   std::vector<candidate> candidates;  // best first
   policy_source set_by = policy_source::built_in_default;
+  std::vector<canary> canaries{};  // sorted by version; all other replicas share the remaining calls
 };
 
 }  // namespace troupe::balancing

@@ -10,6 +10,14 @@
 
 namespace troupe::balancing {
 
+/// How well a replica's version suits a call during a canary release, from best to worst.
+enum class version_fit : std::uint8_t {
+  chosen,        // in the group of replicas that the call is assigned to
+  stable,        // in the group of the replicas that are not canaries
+  other_canary,  // in the group of another canary version
+  standby,       // in a group that gets 0% of the calls
+};
+
 /// Describes the call for which a replica is being picked.
 struct pick_args {
   std::uint32_t group = 0;           // selects the per-method statistics to use (`replica_set::group_of`)
@@ -19,6 +27,12 @@ struct pick_args {
   std::span<const replica_index> subset{};  // if not empty, only these may be picked; in ascending order
   /// Whether a replica in `tried` may be picked again as a last resort.
   enum class reuse_policy : bool { no, last_resort } reuse_tried = reuse_policy::last_resort;
+  /// The fit of each replica, by index. Empty unless the service has a canary. The candidates that a policy
+  /// receives have already been filtered by it.
+  std::span<const version_fit> version_fits{};
+  /// The number of the group of replicas that the call is assigned to, or 0 if the service has no canary. A
+  /// policy that rotates through the candidates should keep a separate position for each group.
+  std::uint32_t version_group = 0;
 };
 
 /// The replica that was picked, and the estimates behind that choice.

@@ -23,6 +23,7 @@ struct replica_info {
   std::string address;
   balancing::distance distance = balancing::distance::same_zone;
   std::uint32_t weight = 100;  // static weight, as used by the `weighted` policy; at least 1
+  std::string version{};       // the node's version label; may be empty
 };
 
 /// Bit flags that describe the state of a replica. `unreachable` and `absent` exclude it from picks.

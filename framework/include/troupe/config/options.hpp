@@ -93,6 +93,9 @@ struct node_options {
   std::vector<std::string> join;
   /// The node's zone, used to prefer nearby replicas.
   std::string zone;
+  /// The version label of the application that this node runs, such as "v2". Canary releases route by it. It
+  /// has at most 64 characters from `A-Z a-z 0-9 . _ -`.
+  std::string version_label;
   /// The path of the file that stores the cluster keys. The node rewrites it when keys are rotated. If empty,
   /// rotated keys are kept only in memory, so you must update `cluster_key` yourself before a restart.
   std::string keyring;

@@ -1,6 +1,7 @@
 // Round robin: picks the candidates in turn, in the order of their indices. O(log replicas).
 #pragma once
 
+#include <array>
 #include <string_view>
 
 #include <troupe/balancing/policy.hpp>
@@ -14,7 +15,7 @@ class round_robin final : public policy {
   std::unique_ptr<policy> clone_for_explain() const override { return std::make_unique<round_robin>(*this); }
 
  private:
-  replica_index next_ = 0;
+  std::array<replica_index, 8> next_{};  // by `pick_args::version_group`; further groups share entries
 };
 
 }  // namespace troupe::balancing

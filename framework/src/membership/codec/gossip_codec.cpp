@@ -73,6 +73,16 @@ void write(idl::Registration::Builder builder, const membership::registration& s
     services[i].setReadiness(static_cast<idl::Service::Readiness>(service.readiness));
     services[i].setMethods(kj::arrayPtr(service.methods.bounds.data(), service.methods.bounds.size()));
   }
+  if (!source.version_label.empty()) builder.setVersionLabel(to_text_reader(source.version_label));
+  if (source.canaries.empty()) return;
+  auto canaries = builder.initCanaries(static_cast<unsigned>(source.canaries.size()));
+  for (unsigned i = 0; i < canaries.size(); ++i) {
+    const auto& rule = source.canaries[i];
+    canaries[i].setService(to_text_reader(rule.service));
+    canaries[i].setVersion(to_text_reader(rule.version));
+    canaries[i].setBasisPoints(rule.basis_points);
+    canaries[i].setIsOverride(rule.is_override);
+  }
 }
 
 void write(idl::Update::Builder builder, const membership::update& source) {
@@ -134,8 +144,17 @@ result<membership::registration> read_registration(idl::Registration::Reader rea
         static_cast<ready_state>(std::min(service.getReadiness(), idl::Service::Readiness::NOT_READY));
     for (const auto bound : service.getMethods()) parsed.services.back().methods.bounds.push_back(bound);
   }
+  parsed.version_label = text_of(reader.getVersionLabel());
+  const auto canaries = reader.getCanaries();
+  if (canaries.size() > membership::max_canary_rules)
+    return protocol_error("registration lists too many canaries (" + std::to_string(canaries.size()) + ")");
+  for (const auto rule : canaries)
+    parsed.canaries.push_back({text_of(rule.getService()), text_of(rule.getVersion()), rule.getBasisPoints(),
+                               rule.getIsOverride()});
   if (!membership::is_within_limits(parsed))
-    return protocol_error("registration has an empty name, an out-of-range weight or unsorted method ranges");
+    return protocol_error(
+        "registration has an invalid name, an out-of-range weight or canary share, or unsorted method "
+        "ranges");
   return parsed;
 }
 

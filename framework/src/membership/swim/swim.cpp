@@ -65,12 +65,18 @@ void swim::join(std::vector<endpoint> seeds, time_point now, actions& out) {
 }
 
 void swim::publish(std::vector<service_entry> services, std::string zone, time_point now, actions& out) {
+  auto updated = own_registration();
+  updated.services = std::move(services);
+  updated.zone = std::move(zone);
+  publish(std::move(updated), now, out);
+}
+
+void swim::publish(registration updated, time_point now, actions& out) {
   if (!table_.is_running()) return;
   auto& local = table_.self();
-  registration updated{local.registration_version() + 1, std::move(zone), std::move(services)};
-  const registration empty_registration;
-  const auto& current = local.registration ? *local.registration : empty_registration;
-  if (updated.services == current.services && updated.zone == current.zone) return;
+  updated.version = local.registration_version();
+  if (updated == own_registration()) return;
+  ++updated.version;
   if (!is_within_limits(updated) || size_bound(updated) > settings_.max_registration_bytes) {
     out.warnings.push_back(
         "cannot announce this node's services: its registration (service list and zone) is too large (" +

@@ -108,6 +108,11 @@ class swim {
   /// broadcast the change immediately, and do nothing if the value is unchanged. If the services or the zone
   /// are invalid or too large, `publish` rejects them with a warning in `out`.
   void publish(std::vector<service_entry> services, std::string zone, time_point now, actions& out);
+  /// Replaces the whole registration, except for its `version`, which this class assigns.
+  void publish(registration updated, time_point now, actions& out);
+  registration own_registration() const {
+    return self().registration ? *self().registration : registration{};
+  }
   void set_mode(membership::mode mode, time_point now, actions& out);
   /// Sets how far this node's worker threads lag behind their queued work, on a scale from 0 (no lag) to
   /// `max_worker_lag`. Changes are broadcast at most once per `local_status::min_publish_interval`.

@@ -6,6 +6,10 @@
 
 namespace troupe::router {
 
+std::uint32_t version_group_of(const call_state& call, const traffic_split& split) {
+  return call.spec.affinity ? split.group_for_key(*call.spec.affinity) : split.group_for_call(call.id);
+}
+
 std::optional<balancing::picked_replica> pick_replica(const call_state& call,
                                                       balancing::pick_args::reuse_policy reuse,
                                                       service_state& service, random_source& random,
@@ -25,6 +29,10 @@ std::optional<balancing::picked_replica> pick_replica(const call_state& call,
   args.tried = {tried.data(), count};
   if (!call.is_pinned()) args.subset = service.availability.replicas_with(call.method_key());
   args.reuse_tried = reuse;
+  if (service.split.is_active() && !call.is_pinned()) {
+    args.version_group = version_group_of(call, service.split);
+    args.version_fits = service.split.fits_for(args.version_group);
+  }
   return service.replicas.pick(*service.policy, args, random, now);
 }
 

@@ -53,6 +53,9 @@ balancing::outcome classify_response(const attempt_response& response);
 /// will fail.
 bool is_temporarily_unavailable(const attempt_record& record);
 
+/// Returns the group of replicas that the call is assigned to. REQUIRES: `split.is_active()`.
+std::uint32_t version_group_of(const call_state& call, const traffic_split& split);
+
 /// Returns true if the replica rejected the attempt because the caller has exceeded its rate limit.
 inline bool is_rate_limited(const attempt_record& record) { return record.retry_after > duration::zero(); }
 

@@ -19,7 +19,7 @@ namespace {
 // their timeout.
 time_point connect_wait_deadline(const call_state& call, const service_state& service,
                                  const peer_manager& peers, duration max_wait, time_point now) {
-  if (!peers.is_dialing() || service.first_attempt == never) return now;
+  if (service.first_attempt == never) return now;
   if (call.spec.affinity || call.spec.pinned_node || !call.records.empty()) return now;
   const time_point until =
       std::min(service.first_attempt + max_wait, call.started + (call.spec.deadline - call.started) / 10);
@@ -27,6 +27,24 @@ time_point connect_wait_deadline(const call_state& call, const service_state& se
   for (const auto& [id, node] : peers.nodes())
     if (node.is_on_first_dial() && node.serves(call.spec.service)) return until;
   return now;
+}
+
+// Like `connect_wait_deadline`, but waits for a replica of the version that the call is assigned to.
+// Otherwise the first calls of every new client would go to whichever version connects first.
+time_point version_wait_deadline(const call_state& call, const service_state& service,
+                                 const peer_manager& peers, duration max_wait, time_point now) {
+  if (!service.split.is_active() || call.spec.pinned_node || !call.records.empty()) return now;
+  const time_point until = call.started + std::min(max_wait, (call.spec.deadline - call.started) / 2);
+  if (until <= now) return now;
+  const auto fits = service.split.fits_for(version_group_of(call, service.split));
+  auto best_connected = balancing::version_fit::standby, best_dialing = best_connected;
+  for (const auto& [id, node] : peers.nodes()) {
+    if (!node.serves(call.spec.service)) continue;
+    const auto fit = fits[node.find(call.spec.service)->index];
+    if (node.accepts_calls()) best_connected = std::min(best_connected, fit);
+    if (node.is_on_first_dial()) best_dialing = std::min(best_dialing, fit);
+  }
+  return best_dialing < best_connected ? until : now;
 }
 
 }  // namespace
@@ -90,7 +108,11 @@ void call_manager::start(call_state& call, time_point now, actions& out) {
     return arm_timer(call);
   }
   const time_point until =
-      connect_wait_deadline(call, service_of(call), peers_, settings_.connect_wait_timeout, now);
+      !peers_.is_dialing()
+          ? now
+          : std::max(
+                connect_wait_deadline(call, service_of(call), peers_, settings_.connect_wait_timeout, now),
+                version_wait_deadline(call, service_of(call), peers_, settings_.connect_wait_timeout, now));
   if (until > now) {
     set_phase(call, phase::parked);
     call.wake_at = until;

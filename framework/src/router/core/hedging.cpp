@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
+#include <optional>
 
 #include "router/core/attempt.hpp"
 #include "router/core/hedge_delay.hpp"
@@ -35,10 +37,12 @@ bool has_attempts_left(const call_state& call, const service_state& service, con
   return attempts == max_attempts && allows_extra_attempt && !has_responsive_attempt(call, {}, nodes);
 }
 
-/// Picks a replica that the call has not tried, and pays for the attempt from the retry budget.
+/// Picks a replica that the call has not tried, and pays for the attempt from the retry budget. If
+/// `version_group` is set, the replica must be in that group.
 hedge_plan pick_within_budget(const call_state& call, service_state& service, random_source& random,
-                              time_point now) {
+                              time_point now, std::optional<std::uint32_t> version_group = {}) {
   const auto picked = pick_replica(call, balancing::pick_args::reuse_policy::no, service, random, now);
+  if (picked && version_group && service.split.group_of(picked->replica) != *version_group) return {};
   if (picked && !service.budget.spend(now)) return {.replica = std::nullopt, .budget_exhausted = true};
   return {.replica = picked};
 }
@@ -66,7 +70,9 @@ hedge_plan plan_hedge(const options& settings, call_state& call, service_state& 
   if (call.counted_attempts() >= service.retry_options.max_attempts ||
       !service.hedges.is_open(service.replica_count, now))
     return {};
-  const auto plan = pick_within_budget(call, service, random, now);
+  // These hedges are routine, so sending them to another version would distort a canary's share and latency.
+  const auto plan =
+      pick_within_budget(call, service, random, now, service.split.group_of(first->picked.replica));
   if (plan.replica) service.hedges.spend(now);
   return plan;
 }

@@ -16,6 +16,7 @@
 #include <troupe/router/core/call.hpp>
 
 #include "balancing/replica_set.hpp"
+#include "router/core/traffic_split.hpp"
 
 namespace troupe::router {
 
@@ -35,8 +36,10 @@ struct node_view {
     std::uint32_t weight = 100;
     method_set methods;
     bool is_ready = true;  // if false, the replica is avoided like one on a draining node
+    std::vector<canary_rule> canaries{};
   };
   std::vector<service> services;
+  std::string version{};  // the version label; may be empty
 };
 
 enum class link_state : std::uint8_t {

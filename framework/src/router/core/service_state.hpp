@@ -24,6 +24,7 @@
 #include "router/core/method_availability.hpp"
 #include "router/core/owner_routing.hpp"
 #include "router/core/service_metrics.hpp"
+#include "router/core/traffic_split.hpp"
 #include "router/retry/budget.hpp"
 #include "router/retry/throttle.hpp"
 
@@ -65,6 +66,7 @@ struct service_state {
       : name(std::move(service_name)),
         balancing(settings.balancing_options_of(name)),
         replicas(balancing, salt, now),
+        split(replicas, salt),
         policy(balancing::make_policy(settings.policy_of(name))),
         aperture(settings.aperture_of(name)),
         retry_options(settings.retry_options_of(name)),
@@ -94,6 +96,7 @@ struct service_state {
   balancing::options balancing;
   balancing::replica_set replicas;
   router::method_availability availability;
+  traffic_split split;
   method_table methods;
   std::unique_ptr<balancing::policy> policy;
   std::uint32_t aperture;    // the number of replicas to connect to, or 0 for all

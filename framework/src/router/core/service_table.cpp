@@ -13,6 +13,28 @@ error unknown_service_error(std::string_view service) {
   return {code::not_found, "No service named " + std::string(service) + " is known to this node."};
 }
 
+// Returns each replica's probability of getting the next call, over all the version groups that the call may
+// be assigned to.
+std::vector<double> estimate_picks(balancing::replica_set& replicas, balancing::policy& policy,
+                                   const traffic_split& split, balancing::pick_args args, time_point now) {
+  // Use a separate random source, so that explaining a service does not affect real picks.
+  random_source random(static_cast<std::uint64_t>(now.time_since_epoch().count()));
+  std::vector<double> probabilities(replicas.size());
+  for (std::uint32_t group = 0; group < split.group_count(); ++group) {
+    double share = split.share_of(group);
+    if (split.is_active()) {
+      if (args.key) share = split.group_for_key(*args.key) == group ? 1 : 0;
+      args.version_group = group;
+      args.version_fits = split.fits_for(group);
+    }
+    const auto policy_copy = policy.clone_for_explain();
+    const auto in_group = policy_copy ? replicas.pick_probabilities(*policy_copy, args, random, now, 1)
+                                      : replicas.pick_probabilities(policy, args, random, now);
+    for (std::size_t i = 0; i < in_group.size(); ++i) probabilities[i] += share * in_group[i];
+  }
+  return probabilities;
+}
+
 }  // namespace
 
 service_table::service_table(const options& settings, std::uint64_t salt, time_point now)
@@ -155,14 +177,10 @@ balancing::explanation service_table::explain(service_ref service, method_id met
     }
     return report;
   }
-  // Use a separate random source, so that explaining a service does not affect real picks.
-  random_source random(static_cast<std::uint64_t>(now.time_since_epoch().count()));
+  report.canaries = actual.split.canaries();
   balancing::pick_args args{.group = group, .key = key};
   if (method.interface_id != 0) args.subset = actual.availability.replicas_with(method_set::key_of(method));
-  const auto policy_copy = policy.clone_for_explain();
-  const auto probabilities = policy_copy
-                                 ? state.replicas.pick_probabilities(*policy_copy, args, random, now, 1)
-                                 : state.replicas.pick_probabilities(policy, args, random, now);
+  const auto probabilities = estimate_picks(state.replicas, policy, actual.split, args, now);
   for (balancing::replica_index i = 0; i < probabilities.size(); ++i)
     for (balancing::candidate& candidate : report.candidates) {
       if (state.replicas.has_flag(i, balancing::health_flag::absent) ||
@@ -170,6 +188,10 @@ balancing::explanation service_table::explain(service_ref service, method_id met
         continue;
       candidate.pick_probability = probabilities[i];
       candidate.weight = state.replicas.info(i).weight;
+      candidate.version = state.replicas.info(i).version;
+      if (candidate.exclusion_reason.empty() && probabilities[i] == 0 &&
+          actual.split.share_of(actual.split.group_of(i)) == 0)
+        candidate.exclusion_reason = "on standby: its version gets 0% of the calls";
       if (method.interface_id != 0 && actual.availability.should_skip(i, method_set::key_of(method)))
         candidate.exclusion_reason = "without this method";
     }

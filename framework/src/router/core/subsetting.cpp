@@ -1,6 +1,7 @@
 #include "router/core/subsetting.hpp"
 
 #include <algorithm>
+#include <vector>
 
 #include <troupe/base/hash.hpp>
 
@@ -34,7 +35,14 @@ void subsetting::update_all(actions& out) {
 
 void subsetting::update_subset(service_ref ref, actions& out) {
   service_state& service = services_[ref];
-  const balancing::aperture subset(service.replica_count, rank_among_callers(ref), service.aperture);
+  // Each version group has its own subset. Otherwise most routers would have no canary in theirs.
+  const auto group_at = [&](std::uint32_t position) {
+    return service.split.group_of(service.replicas.nth_by_hash(position));
+  };
+  std::vector<std::uint32_t> group_sizes(service.split.group_count()), next_positions(group_sizes.size());
+  for (std::uint32_t position = 0; position < service.replica_count; ++position)
+    ++group_sizes[group_at(position)];
+  const auto rank = rank_among_callers(ref);
   subsetted_services_ -= service.uses_subset;
   service.uses_subset = service.aperture > 0 && service.replica_count > service.aperture;
   subsetted_services_ += service.uses_subset;
@@ -42,7 +50,9 @@ void subsetting::update_subset(service_ref ref, actions& out) {
     const balancing::replica_index index = service.replicas.nth_by_hash(position);
     node_state& node = *nodes_.find(service.replicas.node_of(index));
     node_state::replica& replica = *node.find(ref);
-    replica.position = node_state::replica::subset_position{subset.includes(position)};
+    const std::uint32_t group = group_at(position);
+    const balancing::aperture subset(group_sizes[group], rank, service.aperture);
+    replica.position = node_state::replica::subset_position{subset.includes(next_positions[group]++)};
     service.replicas.set_flag(index, balancing::health_flag::outside_aperture, replica.is_outside_subset());
     if (!replica.is_outside_subset()) dialer_.ensure_connected(node, out);
   }

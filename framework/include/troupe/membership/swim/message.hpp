@@ -38,6 +38,18 @@ struct service_entry {
   friend bool operator==(const service_entry&, const service_entry&) = default;
 };
 
+/// A rule that sends a share of a service's calls to the replicas that have a version label. Callers combine
+/// the rules of all replicas; see framework/docs/guides/canary-releases.md.
+struct canary_rule {
+  std::string service;
+  std::string version;             // 1 to 64 bytes
+  std::uint16_t basis_points = 0;  // the share in hundredths of a percent; 0 to 10,000
+  bool is_override = false;        // true if it was set at runtime rather than in the node's options
+  friend bool operator==(const canary_rule&, const canary_rule&) = default;
+};
+/// Converts a percentage to `canary_rule::basis_points`. REQUIRES: `percent` is from 0 to 100.
+std::uint16_t to_basis_points(double percent);
+
 /// The services that a node hosts, and its zone. Only the node itself changes this record. Within one run of
 /// the node's process, a record with a higher `version` completely replaces one with a lower. The encoded
 /// size must not exceed `options::max_registration_bytes`.
@@ -45,6 +57,8 @@ struct registration {
   std::uint64_t version = 0;
   std::string zone;  // at most 64 bytes; empty if unknown
   std::vector<service_entry> services;
+  std::string version_label{};  // the application's version; at most 64 bytes; empty if it has none
+  std::vector<canary_rule> canaries{};
   friend bool operator==(const registration&, const registration&) = default;
 };
 
@@ -99,6 +113,7 @@ struct packet {
 
 /// Limits on the values in a message. The codec rejects messages that exceed them.
 inline constexpr std::size_t max_services = 1024;
+inline constexpr std::size_t max_canary_rules = 32;
 inline constexpr std::uint32_t max_weight = 10'000;
 inline constexpr std::uint8_t max_worker_lag = 3;
 inline constexpr std::size_t max_lossy_peers = 8;

@@ -1,0 +1,80 @@
+// Canary routing: splits the calls to one service between groups of replicas, by version label.
+//
+// Each version that has a canary percentage forms a group, and all other replicas form the stable group,
+// which gets the remaining calls. A call is assigned to a group first. The load-balancing policy then picks a
+// replica within that group, or within another one if the group has no usable replica (see `version_fit`).
+//
+// The percentages come from the replicas, which advertise them by gossip. See
+// framework/docs/internals/decisions/0029-canary-routing.md.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <span>
+#include <string>
+#include <vector>
+
+#include <troupe/balancing/explanation.hpp>
+#include <troupe/balancing/pick_args.hpp>
+
+#include "balancing/replica_set.hpp"
+
+namespace troupe::router {
+
+/// One replica's statement of the share of calls that a version should get.
+struct canary_rule {
+  std::string version;
+  std::uint32_t basis_points = 0;  // hundredths of a percent
+  bool is_override = false;        // set at runtime rather than in the replica's options
+};
+
+class traffic_split {
+ public:
+  static constexpr std::uint32_t stable_group = 0;
+
+  /// `replicas` must outlive this object. `salt` should differ between routers.
+  traffic_split(const balancing::replica_set& replicas, std::uint64_t salt)
+      : replicas_(&replicas), salt_(salt) {}
+
+  /// Sets the rules that a replica advertises. Call it after every addition, change or removal of a replica,
+  /// with no rules for a removal. Returns true if the groups may have changed. O(1) if no replica has a rule,
+  /// and otherwise O(replicas).
+  bool update(balancing::replica_index replica, std::span<const canary_rule> rules);
+
+  /// Returns true if any replica is a canary.
+  bool is_active() const { return !groups_.empty(); }
+  /// Returns the number of groups, which is 1 without a canary.
+  std::uint32_t group_count() const { return is_active() ? static_cast<std::uint32_t>(groups_.size()) : 1; }
+  std::uint32_t group_of(balancing::replica_index replica) const {
+    return is_active() ? group_by_replica_[replica] : stable_group;
+  }
+  /// Returns the fraction of calls that are assigned to `group`, in [0, 1].
+  double share_of(std::uint32_t group) const;
+
+  // The next three functions require `is_active()`.
+
+  /// Returns the group for calls with an affinity key. It is the same on every router.
+  std::uint32_t group_for_key(std::uint64_t key) const;
+  /// Returns the group for a call without an affinity key. It is pseudorandom, but the same for all attempts.
+  std::uint32_t group_for_call(call_id call) const { return group_for_key(call.value ^ salt_); }
+  /// Returns the fit of each replica, by index, for a call that is assigned to `group`. The span is valid
+  /// until the next call on this object. O(replicas).
+  std::span<const balancing::version_fit> fits_for(std::uint32_t group) const;
+
+  /// Returns the rule in effect for each version, including versions that have no replica.
+  const std::vector<balancing::canary>& canaries() const { return canaries_; }
+
+ private:
+  void rebuild();
+
+  const balancing::replica_set* replicas_;
+  std::uint64_t salt_;
+  std::map<balancing::replica_index, std::vector<canary_rule>> rules_;  // only replicas that have rules
+  std::vector<balancing::canary> canaries_;
+  std::vector<std::uint32_t> groups_;  // the basis points of each group; empty without a canary
+  std::uint32_t total_points_ = 0;     // the sum of `groups_`; at least 10,000
+  std::vector<std::uint32_t> group_by_replica_;
+  mutable std::vector<balancing::version_fit> fits_;
+};
+
+}  // namespace troupe::router
