@@ -108,6 +108,13 @@ annotation allow @0xd1c8a57e3b9f2640 (interface, method) :Text;
 # annotations. In a cluster without certificates, only callers that come through a gateway are restricted.
 # See framework/docs/guides/security.md.
 
+annotation expose @0xc4a97e52d08b61f3 (interface, method) :Bool;
+# Whether external clients may call the method through a gateway. Without this annotation, a gateway exposes the method
+# only if its option `gateway.expose` lists it. `false` hides the method even if that option lists it.
+#
+# An inherited method keeps the value from the interface that declares it, except that `false` on an interface also
+# hides the methods that it inherits. See framework/docs/guides/public-api.md.
+
 annotation secret @0xf2a6c48d19e7b053 (param, field, group, union, struct) :Void;
 # Omits a value, with everything that it contains, from traffic recordings. A replayed call has the default value
 # instead. It can mark a parameter, a result, or a field at any depth. If it marks a struct, every value of that type

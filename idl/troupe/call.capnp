@@ -282,6 +282,8 @@ struct Failure {
   # If not 0, the request was not executed because the caller has exceeded its rate limit, and this is the time until
   # the server admits its next request. The client must not retry the request, or count it as overload or as a failure
   # of the server. `executed` is also set, so that releases that predate this field do not retry it either.
+  publicMessage @10 :Bool;
+  # True if the application wrote `message` for its caller, so that a gateway may show it to external clients.
 }
 
 struct LoadQuery {

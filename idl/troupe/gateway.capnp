@@ -11,7 +11,7 @@ interface Gateway {
   # are load-balanced, retried and hedged like any other Troupe call.
 
   names @1 () -> (names :List(Text));
-  # Returns the names of the services that are currently in the cluster.
+  # Returns the names of the exposed services that are currently in the cluster.
 
   authenticate @2 (token :Text) -> (gateway :Gateway);
   # Returns a gateway that makes calls as the principal of this bearer token. If the option `gateway.tokens` is set,

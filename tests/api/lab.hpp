@@ -285,7 +285,7 @@ class aide final : public AideService {
 };
 
 /// Returns options for a test node. Logging is off, and timeouts are long so that a busy machine does not
-/// trigger them.
+/// trigger them. If the test enables the node's gateway, that gateway hides nothing.
 inline troupe::node_options options_of(std::string name, std::vector<std::string> join = {}) {
   troupe::node_options options;
   options.name = std::move(name);
@@ -294,6 +294,8 @@ inline troupe::node_options options_of(std::string name, std::vector<std::string
   options.log.level = "off";
   options.routing.default_stall_hedge_delay = 30s;
   options.drain_timeout = 20s;
+  options.gateway.expose = options.gateway.admin_principals = {"*"};
+  options.gateway.error_detail = troupe::gateway::error_detail::full;
   return options;
 }
 

@@ -25,7 +25,8 @@ target_compile_definitions(fuzz_recording PRIVATE TROUPE_RECORDING_HEAD="${CMAKE
 target_include_directories(fuzz_recording PRIVATE "${PROJECT_SOURCE_DIR}/tools/lib")
 target_sources(fuzz_recording PRIVATE "${PROJECT_SOURCE_DIR}/tools/lib/traffic/recording.cpp")
 troupe_add_fuzzer(schema nlohmann_json::nlohmann_json spdlog::spdlog)
-target_sources(fuzz_schema PRIVATE "${PROJECT_SOURCE_DIR}/framework/src/gateway/http/openapi.cpp")
+target_sources(fuzz_schema PRIVATE "${PROJECT_SOURCE_DIR}/framework/src/gateway/http/openapi.cpp"
+  "${PROJECT_SOURCE_DIR}/framework/src/gateway/exposed_service.cpp")
 foreach(part json json_document json_encoder)
   target_sources(fuzz_schema PRIVATE "${PROJECT_SOURCE_DIR}/framework/src/reflection/${part}.cpp")
 endforeach()

@@ -57,7 +57,7 @@ void use_method(const reflection::method_view& method) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size) {
   auto words = kj::heapArray<capnp::word>(size / sizeof(capnp::word));
   std::copy_n(bytes, words.asBytes().size(), words.asBytes().begin());
-  gateway::interface_ptr view;
+  std::shared_ptr<const reflection::interface_view> view;
   (void)wire::catch_kj_errors("the response", [&] {
     const kj::ArrayPtr<const capnp::word> segment = words;
     capnp::SegmentArrayMessageReader message(kj::arrayPtr(&segment, 1));
@@ -72,6 +72,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
   expect_printable(view->policy());
   for (const auto& method : view->methods()) use_method(method);
   (void)reflection::schema_nodes(view->schema());
-  (void)gateway::generate_openapi({view});
+  const std::vector<std::string> all_methods = {"*"};
+  (void)gateway::generate_openapi({std::make_shared<gateway::exposed_service>(view, all_methods)});
   return 0;
 }

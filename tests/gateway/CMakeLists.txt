@@ -12,6 +12,7 @@ troupe_add_test(gateway
     http/openapi_test.cpp
     dashboard_test.cpp
     partial_messages_test.cpp
+    public_api_test.cpp
     http/reply_test.cpp
     http/request_test.cpp
     http/typed_error_test.cpp
@@ -21,4 +22,4 @@ troupe_add_test(gateway
   LINKS troupe_static_gateway nlohmann_json::nlohmann_json OpenSSL::SSL
   SECONDS 120)
 troupe_add_idl(troupe_test_gateway ../reflection/desk.capnp ../api/booking.capnp ../api/lab.capnp ../api/store.capnp
-  ../guides/custom_metrics.capnp)
+  ../guides/custom_metrics.capnp public_api.capnp)

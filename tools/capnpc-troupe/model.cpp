@@ -225,7 +225,8 @@ class schema_reader {
     const auto check = [&](wire::annotation_list annotations, const std::string& location) {
       for (const auto& trait : rpc::declared_traits())
         if (has(annotations, trait.annotation)) report_ignored(trait.name, location);
-      if (has(annotations, wire::allow_annotation.id)) report_ignored(wire::allow_annotation.name, location);
+      for (const auto annotation : {wire::allow_annotation, wire::expose_annotation})
+        if (has(annotations, annotation.id)) report_ignored(annotation.name, location);
     };
     check(node.getAnnotations(), decl.path);
     for (const auto method : node.getInterface().getMethods())

@@ -65,6 +65,24 @@ std::string preserve_logs(const local::local_cluster& cluster) {
 }
 
 constexpr const char* gateway_option = "--gateway.listen";
+constexpr const char* expose_all_argument = "--gateway.expose=*";
+
+/// Appends the settings that open a gateway for development, except for the options that `arguments` sets.
+void add_development_defaults(std::vector<std::string>& arguments) {
+  const auto option_name = [](std::string_view argument) { return argument.substr(0, argument.find('=')); };
+  for (const auto* setting :
+       {expose_all_argument, "--gateway.error_detail=full", "--gateway.admin_principals=*"})
+    if (std::none_of(arguments.begin(), arguments.end(),
+                     [&](const auto& argument) { return option_name(argument) == option_name(setting); }))
+      arguments.emplace_back(setting);
+}
+
+bool exposes_all_methods(const local::local_cluster& cluster) {
+  const auto groups = cluster.groups();
+  return std::any_of(groups.begin(), groups.end(), [](const auto& group) {
+    return std::count(group.arguments.begin(), group.arguments.end(), expose_all_argument) > 0;
+  });
+}
 
 /// Adds a node that runs the HTTP gateway. It listens on port 8080 if that port is free, and on another free
 /// port otherwise.
@@ -73,6 +91,7 @@ void add_gateway(local::cluster_file& file) {
   if (const auto is_free = net::listen_tcp(address); !is_free)
     if (const auto free_ports = local::find_free_ports(1)) address.port = free_ports->front();
   auto options = file.options;
+  add_development_defaults(options);
   options.insert(options.end(), {gateway_option, to_string(address)});
   file.groups.push_back({.name = "gateway",
                          .program = fs::read_symlink("/proc/self/exe"),
@@ -211,6 +230,7 @@ void print_nodes(const common_options& common, const local::local_cluster& clust
     for (const auto& node : nodes) statuses.push_back(node_status_json(node));
     auto output = json::object({{"cluster", cluster.name()}, {"nodes", std::move(statuses)}});
     if (!http.empty()) output["http"] = "http://" + http;
+    if (!http.empty()) output["exposesAllMethods"] = exposes_all_methods(cluster);
     return print_json(output);
   }
   table rows({{"NODE"}, {"STATE"}, {"PID", align::right}, {"ADDRESS"}, {""}});
@@ -225,6 +245,10 @@ void print_nodes(const common_options& common, const local::local_cluster& clust
   rows.print();
   if (http.empty()) return;
   std::printf("\nHTTP gateway: http://%s\n", http.c_str());
+  if (exposes_all_methods(cluster))
+    std::puts(
+        "The gateway exposes all methods without $Troupe.expose(false), unlike a production gateway; "
+        "set gateway.expose in the cluster file to change that");
   if (const auto token = operator_token_of(cluster); !token.empty())
     std::printf("Operator token, for the dashboard's actions and Calls view: %s\n", token.c_str());
 }

@@ -98,7 +98,7 @@ int main(int argc, char** argv) {
   report.processes = env.cluster().nodes().size();
   print_heading(std::to_string(report.processes) +
                 " processes are ready; starting a steady load of queries and clicks. Dashboard: " +
-                env.dashboard_url());
+                env.dashboard_url() + " (this gateway exposes all methods)");
   const auto start_time = runtime::now();
   {
     const demo::live_view view(env);

@@ -12,8 +12,8 @@
 
 namespace troupe {
 
-/// Fails the current request. The caller receives the given code and message. The router does not retry the
-/// call, because the handler has executed.
+/// Fails the current request. The caller receives the given code and message, even if it is an external
+/// client of a gateway. The router does not retry the call, because the handler has executed.
 class application_error : public std::runtime_error {
  public:
   application_error(troupe::code code, const std::string& message)
@@ -24,12 +24,20 @@ class application_error : public std::runtime_error {
   troupe::code code_;
 };
 
+/// An `application_error` that Troupe throws, for example if a virtual actor cannot save its state. Its
+/// message may describe the cluster's internals, so a gateway hides the message from external clients by
+/// default.
+class framework_error : public application_error {
+ public:
+  using application_error::application_error;
+};
+
 /// Thrown by a wait, such as `sleep`, if the request is cancelled or a background task's service is stopping.
 /// It normally needs no handling, and is not logged. See framework/docs/guides/coroutines.md.
-class operation_cancelled : public application_error {
+class operation_cancelled : public framework_error {
  public:
   explicit operation_cancelled(const std::string& message = "the request was cancelled")
-      : application_error(code::cancelled, message) {}
+      : framework_error(code::cancelled, message) {}
 };
 
 /// Restarts the service. Throw it if the service's state can no longer be trusted. All of the service's

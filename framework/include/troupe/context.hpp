@@ -128,12 +128,15 @@ class context {
   void set_span_attribute(std::string_view key, const rpc::attribute_value& value);
 
   /// Makes the request fail with an error instead of returning results. It does not stop the handler, so
-  /// write `co_return ctx.fail(...)`. If called more than once, the last error is sent.
+  /// write `co_return ctx.fail(...)`. If called more than once, the last error is sent. `message` is public:
+  /// a gateway shows it to external clients.
   void fail(code code, std::string_view message);
-  void fail(const error& failure) { fail(failure.code, failure.message); }
+  /// Like the overload above, but the message is not public, because an `error` may come from anywhere.
+  void fail(const error& failure);
   /// Fails the request with the error of a downstream call, including whether that error advises against a
-  /// retry. Its typed details are passed on only if this method declares the same error type.
-  /// This is a template so that `fail({code, message})` unambiguously selects the `error` overload.
+  /// retry and whether its message is public. Its typed details are passed on only if this method declares
+  /// the same error type. This is a template so that `fail({code, message})` unambiguously selects the `error`
+  /// overload.
   template <std::same_as<call_error> CallError>
   void fail(const CallError& failure) {
     fail_with_advice(failure);
@@ -151,6 +154,7 @@ class context {
     call_error failure;
     failure.code = code;
     failure.message = message;
+    failure.is_message_public = true;
     failure.details = error_details::make<details_type>(std::forward<Build>(build));
     fail_with_advice(failure);
   }

@@ -179,10 +179,10 @@ task<std::invoke_result_t<Work&>> offload(Work work, Submit submit) {
 
 inline void submit_blocking(std::function<void()> job) {
   if (const auto queued = runtime::run_queue::current()->run_blocking(std::move(job)); !queued)
-    throw application_error(queued.error().code,
-                            "on_thread cannot take more work (server.max_blocking_threads, "
-                            "server.max_blocking_queue_size): " +
-                                queued.error().message);
+    throw framework_error(queued.error().code,
+                          "on_thread cannot take more work (server.max_blocking_threads, "
+                          "server.max_blocking_queue_size): " +
+                              queued.error().message);
 }
 
 }  // namespace internal

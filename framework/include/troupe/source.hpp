@@ -37,7 +37,7 @@ class source {
       stream_item<Item> await_resume() {
         if (auto received = take_message()) return stream_item<Item>(std::move(received));
         if (const auto* const failure = stream_->failure())
-          throw application_error(failure->code, failure->message);
+          throw framework_error(failure->code, failure->message);
         return {};
       }
     };

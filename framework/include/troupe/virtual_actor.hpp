@@ -85,8 +85,8 @@ class virtual_actor : public service {
 
   activation_context& require_activation() const {
     if (activation_ != nullptr) return *activation_;
-    throw application_error(code::failed_precondition,
-                            "cannot set timers or reminders in a constructor; set them in on_activate()");
+    throw framework_error(code::failed_precondition,
+                          "cannot set timers or reminders in a constructor; set them in on_activate()");
   }
 
   activation_context* activation_ = nullptr;

@@ -135,7 +135,7 @@ void context::spawn(task<> work) const {
 
 void context::set_reminder(std::string_view name, const schedule& timing) const {
   if (activation_ == nullptr)
-    throw application_error(
+    throw framework_error(
         code::failed_precondition,
         "set_reminder() requires a virtual actor; annotate the interface with $Troupe.virtualActor");
   activation_->set_reminder(name, timing);
@@ -143,15 +143,29 @@ void context::set_reminder(std::string_view name, const schedule& timing) const 
 
 void context::fail(code code, std::string_view message) {
   if (!request_) throw application_error(code, std::string(message));
-  request_->fail(code, message, server::incoming_request::executed::yes);
+  request_->fail({.code = code,
+                  .status = wire::execution_status::executed,
+                  .message = message,
+                  .is_message_public = true});
+}
+
+void context::fail(const error& failure) {
+  if (!request_) throw framework_error(failure.code, failure.message);
+  request_->fail(failure.code, failure.message, server::incoming_request::executed::yes);
 }
 
 void context::fail_with_advice(const call_error& failure) {
   if (!request_) throw call_failed(failure);
   // Details of another type belong to a downstream service, and are not part of this method's contract.
-  const bool is_declared = failure.details.type_id() == host_.error_type_of(*request_);
-  request_->fail(failure.code, failure.message, server::incoming_request::executed::yes, failure.advice,
-                 is_declared ? failure.details : error_details());
+  const auto details =
+      failure.details.type_id() == host_.error_type_of(*request_) ? failure.details : error_details();
+  request_->fail({.code = failure.code,
+                  .status = wire::execution_status::executed,
+                  .advice = failure.advice,
+                  .message = failure.message,
+                  .details_type = details.type_id(),
+                  .details = details.bytes(),
+                  .is_message_public = failure.is_message_public});
 }
 
 capnp::AnyPointer::Builder context::results_builder() {

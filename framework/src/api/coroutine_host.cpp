@@ -34,6 +34,8 @@ void coroutine_host::fail_with_exception(context& ctx, const std::exception_ptr&
   std::string message;
   try {
     std::rethrow_exception(exception);
+  } catch (const framework_error& failure) {
+    return ctx.fail(error{failure.code(), failure.what()});
   } catch (const application_error& intended) {
     return ctx.fail(intended.code(), intended.what());
   } catch (const call_failed& intended) {
@@ -47,7 +49,7 @@ void coroutine_host::fail_with_exception(context& ctx, const std::exception_ptr&
     message = "the handler " + describe_current_exception();
   }
   log_failure(ctx, message);
-  ctx.fail(code::internal, message);
+  ctx.fail(error{code::internal, message});
 }
 
 const method_descriptor* coroutine_host::find_method(const server::incoming_request& request) const {

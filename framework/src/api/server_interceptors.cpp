@@ -48,7 +48,7 @@ class server_interceptors::chain final : public interceptor_chain {
   }
   void fail_and_log(code code, const std::string& message) override {
     owner_.errors_.log_failure(ctx_, message);
-    ctx_.fail(code, message);
+    ctx_.fail(error{code, message});
   }
   void preserve_execution_status();
 

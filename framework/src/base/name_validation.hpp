@@ -38,4 +38,20 @@ constexpr bool is_valid_zone(std::string_view text) {
          });
 }
 
+/// Returns true if `text` is a name in which `*` may stand for any characters.
+inline bool is_name_pattern(std::string_view text) {
+  return !text.empty() && std::all_of(text.begin(), text.end(), [](char character) {
+    return character == '*' || is_name_character(character);
+  });
+}
+
+/// Returns true if `text` can match "SERVICE.METHOD". Its last component must contain `*` or begin with a
+/// lower-case letter, which is how Cap'n Proto method names differ from interface names.
+inline bool is_method_pattern(std::string_view text) {
+  const auto last = text.substr(text.rfind('.') + 1);
+  return is_name_pattern(text) &&
+         (last.find('*') != std::string_view::npos ||
+          (last.size() < text.size() && !last.empty() && last[0] >= 'a' && last[0] <= 'z'));
+}
+
 }  // namespace troupe

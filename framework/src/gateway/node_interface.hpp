@@ -23,8 +23,8 @@ namespace troupe::gateway {
 
 using interface_ptr = std::shared_ptr<const reflection::interface_view>;
 using interface_result = result<interface_ptr>;
-/// Looks up the schema of a service. Errors: `not_found`, with a spelling suggestion; `unavailable`;
-/// `permission_denied` if the service is not exposed through the gateway.
+/// Looks up the schema of a service. Errors: `not_found`; `unavailable`; `permission_denied` for the admin
+/// service.
 using interface_finder =
     std::function<void(const std::string& service, std::function<void(interface_result)> on_done)>;
 /// Reports the sorted names of the services that have a live replica.
@@ -72,6 +72,9 @@ struct node_interface {
   /// Logs at most one message per second. Use this for errors that clients can trigger at will. Must be
   /// called only on the gateway's thread.
   std::function<void(const std::string&)> log_throttled;
+  /// Like `log_throttled`, for requests to hidden methods. It has its own limit, so that other errors do not
+  /// suppress these messages.
+  std::function<void(const std::string&)> log_hidden;
 };
 
 }  // namespace troupe::gateway

@@ -7,8 +7,6 @@
 #include <string_view>
 #include <utility>
 
-#include "base/did_you_mean.hpp"
-
 namespace troupe {
 
 namespace {
@@ -24,12 +22,7 @@ error no_replica_error(const std::string& service, const std::vector<membership:
       if (entry.name == service)
         return {code::unavailable, "no live node serves '" + service + "': node " + member.name + " is " +
                                        std::string(to_string(member.state))};
-  const auto service_names = live_service_names(members);
-  auto hint = did_you_mean(service, {service_names.begin(), service_names.end()});
-  if (hint.empty())
-    for (const auto& name : service_names)
-      hint.append(hint.empty() ? "; the known services are " : ", ").append(name);
-  return {code::not_found, "unknown service '" + service + "'" + hint};
+  return {code::not_found, "unknown service '" + service + "'"};
 }
 
 std::vector<node_id> serving_nodes(const std::vector<membership::member>& members, std::string_view service) {

@@ -33,7 +33,7 @@ class schema_resolver : public std::enable_shared_from_this<schema_resolver> {
 
   /// Starts the lookup. `on_done` is called either immediately or on the node's event loop.
   /// Errors:
-  /// - `not_found` if no member has the service. The message suggests other names.
+  /// - `not_found` if no member has the service.
   /// - `unavailable` if no replica is alive, or none of the queried replicas responds.
   /// - `permission_denied` for the admin service.
   void start(membership::gossip_actor& gossip);

@@ -72,7 +72,8 @@ node_interface make_node_interface(managed_node& node) {
       .collector = {parse_header_list(node.options.tracing.otlp_headers).value(),
                     node.options.tracing.otlp_timeout, node.options.tracing.otlp_certificate_authority},
       .warn = [&node](const std::string& message) { node.shared->log->warn(message); },
-      .log_throttled = runtime::rate_limited_logger(node.shared->log, "gateway")};
+      .log_throttled = runtime::rate_limited_logger(node.shared->log, "gateway"),
+      .log_hidden = runtime::rate_limited_logger(node.shared->log, "gateway")};
 }
 
 }  // namespace

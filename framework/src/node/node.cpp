@@ -199,10 +199,9 @@ const std::vector<std::string>& node::arguments() const {
 
 std::size_t node::stop() {
   if (is_on_actor_thread(*impl_))
-    throw application_error(
-        code::failed_precondition,
-        "stop() waits for the node's own threads, so it cannot be called from a handler or "
-        "the event loop; call it from another thread");
+    throw framework_error(code::failed_precondition,
+                          "stop() waits for the node's own threads, so it cannot be called from a handler or "
+                          "the event loop; call it from another thread");
   return impl_->stop();
 }
 

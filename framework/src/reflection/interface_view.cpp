@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <set>
 
 #include <kj/exception.h>
 
@@ -31,6 +32,28 @@ bool is_usable_key(const wire::marked_field& key) {
   constexpr std::size_t max_depth = 64;  // Cap'n Proto's default nesting limit
   const auto type = key.path.back().getType();
   return !key.in_union && key.path.size() <= max_depth && !type.isInterface() && !type.isList();
+}
+
+/// Reads `$Troupe.expose`. A repeated annotation, or a value of the wrong type, counts as false.
+std::optional<bool> read_expose(wire::annotation_list annotations) {
+  const auto value = wire::find_annotation(annotations, wire::expose_annotation.id);
+  if (!value) return std::nullopt;
+  return value->isBool() && value->getBool() && !wire::is_repeated(annotations, wire::expose_annotation.id);
+}
+
+/// Hides the methods that an interface with `$Troupe.expose(false)` inherits, directly or indirectly.
+/// `is_hidden` is true if such an interface extends `interface`. `seen` holds the arguments of earlier calls.
+void hide_inherited_methods(capnp::InterfaceSchema interface, bool is_hidden,
+                            std::vector<method_view>& methods,
+                            std::set<std::pair<std::uint64_t, bool>>& seen) {
+  const auto node = interface.getProto();
+  if (!seen.emplace(node.getId(), is_hidden).second) return;
+  if (is_hidden)
+    for (auto& method : methods)
+      if (method.info.interface_id == node.getId()) method.expose = false;
+  const bool hides_bases = is_hidden || !read_expose(node.getAnnotations()).value_or(true);
+  for (const auto base : interface.getSuperclasses())
+    hide_inherited_methods(base, hides_bases, methods, seen);
 }
 
 error unreadable_schema(const std::string& service, const std::string& reason) {
@@ -76,6 +99,8 @@ result<interface_view> interface_view::load_all(const std::string& service, std:
     view.policy_ = wire::declared_policy(interface.getProto().getAnnotations());
     std::vector<std::uint64_t> seen;
     view.add_methods(interface, seen);
+    std::set<std::pair<std::uint64_t, bool>> visited;
+    hide_inherited_methods(interface, false, view.methods_, visited);
     view.schema_ = interface;
   } catch (const invalid_schema& failure) {
     return unreadable_schema(service, failure.reason);
@@ -100,6 +125,8 @@ void interface_view::add_methods(capnp::InterfaceSchema interface, std::vector<s
     // Ignore annotation values that cannot be parsed, because a newer version may have written them.
     method.info.traits = wire::read_traits(interface_node.getAnnotations(), proto.getAnnotations()).traits;
     method.info.policy = policy_;
+    method.expose = read_expose(proto.getAnnotations());
+    if (!method.expose) method.expose = read_expose(interface_node.getAnnotations());
     method.params = declared.getParamType();
     method.results = declared.getResultType();
     method.error_type = wire::declared_error_type(method.results);

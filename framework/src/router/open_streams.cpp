@@ -166,8 +166,7 @@ bool open_streams::on_final_response(node_id node, const wire::reply& response, 
     resume_or_fail(response.attempt, std::move(entry), response.failed->code,
                    std::string(response.failed->message), now);
   } else {
-    fail_stream(entry, response.failed->code, std::string(response.failed->message),
-                wire::details_of(*response.failed));
+    fail_stream(entry, *response.failed);
   }
   return true;
 }
@@ -321,10 +320,11 @@ void open_streams::resume(attempt_id attempt, stream entry, const std::string& r
   hooks_.start_call(next_call, delay);
 }
 
-void open_streams::fail_stream(const stream& entry, code code, const std::string& reason,
-                               error_details details) {
-  auto failure = std::make_unique<call_error>(entry.call->make_error(code, reason));
-  failure->details = std::move(details);
+void open_streams::fail_stream(const stream& entry, const wire::failure& cause) const {
+  auto failure = std::make_unique<call_error>(entry.call->make_error(cause.code, std::string(cause.message)));
+  failure->details = wire::details_of(cause);
+  failure->call_id = call_name(hooks_.self, entry.call->id);
+  failure->is_message_public = cause.is_message_public;
   const auto items = entry.policy.items();
   if (!entry.replay_buffer || items > 0) failure->message += " (after " + format_item_count(items) + ")";
   entry.call->response_stream->end(std::move(failure));

@@ -47,6 +47,7 @@ class open_streams {
     std::function<bool(node_id excluded, std::string_view service)> has_other_replica;
     std::function<bool(identity node, std::string_view service)> is_served_by;
     std::function<std::string(attempt_id attempt, node_id node)> describe_attempt;  // for display
+    identity self;  // the router's node, which is part of each call ID
   };
   /// `rebalance_window` is the period over which streams move to a newly added replica (the option
   /// `routing.stream_rebalance_window`). `seed` seeds the random choices of those moves.
@@ -150,8 +151,10 @@ class open_streams {
   void resume_or_fail(attempt_id attempt, stream entry, code code, const std::string& reason, time_point now);
   /// Fails an open stream with `reason` and cancels it at its replica.
   void cancel(attempt_id attempt, const error& reason);
-  static void fail_stream(const stream& entry, code code, const std::string& reason,
-                          error_details details = {});
+  void fail_stream(const stream& entry, const wire::failure& cause) const;
+  void fail_stream(const stream& entry, code code, const std::string& reason) const {
+    fail_stream(entry, {.code = code, .message = reason});
+  }
   /// Removes and returns the streams on `node` that satisfy `predicate`.
   template <class Predicate>
   std::unordered_map<std::uint64_t, stream> extract(node_id node, Predicate predicate);

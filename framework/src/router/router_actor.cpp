@@ -79,7 +79,8 @@ router_actor::router_actor(caf::actor_config& config, caf::execution_unit* execu
                [this](attempt_id attempt, node_id node) {
                  return "call " + call_name(node_context_.self, router::router_core::call_of(attempt)) +
                         " from " + connections_.label_of(node).name;
-               }},
+               },
+           .self = context.self},
           options.stream_rebalance_window, mix(context.self.epoch().value ^ context.self.node().value)) {
   channel_->set_loop_thread(loop_.backend().thread_id());
   timer_ = std::make_unique<net::timer>(loop_, [this] { on_timer(); });
@@ -327,6 +328,7 @@ void router_actor::perform(router::finish& command, time_point now) {
   } else {
     auto failure = build_call_error(*call, command, now);
     if (is_handler_error) failure.details = std::move(current_response_.details);
+    failure.is_message_public = is_handler_error && current_response_.is_message_public;
     // If another call will try to resume the stream, detach the stream so that this failure does not end it.
     if (call->response_stream && streams_.retry_resumption(*call, failure.code, now))
       call->response_stream = nullptr;

@@ -170,6 +170,7 @@ class router_actor final : public runtime::pinned_actor,
     capnp::AnyPointer::Reader results;   // points into `message`
     std::optional<error> handler_error;  // set if the handler returned an error
     error_details details;               // valid if `handler_error` is set
+    bool is_message_public = false;      // describes `handler_error`
     rpc::retry_advice advice = rpc::retry_advice::may_retry;
     node_id node;
     std::uint32_t stream_credit = 0;  // nonzero if the response opens a stream

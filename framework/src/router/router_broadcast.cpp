@@ -22,6 +22,7 @@ void summarize_failures(outgoing_call& broadcast, NodeName node_name) {
   summary.message = std::to_string(std::count_if(first, calls.end(), has_failed)) + " of " +
                     std::to_string(calls.size()) + " replicas failed, among them " +
                     node_name((*first)->pinned_node) + ": " + summary.message;
+  summary.is_message_public = false;  // It now names a node.
   summary.may_have_executed = std::any_of(calls.begin(), calls.end(), [](const call_ptr& call) {
     return !call->failure() || call->failure()->may_have_executed;
   });

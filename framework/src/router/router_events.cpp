@@ -79,6 +79,7 @@ result<void> router_actor::on_response(node_id node, wire::message_ptr response,
     attempt_result.owner = failed->owner;
     attempt_result.retry_after = failed->retry_after;
     attempt_result.advice = current_response_.advice = failed->advice;
+    current_response_.is_message_public = failed->is_message_public;
     if (attempt_result.outcome == retry::attempt_outcome::responded) {
       current_response_.handler_error = error{attempt_result.code, std::string(attempt_result.message)};
       current_response_.details = wire::details_of(*failed);

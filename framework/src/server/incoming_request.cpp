@@ -141,16 +141,20 @@ void incoming_request::fail(code code, std::string_view message, executed was_ex
                             rpc::retry_advice advice, const error_details& details) {
   const auto status =
       was_executed == executed::yes ? wire::execution_status::executed : wire::execution_status::rejected;
-  reply_.fail({.code = code,
+  fail({.code = code,
                .status = status,
                .advice = advice,
                .message = message,
                .details_type = details.type_id(),
                .details = details.bytes()});
+}
+
+void incoming_request::fail(const wire::failure& failure) {
+  reply_.fail(failure);
   // For a stream, `outcome_` describes the initial response only, so record the failure separately.
   if (has_stream()) return void(stream_ = stream::failed);
   outcome_ = outcome::failed;
-  executed_ = was_executed;
+  executed_ = failure.status == wire::execution_status::executed ? executed::yes : executed::no;
 }
 
 void incoming_request::redirect_to_owner(node_id owner, std::string_view reason) {

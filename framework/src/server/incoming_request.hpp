@@ -229,6 +229,8 @@ class incoming_request final : public runtime::queued_request, public wire::pool
   /// have run.
   void fail(code code, std::string_view message, executed was_executed,
             rpc::retry_advice advice = rpc::retry_advice::may_retry, const error_details& details = {});
+  /// REQUIRES: `failure.status` is `executed` or `rejected`.
+  void fail(const wire::failure& failure);
   /// Fails the request, unexecuted, because admission control rejected it.
   void reject(const admission::rejection& rejected);
   /// Fails the request with `DEADLINE_EXCEEDED`, and reports to the caller that the handler did not run.

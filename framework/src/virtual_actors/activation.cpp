@@ -52,8 +52,8 @@ activation::cold_state& activation::cold_fields() {
 
 void activation::require_turn(const char* operation) const {
   if (scheduling.is_busy) return;
-  throw application_error(code::failed_precondition,
-                          name() + " can " + operation + " only in a handler or a hook");
+  throw framework_error(code::failed_precondition,
+                        name() + " can " + operation + " only in a handler or a hook");
 }
 
 // --- Hooks ---------------------------------------------------------------------------------------------
@@ -122,16 +122,15 @@ task<> activation::save(const std::function<void(capnp::AnyPointer::Builder)>& c
   root.setSchemaId(runtime_.actors.state->getProto().getId());
   if (cold_) write_reminders(root, cold_->reminders);
   auto new_record = actor_record::from_builder(draft);
-  if (!new_record)
-    throw application_error(new_record.error().code, name() + ": " + new_record.error().message);
+  if (!new_record) throw framework_error(new_record.error().code, name() + ": " + new_record.error().message);
   if (cold_) cold_->reminders_changed = false;
   return commit(std::move(*new_record), version_);
 }
 
 task<> activation::commit(actor_record new_record, std::uint64_t expected_version) {
-  if (end_reason_) throw application_error(code::unavailable, *end_reason_);
+  if (end_reason_) throw framework_error(code::unavailable, *end_reason_);
   if (expected_version != version_ || std::exchange(is_saving_, true))
-    throw application_error(
+    throw framework_error(
         code::failed_precondition,
         name() + " started two saves concurrently; await each save before starting the next");
   storage::row new_row{runtime_.service,
@@ -146,7 +145,7 @@ task<> activation::commit(actor_record new_record, std::uint64_t expected_versio
     ++(outcome ? counters_.save_conflicts : counters_.failed_saves);
     if (!outcome) runtime_.log_error(outcome.error().message);
     end(outcome ? "save conflict: another owner saved the actor's state first" : outcome.error().message);
-    throw application_error(code::unavailable, *end_reason_);
+    throw framework_error(code::unavailable, *end_reason_);
   }
   ++counters_.saves;
   ++version_;
@@ -173,9 +172,8 @@ void activation::set_timer(std::string_view name, std::optional<schedule> timing
 void activation::set_reminder(std::string_view name, std::optional<schedule> timing) {
   require_turn("set a reminder");
   if (!runtime_.actors.state)
-    throw application_error(code::failed_precondition, "reminders are stored with the actor's state, but " +
-                                                           runtime_.service +
-                                                           " does not declare a State type");
+    throw framework_error(code::failed_precondition, "reminders are stored with the actor's state, but " +
+                                                         runtime_.service + " does not declare a State type");
   // Ignore an attempt by `on_activate` to reschedule an existing reminder. If the actor was loaded in order
   // to fire that reminder, the reminder would be postponed every time and never fire.
   if (!is_active_ && timing && cold_fields().reminders.by_name.contains(name)) return;

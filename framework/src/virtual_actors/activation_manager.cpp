@@ -72,7 +72,7 @@ task<turn_outcome> activation_manager::run_turn(const turn& request, time_point 
   } catch (const restart_service& restart) {
     is_usable = false;
     thrown = std::make_exception_ptr(
-        application_error(code::internal, actor->name() + " is being restarted: " + restart.what()));
+        framework_error(code::internal, actor->name() + " is being restarted: " + restart.what()));
   } catch (...) {
     thrown = std::current_exception();
   }
@@ -130,9 +130,9 @@ task<bool> activation_manager::wait_for_turn(const activation_ptr& actor, const 
   constexpr duration stuck_turn_threshold = 10s;
   auto& queue = actor->scheduling.waiters;
   const auto overload_error = [&](const char* detail) {
-    return application_error(code::resource_exhausted, std::to_string(queue.size()) +
-                                                           " other calls are queued for " + actor->name() +
-                                                           detail + "; this attempt was rejected");
+    return framework_error(code::resource_exhausted, std::to_string(queue.size()) +
+                                                         " other calls are queued for " + actor->name() +
+                                                         detail + "; this attempt was rejected");
   };
   if (const auto turn_elapsed = now - actor->scheduling.turn_started; turn_elapsed >= stuck_turn_threshold)
     runtime_.log_error("calls are queued for actor '" + actor->key().text +
@@ -155,7 +155,7 @@ task<std::optional<redirection>> activation_manager::activate(activation& actor)
   if (runtime_.actors.state) {
     const auto loaded = co_await actor.load();
     if (!loaded && loaded.error().code != code::unavailable)
-      throw application_error(loaded.error().code, actor.name() + ": " + loaded.error().message);
+      throw framework_error(loaded.error().code, actor.name() + ": " + loaded.error().message);
     if (!loaded) actor.end(loaded.error().message);
   }
   if (actor.end_reason())

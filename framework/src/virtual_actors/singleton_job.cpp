@@ -27,7 +27,7 @@ class job_actor final : public job::JobService {
       : state_(saved), job_(std::move(definition)) {
     // Without this check, a `status` call with another key would start a second copy of the job.
     if (key.text != job_->name)
-      throw application_error(code::not_found, "the only key of this job is '" + job_->name + "'");
+      throw framework_error(code::not_found, "the only key of this job is '" + job_->name + "'");
   }
 
   task<> on_activate(context&) override {

@@ -63,7 +63,8 @@ failure read(idl::Failure::Reader reader) {
           .owner = {reader.getOwner()},
           .details_type = reader.getDetailsType(),
           .details = std::as_bytes(std::span(details.begin(), details.size())),
-          .retry_after = std::chrono::microseconds(retry_after_micros)};
+          .retry_after = std::chrono::microseconds(retry_after_micros),
+          .is_message_public = reader.getPublicMessage()};
 }
 
 }  // namespace
@@ -176,6 +177,7 @@ void reply_envelope::fail(const failure& cause) {
   builder.setRedirected(cause.status == execution_status::redirected);
   builder.setNoRetry(cause.advice == rpc::retry_advice::do_not_retry);
   builder.setOwner(cause.owner.value);
+  builder.setPublicMessage(cause.is_message_public);
   fill(builder.initMessage(size_of(cause.message)), cause.message);
   if (cause.details_type == 0) return;
   builder.setDetailsType(cause.details_type);

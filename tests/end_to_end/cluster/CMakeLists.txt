@@ -4,6 +4,7 @@ troupe_add_test(cluster
     actors_test.cpp
     command_test.cpp
     examples_test.cpp
+    gateway_command_test.cpp
     gateway_test.cpp
     graph_test.cpp
     failover_test.cpp

@@ -42,6 +42,7 @@ troupe::node start_gateway(const troupe::local::local_cluster& cluster) {
   options.keyring = cluster.keyring();
   options.log.level = "warn";
   options.gateway.listen = options.gateway.rpc_listen = "127.0.0.1:0";
+  options.gateway.expose = {"hello.Greeter.*"};
   return troupe::node(options);
 }
 

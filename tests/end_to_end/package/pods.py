@@ -107,7 +107,7 @@ def wait_until_greeted(port):
 gateways = {}
 for role, port in ("member", 8081), ("observer", 8082):
     args = ["--cluster=demo", f"--role={role}", f"--join={seeds}:7000", f"--gateway.listen=127.0.0.1:{port}"]
-    args.append("--discovery.resolve_interval=60m")
+    args += ["--discovery.resolve_interval=60m", "--gateway.expose=hello.Greeter.*"]
     gateways[port] = subprocess.Popen(["troupe", "gateway", *args], env=pods[0].env)
     wait_until_greeted(port)
 

@@ -44,6 +44,7 @@ json method_json(const reflection::method_view& method) {
   object["timeoutMicros"] = to_micros(traits.timeout);
   object["affinityKey"] = affinity_name(method);
   if (method.error_type) object["errorType"] = reflection::path_of(*method.error_type);
+  if (method.expose.has_value()) object["expose"] = *method.expose;
   return object;
 }
 
@@ -84,6 +85,7 @@ void describe_method(const common_options& common, const reflection::interface_v
   for (const auto& trait : rpc::declared_traits())
     annotations.push_back(std::string(trait.name) + " " + trait.format(method.info.traits));
   if (!method.affinity.empty()) annotations.push_back("affinity " + affinity_name(method));
+  if (method.expose.has_value()) annotations.emplace_back(*method.expose ? "expose true" : "expose false");
   print_line("  " + join_strings(annotations));
   print_types({method.params, method.results});
   std::printf("\ntroupe call %s.%s '%s'\n", interface.service().c_str(), name.c_str(), example.c_str());

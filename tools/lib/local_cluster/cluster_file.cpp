@@ -207,7 +207,11 @@ class reader {
               apply_assignments({{setting.name, setting.value, "", setting.name, ""}}, options);
           !status)
         return make_error(setting.location, status.error().message);
-      arguments.push_back("--" + setting.name + "=" + setting.value);
+      // An empty value must be an argument of its own, because "--name=" would consume the next argument.
+      if (setting.value.empty())
+        arguments.insert(arguments.end(), {"--" + setting.name, ""});
+      else
+        arguments.push_back("--" + setting.name + "=" + setting.value);
     }
     return {};
   }

@@ -79,17 +79,21 @@ result<node> observe(const std::string& cluster, const std::vector<std::string>&
   if (addresses.empty())
     return error{code::unavailable, "no node of cluster " + cluster + " is running; see troupe ps"};
   try {
-    return connect(addresses.front(),
-                   {.cluster = cluster,
-                    .join = {addresses.begin() + 1, addresses.end()},
-                    .keyring = credentials.keyring,
-                    .trust = {.certificate = credentials.certificate,
-                              .certificate_key = credentials.certificate_key,
-                              .certificate_authority = credentials.certificate_authority,
-                              .served_by = credentials.served_by},
-                    .pool_threads = 1,
-                    .log = {.level = "off"},
-                    .gateway = {.listen = http, .tokens = credentials.tokens, .allow_anonymous = true}});
+    return connect(addresses.front(), {.cluster = cluster,
+                                       .join = {addresses.begin() + 1, addresses.end()},
+                                       .keyring = credentials.keyring,
+                                       .trust = {.certificate = credentials.certificate,
+                                                 .certificate_key = credentials.certificate_key,
+                                                 .certificate_authority = credentials.certificate_authority,
+                                                 .served_by = credentials.served_by},
+                                       .pool_threads = 1,
+                                       .log = {.level = "off"},
+                                       .gateway = {.listen = http,
+                                                   .tokens = credentials.tokens,
+                                                   .allow_anonymous = true,
+                                                   .expose = {"*"},
+                                                   .error_detail = gateway::error_detail::full,
+                                                   .admin_principals = {"*"}}});
   } catch (const start_error& failure) {
     return error{failure.code(), failure.what()};
   }

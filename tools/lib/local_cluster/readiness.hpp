@@ -15,7 +15,7 @@
 namespace troupe::local {
 
 /// Connects to the cluster as an observer, a client that tracks the members without becoming one. If `http`
-/// is not empty, the observer serves the HTTP gateway and the dashboard at that address. Fails with
+/// is not empty, the observer serves the HTTP gateway, which hides nothing, at that address. Fails with
 /// `unavailable` if no node is running, or with an error of `troupe::connect`.
 result<node> observe(const local_cluster& cluster, const std::string& http = {});
 /// The credential files with which `observe` connects to a cluster. A path is empty if the cluster does not

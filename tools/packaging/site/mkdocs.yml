@@ -35,6 +35,7 @@ nav:
       - guides/rate-limiting.md
       - guides/canary-releases.md
       - guides/http-gateway.md
+      - guides/public-api.md
       - guides/load-testing.md
       - guides/configuration.md
       - guides/service-discovery.md

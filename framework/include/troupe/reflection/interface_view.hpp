@@ -37,6 +37,8 @@ struct method_view {
   /// The path from the parameter struct to the affinity key, outermost field first. Empty if the method has
   /// no affinity key.
   std::vector<capnp::StructSchema::Field> affinity;
+  /// The value of `$Troupe.expose` that applies to the method in this service, or empty if none does.
+  std::optional<bool> expose;
 
   /// Returns the signature in IDL syntax: "get (user :Text) -> (items :List(Item))".
   std::string signature() const;

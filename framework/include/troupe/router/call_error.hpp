@@ -41,6 +41,9 @@ struct call_error : error {
   /// If a replica's rate limit rejected the call, the time until that replica admits the caller's next
   /// request, at most 24 h. Otherwise 0.
   duration retry_after{0};
+  /// True if a handler wrote `message` for its caller, with `ctx.fail(code, message)` or `application_error`.
+  /// By default, a gateway shows no other message to external clients.
+  bool is_message_public = false;
 
   /// Formats the error for a log, with one line per attempt:
   ///

@@ -11,6 +11,7 @@
 
 #include "gateway/buffered_call.hpp"
 #include "gateway/capnp_rpc/rpc_stream.hpp"
+#include "gateway/error_filter.hpp"
 
 namespace troupe::gateway {
 
@@ -37,6 +38,11 @@ kj::Exception::Type exception_type_of(code status) {
 [[noreturn]] void throw_rpc_error(code status, const std::string& message) {
   kj::throwFatalException(
       {exception_type_of(status), __FILE__, __LINE__, kj::heapString(message.data(), message.size())});
+}
+
+[[noreturn]] void throw_call_error(const call_error& failure) {
+  throw_rpc_error(failure.code,
+                  failure.describe() + (failure.call_id.empty() ? "" : " (call " + failure.call_id + ")"));
 }
 
 /// The credentials that a client presented when it obtained a capability. They are checked again on each
@@ -67,7 +73,10 @@ class rpc_caller {
 struct rpc_peer {
   client_connection client;
   rpc_stream* stream;  // null once the connection has closed
+  const options& config;
+  const error_filter::logger& log;
 
+  error_filter errors_for(const std::string& principal) const { return {config, principal, log}; }
   /// Counts the capability `server` against the connection's memory budget until the capability is destroyed,
   /// because the client can hold it indefinitely. Returns `server`.
   template <class Server>
@@ -95,22 +104,25 @@ class routed_service final : public capnp::Capability::Server {
                                   any_context context) override {
     if (const auto rejection = inflight_.check_call(peer_->client.address))
       throw_rpc_error(rejection->code, rejection->message);
-    auto completion = schemas_.find(name_).then([=, this](const interface_result& interface) {
+    const auto errors = peer_->errors_for(caller_.authenticate());
+    auto completion = schemas_.find(name_, errors).then([=, this](const service_result& interface) {
       if (!interface) throw_rpc_error(interface.error().code, interface.error().message);
       const auto* const method = (*interface)->find(interface_id, ordinal);
-      if (method == nullptr)
+      if (method == nullptr) {
+        schemas_.log_hidden((*interface)->full_schema().find(interface_id, ordinal));
         throw_rpc_error(
             code::unimplemented,
             name_ +
                 " does not have the requested method; check that the client's schema matches the service");
-      return call(*method, context).attach(interface_ptr(*interface));
+      }
+      return call(*method, errors, context).attach(service_ptr(*interface));
     });
     return {completion.attach(inflight_.track_call(peer_->client.address), peer_->client.begin_request()),
             false};
   }
 
  private:
-  kj::Promise<void> call(const reflection::method_view& method, any_context context) {
+  kj::Promise<void> call(const reflection::method_view& method, error_filter errors, any_context context) {
     if (method.result_item_type || method.param_item_type)
       throw_rpc_error(
           code::unimplemented,
@@ -128,9 +140,9 @@ class routed_service final : public capnp::Capability::Server {
         buffered_call::request{std::move(build), params.totalSize().wordCount * sizeof(capnp::word),
                                traits.idempotency, traits.timeout},
         peer_->client.new_reservation(), peer_->client.timer);
-    auto completion = unary->run().then([this, context](buffered_call::outcome&& response) mutable {
+    auto completion = unary->run().then([this, errors, context](buffered_call::outcome&& response) mutable {
       if (!response) throw_rpc_error(response.error().code, response.error().message);
-      if (!*response) throw_rpc_error(response->error().code, response->error().describe());
+      if (!*response) throw_call_error(errors.apply(response->error()));
       if (peer_->stream == nullptr) return;
       if (const auto bytes = response->message_bytes(); !peer_->stream->charge_results(bytes))
         throw_rpc_error(
@@ -171,11 +183,11 @@ class gateway_server final : public idl::Gateway::Server {
   }
 
   kj::Promise<void> service(ServiceContext context) override {
-    caller_.authenticate();
+    const auto errors = peer_->errors_for(caller_.authenticate());
     if (const auto rejection = inflight_.check_call(peer_->client.address))
       throw_rpc_error(rejection->code, rejection->message);
-    return schemas_.find(context.getParams().getName().cStr())
-        .then([this, context](const interface_result& interface) mutable {
+    return schemas_.find(context.getParams().getName().cStr(), errors)
+        .then([this, context](const service_result& interface) mutable {
           if (!interface) throw_rpc_error(interface.error().code, interface.error().message);
           context.getResults(capability_result_size)
               .setService(
@@ -188,11 +200,12 @@ class gateway_server final : public idl::Gateway::Server {
 
   kj::Promise<void> names(NamesContext context) override {
     caller_.authenticate();
-    return schemas_.service_names().then([context](const std::vector<std::string>& service_names) mutable {
+    return schemas_.find_all().then([context](const std::vector<service_ptr>& services) mutable {
       capnp::MessageSize size{4, 0};
-      for (const auto& name : service_names) size.wordCount += 2 + name.size() / sizeof(capnp::word);
-      auto names = context.getResults(size).initNames(static_cast<capnp::uint>(service_names.size()));
-      for (capnp::uint i = 0; i < names.size(); ++i) names.set(i, service_names[i]);
+      for (const auto& exposed : services)
+        size.wordCount += 2 + exposed->service().size() / sizeof(capnp::word);
+      auto names = context.getResults(size).initNames(static_cast<capnp::uint>(services.size()));
+      for (capnp::uint i = 0; i < names.size(); ++i) names.set(i, services[i]->service());
     });
   }
 
@@ -229,7 +242,7 @@ kj::Promise<void> rpc_protocol::serve(kj::Own<kj::AsyncIoStream> connection, con
   limits.traversalLimitInWords = kj::maxValue;
   auto write_disconnected = connection->whenWriteDisconnected();
   auto stream = kj::heap<rpc_stream>(kj::mv(connection), client, config_, state_budget_);
-  const auto peer = std::make_shared<rpc_peer>(rpc_peer{client, stream.get()});
+  const auto peer = std::make_shared<rpc_peer>(rpc_peer{client, stream.get(), config_, node_.log_throttled});
   auto rpc_session = kj::heap<session>(
       kj::mv(stream), limits,
       kj::heap<gateway_server>(node_, schemas_, inflight_, rpc_caller(authenticator_, {}), peer));

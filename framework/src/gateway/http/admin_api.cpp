@@ -13,6 +13,7 @@
 #include <troupe/base/principal.hpp>
 #include <troupe/reflection/json.hpp>
 
+#include "base/glob.hpp"
 #include "base/json_writer.hpp"
 #include "gateway/http/response_stream_writer.hpp"
 #include "gateway/promise_adapter.hpp"
@@ -38,6 +39,15 @@ error unknown_endpoint_error(const std::string& name, std::span<const std::strin
 }
 
 }  // namespace
+
+result<void> check_admin_access(const options& config, const std::string& principal) {
+  for (const auto& pattern : config.admin_principals)
+    if (glob_matches(pattern, principal)) return {};
+  return error{principal == principal_kind::anonymous ? code::unauthenticated : code::permission_denied,
+               principal +
+                   " may not use this endpoint; authenticate as one of the principals in "
+                   "gateway.admin_principals, which by default are the operators"};
+}
 
 admin_api::admin_api(const node_interface& node, kj::Timer& timer, shutdown_signal& shutdown)
     : node_(node),
@@ -127,7 +137,7 @@ kj::Promise<reply> admin_api::call_node(const admin_request_ptr& query, node_id 
                .then(std::move(on_done));
          })
       .then([query](const std::shared_ptr<raw_response>& response) {
-        return encode_reply(*response, query->method->results);
+        return encode_reply(*response, query->method->results, error_filter::none());
       });
 }
 
@@ -157,7 +167,7 @@ kj::Promise<void> admin_api::stream_from_node(const admin_request_ptr& query, no
   return started.then([this, query, format, output, memory = std::move(memory)](
                           std::shared_ptr<response_stream_writer::stream> items) mutable {
     return response_stream_writer::respond(output, std::move(items), std::move(memory), *query->method,
-                                           format, timer_, shutdown_)
+                                           format, error_filter::none(), timer_, shutdown_)
         .attach(query);
   });
 }

@@ -23,12 +23,18 @@
 #include <kj/compat/http.h>
 #include <kj/timer.h>
 
+#include <troupe/gateway/interface/options.hpp>
+
 #include "gateway/http/request.hpp"
 #include "gateway/http/responder.hpp"
 #include "gateway/node_interface.hpp"
 #include "gateway/shutdown_signal.hpp"
 
 namespace troupe::gateway {
+
+/// Checks that `principal` may use /api and /metrics, which name hidden services and the cluster's nodes.
+/// Errors: `unauthenticated` for an anonymous client, and `permission_denied` for any other.
+result<void> check_admin_access(const options& config, const std::string& principal);
 
 class admin_api {
  public:

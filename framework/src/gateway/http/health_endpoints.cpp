@@ -20,7 +20,7 @@ reply health_reply(const result<void>& status) {
 kj::Maybe<kj::Promise<void>> health_endpoints::try_handle(std::string_view path, const responder& output) {
   if (path == "/live") return output.send({200, R"({"status":"live"})"});
   if (shutdown_.is_triggered() && (path == "/ready" || path.starts_with("/ready/")))
-    return output.send(health_reply(error{code::unavailable, "node " + node_.name + " is draining"}));
+    return send(health_reply(error{code::unavailable, "node " + node_.name + " is draining"}), output);
   auto query = query_node(path);
   KJ_IF_MAYBE (pending, query) {
     // Give the node's event loop at least 100 ms to respond, even if it already looks stuck. It may only look
@@ -30,11 +30,16 @@ kj::Maybe<kj::Promise<void>> health_endpoints::try_handle(std::string_view path,
       return health_reply(
           error{code::unavailable, "this node's event loop is stuck; look for a handler that blocks it"});
     });
-    return pending->exclusiveJoin(kj::mv(stuck_reply)).then([output](const reply& response) {
-      return output.send(response);
+    return pending->exclusiveJoin(kj::mv(stuck_reply)).then([this, output](const reply& response) {
+      return send(response, output);
     });
   }
   return nullptr;
+}
+
+kj::Promise<void> health_endpoints::send(const reply& response, const responder& output) const {
+  if (response.status == 200 || detail_ == error_detail::full) return output.send(response);
+  return output.send(health_reply(error{code::unavailable, "the health check failed"}));
 }
 
 kj::Maybe<kj::Promise<reply>> health_endpoints::query_node(std::string_view path) {
@@ -53,14 +58,19 @@ kj::Promise<reply> health_endpoints::check_ready() {
 }
 
 kj::Promise<reply> health_endpoints::check_service_ready(const std::string& service) {
-  return from_callback<result<void>>(
-             [&](auto on_done) { node_.check_service_ready(service, std::move(on_done)); })
-      .then([](const std::shared_ptr<result<void>>& status) { return health_reply(*status); });
+  return check_service_live(service).then([this, service](reply liveness) -> kj::Promise<reply> {
+    if (liveness.status != 200) return liveness;
+    return from_callback<result<void>>(
+               [&](auto on_done) { node_.check_service_ready(service, std::move(on_done)); })
+        .then([](const std::shared_ptr<result<void>>& status) { return health_reply(*status); });
+  });
 }
 
 kj::Promise<reply> health_endpoints::check_service_live(const std::string& service) {
-  return schemas_.service_names().then([service](const std::vector<std::string>& service_names) {
-    if (std::binary_search(service_names.begin(), service_names.end(), service)) return health_reply({});
+  auto lookup =
+      routes_ == route_set::monitoring ? schemas_.is_live(service) : schemas_.is_live_and_exposed(service);
+  return lookup.then([service](bool is_live) {
+    if (is_live) return health_reply({});
     return health_reply(error{code::unavailable, "no live node serves '" + service + "'"});
   });
 }

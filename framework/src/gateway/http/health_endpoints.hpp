@@ -17,6 +17,7 @@
 #include <kj/timer.h>
 
 #include "gateway/http/responder.hpp"
+#include "gateway/interface/route_set.hpp"
 #include "gateway/node_interface.hpp"
 #include "gateway/schema_cache.hpp"
 #include "gateway/shutdown_signal.hpp"
@@ -25,15 +26,22 @@ namespace troupe::gateway {
 
 class health_endpoints {
  public:
-  /// The arguments must outlive this object.
+  /// The reference arguments must outlive this object. Unless `routes` is `monitoring`, a hidden service is
+  /// reported like one that does not exist. With minimal `detail`, a failed check gives no reason.
   health_endpoints(const node_interface& node, schema_cache& schemas, kj::Timer& timer,
-                   const shutdown_signal& shutdown)
-      : node_(node), schemas_(schemas), timer_(timer), shutdown_(shutdown) {}
+                   const shutdown_signal& shutdown, route_set routes, error_detail detail)
+      : node_(node),
+        schemas_(schemas),
+        timer_(timer),
+        shutdown_(shutdown),
+        routes_(routes),
+        detail_(detail) {}
 
   /// Handles a request for /live, /ready, /metrics or their per-service forms. Returns null for other paths.
   kj::Maybe<kj::Promise<void>> try_handle(std::string_view path, const responder& output);
 
  private:
+  kj::Promise<void> send(const reply& response, const responder& output) const;
   kj::Maybe<kj::Promise<reply>> query_node(std::string_view path);
   kj::Promise<reply> check_ready();
   kj::Promise<reply> check_service_ready(const std::string& service);
@@ -44,6 +52,8 @@ class health_endpoints {
   schema_cache& schemas_;
   kj::Timer& timer_;
   const shutdown_signal& shutdown_;
+  const route_set routes_;
+  const error_detail detail_;
 };
 
 }  // namespace troupe::gateway

@@ -91,12 +91,12 @@ kj::Promise<read_status> read_bounded_body(kj::AsyncInputStream& body, std::stri
 
 kj::Promise<void> http_call::run() {
   if (auto cached = deps_.schemas.find_fresh(request_.service)) return dispatch(std::move(cached));
-  return deps_.schemas.find(request_.service).then([this](const interface_result& found) {
+  return deps_.schemas.find(request_.service, errors_).then([this](const service_result& found) {
     return found ? dispatch(*found) : output_.send(error_reply(found.error()));
   });
 }
 
-kj::Promise<void> http_call::dispatch(interface_ptr service_interface) {
+kj::Promise<void> http_call::dispatch(service_ptr service_interface) {
   interface_ = std::move(service_interface);
   if (const auto rejection = resolve_method()) return output_.send(*rejection);
   return execute();
@@ -119,6 +119,7 @@ kj::Promise<void> http_call::execute() {
 std::optional<reply> http_call::resolve_method() {
   method_ = interface_->find(request_.method);
   if (method_ == nullptr) {
+    deps_.schemas.log_hidden(interface_->full_schema().find(request_.method));
     std::vector<std::string_view> names;
     for (const auto& method : interface_->methods()) names.emplace_back(method.info.name);
     return error_reply(error{code::not_found, request_.service + " has no method '" + request_.method + "'" +
@@ -219,7 +220,7 @@ kj::Promise<void> http_call::call_unary(std::shared_ptr<const void> message,
 kj::Promise<void> http_call::send_response(kj::Promise<buffered_call::outcome> outcome) {
   return outcome.then([this](buffered_call::outcome&& response) {
     if (!response) return output_.send(error_reply(response.error()));
-    auto encoded = encode_reply(*response, method_->results);
+    auto encoded = encode_reply(*response, method_->results, errors_);
     if (!memory_->try_resize(encoded.body.size()))
       return send_response(unary_call_->retry_with_memory(encoded.body.size()));
     return output_.send(std::move(encoded));
@@ -251,9 +252,10 @@ kj::Promise<void> http_call::call_client_stream() {
                               .limit_memory(std::move(admit)))
       .then([this, response_memory = std::move(response_memory)](
                 std::shared_ptr<request_stream_reader::stream> upload_stream) -> kj::Promise<void> {
-        if (!*upload_stream) return output_.send(error_reply(upload_stream->error(), method_->results));
-        auto reader = kj::heap<request_stream_reader>(body_, std::move(upload_stream), *method_,
-                                                      request_.body, deps_.config, deps_.timer, *memory_);
+        if (!*upload_stream) return output_.send(error_reply(errors_.apply(upload_stream->error()), method_->results));
+        auto reader =
+            kj::heap<request_stream_reader>(body_, std::move(upload_stream), *method_, request_.body, errors_,
+                                            deps_.config, deps_.timer, *memory_);
         auto responded = reader->run().then([this, response_memory](reply response) {
           response_memory->resize(0);
           return output_.send(std::move(response));
@@ -283,7 +285,8 @@ kj::Promise<void> http_call::call_server_stream(capnp::DynamicStruct::Reader par
       .then(
           [this, memory = std::move(memory)](std::shared_ptr<response_stream_writer::stream> items) mutable {
             return response_stream_writer::respond(output_, std::move(items), std::move(memory), *method_,
-                                                   request_.response_format, deps_.timer, deps_.shutdown);
+                                                   request_.response_format, errors_, deps_.timer,
+                                                   deps_.shutdown);
           })
       .attach(deps_.inflight.charge_stream(client_.address, bytes));
 }

@@ -21,6 +21,7 @@
 #include "gateway/authenticator.hpp"
 #include "gateway/buffered_call.hpp"
 #include "gateway/client_connection.hpp"
+#include "gateway/error_filter.hpp"
 #include "gateway/http/reply.hpp"
 #include "gateway/http/request.hpp"
 #include "gateway/http/responder.hpp"
@@ -50,6 +51,7 @@ class http_call {
             kj::AsyncInputStream& body, responder output, const client_connection& client)
       : deps_(deps),
         cluster_client_(deps.cluster_client.on_behalf_of(principal)),
+        errors_(deps.config, principal, deps.log_throttled),
         request_(std::move(parsed_request)),
         body_(body),
         output_(std::move(output)),
@@ -61,7 +63,7 @@ class http_call {
   kj::Promise<void> run();
 
  private:
-  kj::Promise<void> dispatch(interface_ptr service_interface);
+  kj::Promise<void> dispatch(service_ptr service_interface);
   kj::Promise<void> execute();
   /// Looks up the requested method and sets `method_`. Returns an error response if the method does not
   /// exist, or does not accept the request's HTTP verb or content type.
@@ -87,6 +89,7 @@ class http_call {
 
   const dependencies& deps_;
   const reflection::dynamic_client cluster_client_;
+  const error_filter errors_;
   request request_;
   kj::AsyncInputStream& body_;
   responder output_;
@@ -96,7 +99,7 @@ class http_call {
   const client_connection client_;
   reservation stream_request_memory_;
   std::optional<buffered_call> unary_call_;
-  interface_ptr interface_;
+  service_ptr interface_;
   const reflection::method_view* method_ = nullptr;  // points into `interface_`
   std::string params_json_;
 };

@@ -103,6 +103,9 @@ kj::Promise<void> http_service::request(kj::HttpMethod verb, kj::StringPtr url,
                         std::string(certificate_principal)};
   const auto principal = authenticate(headers, presented);
   if (!principal) return output.send(error_reply(principal.error()));
+  if (path == "/metrics" || path.starts_with("/api/"))
+    if (const auto access = check_admin_access(deps_.config, *principal); !access)
+      return output.send(error_reply(access.error()));
   KJ_IF_MAYBE (handled, health_.try_handle(path, output)) return kj::mv(*handled);
   return serve_authenticated(verb, url, headers, body, *principal, std::move(output), client)
       .exclusiveJoin(deps_.authenticator.fail_when_revoked(std::move(presented), *principal));
@@ -116,7 +119,7 @@ kj::Promise<void> http_service::serve_authenticated(kj::HttpMethod verb, kj::Str
                admin_.try_handle(verb, url, principal, accepted_stream_format(headers, names_), output))
     return kj::mv(*handled);
   if (path_of(url) == "/openapi.json")
-    return deps_.schemas.find_all().then([output](const std::vector<interface_ptr>& services) {
+    return deps_.schemas.find_all().then([output](const std::vector<service_ptr>& services) {
       return output.send({200, generate_openapi(services)});
     });
   auto parsed = parse_request(verb, url, headers, names_);
@@ -140,8 +143,10 @@ kj::Promise<void> http_service::handleApplicationError(kj::Exception exception,
                                                        kj::Maybe<Response&> response) {
   // DISCONNECTED means that the client is gone or the response was aborted, so no error can be sent.
   if (exception.getType() == kj::Exception::Type::DISCONNECTED) return kj::READY_NOW;
-  const auto failure = to_error(exception);
+  auto failure = to_error(exception);
   if (failure.code != code::unavailable) deps_.log_throttled(escape_log_entry(failure.message));
+  if (failure.code == code::internal)
+    failure = error_filter(deps_.config, "", deps_.log_throttled).apply(std::move(failure));
   KJ_IF_MAYBE (unsent_response, response)
     return responder(*unsent_response, table_, names_, "", nullptr).send(error_reply(failure));
   return kj::READY_NOW;

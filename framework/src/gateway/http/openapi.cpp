@@ -159,7 +159,7 @@ json describe_operations(const reflection::method_view& method, schema_builder& 
 
 }  // namespace
 
-std::string generate_openapi(const std::vector<interface_ptr>& services) {
+std::string generate_openapi(const std::vector<service_ptr>& services) {
   schema_builder builder;
   json paths = json::object();
   for (const auto& service : services)

@@ -97,11 +97,12 @@ reply error_reply(const call_error& failure, capnp::StructSchema results_schema)
   return error_reply(failure, reflection::details_to_json(failure.details, results_schema));
 }
 
-reply encode_reply(const response<capnp::AnyPointer>& call_response, capnp::StructSchema results_schema) {
-  if (!call_response) return error_reply(call_response.error(), results_schema);
+reply encode_reply(const response<capnp::AnyPointer>& call_response, capnp::StructSchema results_schema,
+                   const error_filter& errors) {
+  if (!call_response) return error_reply(errors.apply(call_response.error()), results_schema);
   auto json =
       reflection::to_json_text(call_response->getAs<capnp::DynamicStruct>(results_schema), max_json_bytes);
-  return json ? reply{200, *std::move(json)} : error_reply(json.error());
+  return json ? reply{200, *std::move(json)} : error_reply(errors.apply(json.error()));
 }
 
 }  // namespace troupe::gateway

@@ -16,6 +16,8 @@
 #include <troupe/reflection/json.hpp>
 #include <troupe/router/call_error.hpp>
 
+#include "gateway/error_filter.hpp"
+
 namespace troupe::gateway {
 
 /// The maximum size of the JSON for one response or stream item. It is enough for a 64 MiB message in base64.
@@ -41,8 +43,9 @@ reply error_reply(const error& failure);
 /// as 413 or 415, than the one that the error code maps to.
 reply error_reply(unsigned status, const error& failure);
 /// Encodes the results of a dynamically typed call as JSON. Returns an error response if the call or the
-/// encoding failed.
-reply encode_reply(const response<capnp::AnyPointer>& call_response, capnp::StructSchema results_schema);
+/// encoding failed, with the details that `errors` allows.
+reply encode_reply(const response<capnp::AnyPointer>& call_response, capnp::StructSchema results_schema,
+                   const error_filter& errors);
 /// Returns the error response for a failed call. Its details include the call ID and each attempt,
 /// followed by `typed_error` if it is set.
 reply error_reply(const call_error& failure, const std::optional<reflection::json_details>& typed_error = {});

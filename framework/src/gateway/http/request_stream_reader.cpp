@@ -102,7 +102,7 @@ kj::Promise<reply> request_stream_reader::finish() {
   return from_callback<raw_response>(
              [this](auto on_done) { destination_->finish().then(std::move(on_done)); })
       .then([this](const std::shared_ptr<raw_response>& response) {
-        return encode_reply(*response, method_.results);
+        return encode_reply(*response, method_.results, errors_);
       });
 }
 

@@ -22,6 +22,7 @@
 #include <troupe/reflection/interface_view.hpp>
 #include <troupe/upload.hpp>
 
+#include "gateway/error_filter.hpp"
 #include "gateway/http/reply.hpp"
 #include "gateway/http/request.hpp"
 #include "gateway/loop_yielder.hpp"
@@ -36,11 +37,12 @@ class request_stream_reader {
   /// The reference arguments must outlive this object. REQUIRES: `destination` was opened successfully.
   request_stream_reader(kj::AsyncInputStream& body, std::shared_ptr<stream> destination,
                         const reflection::method_view& method, request::body_format format,
-                        const options& config, kj::Timer& timer, reservation& memory)
+                        error_filter errors, const options& config, kj::Timer& timer, reservation& memory)
       : body_(body),
         destination_(std::move(destination)),
         method_(method),
         format_(format),
+        errors_(errors),
         config_(config),
         timer_(timer),
         memory_(memory) {}
@@ -70,6 +72,7 @@ class request_stream_reader {
   std::shared_ptr<stream> destination_;
   const reflection::method_view& method_;
   request::body_format format_;
+  error_filter errors_;
   const options& config_;
   kj::Timer& timer_;
   loop_yielder yielder_{timer_};

@@ -60,13 +60,13 @@ result<std::string> response_stream_writer::encode_item(capnp::AnyPointer::Reade
 kj::Promise<void> response_stream_writer::respond(const responder& output, std::shared_ptr<stream> source,
                                                   std::shared_ptr<stream_memory> memory,
                                                   const reflection::method_view& method,
-                                                  request::stream_format format, kj::Timer& timer,
-                                                  shutdown_signal& shutdown) {
-  if (!*source) return output.send(error_reply(source->error(), method.results));
+                                                  request::stream_format format, error_filter errors,
+                                                  kj::Timer& timer, shutdown_signal& shutdown) {
+  if (!*source) return output.send(error_reply(errors.apply(source->error()), method.results));
   const bool is_sse = format == request::stream_format::sse;
   auto writer = kj::heap<response_stream_writer>(
       output.start_stream(is_sse ? "text/event-stream" : "application/x-ndjson"), std::move(source), method,
-      format, timer, shutdown, std::move(memory));
+      format, errors, timer, shutdown, std::move(memory));
   auto written = kj::evalNow([&] {
                    return writer->run();
                  }).catch_([&active_writer = *writer](kj::Exception&& failure) -> kj::Promise<void> {
@@ -74,8 +74,9 @@ kj::Promise<void> response_stream_writer::respond(const responder& output, std::
     // Try to send the error to the client. If the original failure came from a write, this write fails too.
     // The connection is closed either way.
     return kj::evalNow([&] {
-             return active_writer.fail(error_reply(error{
-                 code::internal, "the stream failed at the gateway: " + wire::describe_exception(failure)}));
+             const error cause{code::internal,
+                               "the stream failed at the gateway: " + wire::describe_exception(failure)};
+             return active_writer.fail(error_reply(active_writer.errors_.apply(cause)));
            })
         .catch_([](kj::Exception&&) -> kj::Promise<void> {
           return KJ_EXCEPTION(DISCONNECTED, "the stream failed");
@@ -138,7 +139,7 @@ kj::Promise<void> response_stream_writer::write_next() {
       return written;
     }
   } catch (const call_failed& failure) {
-    return fail(error_reply(failure.error(), method_.results));
+    return fail(error_reply(errors_.apply(failure.error()), method_.results));
   }
   if (format_ == request::stream_format::sse) return write(format_event("end", "{}"));
   return kj::READY_NOW;
@@ -153,7 +154,7 @@ kj::Promise<void> response_stream_writer::write_encoded(std::size_t bytes,
   if (!memory_->try_resize_output(head_bytes_ + bytes)) return fail_for_memory();
   os::release_free_memory_before_copying(bytes);
   auto text = encode();
-  if (!text) return fail(error_reply(text.error()));
+  if (!text) return fail(error_reply(errors_.apply(text.error())));
   if (!memory_->try_resize_output(head_bytes_ + text->size())) return fail_for_memory();
   return yielder_.after(write(*std::move(text))).then([this] { return read_next(); });
 }

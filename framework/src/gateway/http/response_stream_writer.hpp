@@ -27,6 +27,7 @@
 #include <troupe/reflection/interface_view.hpp>
 #include <troupe/stream_response.hpp>
 
+#include "gateway/error_filter.hpp"
 #include "gateway/http/request.hpp"
 #include "gateway/http/responder.hpp"
 #include "gateway/loop_yielder.hpp"
@@ -45,16 +46,18 @@ class response_stream_writer {
   static kj::Promise<void> respond(const responder& output, std::shared_ptr<stream> source,
                                    std::shared_ptr<stream_memory> memory,
                                    const reflection::method_view& method, request::stream_format format,
-                                   kj::Timer& timer, shutdown_signal& shutdown);
+                                   error_filter errors, kj::Timer& timer, shutdown_signal& shutdown);
 
   /// `method` must outlive this object. REQUIRES: `source` was opened successfully.
   response_stream_writer(kj::Own<kj::AsyncOutputStream> output, std::shared_ptr<stream> source,
                          const reflection::method_view& method, request::stream_format format,
-                         kj::Timer& timer, shutdown_signal& shutdown, std::shared_ptr<stream_memory> memory)
+                         error_filter errors, kj::Timer& timer, shutdown_signal& shutdown,
+                         std::shared_ptr<stream_memory> memory)
       : output_(kj::mv(output)),
         source_(std::move(source)),
         method_(method),
         format_(format),
+        errors_(errors),
         timer_(timer),
         shutdown_(shutdown),
         memory_(std::move(memory)) {}
@@ -87,6 +90,7 @@ class response_stream_writer {
   std::shared_ptr<stream> source_;
   const reflection::method_view& method_;
   request::stream_format format_;
+  error_filter errors_;
   kj::Timer& timer_;
   loop_yielder yielder_{timer_};
   shutdown_signal& shutdown_;

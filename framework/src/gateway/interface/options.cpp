@@ -4,9 +4,14 @@
 #include <troupe/base/endpoint.hpp>
 #include <troupe/gateway/interface/options.hpp>
 
+#include "base/name_validation.hpp"
+
 namespace troupe::gateway {
 
 namespace {
+
+constexpr std::array error_details = {option_choice("minimal", error_detail::minimal),
+                                      option_choice("full", error_detail::full)};
 
 constexpr std::array all_options = {
     option_of<&options::listen>("listen", any_value(),
@@ -42,6 +47,20 @@ constexpr std::array all_options = {
     option_of<&options::cors_origins>(
         "cors_origins", any_value(),
         "The origins whose pages may call the gateway from a browser (CORS), such as https://shop.example."),
+    option_of<&options::expose>(
+        "expose", any_value(),
+        "The methods that clients may call through the gateway, such as shop.Cart.get or shop.Catalog.*. If "
+        "a method has the annotation $Troupe.expose, the annotation decides instead. Other methods are "
+        "hidden."),
+    option_of<&options::error_detail>(
+        "error_detail", one_of(error_details),
+        "How much errors reveal to clients: minimal shows the status code, the call ID and messages that a "
+        "handler wrote for its caller, and full adds node names, attempts and Troupe's own messages. "
+        "Operators always get full errors."),
+    option_of<&options::admin_principals>(
+        "admin_principals", any_value(),
+        "The principals that may use the admin API, the dashboard's data and /metrics on gateway.listen, "
+        "which name all nodes and services. * matches any characters, and alone also matches anonymous."),
     option_of<&options::max_connections>(
         "max_connections", between(1, 100'000),
         "The limit on open connections across the HTTP, RPC and metrics ports, capped at 3/4 of ulimit -n. "
@@ -86,6 +105,10 @@ option_list<options> options::list() { return {"gateway", all_options}; }
 
 result<void> options::validate() const {
   if (auto status = list().check(*this); !status) return status;
+  for (const auto& pattern : expose)
+    if (!is_method_pattern(pattern))
+      return option_error("gateway.expose", "'" + pattern + "'",
+                          "a list of SERVICE.METHOD or SERVICE.*, such as shop.Cart.*");
   if (!listen.empty() && certificate.empty() && !client_ca.empty())
     return option_error("gateway.certificate", "empty", "a PEM file, because gateway.client_ca is set");
   if (!listen.empty() && certificate.empty() && !certificate_key.empty())

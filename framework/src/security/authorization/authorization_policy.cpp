@@ -36,12 +36,6 @@ std::string_view role_name(std::string_view pattern) {
   return pattern.starts_with(role_prefix) ? pattern.substr(role_prefix.size()) : std::string_view();
 }
 
-bool is_name_pattern(std::string_view text) {
-  return !text.empty() && std::all_of(text.begin(), text.end(), [](char character) {
-    return character == '*' || is_name_character(character);
-  });
-}
-
 bool is_principal_pattern(std::string_view text) {
   if (text == principal_kind::anonymous) return true;
   const auto colon = text.find(':');
@@ -53,15 +47,6 @@ bool is_principal_pattern(std::string_view text) {
 
 bool is_node_pattern(std::string_view text) {
   return text.starts_with("node:") && is_principal_pattern(text);
-}
-
-/// Returns true if `text` can match "SERVICE.METHOD". Its last component must contain `*` or begin with a
-/// lower-case letter, which is how Cap'n Proto method names differ from interface names.
-bool is_method_pattern(std::string_view text) {
-  const auto last = text.substr(text.rfind('.') + 1);
-  return is_name_pattern(text) &&
-         (last.find('*') != std::string_view::npos ||
-          (last.size() < text.size() && !last.empty() && last[0] >= 'a' && last[0] <= 'z'));
 }
 
 /// Returns true if the rule pattern `subject` matches `method`, which has the form "SERVICE.METHOD". Admin

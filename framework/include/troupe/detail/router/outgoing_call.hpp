@@ -64,11 +64,6 @@ class outgoing_call final : public runtime::completed_call {
   std::string_view service;
   std::string_view method;
   [[no_unique_address]] method_id method_ids;
-
- private:
-  std::atomic<bool> finished_{false};  // declared here to use the padding of `method_ids`
-
- public:
   /// True if the target service is waiting for this call and should admit it anyway.
   bool is_reentrant = false;
   /// Set by the router, which may receive the cancellation before it receives the call.

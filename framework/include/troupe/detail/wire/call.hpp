@@ -158,6 +158,7 @@ struct failure {
   std::span<const std::byte> details{};  // The encoded typed error, not validated; see `details_of`.
   /// If positive, the caller's rate limit rejected the request, and admits the next one after this time.
   duration retry_after{0};
+  bool is_message_public = false;  // See `call_error::is_message_public`.
 };
 
 /// Returns a copy of the failure's typed error. The copy is empty if that is absent, malformed or too

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -12,6 +13,12 @@
 #include <troupe/base/time.hpp>
 
 namespace troupe::gateway {
+
+/// How much a gateway's errors reveal to its clients.
+enum class error_detail : std::uint8_t {
+  minimal,  // the status code, the call ID, and the message if a handler wrote it for its caller
+  full,     // also Troupe's own messages, and the node and outcome of each attempt
+};
 
 struct options {
   /// The ADDRESS:PORT for HTTP. Port 0 picks a free port. If empty, HTTP is disabled. A non-loopback address
@@ -40,6 +47,13 @@ struct options {
   std::vector<std::string> allowed_hosts;
   /// The origins, such as "https://shop.example", whose pages may call the gateway from a browser.
   std::vector<std::string> cors_origins;
+  /// Patterns for the methods to expose, such as "shop.Cart.*". They apply to the methods that have no
+  /// `$Troupe.expose` annotation. See framework/docs/guides/public-api.md.
+  std::vector<std::string> expose;
+  /// How much errors reveal to clients. Operators always get `full`.
+  gateway::error_detail error_detail = gateway::error_detail::minimal;
+  /// Patterns for the principals that may use /api and /metrics on the `listen` port.
+  std::vector<std::string> admin_principals = {"operator:*"};
   /// The limit on open connections across all ports. It is capped at 3/4 of the file descriptor limit.
   std::size_t max_connections = 1'000;
   /// The limit on calls and streams in flight at each port. One client IP address may use 90% of it.

@@ -1,0 +1,34 @@
+#include "gateway/exposed_service.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/glob.hpp"
+
+namespace troupe::gateway {
+
+exposed_service::exposed_service(std::shared_ptr<const reflection::interface_view> schema,
+                                 const std::vector<std::string>& patterns)
+    : schema_(std::move(schema)) {
+  for (const auto& method : schema_->methods()) {
+    const auto name = service() + "." + method.info.name;
+    const auto matches = [&name](const std::string& pattern) { return glob_matches(pattern, name); };
+    if (method.expose.value_or(std::any_of(patterns.begin(), patterns.end(), matches)))
+      methods_.push_back(method);
+  }
+}
+
+const reflection::method_view* exposed_service::find(std::string_view name) const {
+  for (const auto& method : methods_)
+    if (method.info.name == name) return &method;
+  return nullptr;
+}
+
+const reflection::method_view* exposed_service::find(std::uint64_t interface_id,
+                                                     std::uint16_t ordinal) const {
+  for (const auto& method : methods_)
+    if (method.info.interface_id == interface_id && method.info.ordinal == ordinal) return &method;
+  return nullptr;
+}
+
+}  // namespace troupe::gateway

@@ -1,0 +1,43 @@
+// The public API of a service: the methods that a gateway's clients may call.
+//
+// A method's `$Troupe.expose` annotation decides whether it is exposed. A method without the annotation is
+// exposed only if it matches a pattern in the option `gateway.expose`. Every protocol and route of the
+// gateway gets its schemas in this form, so none of them can call, list or suggest a hidden method.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <troupe/base/result.hpp>
+#include <troupe/reflection/interface_view.hpp>
+
+namespace troupe::gateway {
+
+/// Immutable, and therefore thread-safe.
+class exposed_service {
+ public:
+  /// `patterns` is the option `gateway.expose`. REQUIRES: `schema` is not null.
+  exposed_service(std::shared_ptr<const reflection::interface_view> schema,
+                  const std::vector<std::string>& patterns);
+
+  const std::string& service() const { return schema_->service(); }
+  /// Returns the exposed methods. If there are none, the whole service is hidden.
+  const std::vector<reflection::method_view>& methods() const { return methods_; }
+  /// Looks up an exposed method. Returns null if the method is hidden or does not exist.
+  const reflection::method_view* find(std::string_view name) const;
+  const reflection::method_view* find(std::uint64_t interface_id, std::uint16_t ordinal) const;
+  /// Returns the schema including the hidden methods. Use it only for the log, and never in a response.
+  const reflection::interface_view& full_schema() const { return *schema_; }
+
+ private:
+  std::shared_ptr<const reflection::interface_view> schema_;  // owns the types that `methods_` refers to
+  std::vector<reflection::method_view> methods_;
+};
+
+using service_ptr = std::shared_ptr<const exposed_service>;
+using service_result = result<service_ptr>;
+
+}  // namespace troupe::gateway

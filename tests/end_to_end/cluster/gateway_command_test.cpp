@@ -1,0 +1,26 @@
+// Tests the gateways that `troupe up` and `troupe gateway` start.
+#include <string>
+
+#include <doctest/doctest.h>
+
+#include <troupe/base/endpoint.hpp>
+
+#include "cli_fixture.hpp"
+#include "gateway/http.hpp"
+
+TEST_CASE("up exposes all methods and says so unless the cluster file sets gateway.expose") {
+  for (const bool is_restricted : {false, true}) {
+    CAPTURE(is_restricted);
+    const cli_fixture cli;
+    cli.directory().write("cluster.toml",
+                          std::string(is_restricted ? "[gateway]\nexpose = []\n" : "") +
+                              "[cluster]\nname = 'door'\n[[node]]\nname = 'greeter'\nrun = 'hello_greeter'");
+    CHECK(contains(cli.run_ok("up .").out, "exposes all methods") != is_restricted);
+    const auto url = cli.run_ok("ps -o json").as_json().at("http").get<std::string>();
+    const auto gateway = troupe::parse_endpoint(url.substr(std::string("http://").size())).value();
+    CHECK(http::post(gateway, "/hello.Greeter/greet", "{}").status == (is_restricted ? 404 : 200));
+    CHECK(contains(cli.run_ok("logs gateway-1").out, "add 'hello.Greeter.*' to gateway.expose") ==
+          is_restricted);
+    CHECK(http::get(gateway, "/api/members").status == 200);
+  }
+}
