@@ -193,6 +193,13 @@ TEST_CASE_FIXTURE(gateway_fixture,
   CHECK(!is_origin_allowed("https://evil.example"));
 }
 
+TEST_CASE_FIXTURE(gateway_fixture, "a page of an allowed origin may send Last-Event-ID to resume a stream") {
+  const auto preflight = http::send_raw(
+      *server.gateway_address(),
+      "OPTIONS /lab.Bench/echo HTTP/1.1\r\nHost: localhost\r\nOrigin: https://shop.example\r\n\r\n");
+  CHECK(preflight.head.find("Last-Event-ID") != std::string::npos);
+}
+
 TEST_CASE_FIXTURE(gateway_fixture,
                   "the gateway reports node liveness and the readiness of the node and of each service") {
   const auto& address = *server.gateway_address();

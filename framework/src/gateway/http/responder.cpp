@@ -71,11 +71,11 @@ kj::Promise<void> responder::send(reply content) const {
 kj::Promise<void> responder::send_preflight() const {
   auto headers = cors_headers();
   headers.set(names_.allow_methods, "GET, POST");
-  // Allow the headers that Connect clients send. The Troupe-Meta-* headers are left out, because they are
-  // meant for non-browser clients, which CORS does not restrict.
-  headers.set(
-      names_.allow_headers,
-      "Authorization, Content-Type, Connect-Protocol-Version, Connect-Timeout-Ms, traceparent, tracestate");
+  // Allow the headers that Connect clients and resuming event streams send. The Troupe-Meta-* headers are
+  // left out, because they are meant for non-browser clients, which CORS does not restrict.
+  headers.set(names_.allow_headers,
+              "Authorization, Content-Type, Connect-Protocol-Version, Connect-Timeout-Ms, Last-Event-ID, "
+              "traceparent, tracestate");
   headers.set(names_.max_age, "7200");
   response_.send(204, reason_phrase(204), headers, std::uint64_t{0});
   return kj::READY_NOW;
