@@ -185,3 +185,17 @@ TEST_CASE("chaos validates a plan first and checks its expectations and always r
       "no node 'nobody'"));
   CHECK(cli.state_of("greeter-1") == "running");
 }
+
+TEST_CASE("chaos passes --served-by on to its steps") {
+  const cli_fixture cli;
+  cli.directory().write("cluster.toml",
+                        "[cluster]\nname = 'trust'\ncertificates = true\n"
+                        "[[node]]\nname = 'greeter'\nrun = 'hello_greeter'\nreplicas = 2\n");
+  cli.run_ok("up --no-gateway .");
+  cli.directory().write("plan.toml",
+                        "step = [{run = 'call hello.Greeter.greet --node greeter-2', wait_after = '100ms'}]\n"
+                        "[[call]]\nmethod = 'hello.Greeter.greet'");
+  cli.run_ok("chaos plan.toml");
+  CHECK(contains(cli.run("chaos plan.toml --served-by 'hello.Greeter: node:greeter-1'").err,
+                 "call hello.Greeter.greet --node greeter-2: "));
+}

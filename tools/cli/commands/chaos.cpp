@@ -42,6 +42,7 @@ result<void> run_step(const common_options& common, const chaos_step& step,
                                       {"--certificate-key=", common.certificate_key},
                                       {"--certificate-authority=", common.certificate_authority}})
     if (!value.empty()) args.insert(args.begin(), option + value);
+  for (const auto& rule : common.served_by) args.insert(args.begin(), "--served-by=" + rule);
   const auto deadline = runtime::now() + step.timeout;
   const auto status = run_subprocess(std::filesystem::read_symlink("/proc/self/exe"), args, [&] {
     return interrupt_guard.should_continue() && runtime::now() < deadline;
