@@ -8,7 +8,7 @@
 #include "cli_fixture.hpp"
 #include "gateway/http.hpp"
 
-TEST_CASE("up exposes all methods and says so unless the cluster file sets gateway.expose") {
+TEST_CASE("up exposes all methods and prints a notice unless the cluster file sets gateway.expose") {
   for (const bool is_restricted : {false, true}) {
     CAPTURE(is_restricted);
     const cli_fixture cli;
@@ -23,4 +23,18 @@ TEST_CASE("up exposes all methods and says so unless the cluster file sets gatew
           is_restricted);
     CHECK(http::get(gateway, "/api/members").status == 200);
   }
+}
+
+TEST_CASE("gateway joins the cluster at --address wherever that flag is written") {
+  const cli_fixture cli, elsewhere;
+  const auto up = cli.run_ok("up --no-gateway -o json " + cli.hello_path()).as_json();
+  const auto flags = " --cluster hello --address " + up.at("nodes").at(0).at("address").get<std::string>() +
+                     " --keyring " + (cli.directory().path() / ".troupe/hello/keys/greeter-1").string();
+  for (const auto& command : {flags + " gateway --name before", "gateway --name after" + flags}) {
+    const auto gateway = elsewhere.run(command + " --gateway.listen 127.0.0.1:0", "timeout -s INT 2");
+    CHECK_MESSAGE(contains(gateway.out, "http://127.0.0.1:"), gateway.err);
+  }
+  const auto members = cli.run_ok("logs greeter-1").out;
+  CHECK(contains(members, "before"));
+  CHECK(contains(members, "after"));
 }
