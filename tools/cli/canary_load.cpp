@@ -55,7 +55,9 @@ result<troupe::call<capnp::AnyPointer>> canary_load::make_call(prepared_call& pr
   random_source random(number);
   auto params = prepared.params.draw(random);
   if (!params) return params.error();
-  return cluster_.observer().dynamic_client().start(*prepared.method, *params);
+  auto pending = cluster_.observer().dynamic_client().start(*prepared.method, *params);
+  for (const auto& [key, value] : metadata_) (void)std::move(pending).metadata(key, value);
+  return pending;
 }
 
 load::summary stop_and_summarize(load::steady_load& canary) {

@@ -5,6 +5,7 @@
 #include <memory>
 #include <mutex>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "connection.hpp"
@@ -15,8 +16,9 @@ namespace troupe::command {
 
 class canary_load {
  public:
-  /// `cluster` must outlive this object.
-  explicit canary_load(connection& cluster) : cluster_(cluster) {}
+  /// `cluster` must outlive this object. Every call carries `metadata`; of two equal keys, the later wins.
+  canary_load(connection& cluster, router::metadata metadata)
+      : cluster_(cluster), metadata_(std::move(metadata)) {}
 
   /// Adds a method for the load to call. `params` is JSON or @FILE; each call replaces any {LOW..HIGH} in the
   /// JSON with a random number. Throws `command_error` if the method does not exist, is a streaming method,
@@ -39,6 +41,7 @@ class canary_load {
   result<troupe::call<capnp::AnyPointer>> make_call(prepared_call& prepared, std::uint64_t number);
 
   connection& cluster_;
+  router::metadata metadata_;
   /// Keeps alive the `method_view` objects that `calls_` points to.
   std::vector<reflection::interface_view> interfaces_;
   std::vector<prepared_call> calls_;

@@ -65,6 +65,12 @@ chaos_plan parse_chaos_plan(simulator::section& root) {
     entry.read_string("params", params);
     if (method.empty()) entry.report_error("[[call]] requires a method, such as \"shop.Cart.get\"");
   });
+  root.subtable("metadata")
+      .read_settings(plan.metadata,
+                     [](const std::string& key, std::string value, router::metadata& metadata) {
+                       metadata.emplace_back(key, std::move(value));
+                       return result<void>();
+                     });
   root.for_each_table("step", [&](simulator::section& entry) {
     std::string line;
     entry.read_string("run", line);

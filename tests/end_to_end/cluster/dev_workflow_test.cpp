@@ -199,3 +199,28 @@ TEST_CASE("chaos passes --served-by on to its steps") {
   CHECK(contains(cli.run("chaos plan.toml --served-by 'hello.Greeter: node:greeter-1'").err,
                  "call hello.Greeter.greet --node greeter-2: "));
 }
+
+TEST_CASE("chaos and dev send metadata with their calls") {
+  const cli_fixture cli;
+  // The scripted server fails a call if its metadata entry "method" is not empty and names another method.
+  std::filesystem::create_directory(cli.directory().path() / "served");
+  std::filesystem::copy_file(cli.hello_path() + "/hello.capnp", cli.directory().path() / "served/hello");
+  const std::string script = "exec \"$TROUPE_BIN_DIR/troupe_scripted_server\" served \"$@\"\n";
+  cli.directory().write_script("program.in", script);
+  cli.directory().write("cluster.toml", "[[node]]\nname = 'own'\nrun = 'program'\nreplicas = 2\n");
+  const running_dev dev(cli,
+                        "--no-gateway --build 'cp -u program.in program' --call hello.Greeter.greet {} "
+                        "--metadata method=other");
+  dev.wait_for_event("started");
+
+  const std::string plan = "step = [{wait_after = '100ms'}]\n[[call]]\nmethod = 'hello.Greeter.greet'\n";
+  cli.directory().write("plain.plan", plan);
+  cli.directory().write("metadata.plan", plan + "[metadata]\nmethod = 'other'");
+  cli.run_ok("chaos plain.plan");
+  CHECK(contains(cli.run("chaos plain.plan --metadata method=other").err, "differ from the script"));
+  CHECK(contains(cli.run("chaos metadata.plan").err, "differ from the script"));
+  cli.run_ok("chaos metadata.plan --metadata method=");
+
+  cli.directory().write_script("program.in", script);
+  CHECK(contains(dev.wait_for_event("restarted").at("message"), "differ from the script"));
+}

@@ -12,6 +12,7 @@
 #include "../canary_load.hpp"
 #include "../chaos_plan.hpp"
 #include "../output.hpp"
+#include "../parameters.hpp"
 #include "../subprocess.hpp"
 #include "runtime/clock.hpp"
 #include "until_interrupted.hpp"
@@ -21,6 +22,11 @@ namespace troupe::command {
 namespace {
 
 using json = nlohmann::ordered_json;
+
+struct chaos_options {
+  std::string path;
+  router::metadata metadata;
+};
 
 struct chaos_run {
   std::vector<std::unique_ptr<load::steady_load>> loads;  // One load generator per started step.
@@ -125,10 +131,11 @@ void evaluate_experiment(const common_options& common, const chaos_plan& plan, c
   if (!violations.empty()) throw command_error(exit_failed, join_strings(violations, "\n"));
 }
 
-void run_chaos(const common_options& common, const std::string& path) {
-  const auto plan = read_chaos_plan(path);
+void run_chaos(const common_options& common, const chaos_options& options) {
+  auto plan = read_chaos_plan(options.path);
+  plan.metadata.insert(plan.metadata.end(), options.metadata.begin(), options.metadata.end());
   connection cluster(common);
-  canary_load canary(cluster);
+  canary_load canary(cluster, plan.metadata);
   for (const auto& [method, params] : plan.calls) canary.add_method(method, params);
   evaluate_experiment(common, plan, run_plan(common, plan, canary));
 }
@@ -136,13 +143,15 @@ void run_chaos(const common_options& common, const std::string& path) {
 }  // namespace
 
 void add_chaos_command(command_line& cli) {
-  const auto path = std::make_shared<std::string>();
-  cli.add_command("chaos", "Run a fault injection plan under load and check errors and latency",
-                  R"(  troupe chaos plan.toml
+  const auto options = std::make_shared<chaos_options>();
+  auto* command =
+      cli.add_command("chaos", "Run a fault injection plan under load and check errors and latency",
+                      R"(  troupe chaos plan.toml
 
 Example plan:
   rate = 100                       # calls per second
   finally = ["resume cart-2"]      # cleanup commands, run even if a step fails
+  metadata = {tenant = "acme"}     # sent with every call
   [[call]]
   method = "shop.Cart.get"
   params = '{"user": "user{1..100}"}'
@@ -153,9 +162,9 @@ Example plan:
   errors = 0                       # maximum number of failed calls in the whole run
   p99 = "250ms"                    # maximum p99 latency in each step
 )",
-                  [&common = cli.common, path] { run_chaos(common, *path); })
-      ->add_option("PLAN", *path, "path to the plan, in TOML")
-      ->required();
+                      [&common = cli.common, options] { run_chaos(common, *options); });
+  command->add_option("PLAN", options->path, "path to the plan, in TOML")->required();
+  add_metadata_option(command, options->metadata);
 }
 
 }  // namespace troupe::command

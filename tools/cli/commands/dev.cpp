@@ -16,6 +16,7 @@
 #include "../canary_load.hpp"
 #include "../local_clusters.hpp"
 #include "../output.hpp"
+#include "../parameters.hpp"
 #include "../subprocess.hpp"
 #include "runtime/clock.hpp"
 #include "until_interrupted.hpp"
@@ -51,6 +52,7 @@ struct dev_options {
   std::string directory = ".";
   std::string build_script = default_build_script;
   std::vector<std::pair<std::string, std::string>> calls;  // Pairs of method name and JSON parameters.
+  router::metadata metadata;
   start_options start;
 };
 
@@ -166,7 +168,7 @@ class dev_loop {
     std::optional<connection> client;
     std::optional<canary_load> canary;
     try {
-      canary.emplace(client.emplace(common_options{.cluster = cluster_->name()}));
+      canary.emplace(client.emplace(common_options{.cluster = cluster_->name()}), options_.metadata);
       for (const auto& [method, params] : options_.calls) canary->add_method(method, params);
       if (options_.calls.empty()) canary->add_read_only_methods();
     } catch (const command_error& failure) {
@@ -259,6 +261,7 @@ void add_dev_command(command_line& cli) {
                    "with no parameters)")
       ->type_name("SERVICE.METHOD JSON")
       ->allow_extra_args(false);
+  add_metadata_option(command, options->metadata);
   add_start_options(command, options->start);
 }
 

@@ -109,6 +109,20 @@ function showAttemptsLink(errorBody) {
   if (callId) link.href = `#calls/${encodeURIComponent(callId)}`;
 }
 
+/// Returns the headers for the call. Throws if the metadata or the token cannot be sent as a header.
+function callHeaders() {
+  const headers = new Headers({"Content-Type": "application/json", ...authHeaders()});
+  const token = byId("form-token").value.trim();
+  if (token) headers.set("Authorization", `Bearer ${token}`);
+  for (const line of byId("form-metadata").value.split("\n")) {
+    if (!line.trim()) continue;
+    const [, key, value] = line.match(/^\s*([\w.-]+)\s*=(.*)$/) ?? [];
+    if (!key) throw new Error(`the metadata line "${line}" is not of the form KEY=VALUE`);
+    headers.set(`Troupe-Meta-${key}`, value);
+  }
+  return headers;
+}
+
 async function sendCall() {
   activeCall?.abort();
   const controller = (activeCall = new AbortController());
@@ -122,7 +136,7 @@ async function sendCall() {
   try {
     const response = await fetch(selectedPath(), {
       method: "POST",
-      headers: {"Content-Type": "application/json", ...authHeaders()},
+      headers: callHeaders(),
       body: paramsInput.value,
       signal: controller.signal,
     });
