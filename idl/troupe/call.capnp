@@ -65,6 +65,10 @@ enum Feature {
   impersonation @5;
   # Enables `Request.onBehalfOf`. A gateway's calls are never sent without this feature, because the server would
   # authorize the gateway instead of the gateway's caller.
+
+  endUsers @6;
+  # Enables `Request.user`. A call with an end user is never sent without this feature, because the server would drop
+  # the user.
 }
 
 struct Frame {
@@ -188,15 +192,28 @@ struct Request {
   # A hash of the caller and the method of the chain's outermost call. It lets a server shed a surge from one origin
   # without affecting other origins. The outermost call sends 0, and its server computes the hash.
   onBehalfOf @19 :Text;
-  # The principal that a gateway has authenticated: "client:NAME", "operator:NAME" or "anonymous". The server checks
-  # that the sender may impersonate this principal, and then authorizes the call as that principal. It is empty if the
-  # sender calls on its own behalf.
+  # The principal that a gateway has authenticated: "client:NAME", "operator:NAME", "anonymous", or "user:SUBJECT" with
+  # the subject of `user`. The server checks that the sender may impersonate this principal, and then authorizes the
+  # call as that principal. It is empty if the sender calls on its own behalf.
   sheddingPriority @20 :UInt8;
   # The load-shedding priority, 1 to 255, that was assigned to a call from outside the cluster. If it is 0, the server
   # derives the priority from the trace id.
   #
   # If the sender has a client or operator certificate, the server ignores this field, `chain`, `chainAgeMicros`,
   # `admitCycle` and `originHash`, and caps `criticality` at the value that the method declares.
+  user @21 :EndUser;
+  # The end user of the whole call chain, if any. The server denies the request unless the sender may impersonate
+  # "user:SUBJECT", which a sender with a client or operator certificate never may.
+}
+
+struct EndUser {
+  # At most 16 KiB, counting all text plus 32 bytes for each entry of `claims`.
+
+  subject @0 :Text;
+  # 1 to 255 bytes, without control characters.
+  issuer @1 :Text;
+  claims @2 :List(Entry);
+  # A claim that is a list has one entry for each of its values.
 }
 
 struct Trace {

@@ -180,6 +180,14 @@ class [[nodiscard("a call is not sent until you use wait(), then() or co_await")
     return std::move(*this);
   }
 
+  /// Makes the call for `user`, which the handler reads with `context::user`. It replaces the user inherited
+  /// from a handler's context. The call fails with INVALID_ARGUMENT if `user` is invalid, and with
+  /// PERMISSION_DENIED if this node has a certificate and no `impersonate` rule of the replica allows it.
+  call&& as_user(const end_user& user)&& {
+    unsent().set_user(user);
+    return std::move(*this);
+  }
+
   /// Makes the call part of a trace that started outside Troupe. See `trace_context::parse`.
   call&& parent_trace(const trace_context& parent)&& {
     unsent().trace = parent;

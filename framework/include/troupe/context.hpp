@@ -20,6 +20,7 @@
 #include <capnp/any.h>
 
 #include <troupe/application_error.hpp>
+#include <troupe/base/end_user.hpp>
 #include <troupe/base/principal.hpp>
 #include <troupe/base/time.hpp>
 #include <troupe/detail/api/activation_context.hpp>
@@ -43,6 +44,8 @@ using rpc::trace_context;
 struct background_state;
 class cancellation_scope;
 class handler_host;
+template <class Interface>
+class client;
 
 namespace server {
 class incoming_request;
@@ -91,13 +94,16 @@ class context {
   /// it.
   std::string call_id() const;
   /// Returns the caller's name, for logging. A node appears as its name, such as "shop-1". A client with a
-  /// certificate, or a caller behind a gateway, appears as "client:web", "operator:ann" or "anonymous". For
-  /// access decisions, use `peer_identity`, which is authenticated.
+  /// certificate, or a caller behind a gateway, appears as "client:web", "user:ann" or "anonymous". For
+  /// access decisions, use `user` or `peer_identity`, which are authenticated.
   const std::string& caller() const;
   /// Returns the authenticated identity of the caller, or null if the caller is a node or client without a
   /// certificate. For a call through a gateway, returns the identity of the gateway's client, which may be
   /// "anonymous".
   const principal* peer_identity() const;
+  /// Returns the end user of the whole call chain, or null if there is none. Calls made with this
+  /// context inherit the user. Only gateways and trusted nodes can set it, so use it for access decisions.
+  const end_user* user() const;
   /// Returns the name of the gateway node that forwarded this call, or an empty string for a direct call.
   const std::string& forwarded_by() const;
   /// Returns the principal that started the call chain, such as "spiffe://shop/client/ann" or "anonymous", or
@@ -112,8 +118,15 @@ class context {
   /// Returns the time since the first call in `call_chain` started. A service that is not congested uses this
   /// age to order its queue, oldest first.
   duration chain_age() const;
-  /// Returns the metadata value for `key`, or an empty string if there is none.
+  /// Returns the metadata value for `key`, or an empty string if there is none. Calls made with this context
+  /// inherit the keys that the option `inherited_metadata` lists.
   std::string_view metadata(std::string_view key) const;
+
+  /// Returns a stub for the service that `Interface` declares, like `node::client`.
+  template <class Interface>
+  troupe::client<Interface> client() const {
+    return troupe::client<Interface>(channel_);
+  }
 
   /// Returns a logger that tags each line with this call's id. To find the lines, use `troupe logs --call` or
   /// `troupe trace`.

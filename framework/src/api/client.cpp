@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <stdexcept>
 #include <string>
 
@@ -69,6 +70,15 @@ void extend_call_chain(router::outgoing_call& outgoing, const server::incoming_r
     reject("call cycle rejected because the method declares $Troupe.onCallCycle(reject)");
 }
 
+/// Copies the metadata with the given `keys` from the request of `ctx`, unless the stub has set the same key.
+void inherit_metadata(router::metadata& entries, const context& ctx, const std::vector<std::string>& keys) {
+  for (const auto& key : keys)
+    if (const auto value = ctx.metadata(key);
+        !value.empty() &&
+        std::ranges::none_of(entries, [&](const auto& entry) { return entry.first == key; }))
+      entries.emplace_back(key, value);
+}
+
 }  // namespace
 
 void client_base::prepare(const router::call_ptr& call, const interface_descriptor& interface,
@@ -91,6 +101,8 @@ void client_base::prepare(const router::call_ptr& call, const interface_descript
       router::set_metadata(outgoing.metadata, rpc::trace_state_key, std::string(trace_state));
     if (internal::context_access::has_request(*ctx))
       extend_call_chain(outgoing, internal::context_access::request(*ctx));
+    inherit_metadata(outgoing.metadata, *ctx, channel_->inherited_metadata);
+    if (const auto* const user = ctx->user()) outgoing.envelope().set_user(*user);
     if (const auto origin = ctx->origin_identity(); !origin.empty())
       outgoing.envelope().set_origin_identity(origin);
     if (outgoing.traits.idempotency == rpc::idempotency::read_only)

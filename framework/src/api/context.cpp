@@ -85,6 +85,8 @@ const std::string& context::caller() const { return request_ ? request_->caller_
 
 const principal* context::peer_identity() const { return request_ ? request_->peer_identity() : nullptr; }
 
+const end_user* context::user() const { return request_ ? request_->user() : nullptr; }
+
 const std::string& context::forwarded_by() const {
   return request_ ? request_->forwarded_by() : empty_string();
 }

@@ -19,7 +19,8 @@ std::string_view take_segment(std::string_view& rest) {
 }  // namespace
 
 std::string to_string(const principal& identity) {
-  if (identity.kind == principal_kind::anonymous) return identity.kind;
+  if (identity.kind == principal_kind::anonymous || identity.kind == principal_kind::user)
+    return short_name(identity);
   return std::string(scheme) + identity.cluster + "/" + identity.kind + "/" + identity.name;
 }
 

@@ -106,8 +106,8 @@ constexpr std::array node_option_table = {
         "client:bob'."),
     option_of<&node_options::trust, &trust_options::impersonate>(
         "impersonate", any_value(),
-        "Which gateways may call this node on behalf of which principals, as in 'node:gateway-*: client:*'. "
-        "Requires a certificate."),
+        "Which nodes may call this node on behalf of which principals, as in 'node:gateway-*: client:*' or "
+        "'node:front-*: user:*'. Requires a certificate."),
     option_of<&node_options::trust, &trust_options::served_by>(
         "served_by", any_value(),
         "Which nodes may serve a service, as in 'shop.Payment: node:payment-*'. This node sends no calls for "
@@ -124,6 +124,10 @@ constexpr std::array node_option_table = {
         "role", one_of(roles),
         "Whether this node is a cluster member or an observer. An observer can call services, but hosts none "
         "and takes no part in failure detection. Use it for short-lived clients."),
+    option_of<&node_options::inherited_metadata>(
+        "inherited_metadata", any_value(),
+        "The metadata keys that a handler's outgoing calls inherit from its request, such as a tenant. "
+        "Metadata that is set on the stub or on the call takes precedence."),
     option_of<&node_options::pool_threads>(
         "pool_threads", between(1, 256),
         "The number of threads shared by the services whose hosting.runs_on is 'pool'."),

@@ -36,6 +36,15 @@ std::string_view intended_subject(const std::string& subject, const std::vector<
   return nearest_name(subject, {candidates.begin(), candidates.end()});
 }
 
+/// Returns the end user that "user:SUBJECT" or "claim:NAME=VALUE" describes, or nullopt for other principals.
+std::optional<end_user> described_user(std::string_view text) {
+  const auto [cluster, kind, name] = principal_from_short_name("", text);
+  if (kind == principal_kind::user) return end_user(name);
+  const auto equals = name.find('=');
+  if (kind != "claim" || equals == std::string::npos) return std::nullopt;
+  return end_user("").add_claim(name.substr(0, equals), name.substr(equals + 1));
+}
+
 }  // namespace
 
 node_authorization::node_authorization(const trust_options& trust, std::optional<principal> certified,
@@ -60,7 +69,8 @@ result<security::authorizer> node_authorization::authorizer_for(const std::strin
     // Ignore the built-in annotations of troupe.Admin when deciding whether to warn. Every node hosts that
     // service, so otherwise every node without a certificate would warn that its rules are not enforced.
     const auto annotations = service == security::admin_service_name ? std::string_view() : method.allow;
-    has_rules |= policy_->policy_for(service + "." + std::string(method.name), annotations).is_restricted();
+    const auto policy = policy_->policy_for(service + "." + std::string(method.name), annotations);
+    has_rules |= policy.is_restricted() && policy.allows(security::uncertified_caller);
     for (auto& role : policy_->undefined_roles(annotations)) undefined_roles.insert(std::move(role));
   }
   if (has_rules && admits_uncertified_peers_)
@@ -97,11 +107,19 @@ void node_authorization::warn_about_misspelled_rules(
 
 access_explanation node_authorization::explain(std::string_view principal, const std::string& service,
                                                const method_descriptor& method) const {
-  if (!certified_ && principal.starts_with("node:"))
-    return {true, "rules do not apply to nodes in a cluster without certificates"};
   const auto policy = policy_->policy_for(service + "." + std::string(method.name), method.allow);
+  if (const auto user = described_user(principal)) {
+    if (service == security::admin_service_name) return {false, std::string(security::no_admin_for_users)};
+    return {policy.allows(principal, &*user), policy.explain(principal, &*user)};
+  }
+  const bool allows_uncertified = policy.allows(security::uncertified_caller);
+  if (!certified_ && principal.starts_with("node:"))
+    return {allows_uncertified, allows_uncertified
+                                    ? "rules do not apply to nodes in a cluster without certificates"
+                                    : policy.explain(security::uncertified_caller)};
   access_explanation result{policy.allows(principal), policy.explain(principal)};
-  if (!result.allowed && admits_uncertified_peers_ && principal != principal_kind::anonymous)
+  if (!result.allowed && admits_uncertified_peers_ && allows_uncertified &&
+      principal != principal_kind::anonymous)
     result.reason += "; but this node does not apply rules to callers that connect without a certificate";
   return result;
 }

@@ -178,6 +178,7 @@ node_impl::node_impl(node_options config) : managed_node(std::move(config)), sta
   handler_log_ = clone_with_sink(call_logs, *shared->log);
   telemetry = make_telemetry(options, *shared);
   port = std::make_shared<router::channel_impl>();
+  port->inherited_metadata = options.inherited_metadata;
   spawn_actors(std::move(*sockets), std::move(*keys));
   task_runner_ = runtime::spawn_pinned<task_runner>(
       runtime_->system(), runtime_->has_threads() ? nullptr : runtime_->loop_unit(),

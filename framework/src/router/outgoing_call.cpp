@@ -27,6 +27,13 @@ void outgoing_call::init(const wire::method_address& address, std::string_view m
   envelope_.begin(address);
 }
 
+void outgoing_call::set_user(const end_user& user) {
+  if (const auto valid = user.validate())
+    envelope_.set_user(user);
+  else if (!failure())
+    fail(make_error(valid.error().code, valid.error().message));
+}
+
 namespace {
 
 bool is_default_value(capnp::AnyPointer::Reader pointer_reader) {

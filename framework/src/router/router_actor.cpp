@@ -227,6 +227,9 @@ void router_actor::perform(router::send_attempt command, time_point now) {
     return core_.on_send_failed(
         command.attempt, "the node's version cannot authorize calls forwarded by a gateway; upgrade the node",
         now, actions_);
+  if (!target->features.has(wire::feature::end_users) && call.envelope().has_user())
+    return core_.on_send_failed(
+        command.attempt, "the node's version does not support end users; upgrade the node", now, actions_);
   stamp_request(call, command, target->features, now);
   auto& message = call.envelope().message();
   const auto words = wire::message_words(message);

@@ -17,6 +17,7 @@
 
 #include <capnp/message.h>
 
+#include <troupe/base/end_user.hpp>
 #include <troupe/base/ids.hpp>
 #include <troupe/base/principal.hpp>
 #include <troupe/base/result.hpp>
@@ -58,6 +59,7 @@ struct sender {
   security::peer peer;                            // The process at the other end of the connection.
   std::string forwarded_by;                       // The gateway's name, or empty for a direct call.
   std::shared_ptr<peer_budget> budget = nullptr;  // Null for callers in this process.
+  std::optional<end_user> user = {};  // The end user, once the sender has been authorized to name one.
 };
 
 /// The dispatcher's bookkeeping for one request. Accessed only on the event loop.
@@ -119,6 +121,8 @@ class incoming_request final : public runtime::queued_request, public wire::pool
   rpc::assigned_priority shedding_priority() const { return head_.shedding_priority; }
   /// The principal on whose behalf the sender claims to call. Empty if the sender calls for itself.
   std::string_view on_behalf_of() const { return head_.on_behalf_of; }
+  /// Returns true if the sender claims to call for an end user.
+  bool claims_user() const { return head_.has_user; }
   /// Returns the key by which fair queuing groups requests. It is a hash of the top-level caller and the
   /// method that it invoked, and nested calls inherit it. REQUIRES: `set_sender` has been called.
   admission::flow_id flow() const;
@@ -131,13 +135,14 @@ class incoming_request final : public runtime::queued_request, public wire::pool
             .redirect_threshold = head_.attempt.redirect_threshold,
             .bytes = bytes()};
   }
-  /// The next four accessors describe the caller. REQUIRES: `set_sender` has been called.
+  /// The next five accessors describe the caller. REQUIRES: `set_sender` has been called.
   const identity& caller() const { return sender_->id; }
   const std::string& caller_name() const { return sender_->name; }
   const principal* peer_identity() const {
     return sender_->peer_identity ? &*sender_->peer_identity : nullptr;
   }
   const std::string& forwarded_by() const { return sender_->forwarded_by; }
+  const end_user* user() const { return sender_->user ? &*sender_->user : nullptr; }
   /// The caller's memory budget. Null for callers in this process.
   const std::shared_ptr<peer_budget>& budget() const { return memory_.budget; }
   /// Returns true once the caller has cancelled the request or its connection has closed. Thread-safe.

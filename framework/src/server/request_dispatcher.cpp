@@ -7,6 +7,7 @@
 
 #include "rpc/call_chain.hpp"
 #include "runtime/clock.hpp"
+#include "server/delegation.hpp"
 #include "wire/control_frame_builder.hpp"
 
 namespace troupe::server {
@@ -145,19 +146,15 @@ bool request_dispatcher::authorize(incoming_request& request, const sender& call
     return false;
   }
   request.set_method_number(authorizer.number_of(*method));
-  if (const auto allowed = authorizer.authorize(*method, caller.peer, request.on_behalf_of()); !allowed) {
+  const auto allowed = request.claims_user() || !request.on_behalf_of().empty()
+                           ? authorize_delegated(request, caller, authorizer, *method, shared_.cluster)
+                           : authorizer.authorize(*method, caller.peer, {});
+  if (!allowed) {
     log_denial_("denied a request from " + caller.name + ": " + allowed.error().message);
     // A denial is final. Reporting it as executed keeps the caller from retrying on a more lenient replica.
     request.fail(allowed.error().code, allowed.error().message, incoming_request::executed::yes);
     return false;
   }
-  if (const auto principal = request.on_behalf_of(); !principal.empty())
-    request.set_sender(std::make_shared<const sender>(
-        sender{.id = caller.id,
-               .name = std::string(principal),
-               .peer_identity = principal_from_short_name(shared_.cluster, principal),
-               .peer = caller.peer,
-               .forwarded_by = caller.name}));
   if (caller.peer_identity && caller.peer_identity->kind != principal_kind::node)
     request.reset_priority(method->criticality, rpc::assigned_priority::draw(mix(shared_.self.epoch().value ^
                                                                                  mix(++priorities_drawn_))));

@@ -23,6 +23,27 @@ std::uint32_t credit_or_default(std::uint32_t wire_credit) {
   return wire_credit != 0 ? wire_credit : streaming::stream_window::default_initial_size;
 }
 
+void fill_entries(capnp::List<idl::Entry>::Builder list,
+                  std::span<const std::pair<std::string, std::string>> entries) {
+  for (capnp::uint i = 0; i < list.size(); ++i) {
+    fill(list[i].initKey(size_of(entries[i].first)), entries[i].first);
+    fill(list[i].initValue(size_of(entries[i].second)), entries[i].second);
+  }
+}
+
+/// Stops copying once the user is too large to be valid, so that a huge field costs little.
+end_user read(idl::EndUser::Reader reader) {
+  const auto copy = [](capnp::Text::Reader text) {
+    return std::string(view_of(text).substr(0, end_user::max_bytes + 1));
+  };
+  end_user user(copy(reader.getSubject()), copy(reader.getIssuer()));
+  for (const auto entry : reader.getClaims()) {
+    if (user.bytes() > end_user::max_bytes) break;
+    user.add_claim(copy(entry.getKey()), copy(entry.getValue()));
+  }
+  return user;
+}
+
 rpc::trace_context read(idl::Trace::Reader reader) {
   return {reader.getHigh(), reader.getLow(), reader.getSpan(), reader.getFlags()};
 }
@@ -43,6 +64,7 @@ request_head read(idl::Request::Reader reader) {
           .chain = view_of(reader.getChain()),
           .origin_hash = reader.getOriginHash(),
           .shedding_priority = {reader.getSheddingPriority()},
+          .has_user = reader.hasUser(),
           .on_behalf_of = reader.hasOnBehalfOf() ? view_of(reader.getOnBehalfOf()) : std::string_view(),
           .trace = read(reader.getTrace()),
           .params = reader.getParams()};
@@ -85,11 +107,14 @@ void request_envelope::begin_copy(const request_envelope& other) {
 }
 
 void request_envelope::set_metadata(std::span<const std::pair<std::string, std::string>> entries) {
-  auto list = request_.initMetadata(static_cast<capnp::uint>(entries.size()));
-  for (capnp::uint i = 0; i < list.size(); ++i) {
-    fill(list[i].initKey(size_of(entries[i].first)), entries[i].first);
-    fill(list[i].initValue(size_of(entries[i].second)), entries[i].second);
-  }
+  fill_entries(request_.initMetadata(static_cast<capnp::uint>(entries.size())), entries);
+}
+
+void request_envelope::set_user(const end_user& user) {
+  auto builder = request_.initUser();
+  fill(builder.initSubject(size_of(user.subject())), user.subject());
+  fill(builder.initIssuer(size_of(user.issuer())), user.issuer());
+  fill_entries(builder.initClaims(static_cast<capnp::uint>(user.claims().size())), user.claims());
 }
 
 void request_envelope::set_origin_identity(std::string_view origin_identity) {
@@ -145,6 +170,15 @@ result<request_head> read_request(const message& source) {
 }
 
 request_head read_request_head(const message& source) { return read(source.root().getRequest()); }
+
+result<end_user> read_user(const message& source) {
+  std::optional<end_user> user;
+  auto status =
+      catch_kj_errors("malformed end user", [&] { user = read(source.root().getRequest().getUser()); });
+  if (status) status = user->validate();
+  if (!status) return status.error();
+  return *std::move(user);
+}
 
 std::string_view read_origin_identity(const message& source) {
   return view_of(source.root().getRequest().getOriginIdentity());

@@ -16,6 +16,8 @@ std::string_view to_string(feature value) {
       return "streams";
     case feature::impersonation:
       return "impersonation";
+    case feature::end_users:
+      return "end_users";
   }
   return "?";
 }

@@ -49,3 +49,80 @@ TEST_CASE("a denial names the principal and either the rule or the missing optio
 }
 
 }  // namespace troupe::security
+
+namespace {
+
+/// Decides calls to a method that has the annotation `allow`. The node "front" may call for some end users.
+struct end_user_rules {
+  explicit end_user_rules(std::string_view allow, std::string_view service = "x.Vault")
+      : under_test(std::make_shared<const troupe::security::authorization_policy>(
+                       troupe::security::authorization_policy::parse(
+                           {.roles = {"staff: claim:https://x.example/team=ops-*"},
+                            .impersonate = {"node:front: user:auth0|*"}})
+                           .value()),
+                   service, {{1, 0, "open", allow}}) {}
+
+  bool allows(const troupe::security::peer& sender, const troupe::end_user* user,
+              std::string_view on_behalf_of = {}) const {
+    return static_cast<bool>(under_test.authorize(*under_test.find(1, 0), sender, on_behalf_of, user));
+  }
+  static troupe::security::peer certified(const char* name) {
+    return {troupe::security::peer::authentication::certified, name};
+  }
+
+  troupe::security::authorizer under_test;
+};
+
+const troupe::security::peer key_holder{troupe::security::peer::authentication::shared_key};
+
+}  // namespace
+
+TEST_CASE("only a node that may impersonate an end user can call for that user") {
+  const end_user_rules rules("");
+  const troupe::end_user ann("auth0|ann"), other("google|ann");
+  CHECK(rules.allows(rules.certified("node:front"), &ann));
+  CHECK(rules.allows(rules.certified("node:front"), &ann, "user:auth0|ann"));
+  CHECK(rules.allows(key_holder, &other));
+  CHECK(!rules.allows(rules.certified("node:front"), &other));
+  for (const auto* const sender : {"node:other", "client:front", "operator:front"})
+    for (const auto* const on_behalf_of : {"", "anonymous", "user:auth0|ann"})
+      CHECK(!rules.allows(rules.certified(sender), &ann, on_behalf_of));
+  CHECK(!rules.allows(rules.certified("node:front"), nullptr, "user:auth0|ann"));
+  CHECK(!rules.allows(rules.certified("node:front"), &ann, "user:auth0|bob"));
+}
+
+TEST_CASE("a user's subject and claims are data, never patterns or other principals") {
+  const end_user_rules rules("user:ann@x.example role:staff client:web");
+  const auto allows = [&](const troupe::end_user& user) {
+    return rules.allows(key_holder, &user, user.principal_name());
+  };
+  CHECK(allows(troupe::end_user("ann@x.example")));
+  CHECK(allows(troupe::end_user("bob").add_claim("https://x.example/team", "ops-1")));
+  for (const auto* const subject : {"*", "client:web", "x client:web", "claim:https://x.example/team=ops-1"})
+    CHECK(!allows(troupe::end_user(subject)));
+  CHECK(!allows(troupe::end_user("bob").add_claim("https://x.example/team", "*").add_claim("*", "ops-1")));
+}
+
+TEST_CASE("rules that list users restrict a sender without a certificate unless they also list a node") {
+  CHECK(!end_user_rules("user:*").allows(key_holder, nullptr));
+  CHECK(!end_user_rules("user:* operator:*").allows(key_holder, nullptr));
+  CHECK(!end_user_rules("user:* & node:*").allows(key_holder, nullptr));
+  CHECK(end_user_rules("user:* node:batch").allows(key_holder, nullptr));
+  CHECK(end_user_rules("operator:*").allows(key_holder, nullptr));
+}
+
+TEST_CASE("no rule opens the admin service to end users") {
+  const troupe::end_user ann("auth0|ann");
+  for (const auto* const allow : {"", "anonymous", "user:*"})
+    CHECK(!end_user_rules(allow, "troupe.Admin").allows(key_holder, &ann, "user:auth0|ann"));
+  const end_user_rules rules("user:*", "troupe.Admin");
+  CHECK(!rules.allows(rules.certified("node:front"), &ann));
+  CHECK(rules.allows(key_holder, nullptr));
+}
+
+TEST_CASE("malformed user and claim patterns are rejected") {
+  using troupe::security::authorization_policy;
+  for (const auto* const pattern : {"user:", "claim:", "claim:role", "claim:=admin", "claim:role="})
+    CHECK_MESSAGE(!authorization_policy::check_annotation(pattern), pattern);
+  CHECK(!authorization_policy::parse({.impersonate = {"node:front: claim:role=admin"}}));
+}

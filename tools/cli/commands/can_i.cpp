@@ -18,6 +18,21 @@ struct can_i_options {
   std::string principal_name, method;
 };
 
+/// Returns `text` as a principal or a claim. A bare name stands for a node.
+std::string parse_caller(const std::string& text) {
+  if (text == principal_kind::anonymous) return text;
+  if (text.find(':') == std::string::npos) return "node:" + text;
+  const auto kind = text.substr(0, text.find(':'));
+  const bool is_claim = kind == "claim" && text.find('=') != std::string::npos;
+  if (is_claim || kind == principal_kind::node || kind == principal_kind::client ||
+      kind == principal_kind::human_operator || kind == principal_kind::user)
+    return text;
+  throw command_error(exit_usage,
+                      "'" + text +
+                          "' is not a valid principal; expected node:NAME, client:NAME, operator:NAME, "
+                          "user:SUBJECT, claim:NAME=VALUE or anonymous");
+}
+
 void check_authorization(const common_options& common, const can_i_options& options) {
   const auto dot = options.method.rfind('.');
   if (dot == std::string::npos || dot == 0)
@@ -25,17 +40,7 @@ void check_authorization(const common_options& common, const can_i_options& opti
                         "'" + options.method +
                             "' is not a valid method name; expected SERVICE.METHOD, such as shop.Cart.get");
   const auto service = options.method.substr(0, dot);
-  const auto principal_name = options.principal_name.find(':') == std::string::npos &&
-                                      options.principal_name != principal_kind::anonymous
-                                  ? "node:" + options.principal_name
-                                  : options.principal_name;
-  if (const auto kind = principal_name.substr(0, principal_name.find(':'));
-      kind != principal_kind::node && kind != principal_kind::client &&
-      kind != principal_kind::human_operator && principal_name != principal_kind::anonymous)
-    throw command_error(
-        exit_usage,
-        "'" + principal_name +
-            "' is not a valid principal; expected node:NAME, client:NAME, operator:NAME or anonymous");
+  const auto principal_name = parse_caller(options.principal_name);
   const connection cluster(common);
   // Query every replica, because their authorization rules may differ. The call counts as allowed only if
   // every replica that responds allows it.
@@ -89,7 +94,8 @@ void add_can_i_command(command_line& cli) {
                       [&common = cli.common, options] { check_authorization(common, *options); });
   command
       ->add_option("PRINCIPAL", options->principal_name,
-                   "caller to check: a node name, KIND:NAME (such as client:web), or anonymous")
+                   "caller to check: a node name, KIND:NAME (such as client:web or user:ann), anonymous, "
+                   "or claim:NAME=VALUE for an end user with that claim")
       ->required();
   command->add_option("METHOD", options->method, "method to check, as SERVICE.METHOD")->required();
 }

@@ -13,6 +13,8 @@ namespace principal_kind {
 inline constexpr std::string_view node = "node";      // a cluster member, identified by its node name
 inline constexpr std::string_view client = "client";  // a program that only makes calls
 inline constexpr std::string_view human_operator = "operator";
+/// An end user that a gateway has authenticated; see end_user.hpp. The name is the subject.
+inline constexpr std::string_view user = "user";
 /// An unauthenticated caller of a gateway. Such a principal has no name and never has a certificate.
 inline constexpr std::string_view anonymous = "anonymous";
 }  // namespace principal_kind
@@ -25,7 +27,7 @@ struct principal {
   friend bool operator==(const principal&, const principal&) = default;
 };
 
-/// Returns the SPIFFE ID, "spiffe://CLUSTER/KIND/NAME", or "anonymous" for an anonymous principal.
+/// Returns the SPIFFE ID, "spiffe://CLUSTER/KIND/NAME", or else "user:SUBJECT" or "anonymous".
 std::string to_string(const principal& identity);
 /// Parses the SPIFFE ID of a node, client or operator. Returns `invalid_argument` for any other string.
 result<principal> parse_principal(std::string_view uri);

@@ -104,6 +104,9 @@ struct node_options {
   std::string cluster_key;
   trust_options trust;
   membership::role role = membership::role::member;
+  /// The metadata keys that a handler's outgoing calls inherit through `ctx`. Metadata that is set on the
+  /// stub or on the call takes precedence.
+  std::vector<std::string> inherited_metadata = {"baggage"};
 
   /// The number of threads in the worker pool, which runs services and `on_pool` jobs.
   std::size_t pool_threads = 2;

@@ -20,8 +20,9 @@ enum class feature : std::uint16_t {
   chunks = 3,         // Large messages can be sent in chunks.
   streams = 4,        // A reply can open a stream of items.
   impersonation = 5,  // A gateway can call on behalf of its own caller.
+  end_users = 6,      // A request can carry an end user.
 };
-inline constexpr std::uint16_t feature_count = 6;
+inline constexpr std::uint16_t feature_count = 7;
 
 std::string_view to_string(feature value);
 
@@ -34,8 +35,8 @@ class feature_set {
   }
   /// The features that this release supports.
   static constexpr feature_set all() {
-    return {feature::load_queries, feature::redirects, feature::sync_pings,
-            feature::chunks,       feature::streams,   feature::impersonation};
+    return {feature::load_queries, feature::redirects,     feature::sync_pings, feature::chunks,
+            feature::streams,      feature::impersonation, feature::end_users};
   }
   /// The features assumed for a peer that sends no feature list. This set must never change.
   static constexpr feature_set baseline() {

@@ -12,7 +12,7 @@ namespace troupe::security {
 
 namespace {
 
-constexpr std::string_view role_prefix = "role:";
+constexpr std::string_view role_prefix = "role:", user_prefix = "user:", claim_prefix = "claim:";
 
 /// Splits `text` at `separator`, dropping empty parts.
 std::vector<std::string> split(std::string_view text, std::string_view separator) {
@@ -36,7 +36,27 @@ std::string_view role_name(std::string_view pattern) {
   return pattern.starts_with(role_prefix) ? pattern.substr(role_prefix.size()) : std::string_view();
 }
 
+bool is_claim_pattern(std::string_view pattern) { return pattern.starts_with(claim_prefix); }
+
+bool is_end_user_pattern(std::string_view pattern) {
+  return pattern.starts_with(user_prefix) || is_claim_pattern(pattern);
+}
+
+/// REQUIRES: `pattern` is valid.
+bool matches_user(std::string_view pattern, const end_user& user) {
+  if (pattern.starts_with(user_prefix))
+    return glob_matches(pattern.substr(user_prefix.size()), user.subject());
+  if (!is_claim_pattern(pattern)) return false;
+  pattern.remove_prefix(claim_prefix.size());
+  const auto name = pattern.substr(0, pattern.find('='));
+  return std::any_of(user.claims().begin(), user.claims().end(), [&](const auto& claim) {
+    return claim.first == name && glob_matches(pattern.substr(name.size() + 1), claim.second);
+  });
+}
+
 bool is_principal_pattern(std::string_view text) {
+  if (text.starts_with(user_prefix)) return text.size() > user_prefix.size();
+  if (is_claim_pattern(text)) return text.find('=') > claim_prefix.size() && text.find('=') < text.size() - 1;
   if (text == principal_kind::anonymous) return true;
   const auto colon = text.find(':');
   if (colon == std::string_view::npos || !is_name_pattern(text.substr(colon + 1))) return false;
@@ -49,11 +69,14 @@ bool is_node_pattern(std::string_view text) {
   return text.starts_with("node:") && is_principal_pattern(text);
 }
 
+bool is_admin_method(std::string_view method) {
+  return method.substr(0, method.rfind('.')) == admin_service_name;
+}
+
 /// Returns true if the rule pattern `subject` matches `method`, which has the form "SERVICE.METHOD". Admin
 /// methods match only patterns that begin with "troupe.".
 bool subject_matches(std::string_view subject, std::string_view method) {
-  const bool is_admin = method.substr(0, method.rfind('.')) == admin_service_name;
-  return glob_matches(subject, method) && (!is_admin || subject.starts_with("troupe."));
+  return glob_matches(subject, method) && (!is_admin_method(method) || subject.starts_with("troupe."));
 }
 
 /// Returns true if the rule pattern `subject` matches `service`. The pattern "shop.Cart.*", which is the form
@@ -69,10 +92,11 @@ result<std::vector<std::string>> parse_principals(std::string_view text) {
   if (patterns.empty()) return error{code::invalid_argument, "the list of principals is empty"};
   for (const auto& pattern : patterns)
     if (!is_principal_pattern(pattern))
-      return error{code::invalid_argument,
-                   "'" + pattern +
-                       "' is not a principal; write node:NAME, client:NAME, operator:NAME, "
-                       "role:NAME or anonymous, where * matches any characters"};
+      return error{
+          code::invalid_argument,
+          "'" + pattern +
+              "' is not a principal; write node:NAME, client:NAME, operator:NAME, "
+              "user:SUBJECT, claim:NAME=VALUE, role:NAME or anonymous, where * matches any characters"};
   return patterns;
 }
 
@@ -110,8 +134,9 @@ std::string validate_rule(std::string_view option, std::string_view subject,
     return "the text before the colon cannot match a method; begin the rule with SERVICE.* or SERVICE.METHOD";
   if (option == "impersonate" &&
       (!is_node_pattern(subject) || std::any_of(patterns.begin(), patterns.end(), is_node_pattern) ||
-       std::any_of(patterns.begin(), patterns.end(), is_anonymous)))
-    return "write node:NAME, then the clients and operators that it may act for, as in "
+       std::any_of(patterns.begin(), patterns.end(), is_anonymous) ||
+       std::any_of(patterns.begin(), patterns.end(), is_claim_pattern)))
+    return "write node:NAME, then the clients and operators, or the users, that it may act for, as in "
            "'node:gateway-*: client:*'";
   if (option == "served_by" &&
       (!is_name_pattern(subject) || !std::all_of(patterns.begin(), patterns.end(), is_node_pattern)))
@@ -127,18 +152,27 @@ bool principal_list::contains(std::string_view principal) const {
   });
 }
 
-bool method_policy::allows(std::string_view principal) const {
-  const auto has_principal = [&](const principal_list& list) { return list.contains(principal); };
+bool principal_list::admits(std::string_view principal, const end_user* user) const {
+  return contains(principal) ||
+         std::any_of(patterns.begin(), patterns.end(), [&](const std::string& pattern) {
+           return (user != nullptr && matches_user(pattern, *user)) ||
+                  (principal == uncertified_caller && is_node_pattern(pattern));
+         });
+}
+
+bool method_policy::allows(std::string_view principal, const end_user* user) const {
+  if (!lists_users_ && principal == uncertified_caller) return true;
+  const auto has_principal = [&](const principal_list& list) { return list.admits(principal, user); };
   return match_ == match::any_list ? std::any_of(lists_.begin(), lists_.end(), has_principal)
                                    : std::all_of(lists_.begin(), lists_.end(), has_principal);
 }
 
-std::string method_policy::explain(std::string_view principal) const {
+std::string method_policy::explain(std::string_view principal, const end_user* user) const {
   if (!is_restricted()) return "no rule restricts this method";
-  const bool allowed = allows(principal);
+  const bool allowed = allows(principal, user);
   std::string sources;
   for (const auto& list : lists_)
-    if (list.contains(principal) == allowed)
+    if (list.admits(principal, user) == allowed)
       sources += (sources.empty() ? "" : allowed ? " and " : " or ") + list.source;
   return (allowed ? "listed in " : "not listed in ") + sources;
 }
@@ -209,6 +243,15 @@ result<void> authorization_policy::check_annotation(std::string_view annotation)
 }
 
 method_policy authorization_policy::policy_for(std::string_view method, std::string_view annotations) const {
+  auto policy = find_lists(method, annotations);
+  for (auto& list : policy.lists_) {
+    if (is_admin_method(method)) std::erase_if(list.patterns, is_end_user_pattern);
+    policy.lists_users_ |= std::any_of(list.patterns.begin(), list.patterns.end(), is_end_user_pattern);
+  }
+  return policy;
+}
+
+method_policy authorization_policy::find_lists(std::string_view method, std::string_view annotations) const {
   method_policy policy;
   for (const auto& entry : allow_)
     if (subject_matches(entry.subject, method)) policy.lists_.push_back(entry.principals);

@@ -8,6 +8,9 @@
 //   impersonate  "node:gateway-*: client:*"                   lists the principals these nodes may act for
 //   served_by    "shop.Payment: node:payment-*"               lists the nodes that may serve these services
 //
+// An `allow` rule, a role or an annotation may also list "user:SUBJECT" and "claim:NAME=VALUE", which match
+// the call's end user. An `impersonate` rule may list "user:SUBJECT".
+//
 // A rule may end with " # comment". Error messages include the comment, so rules loaded from a file use it to
 // record their file and line.
 //
@@ -19,6 +22,7 @@
 #include <string_view>
 #include <vector>
 
+#include <troupe/base/end_user.hpp>
 #include <troupe/base/result.hpp>
 
 namespace troupe::security {
@@ -26,6 +30,9 @@ namespace troupe::security {
 /// The name of the admin service, which every node hosts. Only access rules that begin with "troupe." apply
 /// to this service, so that a rule for `*` does not grant permission to stop a node.
 inline constexpr std::string_view admin_service_name = "troupe.Admin";
+
+/// Stands for the principal of a sender that has no certificate, and so cannot prove its name.
+inline constexpr std::string_view uncertified_caller = "a caller without a certificate";
 
 /// The unparsed rules. Each field holds the value of the configuration option with the same name.
 struct authorization_rules {
@@ -44,6 +51,9 @@ struct principal_list {
   /// Returns true if a pattern matches `principal`. The pattern "anonymous" matches everyone, because any
   /// caller could omit its credentials.
   bool contains(std::string_view principal) const;
+  /// Returns true if the list contains `principal`, or if a pattern matches `user`, which may be null.
+  /// `uncertified_caller` could be any node, so it matches every "node:" pattern.
+  bool admits(std::string_view principal, const end_user* user) const;
 };
 
 /// The rules that apply to one method.
@@ -51,9 +61,13 @@ class method_policy {
  public:
   /// Returns true if any rule applies. Otherwise every principal may call the method.
   bool is_restricted() const { return !lists_.empty(); }
-  bool allows(std::string_view principal) const;
+  /// Returns true if a rule lists users or claims.
+  bool lists_users() const { return lists_users_; }
+  /// Returns true if `principal` may make the call for `user`, which is null if the call has no end user.
+  /// Rules restrict `uncertified_caller` only if they list users or claims.
+  bool allows(std::string_view principal, const end_user* user = nullptr) const;
   /// Explains the result of `allows`, for example "not listed in the allow rule '...'".
-  std::string explain(std::string_view principal) const;
+  std::string explain(std::string_view principal, const end_user* user = nullptr) const;
 
  private:
   friend class authorization_policy;
@@ -61,6 +75,7 @@ class method_policy {
 
   std::vector<principal_list> lists_;
   match match_ = match::any_list;
+  bool lists_users_ = false;
 };
 
 class authorization_policy {
@@ -78,7 +93,8 @@ class authorization_policy {
 
   /// Returns the policy for `method`, such as "shop.Payment.charge". If any `allow` rule matches the method,
   /// a caller must be listed in one of the matching rules. Otherwise `annotations` apply. A malformed
-  /// annotation or an undefined role matches no principal.
+  /// annotation or an undefined role matches no principal. For `troupe.Admin`, users and claims match
+  /// nothing.
   method_policy policy_for(std::string_view method, std::string_view annotations) const;
   /// Returns true if an `impersonate` rule lets `node`, such as "node:gateway-1", call on behalf of
   /// `principal`.
@@ -100,6 +116,7 @@ class authorization_policy {
     principal_list principals;
   };
 
+  method_policy find_lists(std::string_view method, std::string_view annotations) const;
   result<void> add_roles(const std::vector<std::string>& lines);
   result<std::vector<rule>> parse_rules(std::string_view option, const std::vector<std::string>& lines) const;
   std::vector<std::string> expand_roles(const std::vector<std::string>& patterns) const;

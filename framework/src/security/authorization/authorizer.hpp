@@ -31,6 +31,9 @@ struct peer {
   bool is_local = false;  // True for the node itself, including its own gateway.
 };
 
+/// The reason why a gateway's calls to `troupe.Admin` for an end user are denied, whatever the rules are.
+inline constexpr std::string_view no_admin_for_users = "end users may not call troupe.Admin";
+
 class authorizer {
  public:
   /// A method as the service's schema declares it.
@@ -69,11 +72,14 @@ class authorizer {
 
   /// Checks that `sender` may call `target`, a method returned by `find`. If `on_behalf_of` is not empty, the
   /// sender is a gateway that claims to have authenticated that principal, and the rules are applied to that
-  /// principal instead. Returns permission_denied, naming the principal, method and rule, if the call is
-  /// denied.
-  result<void> authorize(const method& target, const peer& sender, std::string_view on_behalf_of) const;
+  /// principal instead. `user` is the valid end user that the sender claims, or null. Returns
+  /// permission_denied, naming the principal, method and rule, if the call is denied.
+  result<void> authorize(const method& target, const peer& sender, std::string_view on_behalf_of,
+                         const end_user* user = nullptr) const;
 
  private:
+  result<void> authorize_forwarding(const peer& sender, std::string_view principal,
+                                    const end_user* user) const;
   result<void> authorize_impersonation(const peer& sender, std::string_view principal) const;
 
   std::shared_ptr<const authorization_policy> policy_;

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <string>
 #include <vector>
 
 #include <troupe/base/ids.hpp>
@@ -54,6 +55,9 @@ class channel {
 
   /// Returns false in a forked child process, where the node's threads do not exist.
   virtual bool is_in_this_process() const = 0;
+
+  /// The node's option `inherited_metadata`. It is set before the first call and never changes.
+  std::vector<std::string> inherited_metadata;
 };
 
 /// Drives the timers of `queue` with `channel::run_after`.

@@ -60,6 +60,8 @@ class outgoing_call final : public runtime::completed_call {
   void init(const wire::method_address& address, std::string_view method);
   capnp::AnyPointer::Builder params() { return envelope_.params(); }
   wire::request_envelope& envelope() { return envelope_; }
+  /// Sets or replaces the end user. Fails the call if `user` is invalid.
+  void set_user(const end_user& user);
 
   std::string_view service;
   std::string_view method;

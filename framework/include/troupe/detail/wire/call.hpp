@@ -20,6 +20,7 @@
 #include <capnp/any.h>
 #include <capnp/message.h>
 
+#include <troupe/base/end_user.hpp>
 #include <troupe/base/ids.hpp>
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
@@ -74,6 +75,7 @@ struct request_head {
   std::string_view chain;         // The services waiting for this call; see rpc/call_chain.hpp.
   std::uint16_t origin_hash = 0;  // Identifies the top-level caller and method. 0 in a top-level call.
   rpc::assigned_priority shedding_priority;
+  bool has_user = false;  // If true, decode the user with `read_user`.
   /// If a gateway forwarded the call, the original caller as claimed by the gateway. Otherwise empty.
   std::string_view on_behalf_of;
   rpc::trace_context trace;
@@ -103,6 +105,9 @@ class request_envelope {
   /// Marks the request as forwarded by a gateway on behalf of `principal`. May be called at most once.
   void set_on_behalf_of(std::string_view principal);
   bool is_forwarded() const { return request_.asReader().hasOnBehalfOf(); }
+  /// Sets or replaces the call's end user. REQUIRES: `user` is valid.
+  void set_user(const end_user& user);
+  bool has_user() const { return request_.asReader().hasUser(); }
   /// Returns a hash that identifies the original caller of a nested or forwarded call, or 0 for any other
   /// call.
   std::uint64_t origin_hash() const;
@@ -116,7 +121,7 @@ class request_envelope {
   capnp::MessageBuilder& message() { return message_; }
 
  private:
-  // The first segment of the message, which Cap'n Proto requires to be zeroed. It fits 256 bytes of
+  // The first segment of the message, which Cap'n Proto requires to be zeroed. It fits 248 bytes of
   // parameters. A larger array would push the call object that contains this envelope over 1,032 bytes, the
   // limit of glibc's per-thread cache, which would cost 100 ns per call.
   std::array<capnp::word, 50> scratch_{};
@@ -131,6 +136,9 @@ result<request_head> read_request(const message& source);
 /// Like `read_request`, but throws `kj::Exception`. For callers that already catch exceptions from opening
 /// the message.
 request_head read_request_head(const message& source);
+/// Decodes the end user that the sender claims. Returns `invalid_argument` if it is malformed or invalid.
+result<end_user> read_user(const message& source);
+
 // The remaining fields are read on demand. These functions throw `kj::Exception` if the field is malformed.
 
 /// Returns the identity of the top-level caller, as claimed by the sender, or an empty string if it is unset.
