@@ -29,6 +29,7 @@ find_package(tsl-robin-map REQUIRED)
 
 # Dependencies of the optional components.
 find_package(prometheus-cpp QUIET)
+find_package(cjose QUIET)
 find_package(SQLite3 3.35 QUIET)
 find_package(PostgreSQL QUIET)
 

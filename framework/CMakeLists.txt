@@ -69,7 +69,7 @@ if(TARGET troupe_gateway)
 endif()
 
 troupe_add_component(gateway MODULES gateway telemetry_exporters
-  LINKS CAF::core CapnProto::kj-http CapnProto::kj-tls prometheus-cpp::core OpenSSL::SSL)
+  LINKS CAF::core CapnProto::kj-http CapnProto::kj-tls prometheus-cpp::core cjose::cjose OpenSSL::SSL)
 troupe_add_component(sqlite MODULES virtual_actors_storage_sqlite LINKS SQLite::SQLite3)
 troupe_add_component(postgres MODULES virtual_actors_storage_postgres LINKS PostgreSQL::PostgreSQL)
 troupe_add_component(testing MODULES testing LINKS CAF::core CAF::io)

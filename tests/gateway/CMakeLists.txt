@@ -3,10 +3,12 @@ troupe_add_test(gateway
     authenticator_test.cpp
     backpressure_test.cpp
     custom_spans_test.cpp
+    end_user_test.cpp
     gateway_test.cpp
     health_test.cpp
     hostile_test.cpp
     https_test.cpp
+    jwt/jwt_verifier_test.cpp
     limits_test.cpp
     metrics_test.cpp
     http/openapi_test.cpp
@@ -19,7 +21,7 @@ troupe_add_test(gateway
     rpc_test.cpp
     streams_test.cpp
     traces_test.cpp
-  LINKS troupe_static_gateway nlohmann_json::nlohmann_json OpenSSL::SSL
+  LINKS troupe_static_gateway nlohmann_json::nlohmann_json cjose::cjose OpenSSL::SSL
   SECONDS 120)
 troupe_add_idl(troupe_test_gateway ../reflection/desk.capnp ../api/booking.capnp ../api/lab.capnp ../api/store.capnp
-  ../guides/custom_metrics.capnp public_api.capnp)
+  ../guides/authentication.capnp ../guides/custom_metrics.capnp public_api.capnp)

@@ -20,6 +20,7 @@ node_options gateway_node_options(const std::string& name) {
   auto options = lab::options_of(name);
   options.gateway.listen = "127.0.0.1:0";
   options.gateway.cors_origins = {"https://shop.example"};
+  options.gateway.allowed_metadata = {"tenant"};
   return options;
 }
 

@@ -198,6 +198,7 @@ TEST_CASE("the memory that open streams retain is limited per client address") {
     first_item = "!\"}";
   }
   auto config = streaming_fixture::options();
+  config.gateway.allowed_metadata = {"padding"};
   config.gateway.max_buffer_bytes_per_address = 1u << 20;
   const streaming_fixture fixture(config);
   std::vector<std::unique_ptr<http::connection>> streams;

@@ -71,7 +71,7 @@ constexpr const char* expose_all_argument = "--gateway.expose=*";
 void add_development_defaults(std::vector<std::string>& arguments) {
   const auto option_name = [](std::string_view argument) { return argument.substr(0, argument.find('=')); };
   for (const auto* setting :
-       {expose_all_argument, "--gateway.error_detail=full", "--gateway.admin_principals=*"})
+       {expose_all_argument, "--gateway.error_detail=full", "--gateway.admin_principals=*", "--gateway.allowed_metadata=*"})
     if (std::none_of(arguments.begin(), arguments.end(),
                      [&](const auto& argument) { return option_name(argument) == option_name(setting); }))
       arguments.emplace_back(setting);
@@ -99,7 +99,7 @@ void add_gateway(local::cluster_file& file) {
                          .subcommand = "gateway"});
   if (file.certificates)
     for (auto& group : file.groups)
-      group.arguments.emplace_back("--impersonate=node:gateway-1: client:* operator:*");
+      group.arguments.emplace_back("--impersonate=node:gateway-1: client:* operator:*,node:*: user:*");
 }
 
 /// Returns the gateway's listen address, such as "127.0.0.1:8080", or an empty string if no node is

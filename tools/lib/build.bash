@@ -16,7 +16,7 @@ packages=(
   cmake ninja-build g++ pkg-config ccache python3 git iproute2
   libcaf-dev capnproto libcapnp-dev libspdlog-dev doctest-dev
   libcli11-dev libtomlplusplus-dev nlohmann-json3-dev robin-map-dev libxxhash-dev libssl-dev openssl
-  prometheus-cpp-dev libsqlite3-dev libpq-dev
+  prometheus-cpp-dev libcjose-dev libsqlite3-dev libpq-dev
 )
 
 say() { printf 'troupe: %s\n' "$*" >&2; }

@@ -10,6 +10,7 @@
 #pragma once
 
 // Basic types: results and errors, time, ids, addresses and hashing.
+#include <troupe/base/end_user.hpp>
 #include <troupe/base/endpoint.hpp>
 #include <troupe/base/hash.hpp>
 #include <troupe/base/ids.hpp>
@@ -39,6 +40,7 @@
 
 // Services: the request context, streams, timers, interceptors and hosting options.
 #include <troupe/application_error.hpp>
+#include <troupe/authenticator.hpp>
 #include <troupe/context.hpp>
 #include <troupe/interceptor.hpp>
 #include <troupe/server/service_config.hpp>

@@ -39,6 +39,7 @@ std::vector<registered_option> build_registry() {
   append(registry, net::keepalive_options::list(), [](node_options& o) -> void* { return &o.keepalive; });
   append(registry, gateway::options::list(), [](node_options& o) -> void* { return &o.gateway; });
   append(registry, tracing_options::list(), [](node_options& o) -> void* { return &o.tracing; });
+  append(registry, gateway::jwt_options::list(), [](node_options& o) -> void* { return &o.gateway.jwt; });
   for (auto& registered : registry) {
     if (registered.name == "keyring") registered.environment_variable = keyring_variable;
     if (registered.name == "cluster_key") registered.environment_variable = cluster_key_variable;

@@ -68,6 +68,9 @@ struct node_interface {
   telemetry::span_source collect_spans;
   telemetry::span_origin origin;
   collector_settings collector;
+  /// Starts a coroutine on the node, with a context that expires after `timeout`; see
+  /// `managed_node::run_task`.
+  std::function<void(std::string name, std::function<task<>(context&)> work, duration timeout)> run_task;
   std::function<void(const std::string&)> warn;  // writes a warning to the node's log
   /// Logs at most one message per second. Use this for errors that clients can trigger at will. Must be
   /// called only on the gateway's thread.

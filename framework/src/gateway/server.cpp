@@ -100,12 +100,13 @@ void server::run(std::vector<listening_port> ports, const std::function<void()>&
   const header_names names(table_builder);
   const auto table = table_builder.build();
   schema_cache schemas(node_, config_, timer);
-  authenticator auth(config_, node_, timer);
+  client_authenticator clients(config_, node_, timer);
+  http_authenticator auth(config_, node_, clients, timer, io.provider->getNetwork(), *table);
   auto stop = kj::newPromiseAndCrossThreadFulfiller<void>();
   auto drain = kj::newPromiseAndCrossThreadFulfiller<void>();
   shutdown_signal shutdown(kj::mv(drain.promise));
-  health_endpoints public_health(node_, schemas, timer, shutdown, route_set::calls, config_.error_detail);
-  health_endpoints monitoring(node_, schemas, timer, shutdown, route_set::monitoring, error_detail::full);
+  health_endpoints public_health(node_, schemas, timer, shutdown, route_set::calls, config_.error_detail, auth);
+  health_endpoints monitoring(node_, schemas, timer, shutdown, route_set::monitoring, error_detail::full, auth);
   inflight_tracker http_calls(config_.max_calls, config_.max_buffer_bytes_per_address / 4);
   inflight_tracker rpc_calls(config_.max_calls, 0);  // Cap'n Proto RPC calls have no streams
   // Cap'n Proto runs RPC calls as detached promises, which can outlive their connection. Cancel them on exit,
@@ -115,7 +116,7 @@ void server::run(std::vector<listening_port> ports, const std::function<void()>&
   const http_call::dependencies deps{config_,    node_.cluster_client, schemas, timer, shutdown, auth,
                                      http_calls, node_.log_throttled};
   const auto make_protocol = [&](route_set routes) -> kj::Own<protocol> {
-    if (routes == route_set::rpc) return kj::heap<rpc_protocol>(node_, schemas, auth, config_, rpc_calls);
+    if (routes == route_set::rpc) return kj::heap<rpc_protocol>(node_, schemas, clients, config_, rpc_calls);
     auto& health = routes == route_set::monitoring ? monitoring : public_health;
     kj::Own<protocol> http = kj::heap<http_protocol>(
         timer, *table, config_, kj::heap<http_service>(routes, deps, health, admin, *table, names));
@@ -138,7 +139,8 @@ void server::run(std::vector<listening_port> ports, const std::function<void()>&
                         drained_.set_value();
                         return kj::NEVER_DONE;
                       });
-  auto serving = stop.promise.exclusiveJoin(kj::mv(draining)).exclusiveJoin(listener.run());
+  auto serving =
+      stop.promise.exclusiveJoin(kj::mv(draining)).exclusiveJoin(listener.run()).exclusiveJoin(auth.run());
   KJ_IF_MAYBE (exporter, traces) serving = serving.exclusiveJoin(exporter->run());
   serving.wait(io.waitScope);
 

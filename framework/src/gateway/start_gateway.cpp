@@ -71,6 +71,10 @@ node_interface make_node_interface(managed_node& node) {
       .origin = describe_origin(node),
       .collector = {parse_header_list(node.options.tracing.otlp_headers).value(),
                     node.options.tracing.otlp_timeout, node.options.tracing.otlp_certificate_authority},
+      .run_task =
+          [&node](std::string name, std::function<task<>(context&)> work, duration timeout) {
+            node.run_task(std::move(name), std::move(work), runtime::now() + timeout);
+          },
       .warn = [&node](const std::string& message) { node.shared->log->warn(message); },
       .log_throttled = runtime::rate_limited_logger(node.shared->log, "gateway"),
       .log_hidden = runtime::rate_limited_logger(node.shared->log, "gateway")};

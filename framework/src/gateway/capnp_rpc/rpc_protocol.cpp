@@ -49,7 +49,7 @@ kj::Exception::Type exception_type_of(code status) {
 /// call, so that a revoked token stops working.
 class rpc_caller {
  public:
-  rpc_caller(authenticator& auth, credentials caller_credentials)
+  rpc_caller(client_authenticator& auth, credentials caller_credentials)
       : authenticator_(auth), credentials_(std::move(caller_credentials)) {}
 
   rpc_caller with_token(kj::StringPtr token) const {
@@ -64,7 +64,7 @@ class rpc_caller {
   }
 
  private:
-  authenticator& authenticator_;
+  client_authenticator& authenticator_;
   credentials credentials_;
 };
 

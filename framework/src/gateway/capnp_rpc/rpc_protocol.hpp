@@ -10,7 +10,7 @@
 
 #include <troupe/gateway/interface/options.hpp>
 
-#include "gateway/authenticator.hpp"
+#include "gateway/client_authenticator.hpp"
 #include "gateway/inflight_tracker.hpp"
 #include "gateway/node_interface.hpp"
 #include "gateway/protocol.hpp"
@@ -22,8 +22,8 @@ class rpc_protocol final : public protocol {
  public:
   /// The arguments must outlive this object. They must also outlive all calls, which can keep running after
   /// their connection has closed.
-  rpc_protocol(const node_interface& node, schema_cache& schemas, authenticator& auth, const options& config,
-               inflight_tracker& inflight)
+  rpc_protocol(const node_interface& node, schema_cache& schemas, client_authenticator& auth,
+               const options& config, inflight_tracker& inflight)
       : node_(node),
         schemas_(schemas),
         authenticator_(auth),
@@ -39,7 +39,7 @@ class rpc_protocol final : public protocol {
  private:
   const node_interface& node_;
   schema_cache& schemas_;
-  authenticator& authenticator_;
+  client_authenticator& authenticator_;
   const options& config_;
   inflight_tracker& inflight_;
   /// Limits the memory that Cap'n Proto uses to track unfinished calls and capabilities, across all

@@ -53,6 +53,7 @@ kj::Maybe<kj::Promise<reply>> health_endpoints::query_node(std::string_view path
 }
 
 kj::Promise<reply> health_endpoints::check_ready() {
+  if (const auto status = authenticator_.check_ready(); !status) return health_reply(status);
   return from_callback<result<void>>([this](auto on_done) { node_.check_ready(std::move(on_done)); })
       .then([](const std::shared_ptr<result<void>>& status) { return health_reply(*status); });
 }

@@ -7,7 +7,7 @@
 //   GET /metrics            this node's metrics, in the Prometheus text format
 //
 // All endpoints except /live depend on the node's event loop, and return 503 if that loop is stuck. During a
-// drain, /ready and /ready/SERVICE return 503.
+// drain, /ready and /ready/SERVICE return 503. So does /ready until the keys that verify JWTs are loaded.
 #pragma once
 
 #include <string_view>
@@ -16,6 +16,7 @@
 #include <kj/common.h>
 #include <kj/timer.h>
 
+#include "gateway/http/http_authenticator.hpp"
 #include "gateway/http/responder.hpp"
 #include "gateway/interface/route_set.hpp"
 #include "gateway/node_interface.hpp"
@@ -29,13 +30,15 @@ class health_endpoints {
   /// The reference arguments must outlive this object. Unless `routes` is `monitoring`, a hidden service is
   /// reported like one that does not exist. With minimal `detail`, a failed check gives no reason.
   health_endpoints(const node_interface& node, schema_cache& schemas, kj::Timer& timer,
-                   const shutdown_signal& shutdown, route_set routes, error_detail detail)
+                   const shutdown_signal& shutdown, route_set routes, error_detail detail,
+                   const http_authenticator& auth)
       : node_(node),
         schemas_(schemas),
         timer_(timer),
         shutdown_(shutdown),
         routes_(routes),
-        detail_(detail) {}
+        detail_(detail),
+        authenticator_(auth) {}
 
   /// Handles a request for /live, /ready, /metrics or their per-service forms. Returns null for other paths.
   kj::Maybe<kj::Promise<void>> try_handle(std::string_view path, const responder& output);
@@ -54,6 +57,7 @@ class health_endpoints {
   const shutdown_signal& shutdown_;
   const route_set routes_;
   const error_detail detail_;
+  const http_authenticator& authenticator_;
 };
 
 }  // namespace troupe::gateway

@@ -103,7 +103,7 @@ kj::Promise<void> http_call::dispatch(service_ptr service_interface) {
 }
 
 kj::Promise<void> http_call::execute() {
-  if (method_->param_item_type) return call_client_stream();
+  if (method_->param_item_type) return call_client_stream().exclusiveJoin(fail_when_expired());
   return read_body().then([this](const std::optional<reply>& rejection) -> kj::Promise<void> {
     if (rejection) return output_.send(*rejection);
     auto message = std::make_shared<params_message>();
@@ -201,6 +201,7 @@ template <class Call>
 Call http_call::apply_request_options(Call unsent_call) const {
   if (request_.timeout > duration::zero()) unsent_call = std::move(unsent_call).timeout(timeout());
   if (request_.trace) unsent_call = std::move(unsent_call).parent_trace(request_.trace);
+  if (caller_.user) unsent_call = std::move(unsent_call).as_user(*caller_.user);
   for (const auto& [key, value] : request_.metadata)
     unsent_call = std::move(unsent_call).metadata(key, value);
   return unsent_call;
@@ -229,7 +230,7 @@ kj::Promise<void> http_call::send_response(kj::Promise<buffered_call::outcome> o
 
 std::size_t http_call::stream_request_bytes(capnp::DynamicStruct::Reader params) const {
   constexpr std::size_t stream_overhead = 5u << 10, entry_overhead = 64;
-  auto bytes = stream_overhead + size_in_bytes(params);
+  auto bytes = stream_overhead + size_in_bytes(params) + (caller_.user ? caller_.user->bytes() : 0);
   for (const auto& [key, value] : request_.metadata) bytes += entry_overhead + key.size() + value.size();
   return bytes;
 }
@@ -265,6 +266,13 @@ kj::Promise<void> http_call::call_client_stream() {
       .attach(deps_.inflight.charge_stream(client_.address, bytes));
 }
 
+kj::Promise<void> http_call::fail_when_expired() {
+  if (!caller_.expires_at) return kj::NEVER_DONE;
+  return deps_.timer.atTime(*caller_.expires_at).then([]() -> kj::Promise<void> {
+    return KJ_EXCEPTION(DISCONNECTED, "the request's credentials expired");
+  });
+}
+
 kj::Promise<void> http_call::call_server_stream(capnp::DynamicStruct::Reader params) {
   memory_->resize(0);
   const auto bytes = stream_request_bytes(params);
@@ -286,7 +294,8 @@ kj::Promise<void> http_call::call_server_stream(capnp::DynamicStruct::Reader par
           [this, memory = std::move(memory)](std::shared_ptr<response_stream_writer::stream> items) mutable {
             return response_stream_writer::respond(output_, std::move(items), std::move(memory), *method_,
                                                    request_.response_format, errors_, deps_.timer,
-                                                   deps_.shutdown);
+                                                   deps_.shutdown,
+                                                   caller_.expires_at);
           })
       .attach(deps_.inflight.charge_stream(client_.address, bytes));
 }

@@ -18,10 +18,10 @@
 #include <troupe/reflection/dynamic_client.hpp>
 #include <troupe/reflection/interface_view.hpp>
 
-#include "gateway/authenticator.hpp"
 #include "gateway/buffered_call.hpp"
 #include "gateway/client_connection.hpp"
 #include "gateway/error_filter.hpp"
+#include "gateway/http/http_authenticator.hpp"
 #include "gateway/http/reply.hpp"
 #include "gateway/http/request.hpp"
 #include "gateway/http/responder.hpp"
@@ -40,18 +40,18 @@ class http_call {
     schema_cache& schemas;
     kj::Timer& timer;
     shutdown_signal& shutdown;
-    gateway::authenticator& authenticator;
+    http_authenticator& authenticator;
     inflight_tracker& inflight;
     const std::function<void(const std::string&)>& log_throttled;
   };
 
-  /// `principal` is the authenticated identity of the HTTP client. The serving node uses it for
-  /// authorization.
-  http_call(const dependencies& deps, const std::string& principal, request parsed_request,
-            kj::AsyncInputStream& body, responder output, const client_connection& client)
+  /// The serving node authorizes the call as `caller`.
+  http_call(const dependencies& deps, http_caller caller, request parsed_request, kj::AsyncInputStream& body,
+            responder output, const client_connection& client)
       : deps_(deps),
-        cluster_client_(deps.cluster_client.on_behalf_of(principal)),
-        errors_(deps.config, principal, deps.log_throttled),
+        cluster_client_(deps.cluster_client.on_behalf_of(caller.principal)),
+        errors_(deps.config, caller.principal, deps.log_throttled),
+        caller_(std::move(caller)),
         request_(std::move(parsed_request)),
         body_(body),
         output_(std::move(output)),
@@ -80,6 +80,8 @@ class http_call {
   kj::Promise<void> call_server_stream(capnp::DynamicStruct::Reader params);
   /// Executes a client-streaming call, forwarding the HTTP request body as the stream's items.
   kj::Promise<void> call_client_stream();
+  /// Fails with DISCONNECTED when the caller's credentials expire.
+  kj::Promise<void> fail_when_expired();
   /// Estimates the memory taken by a streaming call's parameters and metadata. The router and the serving
   /// node each keep a copy of them while the stream is open. The estimate includes a fixed overhead per
   /// stream.
@@ -90,6 +92,7 @@ class http_call {
   const dependencies& deps_;
   const reflection::dynamic_client cluster_client_;
   const error_filter errors_;
+  const http_caller caller_;
   request request_;
   kj::AsyncInputStream& body_;
   responder output_;

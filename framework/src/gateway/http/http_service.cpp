@@ -49,16 +49,23 @@ responder http_service::make_responder(Response& response, const kj::HttpHeaders
           client.new_reservation()};
 }
 
-result<std::string> http_service::authenticate(const kj::HttpHeaders& headers, const credentials& presented) {
-  // A browser presents its client certificate even if another site's page sent the request. Checking the
-  // origin prevents cross-site request forgery.
-  if (const auto origin = header_value(headers, names_.origin);
-      !presented.certificate_principal.empty() && !origin.empty() && !is_allowed_origin(origin) &&
-      origin != "https://" + std::string(header_value(headers, kj::HttpHeaderId::HOST)))
-    return error{code::permission_denied,
-                 "cross-origin requests from " + std::string(origin) +
-                     " are not allowed; to allow them, add the origin to gateway.cors_origins"};
-  return deps_.authenticator.authenticate(presented);
+std::optional<reply> http_service::check_origin(const kj::HttpHeaders& headers,
+                                                const credentials& presented) const {
+  // A browser presents its client certificate and its cookies even if another site's page sent the request.
+  // Checking the origin prevents cross-site request forgery.
+  const auto origin = header_value(headers, names_.origin);
+  const bool may_use_cookie =
+      deps_.authenticator.reads_cookies() && !header_value(headers, names_.cookie).empty();
+  if (origin.empty() || is_allowed_origin(origin) ||
+      (presented.certificate_principal.empty() && !may_use_cookie))
+    return std::nullopt;
+  // A gateway without a certificate may be behind a proxy that serves HTTPS.
+  const std::string host(header_value(headers, kj::HttpHeaderId::HOST));
+  if (origin == "https://" + host || (deps_.config.certificate.empty() && origin == "http://" + host))
+    return std::nullopt;
+  return error_reply(error{code::permission_denied,
+                           "cross-origin requests from " + std::string(origin) +
+                               " are not allowed; to allow them, add the origin to gateway.cors_origins"});
 }
 
 std::optional<reply> http_service::check_host(const kj::HttpHeaders& headers) const {
@@ -101,22 +108,27 @@ kj::Promise<void> http_service::request(kj::HttpMethod verb, kj::StringPtr url,
   KJ_IF_MAYBE (handled, serve_dashboard(verb, path, output)) return kj::mv(*handled);
   credentials presented{std::string(header_value(headers, names_.authorization)),
                         std::string(certificate_principal)};
-  const auto principal = authenticate(headers, presented);
-  if (!principal) return output.send(error_reply(principal.error()));
-  if (path == "/metrics" || path.starts_with("/api/"))
-    if (const auto access = check_admin_access(deps_.config, *principal); !access)
-      return output.send(error_reply(access.error()));
-  KJ_IF_MAYBE (handled, health_.try_handle(path, output)) return kj::mv(*handled);
-  return serve_authenticated(verb, url, headers, body, *principal, std::move(output), client)
-      .exclusiveJoin(deps_.authenticator.fail_when_revoked(std::move(presented), *principal));
+  if (const auto rejection = check_origin(headers, presented)) return output.send(*rejection);
+  // KJ keeps the URL, the headers and the body alive until the returned promise is destroyed.
+  return deps_.authenticator.authenticate(verb, path, headers, presented)
+      .then([=, this, &headers, &body, &client](result<http_caller>&& caller) -> kj::Promise<void> {
+        if (!caller) return output.send(error_reply(caller.error()));
+        auto revoked = deps_.authenticator.fail_when_revoked(presented, *caller);
+        return serve_authenticated(verb, url, headers, body, *std::move(caller), output, client)
+            .exclusiveJoin(kj::mv(revoked));
+      });
 }
 
 kj::Promise<void> http_service::serve_authenticated(kj::HttpMethod verb, kj::StringPtr url,
                                                     const kj::HttpHeaders& headers,
-                                                    kj::AsyncInputStream& body, const std::string& principal,
+                                                    kj::AsyncInputStream& body, http_caller caller,
                                                     responder output, const client_connection& client) {
-  KJ_IF_MAYBE (handled,
-               admin_.try_handle(verb, url, principal, accepted_stream_format(headers, names_), output))
+  if (path_of(url) == "/metrics" || path_of(url).starts_with("/api/"))
+    if (const auto access = check_admin_access(deps_.config, caller.principal); !access)
+      return output.send(error_reply(access.error()));
+  KJ_IF_MAYBE (handled, health_.try_handle(path_of(url), output)) return kj::mv(*handled);
+  KJ_IF_MAYBE (handled, admin_.try_handle(verb, url, caller.principal,
+                                          accepted_stream_format(headers, names_), output))
     return kj::mv(*handled);
   if (path_of(url) == "/openapi.json")
     return deps_.schemas.find_all().then([output](const std::vector<service_ptr>& services) {
@@ -124,10 +136,14 @@ kj::Promise<void> http_service::serve_authenticated(kj::HttpMethod verb, kj::Str
     });
   auto parsed = parse_request(verb, url, headers, names_);
   if (const auto* const rejection = std::get_if<reply>(&parsed)) return output.send(*rejection);
+  if (const auto rejection = check_metadata_headers(headers, deps_.config)) return output.send(*rejection);
+  // The last entry with a key wins, so the authenticator's metadata overrides the client's.
+  for (auto& entry : std::exchange(caller.metadata, {}))
+    std::get<gateway::request>(parsed).metadata.push_back(std::move(entry));
   if (const auto limit_error = deps_.inflight.check_call(client.address))
     return output.send(error_reply(*limit_error));
-  auto call = kj::heap<http_call>(deps_, principal, std::get<gateway::request>(std::move(parsed)), body,
-                                  std::move(output), client);
+  auto call = kj::heap<http_call>(deps_, std::move(caller), std::get<gateway::request>(std::move(parsed)),
+                                  body, std::move(output), client);
   auto finished = call->run();
   return finished.attach(kj::mv(call), deps_.inflight.track_call(client.address));
 }

@@ -49,10 +49,11 @@ class http_service final : public kj::HttpServerErrorHandler, public kj::HttpSer
   /// Returns an error response if the Host header is not allowed. This prevents DNS rebinding attacks.
   std::optional<reply> check_host(const kj::HttpHeaders& headers) const;
   bool is_allowed_origin(std::string_view origin) const;
-  result<std::string> authenticate(const kj::HttpHeaders& headers, const credentials& presented);
+  /// Returns an error response if a page of another site sent the request with the user's credentials.
+  std::optional<reply> check_origin(const kj::HttpHeaders& headers, const credentials& presented) const;
   kj::Promise<void> serve_authenticated(kj::HttpMethod verb, kj::StringPtr url,
                                         const kj::HttpHeaders& headers, kj::AsyncInputStream& body,
-                                        const std::string& principal, responder output,
+                                        http_caller caller, responder output,
                                         const client_connection& client);
 
   const route_set routes_;

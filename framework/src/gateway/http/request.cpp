@@ -10,7 +10,9 @@
 
 #include <troupe/base/endpoint.hpp>
 
+#include "base/glob.hpp"
 #include "base/url.hpp"
+#include "gateway/jwt/jwt_verifier.hpp"
 
 namespace troupe::gateway {
 
@@ -18,6 +20,7 @@ namespace {
 
 constexpr std::size_t max_timeout_digits = 10;
 constexpr std::string_view metadata_prefix = "troupe-meta-";
+constexpr std::size_t max_baggage_bytes = 8192;  // the limit in the W3C Baggage specification
 
 std::string_view to_view(kj::StringPtr text) { return {text.begin(), text.size()}; }
 
@@ -26,6 +29,15 @@ std::string to_lower(std::string_view text) {
   std::transform(lowered.begin(), lowered.end(), lowered.begin(),
                  [](unsigned char character) { return static_cast<char>(std::tolower(character)); });
   return lowered;
+}
+
+/// Returns KEY, in lowercase, for the header name "Troupe-Meta-KEY". Returns an empty string for other names.
+std::string metadata_key(kj::StringPtr header_name) {
+  const auto name = to_view(header_name);
+  if (name.size() <= metadata_prefix.size() ||
+      to_lower(name.substr(0, metadata_prefix.size())) != metadata_prefix)
+    return {};
+  return to_lower(name.substr(metadata_prefix.size()));
 }
 
 reply bad_request(std::string message) {
@@ -120,12 +132,16 @@ std::optional<reply> parse_headers(const kj::HttpHeaders& headers, const header_
     parsed.trace = rpc::trace_context::parse(traceparent).value_or(rpc::trace_context{});
   if (const auto tracestate = header_value(headers, names.tracestate); parsed.trace && !tracestate.empty())
     parsed.metadata.emplace_back(rpc::trace_state_key, tracestate);
+  if (const auto baggage = header_value(headers, names.baggage); baggage.size() > max_baggage_bytes)
+    return bad_request("the header baggage exceeds " + std::to_string(max_baggage_bytes) +
+                       " bytes; send less");
+  else if (!baggage.empty())
+    parsed.metadata.emplace_back("baggage", baggage);
   parsed.response_format = accepted_stream_format(headers, names);
   parsed.last_event_id = header_value(headers, names.last_event_id);
   headers.forEach([&](kj::StringPtr name, kj::StringPtr value) {
-    const auto prefix_size = metadata_prefix.size();
-    if (name.size() > prefix_size && to_lower(to_view(name).substr(0, prefix_size)) == metadata_prefix)
-      parsed.metadata.emplace_back(to_lower(to_view(name).substr(prefix_size)), std::string(to_view(value)));
+    if (auto key = metadata_key(name); !key.empty())
+      parsed.metadata.emplace_back(std::move(key), to_view(value));
   });
   return std::nullopt;
 }
@@ -143,6 +159,8 @@ header_names::header_names(kj::HttpHeaderTable::Builder& table)
       timeout(table.add("Connect-Timeout-Ms")),
       traceparent(table.add("traceparent")),
       tracestate(table.add("tracestate")),
+      baggage(table.add("baggage")),
+      cookie(table.add("Cookie")),
       expect(table.add("Expect")),
       accept(table.add("Accept")),
       last_event_id(table.add("Last-Event-ID")),
@@ -179,6 +197,22 @@ std::variant<request, reply> parse_request(kj::HttpMethod verb, kj::StringPtr ur
     if (auto rejection = parse_content_type(headers, names, parsed)) return *std::move(rejection);
   if (auto rejection = parse_headers(headers, names, parsed)) return *std::move(rejection);
   return parsed;
+}
+
+std::optional<reply> check_metadata_headers(const kj::HttpHeaders& headers, const options& config) {
+  std::optional<reply> rejection;
+  headers.forEach([&](kj::StringPtr name, kj::StringPtr) {
+    const auto key = metadata_key(name);
+    if (key.empty() || rejection) return;
+    const auto allows_key = [&](const std::string& pattern) { return glob_matches(to_lower(pattern), key); };
+    const auto problem = "clients may not set the metadata '" + key + "'";
+    if (is_set_from_claim(key, config.jwt))
+      rejection = bad_request(problem + ", which comes from the token; remove the header " + name.cStr());
+    else if (std::ranges::none_of(config.allowed_metadata, allows_key))
+      rejection = bad_request(problem + "; remove the header " + name.cStr() +
+                              ", or add the key to gateway.allowed_metadata");
+  });
+  return rejection;
 }
 
 bool is_allowed_host(std::string_view host, const std::vector<std::string>& allowed_hosts) {

@@ -6,10 +6,11 @@
 // These headers are optional:
 //
 //   Connect-Timeout-Ms: 250     the timeout for the whole call; defaults to the method's timeout
-//   Troupe-Meta-Tenant: a       call metadata, here with the key "tenant"
-//   traceparent: 00-...         the W3C trace context to continue
-//   Accept: text/event-stream   streams results as server-sent events instead of NDJSON
-//   Last-Event-ID: 12           resumes a resumable stream after that item
+//   Troupe-Meta-Tenant: a       call metadata, here with the key "tenant", if `gateway.allowed_metadata`
+//   lists it baggage: k=v                W3C baggage, which becomes the metadata "baggage" traceparent:
+//   00-...         the W3C trace context to continue Accept: text/event-stream   streams results as
+//   server-sent events instead of NDJSON Last-Event-ID: 12           resumes a resumable stream after that
+//   item
 //
 // Sources: https://connectrpc.com/docs/protocol; "Server-sent events" in the HTML standard.
 #pragma once
@@ -25,6 +26,7 @@
 
 #include <troupe/base/time.hpp>
 #include <troupe/detail/router/outgoing_call.hpp>
+#include <troupe/gateway/interface/options.hpp>
 #include <troupe/rpc/trace_context.hpp>
 
 #include "gateway/http/reply.hpp"
@@ -35,8 +37,8 @@ namespace troupe::gateway {
 struct header_names {
   explicit header_names(kj::HttpHeaderTable::Builder& table);
 
-  kj::HttpHeaderId authorization, www_authenticate, timeout, traceparent, tracestate, expect, accept,
-      last_event_id, content_encoding;
+  kj::HttpHeaderId authorization, www_authenticate, timeout, traceparent, tracestate, baggage, cookie, expect,
+      accept, last_event_id, content_encoding;
   kj::HttpHeaderId origin, allow_origin, allow_methods, allow_headers, max_age, vary, cache_control,
       content_security_policy, content_type_options;
 };
@@ -72,6 +74,9 @@ bool expects_continue(const kj::HttpHeaders& headers, const header_names& names)
 /// Parses the request line and headers. Returns the call, or an error response if they are invalid.
 std::variant<request, reply> parse_request(kj::HttpMethod verb, kj::StringPtr url,
                                            const kj::HttpHeaders& headers, const header_names& names);
+
+/// Returns an error response if a Troupe-Meta-KEY header sets metadata that clients may not set.
+std::optional<reply> check_metadata_headers(const kj::HttpHeaders& headers, const options& config);
 
 /// Returns true if a Host header, such as "localhost:8080", names localhost, a loopback address or one of
 /// `allowed_hosts`. In a DNS rebinding attack, the header holds the attacker's domain instead.

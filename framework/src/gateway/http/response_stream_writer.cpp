@@ -21,7 +21,7 @@ namespace {
 // minute, and the gateway notices that a client has disconnected only when it writes.
 constexpr auto keepalive_interval = 15 * kj::SECONDS;
 
-enum class wake_reason : std::uint8_t { item, keepalive, shutdown };
+enum class wake_reason : std::uint8_t { item, keepalive, shutdown, expiry };
 
 /// Adds `prefix` and `suffix` in place, because `text` can be large.
 std::string enclose(const std::string& prefix, std::string text, const char* suffix) {
@@ -61,12 +61,14 @@ kj::Promise<void> response_stream_writer::respond(const responder& output, std::
                                                   std::shared_ptr<stream_memory> memory,
                                                   const reflection::method_view& method,
                                                   request::stream_format format, error_filter errors,
-                                                  kj::Timer& timer, shutdown_signal& shutdown) {
+                                                  kj::Timer& timer, shutdown_signal& shutdown,
+                                                  std::optional<kj::TimePoint> expires_at) {
   if (!*source) return output.send(error_reply(errors.apply(source->error()), method.results));
   const bool is_sse = format == request::stream_format::sse;
   auto writer = kj::heap<response_stream_writer>(
       output.start_stream(is_sse ? "text/event-stream" : "application/x-ndjson"), std::move(source), method,
       format, errors, timer, shutdown, std::move(memory));
+  writer->expires_at_ = expires_at;
   auto written = kj::evalNow([&] {
                    return writer->run();
                  }).catch_([&active_writer = *writer](kj::Exception&& failure) -> kj::Promise<void> {
@@ -97,6 +99,7 @@ kj::Promise<void> response_stream_writer::run() {
 
 kj::Promise<void> response_stream_writer::read_next() {
   if (shutdown_.is_triggered()) return fail_for_shutdown();
+  if (expires_at_ && timer_.now() >= *expires_at_) return fail_for_expiry();
   if (!memory_->try_resize_output(head_bytes_))
     return fail(error_reply(buffers_full_error(head_bytes_, "the stream was cancelled")));
   pending_read_ = std::make_unique<pending_read>(*source_);
@@ -111,14 +114,18 @@ kj::Promise<void> response_stream_writer::read_next() {
 
 kj::Promise<void> response_stream_writer::wait_for_item() {
   const auto resolve_to = [](wake_reason reason) { return [reason] { return reason; }; };
+  const auto keepalive_at = timer_.now() + keepalive_interval;
+  const bool expires_first = expires_at_ && *expires_at_ <= keepalive_at;
   return KJ_ASSERT_NONNULL(item_ready_)
       .addBranch()
       .then(resolve_to(wake_reason::item))
-      .exclusiveJoin(timer_.afterDelay(keepalive_interval).then(resolve_to(wake_reason::keepalive)))
+      .exclusiveJoin(timer_.atTime(expires_first ? *expires_at_ : keepalive_at)
+                         .then(resolve_to(expires_first ? wake_reason::expiry : wake_reason::keepalive)))
       .exclusiveJoin(shutdown_.wait().then(resolve_to(wake_reason::shutdown)))
       .then([this](wake_reason reason) -> kj::Promise<void> {
         if (reason == wake_reason::item) return write_next();
         if (reason == wake_reason::shutdown) return fail_for_shutdown();
+        if (reason == wake_reason::expiry) return fail_for_expiry();
         return write(format_ == request::stream_format::sse ? ":\n\n" : "\n").then([this] {
           return wait_for_item();
         });
@@ -128,6 +135,11 @@ kj::Promise<void> response_stream_writer::wait_for_item() {
 kj::Promise<void> response_stream_writer::fail_for_shutdown() {
   return fail(error_reply(
       error{code::unavailable, "this gateway is shutting down; resume the stream at another gateway"}));
+}
+
+kj::Promise<void> response_stream_writer::fail_for_expiry() {
+  return fail(error_reply(
+      error{code::unauthenticated, "the credentials have expired; resume the stream with new ones"}));
 }
 
 kj::Promise<void> response_stream_writer::write_next() {

@@ -16,6 +16,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 
 #include <capnp/any.h>
@@ -41,12 +42,14 @@ class response_stream_writer {
   using stream = stream_response<capnp::AnyPointer, capnp::AnyPointer>;
 
   /// Writes the whole HTTP response for a server-streaming call: the items of `source`, or an error if the
-  /// call failed. `method` must outlive the promise.
-  /// REQUIRES: the call was started with `memory->admission()`, so that `memory` accounts for its items.
+  /// call failed. The stream fails at `expires_at`, when the caller's credentials expire. `method` must
+  /// outlive the promise. REQUIRES: the call was started with `memory->admission()`, so that `memory`
+  /// accounts for its items.
   static kj::Promise<void> respond(const responder& output, std::shared_ptr<stream> source,
                                    std::shared_ptr<stream_memory> memory,
                                    const reflection::method_view& method, request::stream_format format,
-                                   error_filter errors, kj::Timer& timer, shutdown_signal& shutdown);
+                                   error_filter errors, kj::Timer& timer, shutdown_signal& shutdown,
+                                   std::optional<kj::TimePoint> expires_at = {});
 
   /// `method` must outlive this object. REQUIRES: `source` was opened successfully.
   response_stream_writer(kj::Own<kj::AsyncOutputStream> output, std::shared_ptr<stream> source,
@@ -80,6 +83,7 @@ class response_stream_writer {
   /// without the final HTTP chunk, so that the client sees that the response is incomplete.
   kj::Promise<void> fail(const reply& failure);
   kj::Promise<void> fail_for_shutdown();
+  kj::Promise<void> fail_for_expiry();
   kj::Promise<void> write(std::string text);
   result<std::string> encode_item(capnp::AnyPointer::Reader item) const;
   /// Calls `encode` to convert a message of `bytes` bytes to text, writes the text, and continues with the
@@ -94,6 +98,7 @@ class response_stream_writer {
   kj::Timer& timer_;
   loop_yielder yielder_{timer_};
   shutdown_signal& shutdown_;
+  std::optional<kj::TimePoint> expires_at_;
   std::shared_ptr<stream_memory> memory_;  // null after a failure
   /// The size of the method's non-stream results, which stay in memory until the stream ends.
   const std::size_t head_bytes_ = source_->message_bytes();

@@ -14,10 +14,11 @@ constexpr std::array error_details = {option_choice("minimal", error_detail::min
                                       option_choice("full", error_detail::full)};
 
 constexpr std::array all_options = {
-    option_of<&options::listen>("listen", any_value(),
-                                "The ADDRESS:PORT on which the gateway serves HTTP. Port 0 picks a free "
-                                "port. If empty, HTTP is disabled. A non-loopback address requires "
-                                "gateway.certificate, and either gateway.tokens or gateway.client_ca."),
+    option_of<&options::listen>(
+        "listen", any_value(),
+        "The ADDRESS:PORT on which the gateway serves HTTP. Port 0 picks a free "
+        "port. If empty, HTTP is disabled. A non-loopback address requires "
+        "gateway.certificate, and gateway.tokens, gateway.client_ca, gateway.jwt.jwks or an authenticator."),
     option_of<&options::rpc_listen>("rpc_listen", any_value(),
                                     "The loopback ADDRESS:PORT on which the gateway serves Cap'n Proto RPC "
                                     "(idl/troupe/gateway.capnp). If empty, Cap'n Proto RPC is disabled."),
@@ -33,10 +34,17 @@ constexpr std::array all_options = {
         "tokens", any_value(),
         "The file of bearer tokens, one per line: client:web TOKEN, or operator:ann TOKEN. If it is set, "
         "requests need credentials even on loopback. Reloaded when it changes."),
+    option_of<&options::authenticator_timeout>(
+        "authenticator_timeout", between(1ms, 1min),
+        "A request fails if the program's own authenticator takes longer than this."),
+    option_of<&options::allowed_metadata>(
+        "allowed_metadata", any_value(),
+        "The metadata keys that clients may set with Troupe-Meta-KEY headers, in lowercase, where * matches "
+        "any characters. A request with any other such header is rejected."),
     option_of<&options::allow_anonymous>(
         "allow_anonymous", any_value(),
-        "Accept requests without credentials, as the principal 'anonymous', even if tokens are configured. "
-        "Valid only for a gateway on loopback."),
+        "Accept requests without credentials, as the principal 'anonymous', even if authentication is "
+        "configured. Valid only for a gateway on loopback."),
     option_of<&options::client_ca>(
         "client_ca", any_value(),
         "The PEM file with the root certificates for mTLS. If it is set, every HTTPS client must present a "
@@ -96,8 +104,9 @@ constexpr std::array all_options = {
                                      "The longest timeout that a client can request with the header "
                                      "Connect-Timeout-Ms. Longer timeouts are reduced to this value."),
 };
-// The two members that are not listed, `metrics_listen` and `otlp_endpoint`, are top-level node options.
-static_assert(covers_all_members<options>(all_options, 2));
+// Four members are not listed: `metrics_listen` and `otlp_endpoint` are top-level node options, `jwt` has its
+// own table, and `authenticator` can be set only in code.
+static_assert(covers_all_members<options>(all_options, 4));
 
 }  // namespace
 
@@ -109,6 +118,7 @@ result<void> options::validate() const {
     if (!is_method_pattern(pattern))
       return option_error("gateway.expose", "'" + pattern + "'",
                           "a list of SERVICE.METHOD or SERVICE.*, such as shop.Cart.*");
+  if (auto status = listen.empty() ? jwt_options::list().check(jwt) : jwt.validate(); !status) return status;
   if (!listen.empty() && certificate.empty() && !client_ca.empty())
     return option_error("gateway.certificate", "empty", "a PEM file, because gateway.client_ca is set");
   if (!listen.empty() && certificate.empty() && !certificate_key.empty())
@@ -116,7 +126,7 @@ result<void> options::validate() const {
   if (const auto address = parse_endpoint(listen); allow_anonymous && address && !address->is_loopback())
     return option_error("gateway.allow_anonymous", "true",
                         "false, because gateway.listen is not a loopback address");
-  const bool is_secured = !certificate.empty() && !(tokens.empty() && client_ca.empty());
+  const bool is_secured = !certificate.empty() && authenticates();
   for (const auto& [name, value, allows_remote] : {std::tuple("gateway.listen", &listen, is_secured),
                                                    std::tuple("gateway.rpc_listen", &rpc_listen, false)}) {
     if (value->empty()) continue;
@@ -125,7 +135,8 @@ result<void> options::validate() const {
           name, "'" + *value + "'",
           std::string("a loopback address with a port, such as 127.0.0.1:8080") +
               (value == &listen ? "; any other address requires gateway.certificate for encryption, and "
-                                  "gateway.tokens or gateway.client_ca for authentication"
+                                  "gateway.tokens or gateway.client_ca for authentication of clients, or "
+                                  "gateway.jwt.jwks for end users"
                                 : ", because Cap'n Proto RPC is not encrypted"));
   }
   return {};

@@ -5,12 +5,18 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <vector>
 
 #include <troupe/base/option_list.hpp>
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
+#include <troupe/gateway/interface/jwt_options.hpp>
+
+namespace troupe {
+class authenticator;
+}
 
 namespace troupe::gateway {
 
@@ -22,7 +28,7 @@ enum class error_detail : std::uint8_t {
 
 struct options {
   /// The ADDRESS:PORT for HTTP. Port 0 picks a free port. If empty, HTTP is disabled. A non-loopback address
-  /// requires `certificate`, and either `tokens` or `client_ca`.
+  /// requires `certificate`, and one of `tokens`, `client_ca`, `jwt` and `authenticator`.
   std::string listen;
   /// The loopback ADDRESS:PORT for Cap'n Proto RPC. If empty, Cap'n Proto RPC is disabled.
   std::string rpc_listen;
@@ -41,7 +47,18 @@ struct options {
   std::string tokens;
   /// The path of the PEM root certificates for mTLS. If it is set, every HTTPS client needs a certificate.
   std::string client_ca;
-  /// Accepts requests without credentials even if `tokens` is set. Valid only if `listen` is on loopback.
+  /// Authenticates end users by their JSON Web Tokens.
+  jwt_options jwt;
+  /// Authenticates end users with your own code; see authenticator.hpp. If it is set, requests need
+  /// credentials even on loopback. It does not see the requests that `tokens` or `jwt` apply to.
+  std::shared_ptr<troupe::authenticator> authenticator;
+  /// A request fails if `authenticator` takes longer than this.
+  duration authenticator_timeout = std::chrono::seconds(5);
+  /// The metadata keys that clients may set with Troupe-Meta-KEY headers, in lowercase. `*` matches any
+  /// characters. A request with any other such header is rejected.
+  std::vector<std::string> allowed_metadata;
+  /// Accepts requests without credentials even if authentication is configured. Valid only if `listen` is on
+  /// loopback.
   bool allow_anonymous = false;
   /// Lower-case names to accept in the Host header of plain HTTP requests, in addition to localhost.
   std::vector<std::string> allowed_hosts;
@@ -75,6 +92,9 @@ struct options {
   /// The longest timeout that a client can request with the header Connect-Timeout-Ms.
   duration max_timeout = std::chrono::hours(24);
 
+  bool authenticates_users() const { return jwt.is_enabled() || authenticator != nullptr; }
+  /// Returns true if any way to authenticate clients is configured.
+  bool authenticates() const { return !tokens.empty() || !client_ca.empty() || authenticates_users(); }
   /// Returns the name, bounds and description of each option in the section `gateway`.
   static option_list<options> list();
   /// Returns `invalid_argument` if an option is out of bounds or conflicts with another option.

@@ -1,5 +1,5 @@
-// Authentication at the gateway. Maps a bearer token or a client certificate to a principal, which is the
-// caller's identity, such as "client:web".
+// Authenticates clients and operators at the gateway. Maps a bearer token or a client certificate to a
+// principal, such as "client:web". For end users, see http/http_authenticator.hpp.
 //
 // The gateway does not authorize calls. It forwards the principal with each call, and the node that executes
 // the call applies its own authorization rules. See framework/docs/guides/security.md.
@@ -26,17 +26,19 @@ struct credentials {
 };
 
 /// Maps a client's bearer token or certificate to its identity. Must be used only on the gateway's thread.
-class authenticator {
+class client_authenticator {
  public:
   /// The arguments must outlive the authenticator. Throws `std::runtime_error` if the tokens file is
   /// unreadable or has an invalid line.
-  authenticator(const options& config, const node_interface& node, kj::Timer& timer);
+  client_authenticator(const options& config, const node_interface& node, kj::Timer& timer);
 
   /// Returns the principal: "client:NAME", "operator:NAME" or "anonymous". A token takes precedence over a
   /// certificate. If no tokens are configured, the Authorization header is ignored, because a proxy may have
   /// forwarded one that was not meant for the gateway.
   /// Errors: `unauthenticated`.
   result<std::string> authenticate(const credentials& presented);
+  /// Returns true if `presented` has a token that the tokens file lists.
+  bool has_known_token(const credentials& presented);
 
   /// Watches for the revocation of a request's token. The returned promise never succeeds. It fails with
   /// DISCONNECTED within two seconds after the token in `presented` is removed from the tokens file or

@@ -1,4 +1,4 @@
-#include "gateway/authenticator.hpp"
+#include "gateway/client_authenticator.hpp"
 
 #include <algorithm>
 #include <cctype>
@@ -32,7 +32,8 @@ std::string_view bearer_token(std::string_view authorization) {
 
 }  // namespace
 
-authenticator::authenticator(const options& config, const node_interface& node, kj::Timer& timer)
+client_authenticator::client_authenticator(const options& config, const node_interface& node,
+                                           kj::Timer& timer)
     : config_(config), node_(node), timer_(timer), next_reload_at_(timer.now()), next_log_at_(timer.now()) {
   if (config.tokens.empty()) return;
   loaded_version_ = security::file_version(config.tokens);
@@ -46,7 +47,7 @@ authenticator::authenticator(const options& config, const node_interface& node, 
 
 // Reloads the tokens file if it has changed. If the file cannot be read, all tokens are rejected (fail
 // closed), because keeping the previous tokens could keep a revoked one valid.
-void authenticator::reload_tokens() {
+void client_authenticator::reload_tokens() {
   if (timer_.now() < next_reload_at_) return;
   next_reload_at_ = timer_.now() + recheck_interval;
   const auto version = security::file_version(config_.tokens);
@@ -63,7 +64,7 @@ void authenticator::reload_tokens() {
   for (const auto& problem : tokens_.errors()) node_.warn(problem + "; the token on this line is rejected");
 }
 
-result<std::string> authenticator::authenticate(const credentials& presented) {
+result<std::string> client_authenticator::authenticate(const credentials& presented) {
   if (!config_.tokens.empty() && !presented.authorization.empty())
     return authenticate_token(presented.authorization);
   if (!presented.certificate_principal.empty()) {
@@ -73,8 +74,11 @@ result<std::string> authenticator::authenticate(const credentials& presented) {
                      presented.certificate_principal +
                      "; issue one with 'troupe certs issue NAME --kind client'"};
   }
-  if (config_.allow_anonymous || (config_.tokens.empty() && config_.client_ca.empty()))
-    return std::string(principal_kind::anonymous);
+  if (config_.allow_anonymous || !config_.authenticates()) return std::string(principal_kind::anonymous);
+  if (config_.authenticates_users())
+    return error{code::unauthenticated,
+                 "this gateway requires a token or other credentials; "
+                 "sign in, or send the header Authorization: Bearer TOKEN"};
   if (config_.tokens.empty())
     return error{code::unauthenticated,
                  "this gateway requires a client certificate; connect over HTTPS and present one"};
@@ -83,7 +87,13 @@ result<std::string> authenticator::authenticate(const credentials& presented) {
                "Gateway.authenticate over Cap'n Proto RPC"};
 }
 
-result<std::string> authenticator::authenticate_token(std::string_view authorization) {
+bool client_authenticator::has_known_token(const credentials& presented) {
+  if (config_.tokens.empty()) return false;
+  reload_tokens();
+  return tokens_.principal_of(bearer_token(presented.authorization)).has_value();
+}
+
+result<std::string> client_authenticator::authenticate_token(std::string_view authorization) {
   const auto token = bearer_token(authorization);
   if (token.empty())
     return error{code::unauthenticated, "unsupported Authorization header; send Authorization: Bearer TOKEN"};
@@ -97,7 +107,7 @@ result<std::string> authenticator::authenticate_token(std::string_view authoriza
                "unknown bearer token; tokens are listed in the file given by gateway.tokens"};
 }
 
-kj::Promise<void> authenticator::fail_when_revoked(credentials presented, std::string principal) {
+kj::Promise<void> client_authenticator::fail_when_revoked(credentials presented, std::string principal) {
   if (config_.tokens.empty() || presented.authorization.empty()) return kj::NEVER_DONE;
   return timer_.afterDelay(recheck_interval)
       .then(

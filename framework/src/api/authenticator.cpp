@@ -1,0 +1,44 @@
+#include <algorithm>
+#include <cctype>
+
+#include <troupe/authenticator.hpp>
+
+namespace troupe {
+
+namespace {
+
+bool equals_ignoring_case(std::string_view left, std::string_view right) {
+  return std::ranges::equal(left, right, [](unsigned char first, unsigned char second) {
+    return std::tolower(first) == std::tolower(second);
+  });
+}
+
+}  // namespace
+
+std::string_view authentication_request::header(std::string_view name) const {
+  for (const auto& entry : headers)
+    if (equals_ignoring_case(entry.first, name)) return entry.second;
+  return {};
+}
+
+// The header has the form "NAME=VALUE; NAME=VALUE" (RFC 6265, section 4.2.1).
+std::string_view authentication_request::cookie(std::string_view name) const {
+  for (auto rest = header("Cookie"); !rest.empty();) {
+    auto pair = rest.substr(0, rest.find(';'));
+    rest.remove_prefix(std::min(pair.size() + 1, rest.size()));
+    pair.remove_prefix(std::min(pair.find_first_not_of(' '), pair.size()));
+    if (pair.starts_with(name) && pair.substr(name.size()).starts_with('='))
+      return pair.substr(name.size() + 1);
+  }
+  return {};
+}
+
+// Schemes are case-insensitive (RFC 9110, section 11.1).
+std::string_view authentication_request::bearer_token() const {
+  constexpr std::string_view scheme = "Bearer ";
+  const auto authorization = header("Authorization");
+  if (!equals_ignoring_case(authorization.substr(0, scheme.size()), scheme)) return {};
+  return authorization.substr(scheme.size());
+}
+
+}  // namespace troupe

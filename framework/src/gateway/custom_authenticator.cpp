@@ -1,0 +1,82 @@
+#include "gateway/custom_authenticator.hpp"
+
+#include <functional>
+#include <string>
+#include <utility>
+
+#include <troupe/detail/api/exception_message.hpp>
+#include <troupe/with_timeout.hpp>
+
+#include "base/escape.hpp"
+#include "gateway/client_connection.hpp"
+#include "gateway/promise_adapter.hpp"
+
+namespace troupe::gateway {
+
+namespace {
+
+/// The authenticator's own result, or an error that describes how it misbehaved.
+using authenticator_outcome = result<result<authentication>>;
+
+error authenticator_timed_out(duration limit) {
+  return {code::unavailable,
+          "did not finish within " + format_duration(limit) + " (gateway.authenticator_timeout)"};
+}
+
+/// One run of the authenticator, on the node's task runner.
+struct authenticator_task {
+  task<> operator()(context& ctx) const {
+    auto running = run(ctx);
+    auto outcome = co_await std::move(running);
+    on_done(std::move(outcome));
+  }
+
+  task<authenticator_outcome> run(context& ctx) const {
+    try {
+      // A task that waited in the queue for its whole time limit is not worth starting.
+      if (ctx.remaining() <= duration::zero()) co_return authenticator_timed_out(limit);
+      auto limited = with_timeout(ctx.remaining(), implementation->authenticate(ctx, request));
+      auto outcome = co_await std::move(limited);
+      if (!outcome) co_return authenticator_timed_out(limit);
+      if (*outcome && (*outcome)->user)
+        if (const auto valid = (*outcome)->user->validate(); !valid)
+          co_return error{code::internal, "returned an invalid user: " + valid.error().message};
+      co_return outcome;
+    } catch (...) {
+      co_return error{code::internal, describe_current_exception()};
+    }
+  }
+
+  std::shared_ptr<authenticator> implementation;
+  authentication_request request;
+  duration limit;
+  std::function<void(authenticator_outcome)> on_done;
+  std::shared_ptr<const int> counter;
+};
+
+}  // namespace
+
+kj::Promise<result<authentication>> custom_authenticator::authenticate(authentication_request request) {
+  if (static_cast<std::size_t>(task_counter_.use_count()) > config_.max_calls)
+    return result<authentication>(
+        code::resource_exhausted,
+        "too many requests are being authenticated (gateway.max_calls); retry later");
+  const auto limit = config_.authenticator_timeout;
+  auto finished = from_callback<authenticator_outcome>([&](auto on_done) {
+    node_.run_task(
+        "the authenticator",
+        authenticator_task{config_.authenticator, std::move(request), limit, on_done, task_counter_}, limit);
+  });
+  // The task cannot enforce its own time limit if the authenticator blocks its thread.
+  auto timed_out = timer_.afterDelay(to_kj(limit)).then([limit] {
+    return std::make_shared<authenticator_outcome>(authenticator_timed_out(limit));
+  });
+  return finished.exclusiveJoin(kj::mv(timed_out))
+      .then([this](const std::shared_ptr<authenticator_outcome>& outcome) -> result<authentication> {
+        if (*outcome) return std::move(**outcome);
+        node_.log_throttled("the authenticator " + escape_log_entry(outcome->error().message));
+        return error{outcome->error().code, "the gateway could not authenticate the request; see its log"};
+      });
+}
+
+}  // namespace troupe::gateway

@@ -1,0 +1,141 @@
+#include "gateway/jwt/jwt_verifier.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include <cjose/cjose.h>
+
+#include "base/glob.hpp"
+#include "gateway/jwt/json_member.hpp"
+
+namespace troupe::gateway {
+
+namespace {
+
+/// Claims that are nested deeper than this are skipped.
+constexpr int max_claim_depth = 8;
+/// Caps a token's remaining lifetime, so that it fits into a `duration`.
+constexpr duration max_token_lifetime = std::chrono::hours(24 * 365);
+
+error invalid_token(const std::string& reason) { return {code::unauthenticated, "invalid JWT: " + reason}; }
+
+/// Decodes one part of a token. The result is not an object if the part is malformed.
+nlohmann::json decode_part(std::string_view part) {
+  std::uint8_t* bytes = nullptr;
+  std::size_t size = 0;
+  if (part.empty() || !::cjose_base64url_decode(part.data(), part.size(), &bytes, &size, nullptr)) return {};
+  const std::unique_ptr<void, cjose_dealloc_fn_t> owner(bytes, ::cjose_get_dealloc());
+  return nlohmann::json::parse(bytes, bytes + size, nullptr, false);
+}
+
+/// The header's members "jwk", "jku" and "x5u" are never read, because a token must not choose its own key.
+result<void> check_signature(std::string_view token, const key_set& keys, const jwt_options& config) {
+  const auto header = decode_part(token.substr(0, token.find('.')));
+  if (!header.is_object()) return invalid_token("its header is not a base64url-encoded JSON object");
+  const auto algorithm = string_member(header, "alg");
+  if (std::ranges::count(config.algorithms, algorithm) == 0)
+    return invalid_token("its algorithm is not listed in gateway.jwt.algorithms");
+  if (header.contains("crit")) return invalid_token("its header requires an extension ('crit')");
+  const auto status = keys.verify(token, algorithm, string_member(header, "kid"));
+  if (status == signature_status::valid) return {};
+  if (status == signature_status::invalid) return invalid_token("its signature is wrong");
+  return error{code::not_found, "invalid JWT: it is not signed with a key from gateway.jwt.jwks"};
+}
+
+/// Checks "exp" and "nbf", and returns the time for which the token stays valid.
+result<duration> check_lifetime(const nlohmann::json& claims, duration clock_skew, duration now) {
+  const auto expiry = claims.find("exp"), start = claims.find("nbf");
+  if (expiry == claims.end() || !expiry->is_number()) return invalid_token("it has no expiry time ('exp')");
+  const auto seconds_left = expiry->get<double>() - to_seconds(now - clock_skew);
+  if (seconds_left <= 0) return invalid_token("it has expired; get a new token");
+  if (start != claims.end() && (!start->is_number() || start->get<double>() > to_seconds(now + clock_skew)))
+    return invalid_token("it is not valid yet ('nbf')");
+  return from_seconds(std::min(seconds_left, to_seconds(max_token_lifetime)));
+}
+
+/// Calls `visit(name, text)` for each string, number and boolean in the claim `name`, whose value is `value`.
+template <class Visit>
+void flatten_claim(const std::string& name, const nlohmann::json& value, int depth, const Visit& visit) {
+  if (depth > max_claim_depth) return;
+  if (value.is_object()) {
+    for (const auto& member : value.items())
+      flatten_claim(name + "." + member.key(), member.value(), depth + 1, visit);
+  } else if (value.is_array()) {
+    for (const auto& element : value) flatten_claim(name, element, depth + 1, visit);
+  } else if (value.is_string() && (name == "scope" || name == "scp")) {
+    // OAuth scopes are a list that is separated by spaces (RFC 8693, section 4.2).
+    for (std::string_view rest = value.get_ref<const std::string&>(); !rest.empty();) {
+      const auto scope = rest.substr(0, rest.find(' '));
+      rest.remove_prefix(std::min(scope.size() + 1, rest.size()));
+      if (!scope.empty()) visit(name, std::string(scope));
+    }
+  } else if (!value.is_null()) {
+    visit(name, value.is_string() ? value.get<std::string>() : value.dump());
+  }
+}
+
+/// Splits an entry of the option `gateway.jwt.metadata` into the key and the claim's name.
+std::pair<std::string_view, std::string_view> split_mapping(std::string_view entry) {
+  return {entry.substr(0, entry.find('=')), entry.substr(entry.find('=') + 1)};
+}
+
+result<authentication> read_claims(const nlohmann::json& claims, const jwt_options& config) {
+  end_user user(std::string(string_member(claims, "sub")), config.issuer);
+  authentication verified;
+  const auto add_value = [&](const std::string& name, const std::string& text) {
+    for (const auto& entry : config.metadata)
+      if (const auto [key, claim] = split_mapping(entry);
+          claim == name &&
+          std::ranges::count(verified.metadata, key, &end_user::claim_list::value_type::first) == 0)
+        verified.metadata.emplace_back(key, text);
+    const auto selects = [&](const std::string& pattern) { return glob_matches(pattern, name); };
+    if (name != "sub" && name != "iss" && user.bytes() <= end_user::max_bytes &&
+        std::ranges::any_of(config.claims, selects))
+      user.add_claim(name, text);
+  };
+  for (const auto& member : claims.items()) flatten_claim(member.key(), member.value(), 0, add_value);
+  if (const auto valid = user.validate(); !valid)
+    return invalid_token(valid.error().message +
+                         (user.bytes() > end_user::max_bytes ? " (gateway.jwt.claims)" : ""));
+  verified.user = std::move(user);
+  return verified;
+}
+
+}  // namespace
+
+bool looks_like_jwt(std::string_view token) {
+  constexpr std::string_view alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_.";
+  return std::ranges::count(token, '.') == 2 && token.find_first_not_of(alphabet) == std::string_view::npos;
+}
+
+result<authentication> verify_jwt(std::string_view token, const key_set& keys, const jwt_options& config,
+                                  duration now) {
+  if (!looks_like_jwt(token)) return invalid_token("it does not have three base64url-encoded parts");
+  if (const auto is_signed = check_signature(token, keys, config); !is_signed) return is_signed.error();
+  const auto after_header = token.substr(token.find('.') + 1);
+  const auto claims = decode_part(after_header.substr(0, after_header.find('.')));
+  if (!claims.is_object()) return invalid_token("its payload is not a base64url-encoded JSON object");
+  if (string_member(claims, "iss") != config.issuer)
+    return invalid_token("its issuer is not gateway.jwt.issuer");
+  const auto is_addressed = [&](const std::string& audience) {
+    return member_contains(claims, "aud", audience);
+  };
+  if (std::ranges::none_of(config.audiences, is_addressed))
+    return invalid_token("its audience is not listed in gateway.jwt.audiences");
+  const auto lifetime = check_lifetime(claims, config.clock_skew, now);
+  if (!lifetime) return lifetime.error();
+  auto verified = read_claims(claims, config);
+  if (verified) verified->expires_in = *lifetime;
+  return verified;
+}
+
+bool is_set_from_claim(std::string_view key, const jwt_options& config) {
+  return std::ranges::any_of(config.metadata,
+                             [&](const std::string& entry) { return split_mapping(entry).first == key; });
+}
+
+}  // namespace troupe::gateway

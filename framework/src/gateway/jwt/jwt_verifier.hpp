@@ -1,0 +1,28 @@
+// Validates a signed JSON Web Token (RFC 7519) as RFC 8725 recommends, and turns its claims into an end user.
+// Sans-IO: the caller supplies the keys and the time.
+#pragma once
+
+#include <string_view>
+
+#include <troupe/authenticator.hpp>
+#include <troupe/base/result.hpp>
+#include <troupe/base/time.hpp>
+#include <troupe/gateway/interface/jwt_options.hpp>
+
+#include "gateway/jwt/key_set.hpp"
+
+namespace troupe::gateway {
+
+/// Returns true if `token` has the three parts of a signed JWT, whether or not they are valid.
+bool looks_like_jwt(std::string_view token);
+
+/// Returns the token's user, metadata and remaining lifetime. `now` is the time since the Unix epoch.
+/// Errors: `not_found` if `keys` lacks the token's key, so that newer keys might help; `unauthenticated`.
+/// REQUIRES: `config` is valid.
+result<authentication> verify_jwt(std::string_view token, const key_set& keys, const jwt_options& config,
+                                  duration now);
+
+/// Returns true if `config.metadata` sets the metadata `key` from a claim.
+bool is_set_from_claim(std::string_view key, const jwt_options& config);
+
+}  // namespace troupe::gateway

@@ -1,0 +1,47 @@
+// A JSON Web Key Set (JWKS, RFC 7517): the public keys with which an issuer signs its tokens. The library
+// cjose does the cryptography. Sans-IO.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <troupe/base/result.hpp>
+
+namespace troupe::gateway {
+
+enum class signature_status : std::uint8_t { valid, invalid, unknown_key };
+
+/// Not thread-safe.
+class key_set {
+ public:
+  /// Bounds the work for a token that names no key, which is checked against all of them.
+  static constexpr std::size_t max_keys = 100;
+  static constexpr std::size_t min_rsa_bits = 2048;
+
+  /// Parses a JWKS. It skips the keys that cannot verify signatures safely: symmetric keys, encryption keys,
+  /// short RSA keys, malformed keys and unknown types. Returns `invalid_argument` if no key remains, or more
+  /// than `max_keys`.
+  static result<key_set> parse(std::string_view text);
+
+  bool empty() const { return keys_.empty(); }
+  /// Verifies the signature of `token`, whose header has the given `algorithm` and `key_id`. A key verifies
+  /// only the algorithms of its own type and curve. If `key_id` is empty, all such keys are tried, and a
+  /// failure is `unknown_key`.
+  signature_status verify(std::string_view token, std::string_view algorithm, std::string_view key_id) const;
+
+  /// For internal use.
+  struct key {
+    std::string id;
+    std::vector<std::string> algorithms;
+    std::function<bool(std::string_view token)> has_signed;
+  };
+
+ private:
+  std::vector<key> keys_;
+};
+
+}  // namespace troupe::gateway
