@@ -44,6 +44,7 @@ nav:
       - guides/systemd.md
       - guides/rolling-upgrades.md
       - guides/security.md
+      - guides/authentication.md
       - guides/certificate-rotation.md
       - guides/observability.md
       - guides/custom-metrics.md
