@@ -70,8 +70,8 @@ constexpr const char* expose_all_argument = "--gateway.expose=*";
 /// Appends the settings that open a gateway for development, except for the options that `arguments` sets.
 void add_development_defaults(std::vector<std::string>& arguments) {
   const auto option_name = [](std::string_view argument) { return argument.substr(0, argument.find('=')); };
-  for (const auto* setting :
-       {expose_all_argument, "--gateway.error_detail=full", "--gateway.admin_principals=*", "--gateway.allowed_metadata=*"})
+  for (const auto* setting : {expose_all_argument, "--gateway.error_detail=full",
+                              "--gateway.admin_principals=*", "--gateway.allowed_metadata=*"})
     if (std::none_of(arguments.begin(), arguments.end(),
                      [&](const auto& argument) { return option_name(argument) == option_name(setting); }))
       arguments.emplace_back(setting);

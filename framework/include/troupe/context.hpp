@@ -148,8 +148,8 @@ class context {
   void fail(const error& failure);
   /// Fails the request with the error of a downstream call, including whether that error advises against a
   /// retry and whether its message is public. Its typed details are passed on only if this method declares
-  /// the same error type. This is a template so that `fail({code, message})` unambiguously selects the `error`
-  /// overload.
+  /// the same error type. This is a template so that `fail({code, message})` unambiguously selects the
+  /// `error` overload.
   template <std::same_as<call_error> CallError>
   void fail(const CallError& failure) {
     fail_with_advice(failure);

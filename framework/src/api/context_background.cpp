@@ -71,8 +71,8 @@ timer_handle context::start_timer(std::optional<duration> period, task_function 
                                   timer_options options) const {
   if (activation_ != nullptr)
     throw framework_error(code::failed_precondition,
-                            "a virtual actor cannot use every() or after(), because it can be deactivated at "
-                            "any time; use set_timer() or set_reminder()");
+                          "a virtual actor cannot use every() or after(), because it can be deactivated at "
+                          "any time; use set_timer() or set_reminder()");
   const auto timeout = options.timeout.value_or(default_run_timeout(period.value_or(0s)));
   require_one_millisecond(timeout, "timeout");
   const auto plan = std::make_shared<timer_plan>(
@@ -95,7 +95,7 @@ void context::set_ready(bool is_ready, std::string_view reason) const {
   auto* const hooks = host_.hooks();
   if (activation_ != nullptr || hooks == nullptr)
     throw framework_error(code::failed_precondition,
-                            "set_ready() is available only in an ordinary service, not in a virtual actor");
+                          "set_ready() is available only in an ordinary service, not in a virtual actor");
   hooks->set_ready(is_ready, reason);
 }
 

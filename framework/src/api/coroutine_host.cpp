@@ -16,8 +16,7 @@ namespace troupe {
 
 coroutine_host::coroutine_host(std::unique_ptr<service> instance, std::shared_ptr<router::channel> channel,
                                const std::shared_ptr<spdlog::logger>& logger, node_telemetry destinations,
-                               std::string service_name,
-                               server_interceptors::list interceptors)
+                               std::string service_name, server_interceptors::list interceptors)
     : service_(std::move(instance)),
       channel_(std::move(channel)),
       log_(logger),

@@ -14,9 +14,9 @@
 
 #include "api/background_tasks.hpp"
 #include "api/handler_host.hpp"
-#include "api/service_hooks.hpp"
 #include "api/node_telemetry.hpp"
 #include "api/server_interceptors.hpp"
+#include "api/service_hooks.hpp"
 #include "runtime/rate_limited_logger.hpp"
 #include "server/request_handler.hpp"
 

@@ -105,8 +105,10 @@ void server::run(std::vector<listening_port> ports, const std::function<void()>&
   auto stop = kj::newPromiseAndCrossThreadFulfiller<void>();
   auto drain = kj::newPromiseAndCrossThreadFulfiller<void>();
   shutdown_signal shutdown(kj::mv(drain.promise));
-  health_endpoints public_health(node_, schemas, timer, shutdown, route_set::calls, config_.error_detail, auth);
-  health_endpoints monitoring(node_, schemas, timer, shutdown, route_set::monitoring, error_detail::full, auth);
+  health_endpoints public_health(node_, schemas, timer, shutdown, route_set::calls, config_.error_detail,
+                                 auth);
+  health_endpoints monitoring(node_, schemas, timer, shutdown, route_set::monitoring, error_detail::full,
+                              auth);
   inflight_tracker http_calls(config_.max_calls, config_.max_buffer_bytes_per_address / 4);
   inflight_tracker rpc_calls(config_.max_calls, 0);  // Cap'n Proto RPC calls have no streams
   // Cap'n Proto runs RPC calls as detached promises, which can outlive their connection. Cancel them on exit,

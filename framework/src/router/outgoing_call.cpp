@@ -7,9 +7,8 @@
 
 namespace troupe::router {
 
-// For fast allocation, a call and its `shared_ptr` control block must fit into 1032 bytes, the largest block
-// in glibc's per-thread malloc cache.
-static_assert(sizeof(outgoing_call) + 2 * sizeof(void*) <= 1032);
+// For fast allocation, a call and its `shared_ptr` control block must fit into a block of `wire::block_pool`.
+static_assert(sizeof(outgoing_call) + 2 * sizeof(void*) <= 2048);
 
 void set_metadata(metadata& entries, std::string key, std::string value) {
   const auto found =

@@ -142,11 +142,11 @@ void incoming_request::fail(code code, std::string_view message, executed was_ex
   const auto status =
       was_executed == executed::yes ? wire::execution_status::executed : wire::execution_status::rejected;
   fail({.code = code,
-               .status = status,
-               .advice = advice,
-               .message = message,
-               .details_type = details.type_id(),
-               .details = details.bytes()});
+        .status = status,
+        .advice = advice,
+        .message = message,
+        .details_type = details.type_id(),
+        .details = details.bytes()});
 }
 
 void incoming_request::fail(const wire::failure& failure) {

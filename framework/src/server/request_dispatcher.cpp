@@ -23,10 +23,11 @@ std::string_view calling_service(const incoming_request& request) {
 }
 
 /// Returns the name under which the rate limit counts an authorized request from `connection_peer`. That is
-/// the principal for which a gateway calls, or else the principal in the peer's certificate, or else the name
-/// of the calling node.
-std::string_view rate_limit_key(const incoming_request& request, const sender& connection_peer) {
-  if (!request.on_behalf_of().empty()) return request.on_behalf_of();
+/// the end user, or else the principal for which a gateway calls, or else the principal in the peer's
+/// certificate, or else the name of the calling node.
+std::string rate_limit_key(const incoming_request& request, const sender& connection_peer) {
+  if (const auto* const user = request.user()) return user->principal_name();
+  if (!request.on_behalf_of().empty()) return std::string(request.on_behalf_of());
   return connection_peer.peer.principal.empty() ? connection_peer.name : connection_peer.peer.principal;
 }
 
@@ -117,8 +118,9 @@ void request_dispatcher::on_request(std::unique_ptr<incoming_request> request, c
   if (!charge_or_reject(*request)) return respond(std::move(request));
   auto arriving = request->as_arriving();
   if (!session.features.has(wire::feature::redirects)) arriving.redirect_threshold = 0;
+  std::string limited_caller;
   if (service->admission.has_rate_limit()) {
-    arriving.caller = rate_limit_key(*request, *session.caller);
+    arriving.caller = limited_caller = rate_limit_key(*request, *session.caller);
     arriving.arrived = runtime::now();
   }
   const auto decision = admission_.admit(service->admission, arriving,

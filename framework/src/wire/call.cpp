@@ -203,8 +203,7 @@ void reply_envelope::fail(const failure& cause) {
   auto builder = reply_.initFailure();
   builder.setCode(static_cast<std::uint16_t>(cause.code));
   builder.setExecuted(cause.status == execution_status::executed ||
-                      cause.status == execution_status::abandoned ||
-                      cause.retry_after > duration::zero());
+                      cause.status == execution_status::abandoned || cause.retry_after > duration::zero());
   builder.setRetryAfterMicros(
       static_cast<std::uint64_t>(std::chrono::ceil<std::chrono::microseconds>(cause.retry_after).count()));
   builder.setAbandoned(cause.status == execution_status::abandoned);

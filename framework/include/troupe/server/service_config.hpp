@@ -73,8 +73,9 @@ struct service_config {
   /// The time limit of `service::on_start`, from 1 ms to 24 h. An instance that exceeds it is restarted.
   duration start_timeout = std::chrono::minutes(1);
   /// Makes this replica a canary. All replicas with this node's version label together receive this
-  /// percentage of the service's calls, from 0 to 100 in steps of 0.01. It requires `node_options::version_label`,
-  /// and is not available for virtual actors. See framework/docs/guides/canary-releases.md.
+  /// percentage of the service's calls, from 0 to 100 in steps of 0.01. It requires
+  /// `node_options::version_label`, and is not available for virtual actors. See
+  /// framework/docs/guides/canary-releases.md.
   std::optional<double> canary_percent;
   /// The name under which the service is registered. If empty, the name from the IDL is used. Set it to serve
   /// one interface as several services with separate replicas, such as "search.Shard.2". A name has 1 to 128

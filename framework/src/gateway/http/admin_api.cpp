@@ -42,8 +42,9 @@ error unknown_endpoint_error(const std::string& name, std::span<const std::strin
 
 result<void> check_admin_access(const options& config, const std::string& principal) {
   if (principal.substr(0, principal.find(':')) == principal_kind::user)
-    return error{code::permission_denied,
-                 "end users may not use /api or /metrics; send a token from the file given by gateway.tokens"};
+    return error{
+        code::permission_denied,
+        "end users may not use /api or /metrics; send a token from the file given by gateway.tokens"};
   for (const auto& pattern : config.admin_principals)
     if (glob_matches(pattern, principal)) return {};
   return error{principal == principal_kind::anonymous ? code::unauthenticated : code::permission_denied,

@@ -253,7 +253,8 @@ kj::Promise<void> http_call::call_client_stream() {
                               .limit_memory(std::move(admit)))
       .then([this, response_memory = std::move(response_memory)](
                 std::shared_ptr<request_stream_reader::stream> upload_stream) -> kj::Promise<void> {
-        if (!*upload_stream) return output_.send(error_reply(errors_.apply(upload_stream->error()), method_->results));
+        if (!*upload_stream)
+          return output_.send(error_reply(errors_.apply(upload_stream->error()), method_->results));
         auto reader =
             kj::heap<request_stream_reader>(body_, std::move(upload_stream), *method_, request_.body, errors_,
                                             deps_.config, deps_.timer, *memory_);
@@ -294,8 +295,7 @@ kj::Promise<void> http_call::call_server_stream(capnp::DynamicStruct::Reader par
           [this, memory = std::move(memory)](std::shared_ptr<response_stream_writer::stream> items) mutable {
             return response_stream_writer::respond(output_, std::move(items), std::move(memory), *method_,
                                                    request_.response_format, errors_, deps_.timer,
-                                                   deps_.shutdown,
-                                                   caller_.expires_at);
+                                                   deps_.shutdown, caller_.expires_at);
           })
       .attach(deps_.inflight.charge_stream(client_.address, bytes));
 }

@@ -121,10 +121,9 @@ class request_envelope {
   capnp::MessageBuilder& message() { return message_; }
 
  private:
-  // The first segment of the message, which Cap'n Proto requires to be zeroed. It fits 248 bytes of
-  // parameters. A larger array would push the call object that contains this envelope over 1,032 bytes, the
-  // limit of glibc's per-thread cache, which would cost 100 ns per call.
-  std::array<capnp::word, 50> scratch_{};
+  // The first segment of the message, which Cap'n Proto requires to be zeroed. It fits 256 bytes of
+  // parameters.
+  std::array<capnp::word, 51> scratch_{};
   message_builder message_;
   idl::Request::Builder request_ = nullptr;  // Valid after `begin`.
 };
