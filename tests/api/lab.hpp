@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include <troupe/node/node.hpp>
+#include <troupe/with_timeout.hpp>
 
 #include "lab.troupe.hpp"
 #include "net/socket.hpp"

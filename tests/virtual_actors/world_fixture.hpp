@@ -82,6 +82,7 @@ class world_fixture {
   struct unused_host final : handler_host {
     background_tasks& background() override { std::abort(); }
     spdlog::logger& log() override { std::abort(); }
+    const node_telemetry& telemetry() const override { std::abort(); }
     bool is_read_only(const server::incoming_request&) const override { return false; }
   };
 
