@@ -56,6 +56,7 @@ std::string different_value(const option& spec, const void* object) {
     if (spec.kind == option_kind::number) return "1";  // an optional number that is not set
     if (spec.name == "otlp_endpoint") return "http://127.0.0.1:4318";
     if (spec.name == "otlp_headers" || spec.name == "resource_attributes") return "key=value";
+    if (spec.name == "expose") return "shop.Cart.*";
     if (spec.name == "algorithms") return "RS256";
     if (spec.name == "metadata") return "tenant=org";
     if (spec.name == "allow") return "others # this comment prevents the file location from being appended";

@@ -117,6 +117,12 @@ code expected_code(const std::string& principal, std::string_view method) {
 
 std::string token_of(const std::string& principal) { return principal + "-0123456789abcdef"; }
 
+/// Turns off the gateway's own restrictions, so that only the serving node's rules decide.
+void open_gateway(gateway::options& options) {
+  options.expose = options.admin_principals = {"*"};
+  options.error_detail = gateway::error_detail::full;
+}
+
 /// A node named "server" that runs its own gateway. `join` adds further nodes.
 struct cluster {
   explicit cluster(bool certificates = true) : has_certificates(certificates), server(server_options()) {}
@@ -130,6 +136,7 @@ struct cluster {
                        .rpc_listen = "127.0.0.1:0",
                        .tokens = temp_dir.write(name, lines).string(),
                        .allow_anonymous = true};
+    open_gateway(options.gateway);
     return options;
   }
   node_options server_options() const {
@@ -369,6 +376,7 @@ TEST_CASE("a gateway does not forward calls to a node that lacks the impersonati
   old.mark_ready();
   options = lab::options_of("gateway", {lab::address_of(old)});
   options.gateway.listen = "127.0.0.1:0";
+  open_gateway(options.gateway);
   const node gateway(options);
   REQUIRE(lab::eventually([&] { return static_cast<bool>(gateway.client<guard::Vault>().byRole().wait()); }));
   const auto response =
