@@ -59,8 +59,8 @@ struct context_access;
 /// A context is valid until its handler finishes; do not keep a reference to it. Not thread-safe.
 ///
 /// A task that belongs to no request, such as a background task, has a context too. It has no caller,
-/// metadata or trace, so those accessors return empty values, and `fail` and `reject` throw
-/// `application_error`.
+/// end user, metadata or trace, so those accessors return empty values. `fail` and `reject` throw
+/// `application_error`, or `call_failed` if the argument is a `call_error`.
 class context {
  public:
   /// For internal use. `channel` and `host` must outlive the context.

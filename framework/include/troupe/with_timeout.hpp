@@ -49,7 +49,7 @@ task<result<T>> race_with_timer(duration limit, task<T> operation) {
 /// Returns a task that awaits `operation` for at most `limit`. It yields a `result` that holds the
 /// operation's result, or the error `deadline_exceeded`. An exception from the operation is rethrown.
 ///
-/// For a single call, prefer `call::timeout`, which also tells the replica the deadline.
+/// For a single call, prefer `call::timeout`, which also sends the deadline to the replica.
 template <internal::awaitable Operation>
 auto with_timeout(duration limit, Operation&& operation) {
   return internal::race_with_timer(limit, internal::as_task(std::forward<Operation>(operation)));

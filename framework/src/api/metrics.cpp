@@ -94,8 +94,7 @@ class metric_state {
     if (const auto log = std::exchange(log_, {}).lock())
       log->warn(
           "the metric {} has reached the limit of {} series, so further label values are recorded as '{}'; "
-          "do "
-          "not use ids or other unbounded values as labels",
+          "do not use ids or other unbounded values as labels",
           definition.name, max_series, overflow_label_value);
   }
 

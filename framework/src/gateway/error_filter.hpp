@@ -24,7 +24,7 @@ class error_filter {
   static error_filter none() { return {}; }
 
   /// Returns what the client may see of a failed call. With minimal detail, that is the code, the target, the
-  /// call ID, whether the call may have been executed, and the message if it is public.
+  /// call ID, the typed error, `retry_after`, `may_have_executed`, and the message if it is public.
   call_error apply(call_error failure) const;
   /// Returns what the client may see of an error in the gateway. With minimal detail, that is only the code.
   error apply(error failure) const;

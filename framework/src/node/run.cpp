@@ -183,8 +183,8 @@ class program_run {
 
  private:
   const char* program_;
-  std::vector<std::string>
-      environment_warnings_;  // initialized first, because that step changes the defaults
+  // Declared before `command_line_`, because reading the environment changes the defaults.
+  std::vector<std::string> environment_warnings_;
   result<command_line> command_line_;
 };
 

@@ -1,5 +1,5 @@
-// The actor that runs the application's coroutines that belong to no service, such as an authenticator. It
-// runs on the worker pool, so a slow coroutine does not delay the event loop.
+// An actor that runs the application's coroutines that belong to no service. A node has one on the worker
+// pool, for the authenticator, and one on the event loop if it has client interceptors.
 #pragma once
 
 #include <memory>

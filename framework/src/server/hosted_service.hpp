@@ -49,8 +49,8 @@ struct service_instance {
   admission::stuck_detector progress;
   bool stuck = false;
   readiness_status status;
-  request_handler* handler =
-      nullptr;  // Null until it is constructed. Only work posted to `queue` may use it.
+  /// Null until it is constructed. Only work posted to `queue` may use it.
+  request_handler* handler = nullptr;
 };
 
 struct hosted_service {

@@ -6,11 +6,11 @@
 // These headers are optional:
 //
 //   Connect-Timeout-Ms: 250     the timeout for the whole call; defaults to the method's timeout
-//   Troupe-Meta-Tenant: a       call metadata, here with the key "tenant", if `gateway.allowed_metadata`
-//   lists it baggage: k=v                W3C baggage, which becomes the metadata "baggage" traceparent:
-//   00-...         the W3C trace context to continue Accept: text/event-stream   streams results as
-//   server-sent events instead of NDJSON Last-Event-ID: 12           resumes a resumable stream after that
-//   item
+//   Troupe-Meta-Tenant: a       the metadata "tenant", if `gateway.allowed_metadata` lists it
+//   baggage: k=v                W3C baggage, which becomes the metadata "baggage"
+//   traceparent: 00-...         the W3C trace context to continue
+//   Accept: text/event-stream   streams results as server-sent events instead of NDJSON
+//   Last-Event-ID: 12           resumes a resumable stream after that item
 //
 // Sources: https://connectrpc.com/docs/protocol; "Server-sent events" in the HTML standard.
 #pragma once

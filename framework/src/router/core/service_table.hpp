@@ -59,9 +59,8 @@ class service_table {
   // The following four methods return `not_found` if the service is not in this table.
   result<void> set_policy(std::string_view service, balancing::policy_kind kind);
   result<void> set_policy(std::string_view service, std::unique_ptr<balancing::policy> custom_policy);
-  /// Applies all of `overrides` to the service. Returns
-  /// `invalid_argument` and changes nothing if a setting is invalid. A new `aperture` takes effect when
-  /// the replica subsets are next recomputed.
+  /// Applies all of `overrides` to the service. Returns `invalid_argument` and changes nothing if a setting
+  /// is invalid. A new `aperture` takes effect when the replica subsets are next recomputed.
   result<void> set_options(std::string_view service, const service_options& overrides);
   /// Removes all runtime overrides, so that the node's options and the IDL annotations apply again.
   result<void> restore(std::string_view service);

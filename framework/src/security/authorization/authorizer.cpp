@@ -82,8 +82,7 @@ result<void> authorizer::authorize_impersonation(const peer& sender, std::string
                ? "; if it is a node, list it in the 'impersonate' option of the nodes that it calls, as in "
                  "'node:front-*: user:*'"
                : "; if it is a gateway, list it in the 'impersonate' option of the nodes that it calls, as "
-                 "in "
-                 "'node:gateway-*: client:*'")};
+                 "in 'node:gateway-*: client:*'")};
 }
 
 }  // namespace troupe::security
