@@ -185,17 +185,19 @@ node_impl::node_impl(node_options config) : managed_node(std::move(config)), sta
       runtime_->make_run_queue(), port, handler_log_, telemetry);
   start_client_interceptors();
   runtime::actor_runtime::detach_current_thread();
-  if (options.role == membership::role::member)
-    if (const auto hosted = host(admin::AdminService::descriptor(), {.runs_on = placement::event_loop},
-                                 [this] { return std::make_unique<admin_service>(*this); });
-        !hosted) {
-      (void)stop();
-      throw start_error(hosted.error());
-    }
+  if (options.role == membership::role::member) host_admin_service();
   if (*credentials)
     certificate_watch_ = std::make_unique<certificate_watch>(
         runtime_->loop(), *tls_, *shared->log, certificate_files_of(options.trust), **credentials);
   if (!ports.empty() || !options.gateway.otlp_endpoint.empty()) open_gateway(std::move(ports));
+}
+
+void node_impl::host_admin_service() {
+  const auto hosted = host(admin::AdminService::descriptor(), {.runs_on = placement::event_loop},
+                           [this] { return std::make_unique<admin_service>(*this); });
+  if (hosted) return;
+  (void)stop();
+  throw start_error(hosted.error());
 }
 
 os::thread_pool::options node_impl::blocking_pool_options() {

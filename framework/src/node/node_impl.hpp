@@ -92,6 +92,8 @@ class node_impl final : public managed_node {
   void stop_actors();
   void spawn_actors(net::listening_sockets sockets, security::keyring keys);
   void start_client_interceptors();
+  /// Stops the node and throws `start_error` on failure.
+  void host_admin_service();
   /// Returns the interceptors of a hosted service, outermost first.
   result<std::vector<std::shared_ptr<server_interceptor>>> interceptors_of(
       const std::string& service, const service_config& config) const;

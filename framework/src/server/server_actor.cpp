@@ -116,8 +116,8 @@ void server_actor::check_drained() {
   std::exchange(on_drained_, nullptr)(dispatcher_.in_flight() + unflushed);
 }
 
-void server_actor::wind_down(time_point deadline, std::shared_ptr<void> pending) {
-  post([this, deadline, pending = std::move(pending)] { supervisor_.wind_down(deadline, pending); });
+void server_actor::wind_down(time_point until, std::shared_ptr<void> pending) {
+  post([this, until, pending = std::move(pending)] { supervisor_.wind_down(until, pending); });
 }
 
 void server_actor::close_connections() {

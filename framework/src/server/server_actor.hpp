@@ -65,9 +65,9 @@ class server_actor final : public runtime::pinned_actor {
   /// once nothing is in flight and all responses have been written, or after `timeout`. `on_drained` receives
   /// the number of unfinished requests and streams, plus the number of connections with unsent output.
   void drain(std::string reason, duration timeout, std::function<void(std::size_t)> on_drained);
-  /// Ends the background work of all services and runs their stop hooks, by `deadline`. Each instance holds a
+  /// Ends the background work of all services and runs their stop hooks, by `until`. Each instance holds a
   /// copy of `pending` until it is done.
-  void wind_down(time_point deadline, std::shared_ptr<void> pending);
+  void wind_down(time_point until, std::shared_ptr<void> pending);
   /// Stops all services, closes all connections and terminates this actor. Calls `on_stopped` just before the
   /// actor terminates.
   void stop(std::function<void()> on_stopped);

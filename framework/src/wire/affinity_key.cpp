@@ -10,13 +10,11 @@ namespace troupe::wire {
 
 namespace {
 
-using field = capnp::StructSchema::Field;
-
-bool is_marked(field member) {
+bool is_marked(capnp::StructSchema::Field member) {
   return find_annotation(member.getProto().getAnnotations(), affinity_annotation.id).has_value();
 }
 
-bool is_in_union(field member) {
+bool is_in_union(capnp::StructSchema::Field member) {
   return member.getProto().getDiscriminantValue() != capnp::schema::Field::NO_DISCRIMINANT;
 }
 
@@ -29,11 +27,11 @@ class struct_traversal {
 
   std::size_t size() const { return nodes_.size(); }
   capnp::StructSchema type(std::size_t index) const { return nodes_[index].type; }
-  void enqueue(std::size_t index, field member) {
+  void enqueue(std::size_t index, capnp::StructSchema::Field member) {
     const auto type = member.getType().asStruct();
     if (visited_.insert(type.getProto().getId()).second) nodes_.push_back({type, member, index});
   }
-  marked_field path_to(std::size_t index, field member) const {
+  marked_field path_to(std::size_t index, capnp::StructSchema::Field member) const {
     marked_field key_field{{member}, is_in_union(member)};
     for (; index > 0; index = nodes_[index].parent) {
       key_field.path.push_back(*nodes_[index].parent_field);
@@ -47,7 +45,7 @@ class struct_traversal {
  private:
   struct node {
     capnp::StructSchema type;
-    std::optional<field> parent_field;  // Empty for the root.
+    std::optional<capnp::StructSchema::Field> parent_field;  // Empty for the root.
     std::size_t parent;
   };
   std::set<std::uint64_t> visited_;
