@@ -29,7 +29,7 @@ class access_log final : public troupe::server_interceptor {
 class require_token final : public troupe::server_interceptor {
  public:
   troupe::task<> intercept(troupe::context& ctx, troupe::intercepted_request& request) override {
-    const auto verdict = co_await request.client<Tokens>().verify(ctx, ctx.metadata("token"));
+    const auto verdict = co_await ctx.client<Tokens>().verify(ctx, ctx.metadata("token"));
     if (!verdict) co_return ctx.fail(verdict.error());
     if (!verdict->getValid()) co_return ctx.fail(troupe::code::unauthenticated, "invalid token");
     co_await request.proceed();
@@ -48,7 +48,7 @@ class send_token final : public troupe::client_interceptor {
  public:
   troupe::task<> intercept(troupe::context& ctx, troupe::intercepted_call& call) override {
     if (token_.empty()) {
-      const auto issued = co_await call.client<Tokens>().issue(ctx);
+      const auto issued = co_await ctx.client<Tokens>().issue(ctx);
       if (!issued) co_return call.fail(issued.error().code, issued.error().message);
       token_ = issued->getToken().cStr();
     }

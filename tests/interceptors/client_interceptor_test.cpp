@@ -43,7 +43,7 @@ TEST_CASE("a client interceptor that is registered for troupe.Admin sees only it
 TEST_CASE("a client interceptor can fetch a token with a call, however the intercepted call was sent") {
   simulate_with_journal([](simulation& sim, journal& events) {
     sim.options.interceptors.client = {on_call([](context& ctx, intercepted_call& call) -> task<> {
-      const auto token = co_await call.client<Kiosk>().ask(ctx, "secret");
+      const auto token = co_await ctx.client<Kiosk>().ask(ctx, "secret");
       call.add_metadata("token", call.metadata("user") + ":" + token.value().getText().cStr());
       co_await call.proceed();
     })};
@@ -164,7 +164,7 @@ TEST_CASE("a client interceptor sees how a stream ended, and may then wait for o
     sim.options.interceptors.client = {on_call([&](context& ctx, intercepted_call& call) -> task<> {
       CHECK(call.is_streaming());
       const auto status = co_await call.proceed();
-      const auto audit = co_await call.client<Kiosk>().ask(ctx, to_string(status));
+      const auto audit = co_await ctx.client<Kiosk>().ask(ctx, to_string(status));
       CHECK(audit);
     })};
     const auto kiosk = sim.host<kiosk_service>(1, &events);

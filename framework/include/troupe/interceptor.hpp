@@ -49,19 +49,8 @@ class intercepted_rpc {
   /// Throws `std::logic_error` if it is awaited a second time.
   virtual task<code> proceed() = 0;
 
-  /// Returns a stub that calls from this node. Pass `name` only if the service is hosted under a name other
-  /// than the one in the IDL.
-  template <class Interface>
-  troupe::client<Interface> client(std::string name = {}) const {
-    return troupe::client<Interface>(internal::context_access::channel(ctx_), std::move(name));
-  }
-
  protected:
-  explicit intercepted_rpc(const context& ctx) : ctx_(ctx) {}
   ~intercepted_rpc() = default;
-
- private:
-  const context& ctx_;
 };
 
 /// A server interceptor's view of a request. The caller's identity and metadata are in the `context`.
@@ -74,7 +63,6 @@ class intercepted_request : public intercepted_rpc {
   virtual std::optional<error> failure() const = 0;
 
  protected:
-  using intercepted_rpc::intercepted_rpc;
   ~intercepted_request() = default;
 };
 
@@ -96,7 +84,6 @@ class intercepted_call : public intercepted_rpc {
   virtual const call_error* failure() const = 0;
 
  protected:
-  using intercepted_rpc::intercepted_rpc;
   ~intercepted_call() = default;
 };
 

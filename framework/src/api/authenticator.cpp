@@ -3,6 +3,8 @@
 
 #include <troupe/authenticator.hpp>
 
+#include "api/bearer_token.hpp"
+
 namespace troupe {
 
 namespace {
@@ -33,10 +35,13 @@ std::string_view authentication_request::cookie(std::string_view name) const {
   return {};
 }
 
-// Schemes are case-insensitive (RFC 9110, section 11.1).
 std::string_view authentication_request::bearer_token() const {
+  return parse_bearer_token(header("Authorization"));
+}
+
+// Schemes are case-insensitive (RFC 9110, section 11.1).
+std::string_view parse_bearer_token(std::string_view authorization) {
   constexpr std::string_view scheme = "Bearer ";
-  const auto authorization = header("Authorization");
   if (!equals_ignoring_case(authorization.substr(0, scheme.size()), scheme)) return {};
   return authorization.substr(scheme.size());
 }

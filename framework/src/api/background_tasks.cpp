@@ -8,7 +8,7 @@ namespace troupe {
 namespace {
 
 /// Calls `work` inside a coroutine, so that an exception from the call itself also ends up in the task.
-task<> invoke_in_task(const background_tasks::function& work, context& ctx) { co_await work(ctx); }
+task<> invoke_in_task(const task_function& work, context& ctx) { co_await work(ctx); }
 
 }  // namespace
 
@@ -21,7 +21,7 @@ background_tasks::background_tasks(const std::shared_ptr<router::channel>& chann
                                    failure_handler on_failure)
     : channel_(channel), host_(host), on_failure_(std::move(on_failure)) {}
 
-background_state& background_tasks::start(std::string name, function work, time_point deadline) {
+background_state& background_tasks::start(std::string name, task_function work, time_point deadline) {
   auto& entry = add(std::move(name), deadline);
   entry.work = std::move(work);
   entry.body = invoke_in_task(entry.work, entry.ctx);

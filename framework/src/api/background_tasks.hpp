@@ -32,8 +32,6 @@ struct background_state {
 
 class background_tasks {
  public:
-  /// The function is kept alive until its task has finished, so a coroutine lambda may use its captures.
-  using function = std::function<task<>(context&)>;
   /// Called from a `catch` block with the name of the task that threw. It may rethrow the exception.
   using failure_handler = std::function<void(const std::string& name)>;
 
@@ -43,7 +41,7 @@ class background_tasks {
 
   /// Runs `work` until it first suspends. Calls that it makes with its context inherit `deadline`. The result
   /// is valid for as long as `work` is kept alive.
-  background_state& start(std::string name, function work, time_point deadline = never);
+  background_state& start(std::string name, task_function work, time_point deadline = never);
   /// Runs a task that uses no context. Throws `std::logic_error` if it is empty or has been started.
   void start(std::string name, task<> work);
 
@@ -70,7 +68,7 @@ class background_tasks {
     // The members are destroyed in reverse order, and each refers to the earlier ones.
     background_state state;
     context ctx;
-    function work;
+    task_function work;
     task<> body;
   };
 

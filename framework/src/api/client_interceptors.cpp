@@ -100,8 +100,7 @@ class client_interceptors::chain final : public interceptor_chain {
 
 class client_interceptors::call_view final : public intercepted_call {
  public:
-  call_view(const context& ctx, chain& owner, interceptor_chain::stage& current)
-      : intercepted_call(ctx), chain_(owner), stage_(current) {}
+  call_view(chain& owner, interceptor_chain::stage& current) : chain_(owner), stage_(current) {}
 
   std::string_view service() const override { return chain_.call->service; }
   std::string_view method() const override { return chain_.call->method; }
@@ -129,7 +128,7 @@ class client_interceptors::call_view final : public intercepted_call {
 // --- One call ------------------------------------------------------------------------------------------
 
 task<> client_interceptors::chain::run_interceptor(stage& current) {
-  call_view view(ctx_, *this, current);
+  call_view view(*this, current);
   co_await interceptors_[current.position]->intercept(ctx_, view);
 }
 
@@ -192,9 +191,7 @@ void client_interceptors::chain::fail_as_intended(const std::exception_ptr& exce
 
 void client_interceptors::chain::on_cancelled() {
   if (has_responded_) return;
-  auto& state = internal::context_access::background(ctx_);
-  state.cancelled = true;
-  state.scope.interrupt_waits();
+  internal::context_access::background(ctx_).cancel();
   if (!held_ || (was_sent_ && stream)) return;  // `run_target` responds
   // Respond now, because an interceptor may be in a wait that cannot be interrupted.
   fail(code::cancelled, "the call was cancelled while an interceptor was waiting");

@@ -61,8 +61,7 @@ class server_interceptors::chain final : public interceptor_chain {
 
 class server_interceptors::request_view final : public intercepted_request {
  public:
-  request_view(const context& ctx, chain& owner, interceptor_chain::stage& current)
-      : intercepted_request(ctx), chain_(owner), stage_(current) {}
+  request_view(chain& owner, interceptor_chain::stage& current) : chain_(owner), stage_(current) {}
 
   std::string_view service() const override { return chain_.request.method().service; }
   std::string_view method() const override { return chain_.method.name; }
@@ -89,7 +88,7 @@ class server_interceptors::request_view final : public intercepted_request {
 };
 
 task<> server_interceptors::chain::run_interceptor(stage& current) {
-  request_view view(ctx_, *this, current);
+  request_view view(*this, current);
   co_await owner_.interceptors_[current.position]->intercept(ctx_, view);
 }
 

@@ -49,6 +49,8 @@ principal principal_from_short_name(std::string_view cluster, std::string_view n
           colon == std::string_view::npos ? "" : std::string(name.substr(colon + 1))};
 }
 
+std::string_view kind_of(std::string_view name) { return name.substr(0, name.find(':')); }
+
 bool is_external_principal(std::string_view name) {
   const auto colon = name.find(':');
   const auto kind = name.substr(0, colon);

@@ -1,12 +1,12 @@
 #include "gateway/client_authenticator.hpp"
 
 #include <algorithm>
-#include <cctype>
 #include <stdexcept>
 #include <utility>
 
 #include <troupe/base/principal.hpp>
 
+#include "api/bearer_token.hpp"
 #include "security/private_file.hpp"
 
 namespace troupe::gateway {
@@ -16,19 +16,6 @@ namespace {
 constexpr const char* tokens_file_label = "the tokens file";
 constexpr auto recheck_interval = 1 * kj::SECONDS;
 constexpr auto unknown_token_log_interval = 10 * kj::SECONDS;
-
-/// Returns the token in an Authorization header, or an empty string if the scheme is not Bearer. Schemes are
-/// case-insensitive (RFC 9110, section 11.1).
-std::string_view bearer_token(std::string_view authorization) {
-  constexpr std::string_view scheme = "bearer ";
-  const auto is_same_letter = [](char expected, unsigned char actual) {
-    return expected == std::tolower(actual);
-  };
-  if (authorization.size() < scheme.size() ||
-      !std::equal(scheme.begin(), scheme.end(), authorization.begin(), is_same_letter))
-    return {};
-  return authorization.substr(scheme.size());
-}
 
 }  // namespace
 
@@ -90,11 +77,11 @@ result<std::string> client_authenticator::authenticate(const credentials& presen
 bool client_authenticator::has_known_token(const credentials& presented) {
   if (config_.tokens.empty()) return false;
   reload_tokens();
-  return tokens_.principal_of(bearer_token(presented.authorization)).has_value();
+  return tokens_.principal_of(parse_bearer_token(presented.authorization)).has_value();
 }
 
 result<std::string> client_authenticator::authenticate_token(std::string_view authorization) {
-  const auto token = bearer_token(authorization);
+  const auto token = parse_bearer_token(authorization);
   if (token.empty())
     return error{code::unauthenticated, "unsupported Authorization header; send Authorization: Bearer TOKEN"};
   reload_tokens();

@@ -37,7 +37,7 @@ const char* generic_message(code status) {
 }  // namespace
 
 error_filter::error_filter(const options& config, std::string_view principal, const logger& log) {
-  const bool is_operator = principal.substr(0, principal.find(':')) == principal_kind::human_operator;
+  const bool is_operator = kind_of(principal) == principal_kind::human_operator;
   if (config.error_detail != error_detail::full && !is_operator) log_ = &log;
 }
 

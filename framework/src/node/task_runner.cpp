@@ -21,7 +21,7 @@ task_runner::task_runner(caf::actor_config& config, caf::execution_unit* executo
   router::enable_timers(queue_, channel_);
 }
 
-void task_runner::run(std::string name, background_tasks::function work, time_point deadline) {
+void task_runner::run(std::string name, task_function work, time_point deadline) {
   queue_->post([this, name = std::move(name), work = std::move(work), deadline]() mutable {
     tasks_->start(std::move(name), std::move(work), deadline);
   });

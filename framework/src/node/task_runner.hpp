@@ -22,7 +22,7 @@ class task_runner final : public runtime::pinned_actor, private handler_host {
 
   /// Starts `work` on this actor, with a context that has no request and expires at `deadline`. An exception
   /// is logged under `name`. If the actor exits first, `work` and its task are destroyed. Thread-safe.
-  void run(std::string name, background_tasks::function work, time_point deadline = never);
+  void run(std::string name, task_function work, time_point deadline = never);
   /// Returns the actor's tasks. Only code that runs on this actor may use the object.
   background_tasks& tasks() { return *tasks_; }
 

@@ -36,6 +36,8 @@ result<principal> parse_principal(std::string_view uri);
 std::string short_name(const principal& identity);
 /// Parses the output of `short_name`, such as "client:web", into a principal of `cluster`.
 principal principal_from_short_name(std::string_view cluster, std::string_view name);
+/// Returns the kind in a short name: "client" for "client:web".
+std::string_view kind_of(std::string_view name);
 /// Returns true if `name` is a well-formed "client:NAME" or "operator:NAME".
 bool is_external_principal(std::string_view name);
 

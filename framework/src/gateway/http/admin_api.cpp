@@ -41,7 +41,7 @@ error unknown_endpoint_error(const std::string& name, std::span<const std::strin
 }  // namespace
 
 result<void> check_admin_access(const options& config, const std::string& principal) {
-  if (principal.substr(0, principal.find(':')) == principal_kind::user)
+  if (kind_of(principal) == principal_kind::user)
     return error{
         code::permission_denied,
         "end users may not use /api or /metrics; send a token from the file given by gateway.tokens"};

@@ -74,7 +74,7 @@ result<void> authorizer::authorize_impersonation(const peer& sender, std::string
   if (sender.is_local || sender.authenticated_by != peer::authentication::certified ||
       policy_->may_impersonate(sender.principal, principal))
     return {};
-  const auto kind = principal.substr(0, principal.find(':'));
+  const auto kind = kind_of(principal);
   return error{
       code::permission_denied,
       sender.principal + " may not call on behalf of " + std::string(principal) +
