@@ -62,6 +62,19 @@ TEST_CASE("a client interceptor can fetch a token with a call, however the inter
   });
 }
 
+TEST_CASE("a client interceptor sees the end user of a call") {
+  simulate_with_journal([](simulation& sim, journal& events) {
+    sim.options.interceptors.client = {on_call([&](context&, intercepted_call& call) -> task<> {
+      co_await call.proceed();
+      events.push_back(call.user() != nullptr ? call.user()->principal_name() : "no user");
+    })};
+    const auto kiosk = sim.host<kiosk_service>(1, &events);
+    CHECK(kiosk.ask("x").as_user(end_user("ann")).wait());
+    CHECK(kiosk.ask("x").wait());
+    CHECK(events == journal{"x", "user:ann", "x", "no user"});
+  });
+}
+
 TEST_CASE("a client interceptor can fail a call before or after it is sent") {
   simulate_with_journal([](simulation& sim, journal& events) {
     sim.options.interceptors.client = {on_call([](context& ctx, intercepted_call& call) -> task<> {

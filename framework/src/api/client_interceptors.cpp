@@ -50,6 +50,7 @@ class client_interceptors::chain final : public interceptor_chain {
         call(held->call()),
         stream(call->response_stream),
         resumes_stream(call->has_stream_started()),
+        user(call->envelope().user()),
         owner_(owner),
         interceptors_(interceptors),
         held_(std::move(held)) {
@@ -73,6 +74,7 @@ class client_interceptors::chain final : public interceptor_chain {
   const router::call_ptr call;
   const std::shared_ptr<router::incoming_stream> stream;  // null unless the method streams
   const bool resumes_stream;
+  const std::optional<end_user> user;
 
  private:
   task<> run_interceptor(stage& current) override;
@@ -107,6 +109,7 @@ class client_interceptors::call_view final : public intercepted_call {
   bool is_streaming() const override { return chain_.stream != nullptr; }
   task<code> proceed() override { return stage_.proceed(); }
   bool resumes_stream() const override { return chain_.resumes_stream; }
+  const end_user* user() const override { return chain_.user ? &*chain_.user : nullptr; }
   std::string metadata(std::string_view key) const override {
     for (const auto& [name, value] : chain_.call->metadata)
       if (name == key) return value;

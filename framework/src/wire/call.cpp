@@ -117,6 +117,11 @@ void request_envelope::set_user(const end_user& user) {
   fill_entries(builder.initClaims(static_cast<capnp::uint>(user.claims().size())), user.claims());
 }
 
+std::optional<end_user> request_envelope::user() const {
+  if (!has_user()) return std::nullopt;
+  return read(request_.asReader().getUser());
+}
+
 void request_envelope::set_origin_identity(std::string_view origin_identity) {
   fill(request_.initOriginIdentity(size_of(origin_identity)), origin_identity);
 }

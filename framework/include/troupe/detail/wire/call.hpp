@@ -108,6 +108,7 @@ class request_envelope {
   /// Sets or replaces the call's end user. REQUIRES: `user` is valid.
   void set_user(const end_user& user);
   bool has_user() const { return request_.asReader().hasUser(); }
+  std::optional<end_user> user() const;
   /// Returns a hash that identifies the original caller of a nested or forwarded call, or 0 for any other
   /// call.
   std::uint64_t origin_hash() const;
