@@ -48,6 +48,7 @@ troupe_add_tool(troupe_command
   SOURCES
     admin_json.cpp
     call_lookup.cpp
+    caller_options.cpp
     canary_load.cpp
     chaos_plan.cpp
     connection.cpp

@@ -56,7 +56,7 @@ result<troupe::call<capnp::AnyPointer>> canary_load::make_call(prepared_call& pr
   auto params = prepared.params.draw(random);
   if (!params) return params.error();
   auto pending = cluster_.observer().dynamic_client().start(*prepared.method, *params);
-  for (const auto& [key, value] : metadata_) (void)std::move(pending).metadata(key, value);
+  caller_.apply_to(pending);
   return pending;
 }
 

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "caller_options.hpp"
 #include "connection.hpp"
 #include "load_generator/open_loop_load.hpp"
 #include "traffic/params_template.hpp"
@@ -16,9 +17,8 @@ namespace troupe::command {
 
 class canary_load {
  public:
-  /// `cluster` must outlive this object. Every call carries `metadata`; of two equal keys, the later wins.
-  canary_load(connection& cluster, router::metadata metadata)
-      : cluster_(cluster), metadata_(std::move(metadata)) {}
+  /// `cluster` must outlive this object.
+  canary_load(connection& cluster, caller_options caller) : cluster_(cluster), caller_(std::move(caller)) {}
 
   /// Adds a method for the load to call. `params` is JSON or @FILE; each call replaces any {LOW..HIGH} in the
   /// JSON with a random number. Throws `command_error` if the method does not exist, is a streaming method,
@@ -41,7 +41,7 @@ class canary_load {
   result<troupe::call<capnp::AnyPointer>> make_call(prepared_call& prepared, std::uint64_t number);
 
   connection& cluster_;
-  router::metadata metadata_;
+  caller_options caller_;
   /// Keeps alive the `method_view` objects that `calls_` points to.
   std::vector<reflection::interface_view> interfaces_;
   std::vector<prepared_call> calls_;

@@ -10,7 +10,6 @@
 #include "../lib/until_interrupted.hpp"
 #include "fan_out.hpp"
 #include "output.hpp"
-#include "parameters.hpp"
 #include "simulator/chart.hpp"
 
 namespace troupe::command {
@@ -54,7 +53,7 @@ CLI::Option* add_load_options(CLI::App* command, load_options& options) {
   command->add_option("--node", options.node, "send all calls to this node")->type_name("NODE");
   add_duration_option(command, "--timeout", options.timeout,
                       "timeout of each call (default: the method's timeout)");
-  add_metadata_option(command, options.metadata);
+  add_caller_options(command, options.caller);
   const auto parse_thresholds = [&options](const string_list& specs) {
     for (const auto& spec : specs)
       options.thresholds.push_back(value_or_throw(traffic::parse_threshold(spec), exit_usage));
@@ -88,7 +87,7 @@ load_run::load_run(const connection& cluster, const std::string& service, const 
     if (!pending) return pending;
     (void)std::move(*pending).to_node(pinned_node);
     if (options.timeout > 0ns) (void)std::move(*pending).timeout(options.timeout);
-    for (const auto& [key, value] : options.metadata) (void)std::move(*pending).metadata(key, value);
+    options.caller.apply_to(*pending);
     return pending;
   };
   // Open a connection to every replica with a throwaway admin call before the test starts, so that handshakes

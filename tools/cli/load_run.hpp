@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "caller_options.hpp"
 #include "connection.hpp"
 #include "traffic/load_driver.hpp"
 #include "traffic/recording.hpp"
@@ -18,7 +19,7 @@ struct load_options {
   std::uint32_t concurrency = 0;  // calls to keep in flight; 0 if --concurrency was not given
   std::string node;
   duration timeout{0};
-  router::metadata metadata;
+  caller_options caller;
   std::vector<traffic::threshold> thresholds;
   std::string chart_file;
 };

@@ -38,21 +38,4 @@ std::string read_params_argument(const std::string& argument) {
                                    : argument;
 }
 
-void add_metadata_option(CLI::App* command, router::metadata& metadata) {
-  using string_list = std::vector<std::string>;
-  const auto parse_entries = [&metadata](const string_list& entries) {
-    for (const auto& entry : entries) {
-      const auto separator = entry.find('=');
-      if (separator == 0 || separator == std::string::npos)
-        throw CLI::ValidationError("--metadata", "'" + entry + "' is not of the form KEY=VALUE");
-      metadata.emplace_back(entry.substr(0, separator), entry.substr(separator + 1));
-    }
-  };
-  command
-      ->add_option_function<string_list>(
-          "--metadata", parse_entries, "add metadata, such as a token or a tenant, to each call (repeatable)")
-      ->allow_extra_args(false)
-      ->type_name("KEY=VALUE");
-}
-
 }  // namespace troupe::command

@@ -1,5 +1,4 @@
-// Parses the command-line arguments that describe a call: the method name, its JSON parameters and its
-// metadata.
+// Parses the command-line arguments that describe a call: the method name and its JSON parameters.
 #pragma once
 
 #include <string>
@@ -22,8 +21,5 @@ result<std::string> read_file_contents(const std::string& path);
 /// Returns the contents of FILE if `argument` is "@FILE", and otherwise `argument` itself. Throws
 /// `command_error` if the file cannot be read.
 std::string read_params_argument(const std::string& argument);
-
-/// Adds the repeatable option `--metadata KEY=VALUE`.
-void add_metadata_option(CLI::App* command, router::metadata& metadata);
 
 }  // namespace troupe::command

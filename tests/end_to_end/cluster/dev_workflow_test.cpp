@@ -224,3 +224,22 @@ TEST_CASE("chaos and dev send metadata with their calls") {
   cli.directory().write_script("program.in", script);
   CHECK(contains(dev.wait_for_event("restarted").at("message"), "differ from the script"));
 }
+
+TEST_CASE("call, bench and chaos can call for an end user") {
+  const cli_fixture cli;
+  cli.directory().write("cluster.toml",
+                        "[[node]]\nname = 'greeter'\nrun = 'hello_greeter'\n"
+                        "arguments = ['--allow', 'hello.Greeter.*: claim:roles=vip']\n");
+  cli.run_ok("up --no-gateway .");
+  const std::string vip = " --claim roles=vip --as-user ann";
+  CHECK(contains(cli.run("call hello.Greeter.greet").err, "PERMISSION_DENIED"));
+  CHECK(contains(cli.run("call hello.Greeter.greet --as-user ann").err, "PERMISSION_DENIED"));
+  CHECK(contains(cli.run("call hello.Greeter.greet --claim roles=vip").err, "requires --as-user"));
+  cli.run_ok("call hello.Greeter.greet" + vip);
+  CHECK(cli.run_ok("bench -o json hello.Greeter.greet --duration 100ms" + vip).as_json().at("errors") == 0);
+
+  cli.directory().write("plan.toml",
+                        "step = [{wait_after = '100ms'}]\n[[call]]\nmethod = 'hello.Greeter.greet'\n");
+  CHECK(contains(cli.run("chaos plan.toml").err, "PERMISSION_DENIED"));
+  cli.run_ok("chaos plan.toml" + vip);
+}

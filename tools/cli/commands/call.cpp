@@ -11,6 +11,7 @@
 
 #include <troupe/reflection/json.hpp>
 
+#include "../caller_options.hpp"
 #include "../connection.hpp"
 #include "../fan_out.hpp"
 #include "../output.hpp"
@@ -27,7 +28,7 @@ struct call_options {
   std::string node;
   bool all = false;
   duration timeout{0};
-  router::metadata metadata;
+  caller_options caller;
   std::string idl_file;
   std::vector<std::string> import_dirs;
 };
@@ -165,7 +166,7 @@ void run_call(const common_options& common, const call_options& options) {
     throw command_error(exit_usage, filled.error().message);
 
   const auto apply_options = [&](auto request) {
-    for (const auto& [key, value] : options.metadata) request = std::move(request).metadata(key, value);
+    options.caller.apply_to(request);
     return options.timeout > duration::zero() ? std::move(request).timeout(options.timeout)
                                               : std::move(request);
   };
@@ -231,7 +232,7 @@ void add_call_command(command_line& cli) {
       ->type_name("DIR")
       ->allow_extra_args(false)
       ->needs(idl_option);
-  add_metadata_option(command, options->metadata);
+  add_caller_options(command, options->caller);
   add_duration_option(command, "--timeout", options->timeout,
                       "timeout for the whole call, including retries");
 }

@@ -9,6 +9,7 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
+#include "../caller_options.hpp"
 #include "../canary_load.hpp"
 #include "../chaos_plan.hpp"
 #include "../output.hpp"
@@ -25,7 +26,7 @@ using json = nlohmann::ordered_json;
 
 struct chaos_options {
   std::string path;
-  router::metadata metadata;
+  caller_options caller;
 };
 
 struct chaos_run {
@@ -132,10 +133,11 @@ void evaluate_experiment(const common_options& common, const chaos_plan& plan, c
 }
 
 void run_chaos(const common_options& common, const chaos_options& options) {
-  auto plan = read_chaos_plan(options.path);
-  plan.metadata.insert(plan.metadata.end(), options.metadata.begin(), options.metadata.end());
+  const auto plan = read_chaos_plan(options.path);
+  auto caller = options.caller;
+  caller.metadata.insert(caller.metadata.begin(), plan.metadata.begin(), plan.metadata.end());
   connection cluster(common);
-  canary_load canary(cluster, plan.metadata);
+  canary_load canary(cluster, std::move(caller));
   for (const auto& [method, params] : plan.calls) canary.add_method(method, params);
   evaluate_experiment(common, plan, run_plan(common, plan, canary));
 }
@@ -164,7 +166,7 @@ Example plan:
 )",
                       [&common = cli.common, options] { run_chaos(common, *options); });
   command->add_option("PLAN", options->path, "path to the plan, in TOML")->required();
-  add_metadata_option(command, options->metadata);
+  add_caller_options(command, options->caller);
 }
 
 }  // namespace troupe::command

@@ -13,6 +13,7 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "../caller_options.hpp"
 #include "../canary_load.hpp"
 #include "../local_clusters.hpp"
 #include "../output.hpp"
@@ -52,7 +53,7 @@ struct dev_options {
   std::string directory = ".";
   std::string build_script = default_build_script;
   std::vector<std::pair<std::string, std::string>> calls;  // Pairs of method name and JSON parameters.
-  router::metadata metadata;
+  caller_options caller;
   start_options start;
 };
 
@@ -168,7 +169,7 @@ class dev_loop {
     std::optional<connection> client;
     std::optional<canary_load> canary;
     try {
-      canary.emplace(client.emplace(common_options{.cluster = cluster_->name()}), options_.metadata);
+      canary.emplace(client.emplace(common_options{.cluster = cluster_->name()}), options_.caller);
       for (const auto& [method, params] : options_.calls) canary->add_method(method, params);
       if (options_.calls.empty()) canary->add_read_only_methods();
     } catch (const command_error& failure) {
@@ -261,7 +262,7 @@ void add_dev_command(command_line& cli) {
                    "with no parameters)")
       ->type_name("SERVICE.METHOD JSON")
       ->allow_extra_args(false);
-  add_metadata_option(command, options->metadata);
+  add_caller_options(command, options->caller);
   add_start_options(command, options->start);
 }
 

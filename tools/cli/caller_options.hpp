@@ -1,0 +1,29 @@
+// The options that say who is calling, which all commands that call services share.
+#pragma once
+
+#include <optional>
+#include <utility>
+
+#include <troupe/base/end_user.hpp>
+#include <troupe/client.hpp>
+
+#include "command.hpp"
+
+namespace troupe::command {
+
+struct caller_options {
+  router::metadata metadata;  // of two equal keys, the later wins
+  std::optional<end_user> user;
+
+  /// Adds the metadata and the end user to a call that has not been sent.
+  template <class Call>
+  void apply_to(Call& unsent) const {
+    for (const auto& [key, value] : metadata) (void)std::move(unsent).metadata(key, value);
+    if (user) (void)std::move(unsent).as_user(*user);
+  }
+};
+
+/// Adds `--metadata KEY=VALUE`, `--as-user SUBJECT` and `--claim NAME=VALUE`.
+void add_caller_options(CLI::App* command, caller_options& options);
+
+}  // namespace troupe::command
