@@ -7,6 +7,7 @@
 
 #include <doctest/doctest.h>
 #include <libpq-fe.h>
+#include <spdlog/spdlog.h>
 
 #include <troupe/testing/cluster.hpp>
 #include <troupe/troupe.hpp>
@@ -36,7 +37,8 @@ class database {
 
  private:
   [[noreturn]] void throw_last_error() const {
-    throw troupe::application_error(troupe::code::unavailable, PQerrorMessage(connection_.get()));
+    spdlog::error("PostgreSQL: {}", PQerrorMessage(connection_.get()));
+    throw troupe::application_error(troupe::code::unavailable, "the database query failed");
   }
 
   std::string uri_;
@@ -74,7 +76,7 @@ TEST_CASE("blocking code: results and exceptions of offloaded work reach the cal
     const auto reply = users.name(7).wait();
     REQUIRE_FALSE(reply);
     CHECK(reply.error().code == troupe::code::unavailable);
-    CHECK(reply.error().message.find("/nonexistent") != std::string::npos);
+    CHECK(reply.error().message == "the database query failed");
   }
   const auto hashed = users.hash("secret").wait();
   CHECK(hashed.value().getHash() == slow_hash("secret"));
