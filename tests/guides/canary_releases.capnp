@@ -7,4 +7,10 @@ $Cxx.namespace("guides::canary_releases");
 
 interface Search $Troupe.service("shop.Search") {
   find @0 (query :Text) -> (version :UInt32) $Troupe.idempotency(readOnly);
+  watch @1 (after :UInt64 $Troupe.resumeAfter) -> (updates :Troupe.Stream(Update));
+}
+
+struct Update {
+  number @0 :UInt64 $Troupe.position;
+  version @1 :UInt32;
 }

@@ -3,6 +3,7 @@
 #include <limits>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <doctest/doctest.h>
 
@@ -23,6 +24,17 @@ class search_service final : public SearchService {
   troupe::task<> find(troupe::context&, FindParams::Reader, FindResults::Builder results) override {
     results.setVersion(version_);
     co_return;
+  }
+
+  troupe::task<> watch(troupe::context& ctx, WatchParams::Reader params, WatchResults::Builder,
+                       troupe::sink<Update> updates) override {
+    for (auto number = params.getAfter() + 1;; ++number) {
+      co_await updates.send([&](Update::Builder update) {
+        update.setNumber(number);
+        update.setVersion(version_);
+      });
+      co_await ctx.sleep(40s);
+    }
   }
 
  private:
@@ -94,6 +106,30 @@ TEST_CASE("canary releases: a rollback reaches new callers and survives a restar
 
     CHECK(set_canary("", 0));
     CHECK(count_canary_calls(search, 200) > 0);
+  });
+  CHECK_MESSAGE(static_cast<bool>(result), result);
+}
+
+TEST_CASE("canary releases: open streams move to a new replica of their version, but not to a canary") {
+  const auto result = troupe::testing::replay("1:", [](troupe::testing::simulation& sim) {
+    sim.host<search_service>(1, 1u);
+    const auto search = sim.client<Search>();
+    std::vector<decltype(search.watch(0).wait())> streams;
+    for (int i = 0; i < 40; ++i) streams.push_back(search.watch(0).wait());
+    sim.add("stable", 1, [](troupe::node& node) { node.host<search_service>({}, 3u); });
+    sim.options.version_label = "v2";
+    sim.add("canary", 1, [](troupe::node& node) { node.host<search_service>({.canary_percent = 0}, 2u); });
+    sim.wait(31s);
+
+    // A stream that has moved gets its second item immediately, and any other one after 40 s.
+    int moved_streams = 0;
+    for (auto& stream : streams) {
+      (void)stream.next().wait();
+      const auto update = stream.next().wait();
+      CHECK(update->getVersion() != 2);
+      moved_streams += update->getVersion() == 3;
+    }
+    CHECK(moved_streams > 0);
   });
   CHECK_MESSAGE(static_cast<bool>(result), result);
 }

@@ -45,7 +45,7 @@ class open_streams {
     std::function<void(attempt_id attempt, std::vector<std::byte> frames, node_id node)> send_frames;
     std::function<void(attempt_id attempt, node_id node)> cancel_attempt;
     std::function<bool(node_id excluded, std::string_view service)> has_other_replica;
-    std::function<bool(identity node, std::string_view service)> is_served_by;
+    std::function<bool(node_id source, identity target, std::string_view service)> can_move_stream;
     std::function<std::string(attempt_id attempt, node_id node)> describe_attempt;  // for display
     identity self;  // the router's node, which is part of each call ID
   };

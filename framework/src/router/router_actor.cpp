@@ -73,8 +73,10 @@ router_actor::router_actor(caf::actor_config& config, caf::execution_unit* execu
                [this](node_id excluded, std::string_view service) {
                  return core_.is_served_by_other(excluded, service);
                },
-           .is_served_by = [this](identity node,
-                                  std::string_view service) { return core_.is_served_by(node, service); },
+           .can_move_stream =
+               [this](node_id source, identity target, std::string_view service) {
+                 return core_.can_move_stream(source, target, service);
+               },
            .describe_attempt =
                [this](attempt_id attempt, node_id node) {
                  return "call " + call_name(node_context_.self, router::router_core::call_of(attempt)) +

@@ -90,6 +90,16 @@ bool router_core::is_served_by(identity node, std::string_view service) const {
   return entry != nullptr && entry->self == node && ref && entry->serves(*ref);
 }
 
+bool router_core::can_move_stream(node_id source, identity target, std::string_view service) const {
+  if (!is_served_by(target, service)) return false;
+  const service_ref ref = *find_service(service);
+  const auto group_of = [&](node_id node) {
+    const auto* const replica = peers_.find_replica(node, ref);
+    return replica != nullptr ? services_[ref].split.group_of(replica->index) : traffic_split::stable_group;
+  };
+  return group_of(source) == group_of(target.node);
+}
+
 std::uint32_t router_core::replica_count(std::string_view service) const {
   const auto ref = find_service(service);
   if (!ref) return 0;

@@ -146,6 +146,9 @@ class router_core {
   /// Returns true if the process that `node` identifies (by node ID and start timestamp) serves the service
   /// and is not draining.
   bool is_served_by(identity node, std::string_view service) const;
+  /// Returns true if a stream may move from `source` to `target` to balance the load. `target` must serve the
+  /// service, and the move must not change the share of a canary version.
+  bool can_move_stream(node_id source, identity target, std::string_view service) const;
   /// Returns the number of nodes that serve the service and are not draining.
   std::uint32_t replica_count(std::string_view service) const;
   /// Returns those nodes, ordered by id. Fails with `unavailable` if there is none, and with
