@@ -101,6 +101,24 @@ TEST_CASE("a version at 0% gets no retries, and gets calls only if no other repl
   CHECK(fixture.count_canary_calls(20) == 20);
 }
 
+TEST_CASE("a call waits for a congested replica instead of going to a version at 0%") {
+  canary_fixture fixture;
+  fixture.connect(1, 1, 0);
+  fixture.serve();
+  fixture.out.clear();
+  fixture.core.on_link_congested(node_number(1), router_core::congested::yes, fixture.now, fixture.out);
+  fixture.start_call();
+  CHECK(fixture.sent_count() == 0);
+  fixture.core.on_link_congested(node_number(1), router_core::congested::no, fixture.now, fixture.out);
+  CHECK(fixture.last<send_attempt>().to == node_number(1));
+
+  fixture.core.on_link_congested(node_number(1), router_core::congested::yes, fixture.now, fixture.out);
+  SUBCASE("until the connection fails") { fixture.link_down(1); }
+  SUBCASE("until the replica drains") { fixture.set_status(1, node_status::draining); }
+  SUBCASE("until the replica is gone") { fixture.set_status(1, node_status::gone); }
+  CHECK(fixture.count_canary_calls(5) == 5);
+}
+
 TEST_CASE("a retry stays within its version until it has tried all of that version's replicas") {
   canary_fixture fixture;
   fixture.connect(3, 2, 9999);

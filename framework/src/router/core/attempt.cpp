@@ -29,11 +29,12 @@ std::optional<balancing::picked_replica> pick_replica(const call_state& call,
   args.tried = {tried.data(), count};
   if (!call.is_pinned()) args.subset = service.availability.replicas_with(call.method_key());
   args.reuse_tried = reuse;
-  if (service.split.is_active() && !call.is_pinned()) {
-    args.version_group = version_group_of(call, service.split);
-    args.version_fits = service.split.fits_for(args.version_group);
-  }
-  return service.replicas.pick(*service.policy, args, random, now);
+  if (!service.split.is_active() || call.is_pinned())
+    return service.replicas.pick(*service.policy, args, random, now);
+  args.version_group = version_group_of(call, service.split);
+  args.version_fits = service.split.fits_for(args.version_group);
+  const auto picked = service.replicas.pick(*service.policy, args, random, now);
+  return picked && service.split.should_wait(picked->replica, args.subset) ? std::nullopt : picked;
 }
 
 std::size_t begin_attempt(call_state& call, const balancing::picked_replica& picked, service_state& service,

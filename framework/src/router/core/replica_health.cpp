@@ -15,6 +15,8 @@ void update_replica_health(const node_state& node, service_table& services) {
     replicas.set_flag(replica.index, health_flag::outside_aperture, replica.is_outside_subset());
     replicas.set_flag(replica.index, health_flag::no_load_probes,
                       node.probe_support == probe_support::unsupported);
+    services[replica.service].split.set_congested(replica.index,
+                                                  node.congested && node.serves(replica.service));
   }
 }
 

@@ -29,6 +29,13 @@ bool traffic_split::update(balancing::replica_index replica, std::span<const can
   return true;
 }
 
+void traffic_split::set_congested(balancing::replica_index replica, bool is_congested) {
+  if (is_congested)
+    congested_.insert(replica);
+  else
+    congested_.erase(replica);
+}
+
 void traffic_split::rebuild() {
   struct version_state {
     const canary_rule* rule = nullptr;
@@ -87,6 +94,15 @@ std::span<const balancing::version_fit> traffic_split::fits_for(std::uint32_t gr
                     : own_group == stable_group ? version_fit::stable
                                                 : version_fit::other_canary);
   return fits_;
+}
+
+bool traffic_split::should_wait(balancing::replica_index picked,
+                                std::span<const balancing::replica_index> subset) const {
+  const auto is_standby = [this](auto replica) { return groups_[group_by_replica_[replica]] == 0; };
+  return is_standby(picked) && std::any_of(congested_.begin(), congested_.end(), [&](auto replica) {
+           return !replicas_->has_flag(replica, balancing::health_flag::absent) && !is_standby(replica) &&
+                  (subset.empty() || std::binary_search(subset.begin(), subset.end(), replica));
+         });
 }
 
 }  // namespace troupe::router

@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -41,6 +42,9 @@ class traffic_split {
   /// and otherwise O(replicas).
   bool update(balancing::replica_index replica, std::span<const canary_rule> rules);
 
+  /// Records whether a replica would accept calls if its connection were not congested.
+  void set_congested(balancing::replica_index replica, bool is_congested);
+
   /// Returns true if any replica is a canary.
   bool is_active() const { return !groups_.empty(); }
   /// Returns the number of groups, which is 1 without a canary.
@@ -51,7 +55,7 @@ class traffic_split {
   /// Returns the fraction of calls that are assigned to `group`, in [0, 1].
   double share_of(std::uint32_t group) const;
 
-  // The next three functions require `is_active()`.
+  // The next four functions require `is_active()`.
 
   /// Returns the group for calls with an affinity key. It is the same on every router.
   std::uint32_t group_for_key(std::uint64_t key) const;
@@ -60,6 +64,9 @@ class traffic_split {
   /// Returns the fit of each replica, by index, for a call that is assigned to `group`. The span is valid
   /// until the next call on this object. O(replicas).
   std::span<const balancing::version_fit> fits_for(std::uint32_t group) const;
+  /// Returns true if a call should wait for a congested replica instead of going to `picked`, because the
+  /// version of `picked` gets 0% of the calls. `subset` is the call's `pick_args::subset`.
+  bool should_wait(balancing::replica_index picked, std::span<const balancing::replica_index> subset) const;
 
   /// Returns the rule in effect for each version, including versions that have no replica.
   const std::vector<balancing::canary>& canaries() const { return canaries_; }
@@ -74,6 +81,7 @@ class traffic_split {
   std::vector<std::uint32_t> groups_;  // the basis points of each group; empty without a canary
   std::uint32_t total_points_ = 0;     // the sum of `groups_`; at least 10,000
   std::vector<std::uint32_t> group_by_replica_;
+  std::set<balancing::replica_index> congested_;  // may include replicas that have been removed
   mutable std::vector<balancing::version_fit> fits_;
 };
 
