@@ -20,6 +20,7 @@ troupe_add_test(gateway
     http/typed_error_test.cpp
     rpc_test.cpp
     streams_test.cpp
+    trace_export_test.cpp
     traces_test.cpp
   LINKS troupe_static_gateway nlohmann_json::nlohmann_json cjose::cjose OpenSSL::SSL
   SECONDS 120)

@@ -86,7 +86,7 @@ kj::Promise<void> trace_export::export_batch() {
       .then([this](const std::shared_ptr<telemetry::span_writer>& writer) -> kj::Promise<void> {
         auto batch = std::make_shared<const telemetry::span_batch>((*writer)());
         if (batch->spans.empty()) {
-          cursor_ = batch->next_position;
+          move_past(*batch);
           return kj::READY_NOW;
         }
         return post(telemetry::encode_otlp(batch->spans, node_.origin))
@@ -97,10 +97,14 @@ kj::Promise<void> trace_export::export_batch() {
       });
 }
 
+void trace_export::move_past(const telemetry::span_batch& batch) {
+  cursor_ = batch.next_position;
+  delay_ = batch.has_more ? 0 * kj::SECONDS : export_interval;
+}
+
 void trace_export::record_outcome(const outcome& attempt, const telemetry::span_batch& batch) {
-  if (attempt.is_final) cursor_ = batch.next_position;
   if (attempt.is_final)
-    delay_ = batch.has_more ? 0 * kj::SECONDS : export_interval;
+    move_past(batch);
   else
     delay_ = std::clamp(2 * delay_, export_interval, max_backoff);
   const bool has_failed = !attempt.error_message.empty();

@@ -41,6 +41,8 @@ class trace_export {
   /// retries the batch if the failure was transient.
   kj::Promise<void> export_batch();
   kj::Promise<outcome> post(std::string body);
+  /// Advances the read position to the end of `batch`, and sets the delay before the next read.
+  void move_past(const telemetry::span_batch& batch);
   /// Moves on to the next batch if `attempt` is final, and otherwise increases the retry delay. Logs a
   /// warning when exports start or stop failing.
   void record_outcome(const outcome& attempt, const telemetry::span_batch& batch);

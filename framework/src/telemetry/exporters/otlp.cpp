@@ -15,7 +15,9 @@ namespace troupe::telemetry {
 namespace {
 
 std::string double_json(double number) {
-  if (!std::isfinite(number)) return "null";
+  // Protobuf's JSON mapping encodes these values as strings.
+  if (std::isnan(number)) return json_string("NaN");
+  if (std::isinf(number)) return json_string(number > 0 ? "Infinity" : "-Infinity");
   std::array<char, 32> digits{};
   return {digits.data(), std::to_chars(digits.data(), digits.data() + digits.size(), number).ptr};
 }
