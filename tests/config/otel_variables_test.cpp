@@ -51,6 +51,16 @@ TEST_CASE("the path for traces is appended to the general endpoint only") {
         "http://localhost:4318/v1/traces");
 }
 
+TEST_CASE("choosing the OTLP exporter keeps an endpoint that the program has set") {
+  node_options options;
+  options.gateway.otlp_endpoint = "http://otel:4318";
+  const auto read = [](const std::string& name) {
+    return std::string(name == "OTEL_TRACES_EXPORTER" ? "otlp" : "");
+  };
+  CHECK(apply_otel_variables(options, read, true).empty());
+  CHECK(options.gateway.otlp_endpoint == "http://otel:4318");
+}
+
 TEST_CASE("OTEL variables set the tracing options, and those for traces take precedence") {
   const auto outcome = translate_otel({{"SERVICE_NAME", "cart"},
                                        {"RESOURCE_ATTRIBUTES", "region=eu"},

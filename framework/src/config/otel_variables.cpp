@@ -126,7 +126,8 @@ class otel_translator {
 
   void set_endpoint(bool can_export) {
     auto url = get("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "OTEL_EXPORTER_OTLP_ENDPOINT");
-    if (url.value.empty() && get("OTEL_TRACES_EXPORTER").lists("otlp"))
+    if (url.value.empty() && options_.gateway.otlp_endpoint.empty() &&
+        get("OTEL_TRACES_EXPORTER").lists("otlp"))
       url = {"OTEL_TRACES_EXPORTER", "http://localhost:4318"};
     if (url.value.empty()) return;
     const auto ignore = [&](const std::string& reason) { warn("ignoring " + url.name + ": " + reason); };
