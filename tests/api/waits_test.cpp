@@ -236,6 +236,17 @@ TEST_CASE("an abandoned call is cancelled only if it is read-only") {
   }));
 }
 
+TEST_CASE("a stream is cancelled if its caller stopped waiting before it opened") {
+  CHECK(
+      with_runner(endless_waits.at("event"), [](simulation& sim, scenario& test, const client<Runner>& stub) {
+        sim.run(1, [&](std::size_t) -> task<> {
+          (void)co_await when_any(stub.runInStream(), std::suspend_never());
+          co_await sleep(1s);
+        });
+        sim.check(test.running == 0 && test.cancelled == 1, "the handler ends");
+      }));
+}
+
 TEST_CASE("when_all waits for all operations before it rethrows the first exception") {
   CHECK(succeeds([](context& ctx, scenario& test) -> task<> {
     std::string caught;

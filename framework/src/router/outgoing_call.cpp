@@ -1,4 +1,6 @@
 #include <algorithm>
+#include <memory>
+#include <utility>
 
 #include <troupe/detail/router/incoming_stream.hpp>
 #include <troupe/detail/router/outgoing_call.hpp>
@@ -44,6 +46,27 @@ bool is_default_value(capnp::AnyPointer::Reader pointer_reader) {
     if (!pointer.isNull()) return false;
   return std::all_of(data.begin(), data.end(), [](kj::byte byte) { return byte == 0; });
 }
+
+/// A completed streaming call on its way to the calling actor. If the caller has stopped waiting or its actor
+/// has exited, no response object will own the stream, so this object cancels it.
+class stream_delivery final : public runtime::completed_call {
+ public:
+  explicit stream_delivery(call_ptr call) : call_(std::move(call)) {}
+  stream_delivery(const stream_delivery&) = delete;
+  stream_delivery& operator=(const stream_delivery&) = delete;
+  ~stream_delivery() {
+    if (call_) call_->response_stream->cancel();
+  }
+
+  void resume(std::shared_ptr<runtime::completed_call>) override {
+    if (!call_->on_done) return;
+    auto& call = *call_;
+    call.resume(std::move(call_));
+  }
+
+ private:
+  call_ptr call_;
+};
 
 }  // namespace
 
@@ -94,7 +117,11 @@ bool outgoing_call::has_stream_started() const { return response_stream && respo
 void outgoing_call::finish(call_ptr call) {
   auto& self = *call;
   if (const auto queue = self.completion_queue) {
-    runtime::run_queue::item item = std::move(call);
+    runtime::run_queue::item item;
+    if (self.response_stream)
+      item = std::make_shared<stream_delivery>(std::move(call));
+    else
+      item = std::move(call);
     (void)queue->put(item);  // fails only if the waiting actor has stopped
     return;
   }
