@@ -13,4 +13,6 @@ interface Runner $Troupe.service("waits.Runner") $Troupe.timeout("30s") {
   # `read` and `write` sleep for 1 s.
   count @4 () -> (items :Troupe.Stream(Text));
   # Sends "0", "1" and so on, with a pause of 1 s before each.
+  consume @5 (items :Troupe.Stream(Text)) -> ();
+  # Is busy for 1 s, and then reads an item.
 }

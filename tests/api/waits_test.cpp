@@ -52,6 +52,17 @@ class runner final : public RunnerService {
     }
   }
 
+  task<> consume(context&, ConsumeParams::Reader, ConsumeResults::Builder,
+                 source<capnp::Text> items) override {
+    auto next = items.next();  // opens the stream
+    co_await uninterruptible(sleep(1s));
+    try {
+      (void)co_await std::move(next);
+    } catch (const operation_cancelled&) {
+      ++test_.cancelled;
+    }
+  }
+
  private:
   task<> run_body(context& ctx) {
     ++test_.running;
@@ -182,6 +193,14 @@ TEST_CASE("a wait ends if its client dies or freezes") {
     sim.check(test.running == 1, "the closed connection ends the stream's wait");
     sim.wait(4s);
     sim.check(test.running == 0, "the deadline ends the wait of a caller that cannot cancel");
+  }));
+}
+
+TEST_CASE("reading an upload that is already cancelled throws operation_cancelled") {
+  CHECK(with_runner(nullptr, [](simulation& sim, scenario& test, const client<Runner>& stub) {
+    sim.check(stub.consume().wait(), "the upload opens, and is cancelled by its destructor");
+    sim.wait(2s);
+    sim.check(test.cancelled == 1, "the handler sees the cancellation");
   }));
 }
 

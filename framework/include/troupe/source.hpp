@@ -3,7 +3,7 @@
 //   while (const auto chunk = co_await chunks.next()) file.write(*chunk);
 //   results.setSize(file.size());
 //
-// If the caller has gone away, `next` throws `application_error`, which normally needs no handling. See
+// If the caller has gone away, `next` throws `operation_cancelled`, which normally needs no handling. See
 // framework/docs/guides/streaming.md.
 #pragma once
 
@@ -36,8 +36,7 @@ class source {
       using message_awaiter::message_awaiter;
       stream_item<Item> await_resume() {
         if (auto received = take_message()) return stream_item<Item>(std::move(received));
-        if (const auto* const failure = stream_->failure())
-          throw framework_error(failure->code, failure->message);
+        if (const auto* const failure = stream_->failure()) throw operation_cancelled(failure->message);
         return {};
       }
     };
