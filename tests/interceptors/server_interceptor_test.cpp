@@ -168,6 +168,22 @@ TEST_CASE("the handler does not run if the request was cancelled while an interc
   });
 }
 
+TEST_CASE("a cancellation interrupts the handler unless proceed is uninterruptible") {
+  simulate_with_journal([](simulation& sim, journal& events) {
+    sim.options.interceptors.server = {on_request([&](context& ctx, intercepted_request& request) -> task<> {
+      auto rest = ctx.metadata("protect").empty() ? request.proceed() : uninterruptible(request.proceed());
+      const auto status = co_await std::move(rest);
+      events.push_back(to_string(status));
+    })};
+    const auto kiosk = sim.host<kiosk_service>(1, &events);
+    for (const auto* const protect : {"", "yes"}) {
+      CHECK_FALSE(kiosk.ask("slow").metadata("protect", protect).timeout(100ms).wait());
+      sim.wait(2s);
+    }
+    CHECK(events == journal{"slow", "CANCELLED", "slow", "OK"});
+  });
+}
+
 TEST_CASE("a service restarts without waiting for the interceptors of the request that asked for it") {
   simulate_with_journal([](simulation& sim, journal& events) {
     sim.options.interceptors.server = {on_request([&](context&, intercepted_request& request) -> task<> {

@@ -16,6 +16,23 @@
 
 namespace troupe {
 
+namespace {
+
+/// Awaiting this starts `work`, which is interrupted whenever the awaiting task would be. It does not
+/// suspend.
+struct start_with_same_cancellation {
+  bool await_ready() const noexcept { return false; }
+  bool await_suspend(internal::awaiting_coroutine starter) const {
+    work.start(nullptr, nullptr, starter.cancellation);
+    return false;
+  }
+  void await_resume() const noexcept {}
+
+  task<>& work;
+};
+
+}  // namespace
+
 /// Waits for a task that is already running. The task continues if the waiting coroutine is destroyed.
 class interceptor_chain::running_task_awaiter {
  public:
@@ -44,7 +61,7 @@ task<code> interceptor_chain::stage::proceed() {
   idle_.reset();
   KJ_DEFER(idle_.set());
   rest_ = chain_.run_from(position + 1);
-  rest_.start(nullptr, nullptr, &chain_.ctx_);
+  co_await start_with_same_cancellation{rest_};
   co_await running_task_awaiter(rest_);
   co_return chain_.status();
 }
