@@ -327,6 +327,19 @@ TEST_CASE("waiting senders are served in order, and closing wakes them") {
   }));
 }
 
+TEST_CASE("a channel copies a named struct") {
+  CHECK(succeeds([](context&, scenario& test) -> task<> {
+    struct job {
+      std::string name;
+    };
+    const async_channel<job> channel(1);
+    job sent{std::string(100, 'x')};
+    (void)co_await channel.send(sent);
+    const auto received = co_await channel.receive();
+    test.sim->check(received->name.size() == 100 && received->name == sent.name, "both have the name");
+  }));
+}
+
 TEST_CASE("an event wakes all of its waiters even if it is reset immediately") {
   CHECK(succeeds([](context&, scenario& test) -> task<> {
     async_event event;

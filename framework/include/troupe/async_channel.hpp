@@ -2,7 +2,7 @@
 // makes its senders wait, which provides backpressure.
 //
 //   troupe::async_channel<job> jobs_{100};                           // a member of the service
-//   co_await jobs_.send(std::move(next));                            // in a handler
+//   co_await jobs_.send(next);                                       // in a handler
 //   while (auto next = co_await jobs_.receive()) co_await run(*next);  // in a background task
 #pragma once
 
@@ -11,9 +11,11 @@
 #include <memory>
 #include <optional>
 #include <stdexcept>
+#include <type_traits>
 #include <utility>
 
 #include <troupe/detail/api/permit_pool.hpp>
+#include <troupe/offload.hpp>
 #include <troupe/task.hpp>
 
 namespace troupe {
@@ -35,7 +37,14 @@ class async_channel {
 
   /// Adds `item` as soon as there is space. Yields false, and drops the item, if the channel is closed.
   /// Throws `operation_cancelled` if the request is cancelled during the wait.
-  task<bool> send(T item) const { return send_to(state_, std::move(item)); }
+  task<bool> send(const T& item) const { return send_to(state_, item); }
+  /// An overload that moves `item`. With g++ 12, `T` must not be an aggregate that owns memory.
+  task<bool> send(T&& item) const {
+    static_assert(!std::is_aggregate_v<T> || internal::is_safe_in_co_await<T>,
+                  "g++ before 13 would destroy a temporary struct twice; send a named variable without "
+                  "std::move, or give the struct a constructor");
+    return send_to(state_, std::move(item));
+  }
   /// Adds `item` without waiting. Returns false, and drops the item, if the channel is full or closed.
   [[nodiscard]] bool try_send(T item) const {
     return state_->free_slots.try_acquire() && state_->push(std::move(item));
