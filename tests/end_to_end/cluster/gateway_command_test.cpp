@@ -25,6 +25,21 @@ TEST_CASE("up exposes all methods and prints a notice unless the cluster file se
   }
 }
 
+TEST_CASE("up rejects anonymous requests if the cluster file configures JWTs") {
+  const cli_fixture cli;
+  cli.directory().write(
+      "cluster.toml",
+      "[gateway.jwt]\njwks = 'http://127.0.0.1:1/keys'\nissuer = 'idp'\naudiences = ['api']\n"
+      "[cluster]\nname = 'door'\n[[node]]\nname = 'greeter'\nrun = 'hello_greeter'");
+  const auto output = cli.run_ok("up .").out;
+  const auto token_start = output.find(": ", output.find("Operator token")) + 2;
+  const auto token = output.substr(token_start, output.find('\n', token_start) - token_start);
+  const auto url = cli.run_ok("ps -o json").as_json().at("http").get<std::string>();
+  const auto gateway = troupe::parse_endpoint(url.substr(std::string("http://").size())).value();
+  CHECK(http::post(gateway, "/hello.Greeter/greet", "{}").status == 401);
+  CHECK(http::post(gateway, "/hello.Greeter/greet", "{}", {"Authorization: Bearer " + token}).status == 200);
+}
+
 TEST_CASE("gateway joins the cluster at --address wherever that flag is written") {
   const cli_fixture cli, elsewhere;
   const auto up = cli.run_ok("up --no-gateway -o json " + cli.hello_path()).as_json();

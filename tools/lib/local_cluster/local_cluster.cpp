@@ -380,11 +380,12 @@ result<void> local_cluster::start(const cluster_state& state, node_record& node)
   if (!secrets) return secrets.error();
   auto defaults = *secrets;
   defaults.insert(defaults.end(), {{"log-level", state.log_level}, {"allow-faults", "true"}});
-  // If the gateway has no authentication settings, give it this cluster's generated token file, so that the
-  // user can authenticate as the operator. Requests without a token stay allowed.
+  // A gateway without its own tokens or client CA gets this cluster's generated token file, so that the user
+  // can authenticate as the operator. Requests without a token stay allowed, unless the gateway expects JWTs.
+  const auto* const anonymous = sets_option(*group, "gateway.jwt.jwks") ? "false" : "true";
   if (const auto tokens = tokens_in(directory_);
       !tokens.empty() && group->subcommand == "gateway" && !configures_authentication(*group))
-    defaults.insert(defaults.end(), {{"gateway.tokens", tokens}, {"gateway.allow_anonymous", "true"}});
+    defaults.insert(defaults.end(), {{"gateway.tokens", tokens}, {"gateway.allow_anonymous", anonymous}});
   for (const auto& [option, value] : defaults)
     if (!sets_option(*group, option)) spec.arguments.insert(spec.arguments.end(), {"--" + option, value});
   for (const auto& service : state.services)
