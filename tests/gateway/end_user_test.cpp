@@ -221,6 +221,14 @@ TEST_CASE_FIXTURE(gateway_node, "an authenticator calls a service, and its metad
   CHECK_THROWS(rpc.getMain<gateway::idl::Gateway>().namesRequest().send().wait(rpc.getWaitScope()));
 }
 
+TEST_CASE_FIXTURE(gateway_node, "a cache must not store the response to a GET with a cookie") {
+  options.gateway.authenticator = std::make_shared<session_authenticator>();
+  start();
+  const auto response = http::get(address, "/bank.Account/greet", {"Cookie: session=s1"});
+  CHECK(contains(response.body, "ann"));
+  CHECK(contains(response.head, "Cache-Control: no-store"));
+}
+
 TEST_CASE_FIXTURE(gateway_node, "a faulty authenticator fails only its own request, with a log line") {
   const auto scripted = std::make_shared<scripted_authenticator>();
   options.gateway.authenticator = scripted;

@@ -58,6 +58,9 @@ kj::Promise<void> responder::send(reply content) const {
   headers.set(names_.content_security_policy,
               "default-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'");
   headers.set(names_.content_type_options, "nosniff");
+  // A response may depend on the client's credentials, which a cache in front of the gateway does not
+  // compare.
+  headers.set(names_.cache_control, "no-store");
   if (content.status == 401) headers.set(names_.www_authenticate, "Bearer");
   if (content.retry_after > duration::zero())
     headers.add("Retry-After", kj::str(std::chrono::ceil<std::chrono::seconds>(content.retry_after).count()));
