@@ -229,6 +229,23 @@ TEST_CASE_FIXTURE(gateway_node, "a cache must not store the response to a GET wi
   CHECK(contains(response.head, "Cache-Control: no-store"));
 }
 
+TEST_CASE_FIXTURE(gateway_node, "CORS allows cookies from listed origins if the gateway reads cookies") {
+  options.gateway.cors_origins = {"https://shop.example"};
+  SUBCASE("it reads cookies") { options.gateway.authenticator = std::make_shared<session_authenticator>(); }
+  SUBCASE("it ignores cookies") {}
+  start();
+  for (const std::string verb : {"OPTIONS", "GET"}) {
+    const auto head_for = [&](const std::string& origin) {
+      const auto request = verb + " /bank.Account/inspect HTTP/1.1\r\nHost: localhost\r\nCookie: session=s1";
+      return http::send_raw(address, request + "\r\nOrigin: " + origin + "\r\n\r\n").head;
+    };
+    const auto head = head_for("https://shop.example");
+    CHECK(contains(head, "Access-Control-Allow-Credentials: true") == options.gateway.authenticates_users());
+    CHECK(contains(head, "Access-Control-Expose-Headers: Retry-After"));
+    CHECK(!contains(head_for("https://evil.example"), "Access-Control-Allow-Credentials"));
+  }
+}
+
 TEST_CASE_FIXTURE(gateway_node, "a faulty authenticator fails only its own request, with a log line") {
   const auto scripted = std::make_shared<scripted_authenticator>();
   options.gateway.authenticator = scripted;

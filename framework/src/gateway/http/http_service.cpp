@@ -45,7 +45,10 @@ bool http_service::is_allowed_origin(std::string_view origin) const {
 responder http_service::make_responder(Response& response, const kj::HttpHeaders& headers,
                                        const client_connection& client) const {
   const auto origin = header_value(headers, names_.origin);
-  return {response, table_, names_, std::string(is_allowed_origin(origin) ? origin : ""),
+  return {response,
+          table_,
+          names_,
+          {std::string(is_allowed_origin(origin) ? origin : ""), deps_.authenticator.reads_cookies()},
           client.new_reservation()};
 }
 
@@ -150,7 +153,7 @@ kj::Promise<void> http_service::serve_authenticated(kj::HttpMethod verb, kj::Str
 
 kj::Promise<void> http_service::handleClientProtocolError(kj::HttpHeaders::ProtocolError protocol_error,
                                                           Response& response) {
-  return responder(response, table_, names_, "", nullptr)
+  return responder(response, table_, names_, {}, nullptr)
       .send(error_reply(protocol_error.statusCode,
                         {code::invalid_argument, protocol_error.description.cStr()}));
 }
@@ -164,7 +167,7 @@ kj::Promise<void> http_service::handleApplicationError(kj::Exception exception,
   if (failure.code == code::internal)
     failure = error_filter(deps_.config, "", deps_.log_throttled).apply(std::move(failure));
   KJ_IF_MAYBE (unsent_response, response)
-    return responder(*unsent_response, table_, names_, "", nullptr).send(error_reply(failure));
+    return responder(*unsent_response, table_, names_, {}, nullptr).send(error_reply(failure));
   return kj::READY_NOW;
 }
 

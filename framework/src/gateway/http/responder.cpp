@@ -42,8 +42,10 @@ kj::StringPtr reason_phrase(unsigned status) {
 
 kj::HttpHeaders responder::cors_headers() const {
   kj::HttpHeaders headers(table_);
-  if (origin_.empty()) return headers;
-  headers.set(names_.allow_origin, kj::heapString(origin_.data(), origin_.size()));
+  if (cors_.origin.empty()) return headers;
+  headers.set(names_.allow_origin, kj::heapString(cors_.origin.data(), cors_.origin.size()));
+  if (cors_.allows_cookies) headers.add("Access-Control-Allow-Credentials", "true");
+  headers.add("Access-Control-Expose-Headers", "Retry-After");
   headers.set(names_.vary, "Origin");
   return headers;
 }

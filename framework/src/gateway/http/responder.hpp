@@ -13,16 +13,21 @@
 
 namespace troupe::gateway {
 
+/// What the page that sent a cross-origin request may do.
+struct cors_permission {
+  std::string origin;  // empty if the page may not read the response
+  bool allows_cookies = false;
+};
+
 class responder {
  public:
-  /// `origin` is the request's origin if CORS allows it to read the response, and empty otherwise. The
-  /// response is charged to `memory`, which may be null if the response is known to be small.
+  /// The response is charged to `memory`, which may be null if the response is known to be small.
   responder(kj::HttpService::Response& response, const kj::HttpHeaderTable& table, const header_names& names,
-            std::string origin, std::shared_ptr<reservation> memory)
+            cors_permission cors, std::shared_ptr<reservation> memory)
       : response_(response),
         table_(table),
         names_(names),
-        origin_(std::move(origin)),
+        cors_(std::move(cors)),
         memory_(std::move(memory)) {}
 
   const std::shared_ptr<reservation>& memory() const { return memory_; }
@@ -39,7 +44,7 @@ class responder {
   kj::HttpService::Response& response_;
   const kj::HttpHeaderTable& table_;
   const header_names& names_;
-  std::string origin_;
+  cors_permission cors_;
   std::shared_ptr<reservation> memory_;
 };
 
