@@ -246,6 +246,43 @@ TEST_CASE("replicas outside the subset are tried if no replica in the subset is 
   CHECK(fixture.all<send_attempt>().front().call == pending_call);
 }
 
+TEST_CASE("a subset consists of ready replicas, unless there are none") {
+  router_fixture fixture(with_aperture(2));
+  add_callers(fixture);
+  const auto make_ready = [&](const std::set<int>& ready) {
+    for (int i = 1; i <= 30; ++i) {
+      node_view node = fixture.view(i);
+      node.services.front().is_ready = ready.contains(i);
+      fixture.update_node(node);
+    }
+    fixture.advance(200ms);
+  };
+  make_ready({});
+  fixture.start_call();
+  CHECK(dialed_nodes(fixture).size() == 2);
+  connect_all(fixture);
+  respond_to_last(fixture);
+  for (const int number : {3, 14, 25}) {
+    make_ready({number});
+    if (dialed_nodes(fixture).contains(node_number(number))) fixture.link_up(number);
+    CHECK(dialed_nodes(fixture) == std::set{node_number(number)});
+    fixture.start_call();
+    CHECK(fixture.last<send_attempt>().to == node_number(number));
+    respond_to_last(fixture);
+  }
+}
+
+TEST_CASE("a router that uses no subset stays connected to a replica that is not ready") {
+  router_fixture fixture(with_aperture(2));
+  add_callers(fixture);
+  node_view unready = fixture.view(1);
+  unready.services.front().is_ready = false;
+  fixture.update_node(unready);
+  fixture.add_node(2);
+  fixture.start_call();
+  CHECK(dialed_nodes(fixture).size() == 2);
+}
+
 TEST_CASE("the aperture option of a single service can be parsed, formatted and changed at runtime") {
   const auto parsed = parse_service_options("test.Echo:aperture=7,policy=random");
   REQUIRE(parsed);

@@ -84,7 +84,8 @@ void peer_manager::update_replicas(node_state& node, const node_view& view, time
     } else {
       add_replica(node, service, std::move(info), now, out);
     }
-    node.find(service)->is_ready = advertised.is_ready;
+    if (std::exchange(node.find(service)->is_ready, advertised.is_ready) != advertised.is_ready)
+      subsets_.schedule_update(now);
     services_[service].availability.set_methods(node.find(service)->index, advertised.methods);
     if (services_[service].split.update(node.find(service)->index, advertised.canaries))
       subsets_.schedule_update(now);

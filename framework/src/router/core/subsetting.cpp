@@ -35,24 +35,32 @@ void subsetting::update_all(actions& out) {
 
 void subsetting::update_subset(service_ref ref, actions& out) {
   service_state& service = services_[ref];
-  // Each version group has its own subset. Otherwise most routers would have no canary in theirs.
-  const auto group_at = [&](std::uint32_t position) {
-    return service.split.group_of(service.replicas.nth_by_hash(position));
-  };
-  std::vector<std::uint32_t> group_sizes(service.split.group_count()), next_positions(group_sizes.size());
-  for (std::uint32_t position = 0; position < service.replica_count; ++position)
-    ++group_sizes[group_at(position)];
-  const auto rank = rank_among_callers(ref);
   subsetted_services_ -= service.uses_subset;
   service.uses_subset = service.aperture > 0 && service.replica_count > service.aperture;
   subsetted_services_ += service.uses_subset;
+  // Each version group has its own subset. Otherwise most routers would have no canary in theirs.
+  struct group_ring {
+    std::uint32_t replicas = 0, ready_replicas = 0, next_position = 0;
+  };
+  std::vector<group_ring> rings(service.split.group_count());
+  for (std::uint32_t position = 0; position < service.replica_count; ++position) {
+    const balancing::replica_index index = service.replicas.nth_by_hash(position);
+    group_ring& ring = rings[service.split.group_of(index)];
+    ++ring.replicas;
+    ring.ready_replicas += nodes_.find(service.replicas.node_of(index))->find(ref)->is_ready;
+  }
+  const auto rank = rank_among_callers(ref);
   for (std::uint32_t position = 0; position < service.replica_count; ++position) {
     const balancing::replica_index index = service.replicas.nth_by_hash(position);
     node_state& node = *nodes_.find(service.replicas.node_of(index));
     node_state::replica& replica = *node.find(ref);
-    const std::uint32_t group = group_at(position);
-    const balancing::aperture subset(group_sizes[group], rank, service.aperture);
-    replica.position = node_state::replica::subset_position{subset.includes(next_positions[group]++)};
+    group_ring& ring = rings[service.split.group_of(index)];
+    // Choose among the ready replicas if there are any. Otherwise a subset could have none of them.
+    const bool needs_ready = service.uses_subset && ring.ready_replicas > 0;
+    const balancing::aperture subset(needs_ready ? ring.ready_replicas : ring.replicas, rank,
+                                     service.aperture);
+    const bool is_inside = (replica.is_ready || !needs_ready) && subset.includes(ring.next_position++);
+    replica.position = node_state::replica::subset_position{is_inside};
     service.replicas.set_flag(index, balancing::health_flag::outside_aperture, replica.is_outside_subset());
     if (!replica.is_outside_subset()) dialer_.ensure_connected(node, out);
   }

@@ -33,9 +33,9 @@ class subsetting {
   /// Handles the first call to the service by connecting to the subset of its replicas that this node will
   /// use.
   void activate(service_ref service, actions& out);
-  /// Recomputes which of the service's replicas this node uses, after the replicas, the subset size or the
-  /// calling nodes have changed. Connects to the replicas that entered the subset. `tick` later disconnects
-  /// from those that left it.
+  /// Recomputes which of the service's replicas this node uses, after the replicas, their readiness, the
+  /// subset size or the calling nodes have changed. Connects to the replicas that entered the subset. `tick`
+  /// later disconnects from those that left it.
   void update_subset(service_ref ref, actions& out);
   /// Schedules a recomputation, within 100 ms, of the subset of each service's replicas that this node
   /// connects to.
