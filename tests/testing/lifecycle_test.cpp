@@ -182,6 +182,30 @@ TEST_CASE("a shutdown ends on time although a request, a background task and on_
   });
 }
 
+task<> restart_when_woken(troupe::duration delay) {
+  try {
+    co_await troupe::sleep(delay);
+  } catch (const troupe::operation_cancelled&) {
+  }
+  throw troupe::restart_service("the consumer has ended");
+}
+
+TEST_CASE("a restart that is requested after the drain does not skip or interrupt on_stop") {
+  check_simulation([](simulation& sim) {
+    auto& plan = sim.make_fixture<script>();
+    plan.on_start = [](context& ctx) -> task<> { co_return ctx.spawn(restart_when_woken(1h)); };
+    plan.on_stop = [&plan](context& ctx) -> task<> {
+      ctx.spawn(restart_when_woken(10ms));
+      co_await ctx.sleep(100ms);
+      plan.events.push_back("stop");
+    };
+    sim.host<scripted_worker>(1, &plan);
+    sim.drain(0);
+    sim.check(plan.events.size() == 1 && plan.starts == 1, "on_stop has finished");
+    sim.check(logged(sim, "ignoring a restart (the consumer has ended)"), "the request is logged");
+  });
+}
+
 // --- Timers --------------------------------------------------------------------------------------------
 
 TEST_CASE("a timer survives runs that throw or hang, never overlaps, and can be cancelled") {

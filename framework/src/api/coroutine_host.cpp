@@ -41,7 +41,7 @@ void coroutine_host::fail_with_exception(context& ctx, const std::exception_ptr&
     return ctx.fail(intended.error());
   } catch (const restart_service& restart) {
     message = std::string("the service is restarting: ") + restart.what();
-    pending_restart_ = exception;
+    if (hooks_.allows_restart(restart.what())) pending_restart_ = exception;
   } catch (const kj::Exception& message_error) {
     message = "the handler could not read or write a message: " + wire::describe_exception(message_error);
   } catch (...) {
@@ -79,8 +79,8 @@ void coroutine_host::caught() { log_exception("a continuation"); }
 void coroutine_host::log_exception(const std::string& source) {
   try {
     throw;
-  } catch (const restart_service&) {
-    throw;
+  } catch (const restart_service& restart) {
+    if (hooks_.allows_restart(restart.what())) throw;
   } catch (...) {
     error_log_(source + " " + describe_current_exception());
   }

@@ -64,7 +64,7 @@ class coroutine_host final : public server::request_handler,
   bool is_read_only(const server::incoming_request& request) const override;
   std::uint64_t error_type_of(const server::incoming_request& request) const override;
   const method_descriptor* find_method(const server::incoming_request& request) const;
-  /// Logs the current exception, which `source` threw, or rethrows it if it is a `restart_service`.
+  /// Logs the current exception, which `source` threw, or rethrows it in order to restart the service.
   void log_exception(const std::string& source);
   std::string_view method_name(context& ctx) const;
   static void on_handler_done(void* record);

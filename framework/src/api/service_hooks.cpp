@@ -43,10 +43,17 @@ void service_hooks::set_ready(bool is_ready, std::string_view reason) {
 }
 
 void service_hooks::stop(time_point deadline, std::shared_ptr<void> pending) {
+  is_stopping_ = true;
   host_.background().reap();
   pending_stop_ = std::move(pending);
   stopping_ = run_stop_sequence(deadline);
   stopping_.start([](void* self) { static_cast<service_hooks*>(self)->pending_stop_.reset(); }, this);
+}
+
+bool service_hooks::allows_restart(std::string_view reason) const {
+  if (is_stopping_)
+    host_.log().info("{}: ignoring a restart ({}), because the node is stopping", service_name_, reason);
+  return !is_stopping_;
 }
 
 task<> service_hooks::run_stop_sequence(time_point deadline) {

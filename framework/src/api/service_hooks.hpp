@@ -26,6 +26,9 @@ class service_hooks {
   /// Cancels the background tasks, gives them half of the time until `deadline` to finish, and then runs
   /// `on_stop`. Logs any failure, and releases `pending` at the end.
   void stop(time_point deadline, std::shared_ptr<void> pending);
+  /// Returns false, and logs `reason`, once `stop` has been called. A restart would then only destroy the
+  /// instance before its `on_stop` has finished.
+  bool allows_restart(std::string_view reason) const;
   /// See `context::set_ready`. Takes effect once `on_start` has returned.
   void set_ready(bool is_ready, std::string_view reason);
 
@@ -40,6 +43,7 @@ class service_hooks {
   handler_host& host_;
   server::request_handler::start_options options_;
   bool has_started_ = false;
+  bool is_stopping_ = false;
   server::readiness_status status_;  // as set by the service
   std::shared_ptr<void> pending_stop_;
   task<> stopping_;
