@@ -137,6 +137,24 @@ TEST_CASE("singleton job: a run that throws or hangs is logged and retried") {
   CHECK(result);
 }
 
+TEST_CASE("singleton job: a run that throws restart_service is retried with the usual backoff") {
+  const auto result = troupe::testing::simulate(1, [](simulation& sim) {
+    auto& attempts = sim.make_fixture<int>(0);
+    const auto work = [&attempts](troupe::context&) -> troupe::task<> {
+      ++attempts;
+      throw troupe::restart_service("lost the database");
+    };
+    sim.add("worker", 1, [work, store = sim.store](troupe::node& node) {
+      node.host_singleton_job("cleanup", store, 1h, work, {.first_delay = 0s});
+    });
+    sim.wait(20s);
+    sim.check(attempts > 2 && attempts < 12, "the retries slow down");
+    sim.check(sim.log().find("lost the database") != std::string::npos, "the exception is logged");
+  });
+  INFO(result);
+  CHECK(result);
+}
+
 TEST_CASE("singleton job: a restart keeps the schedule, and a new period replaces it") {
   const auto result = troupe::testing::simulate(1, [](simulation& sim) {
     auto& runs = sim.make_fixture<int>(0);

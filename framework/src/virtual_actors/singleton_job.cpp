@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <stdexcept>
 #include <utility>
 
 #include <troupe/job.troupe.hpp>
@@ -41,7 +42,12 @@ class job_actor final : public job::JobService {
   task<> on_reminder(context& ctx, const std::string&) override {
     // This save fails if another owner has saved in the meantime, so no two runs get the same token.
     co_await state_.save([](State::Builder next) { next.setFencingToken(next.getFencingToken() + 1); });
-    co_await job_->work(ctx, state_->getFencingToken());
+    try {
+      co_await job_->work(ctx, state_->getFencingToken());
+    } catch (const restart_service& restart) {
+      // A job has no object to rebuild, and a new activation would repeat the run without a backoff.
+      throw std::runtime_error(restart.what());
+    }
     co_await state_.save([](State::Builder next) { next.setLastSuccessMicros(runtime::wall_micros()); });
   }
 
