@@ -55,6 +55,14 @@ class pricing_service final : public PricingService {
   troupe::client<Pricing> rates_;
 };
 
+class broadcasting_service final : public PricingService {
+ public:
+  troupe::task<> quote(troupe::context& ctx, QuoteParams::Reader, QuoteResults::Builder) override {
+    const auto span = ctx.start_span("refresh");
+    (void)co_await ctx.client<Pricing>().rate(ctx, "EUR").parent_span(span).broadcast();
+  }
+};
+
 struct pricing_fixture {
   using json = nlohmann::json;
 
@@ -109,6 +117,17 @@ TEST_CASE_FIXTURE(pricing_fixture, "custom spans are exported with their parents
   CHECK(find("shop.Pricing/rate", client_kind).at("parentSpanId") == convert.at("spanId"));
   CHECK(spans.size() == 6);
   for (const auto& span : spans) CHECK(span.at("traceId") == request.at("traceId"));
+}
+
+TEST_CASE_FIXTURE(pricing_fixture, "the calls of a broadcast are children of its parent span") {
+  options.gateway.otlp_endpoint = collector.url();
+  server.emplace(options);
+  server->host<broadcasting_service>();
+  server->mark_ready();
+  REQUIRE(server->client<Pricing>().quote("EUR", 250).wait());
+  stop();
+  CHECK(find("shop.Pricing/rate", client_kind).at("parentSpanId") ==
+        find("refresh", internal_kind).at("spanId"));
 }
 
 TEST_CASE_FIXTURE(pricing_fixture, "a custom span is exported with its error") {

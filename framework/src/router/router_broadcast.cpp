@@ -47,6 +47,7 @@ void router_actor::start_broadcast(call_ptr broadcast, time_point now) {
     call->started = broadcast->started;
     call->deadline = broadcast->deadline;
     call->chain_started = broadcast->chain_started;
+    call->local_parent_span = broadcast->local_parent_span;
     call->on_done = [this, broadcast, outstanding](const call_ptr&) {
       if (--*outstanding > 0) return;
       summarize_failures(*broadcast, [this](node_id failed) { return connections_.label_of(failed).name; });
