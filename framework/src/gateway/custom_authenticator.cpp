@@ -74,7 +74,7 @@ kj::Promise<result<authentication>> custom_authenticator::authenticate(authentic
   return finished.exclusiveJoin(kj::mv(timed_out))
       .then([this](const std::shared_ptr<authenticator_outcome>& outcome) -> result<authentication> {
         if (*outcome) return std::move(**outcome);
-        node_.log_throttled("the authenticator " + escape_log_entry(outcome->error().message));
+        node_.log_authenticator_fault("the authenticator " + escape_log_entry(outcome->error().message));
         return error{outcome->error().code, "the gateway could not authenticate the request; see its log"};
       });
 }

@@ -78,6 +78,8 @@ struct node_interface {
   /// Like `log_throttled`, for requests to hidden methods. It has its own limit, so that other errors do not
   /// suppress these messages.
   std::function<void(const std::string&)> log_hidden;
+  /// Like `log_hidden`, for the faults of the application's authenticator.
+  std::function<void(const std::string&)> log_authenticator_fault;
 };
 
 }  // namespace troupe::gateway

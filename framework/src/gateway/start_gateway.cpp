@@ -2,6 +2,7 @@
 // the gateway server.
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "admin/managed_node.hpp"
 #include "base/key_value_list.hpp"
@@ -18,6 +19,13 @@
 namespace troupe::gateway {
 
 namespace {
+
+std::vector<named_node> live_nodes_of(const std::vector<membership::member>& members) {
+  std::vector<named_node> live_nodes;
+  for (const auto& member : members)
+    if (member.state == membership::state::alive) live_nodes.push_back({member.name, member.id.node});
+  return live_nodes;
+}
 
 node_interface make_node_interface(managed_node& node) {
   return {
@@ -39,11 +47,7 @@ node_interface make_node_interface(managed_node& node) {
           [&node](std::function<void(std::vector<named_node>)> on_done) {
             node.gossip().inspect(
                 [on_done = std::move(on_done)](const membership::gossip_actor::report& report) {
-                  std::vector<named_node> live_nodes;
-                  for (const auto& member : report.members)
-                    if (member.state == membership::state::alive)
-                      live_nodes.push_back({member.name, member.id.node});
-                  on_done(std::move(live_nodes));
+                  on_done(live_nodes_of(report.members));
                 });
           },
       .membership_version = [&node] { return node.router().membership_version(); },
@@ -77,7 +81,8 @@ node_interface make_node_interface(managed_node& node) {
           },
       .warn = [&node](const std::string& message) { node.shared->log->warn(message); },
       .log_throttled = runtime::rate_limited_logger(node.shared->log, "gateway"),
-      .log_hidden = runtime::rate_limited_logger(node.shared->log, "gateway")};
+      .log_hidden = runtime::rate_limited_logger(node.shared->log, "gateway"),
+      .log_authenticator_fault = runtime::rate_limited_logger(node.shared->log, "gateway")};
 }
 
 }  // namespace
