@@ -1,5 +1,6 @@
 // End-to-end authorization tests. Every principal calls every method over every transport, and each result is
 // compared with a simple reference implementation.
+#include <algorithm>
 #include <atomic>
 #include <functional>
 #include <future>
@@ -356,6 +357,12 @@ TEST_CASE("a rate limit counts each user of a gateway separately") {
   for (int i = 0; i < 40; ++i) CHECK(status_for("client:low") == (i < 2 ? 200 : 429));
   CHECK(status_for("client:clerk") == 200);
   CHECK(status_for("anonymous") == 200);
+  raw_link low(nodes, "client:low");  // A client cannot escape its limit by calling as an anonymous caller.
+  const auto& methods = guard::VaultService::descriptor().methods;
+  const auto method = std::ranges::find(methods, "forAnonymous", &method_descriptor::name);
+  const auto attempt = low.send(address_of(guard::VaultService::descriptor(), *method),
+                                [](auto request) { request.setOnBehalfOf("anonymous"); });
+  CHECK(low.code_of(attempt) == code::resource_exhausted);
 }
 
 TEST_CASE("a gateway without an impersonate rule can forward only anonymous calls") {

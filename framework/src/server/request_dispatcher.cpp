@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <troupe/base/hash.hpp>
+#include <troupe/base/principal.hpp>
 
 #include "rpc/call_chain.hpp"
 #include "runtime/clock.hpp"
@@ -27,7 +28,9 @@ std::string_view calling_service(const incoming_request& request) {
 /// certificate, or else the name of the calling node.
 std::string rate_limit_key(const incoming_request& request, const sender& connection_peer) {
   if (const auto* const user = request.user()) return user->principal_name();
-  if (!request.on_behalf_of().empty()) return std::string(request.on_behalf_of());
+  // Any peer may call on behalf of "anonymous", which must not give a client or an operator a second bucket.
+  if (!request.on_behalf_of().empty() && !is_external_principal(connection_peer.peer.principal))
+    return std::string(request.on_behalf_of());
   return connection_peer.peer.principal.empty() ? connection_peer.name : connection_peer.peer.principal;
 }
 
