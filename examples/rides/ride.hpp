@@ -1,0 +1,77 @@
+// One ride as a virtual actor. It runs one call at a time, so two drivers cannot both accept the ride.
+#pragma once
+
+#include <cstdint>
+
+#include <troupe/troupe.hpp>
+
+#include "rides.troupe.hpp"
+
+namespace rides {
+
+class ride_actor final : public RideService {
+ public:
+  using State = RideState;
+
+  ride_actor(const troupe::actor_key&, troupe::state<State> state) : state_(state) {}
+
+  troupe::task<> book(troupe::context& ctx, BookParams::Reader params,
+                      BookResults::Builder results) override {
+    if (!state_.exists()) co_await create(ctx, params.getCity(), params.getKm());
+    if (state_->getRider() != user_id(ctx))
+      co_return ctx.fail(troupe::code::already_exists, "this ride id is taken; choose another one");
+    results.setCents(state_->getCents());
+  }
+
+  troupe::task<> advance(troupe::context& ctx, AdvanceParams::Reader params,
+                         AdvanceResults::Builder) override {
+    const auto status = params.getStatus();
+    if (status != Status::ACCEPTED && status != Status::FINISHED)
+      co_return ctx.fail(troupe::code::invalid_argument, "the status must be accepted or finished");
+    if (!state_.exists()) co_return ctx.fail(troupe::code::not_found, "there is no such ride");
+    if (state_->hasDriver() && state_->getDriver() != user_id(ctx))
+      co_return ctx.fail(troupe::code::failed_precondition, "another driver has accepted this ride");
+    if (status <= state_->getStatus()) co_return;  // a retry
+    co_await state_.save([&](State::Builder next) {
+      next.setStatus(status);
+      next.setDriver(user_id(ctx));
+    });
+  }
+
+  troupe::task<> get(troupe::context& ctx, GetParams::Reader, GetResults::Builder results) override {
+    // $Troupe.allow cannot express "only the owner", so the handler checks that.
+    if (state_->getRider() != user_id(ctx))
+      co_return ctx.fail(troupe::code::not_found, "you have no such ride");
+    results.setState(*state_);
+  }
+
+ private:
+  /// The interface's $Troupe.allow guarantees that there is a user.
+  static capnp::Text::Reader user_id(const troupe::context& ctx) { return ctx.user()->subject(); }
+
+  troupe::task<> create(troupe::context& ctx, capnp::Text::Reader city, std::uint16_t km) {
+    const auto quote = co_await ctx.client<Pricing>().quote(ctx, city, km);
+    const auto cents = quote.value().getCents();  // throws if the call failed, which forwards UnknownCity
+
+    auto span = ctx.start_span("save ride");
+    span.set_attribute("rides.cents", cents);
+    co_await state_.save([&](State::Builder next) {
+      next.setStatus(Status::BOOKED);
+      next.setRider(user_id(ctx));
+      next.setCents(cents);
+    });
+    span.end();
+
+    // Pricing has validated the city, so clients cannot create an unbounded number of series or actors.
+    ctx.metrics()
+        .counter_family("rides_booked_total", "Rides booked", {"city"})
+        .with(city.cStr())
+        .increment();
+    // The demand is only an estimate, so the booking does not wait for this call.
+    ctx.client<City>().countBooking(city).then([](auto) {});
+  }
+
+  troupe::state<State> state_;
+};
+
+}  // namespace rides

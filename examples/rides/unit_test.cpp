@@ -1,0 +1,43 @@
+// Tests Pricing on its own, in a test cluster with a fake City. `as_user` takes the place of the gateway.
+#include <doctest/doctest.h>
+
+#include <troupe/testing/cluster.hpp>
+
+#include "pricing.hpp"
+
+namespace rides {
+
+struct fake_city final : CityService {
+  explicit fake_city(const troupe::actor_key&) {}
+  troupe::task<> tariff(troupe::context&, TariffParams::Reader, TariffResults::Builder results) override {
+    results.setCentsPerKm(100);
+    co_return;
+  }
+};
+
+TEST_CASE("rides: pricing") {
+  troupe::testing::cluster cluster;
+  INFO(cluster);
+  cluster.host<fake_city>();
+  const auto pricing = cluster.host<pricing_service>();
+  auto ann = troupe::end_user("ann");
+
+  SUBCASE("the fare is the tariff times the distance") {
+    const auto reply = pricing.quote("berlin", 5).as_user(ann).wait();
+    CHECK(reply.value().getCents() == 500);
+  }
+  SUBCASE("members get a discount") {
+    const auto reply = pricing.quote("berlin", 5).as_user(ann.add_claim("roles", "member")).wait();
+    CHECK(reply.value().getCents() == 450);
+  }
+  SUBCASE("the error for an unknown city lists the known ones") {
+    const auto reply = pricing.quote("atlantis", 5).as_user(ann).wait();
+    REQUIRE(reply.error_details());
+    CHECK(reply.error_details()->getKnownCities()[0] == "berlin");
+  }
+  SUBCASE("a call without a user is denied") {
+    CHECK(pricing.quote("berlin", 5).wait().error().code == troupe::code::permission_denied);
+  }
+}
+
+}  // namespace rides
