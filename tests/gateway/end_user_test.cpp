@@ -61,6 +61,8 @@ struct scripted_authenticator final : authenticator {
   task<result<authentication>> authenticate(context& ctx, const authentication_request& request) override {
     const auto token = request.bearer_token();
     if (token == "throw") throw std::runtime_error("secret detail");
+    if (token == "fail") co_return error{code::unavailable, "secret detail"};
+    if (token == "reject") throw application_error(code::unauthenticated, "sign in again");
     if (token == "hang") {
       const std::shared_ptr<void> exit_guard(nullptr, [this](void*) { was_destroyed = true; });
       co_await ctx.sleep(1h);
@@ -259,6 +261,18 @@ TEST_CASE_FIXTURE(gateway_node, "a faulty authenticator fails only its own reque
     CHECK(response.status == 500);
     CHECK(!contains(response.body, "secret detail"));
     CHECK(has_logged("the authenticator threw an exception: secret detail"));
+  }
+  SUBCASE("it returns an error that is not a rejection") {
+    const auto response = inspect("", {"Authorization: Bearer fail"});
+    CHECK(response.status == 503);
+    CHECK(!contains(response.body, "secret detail"));
+    CHECK(has_logged("the authenticator failed: secret detail"));
+  }
+  SUBCASE("a thrown rejection is not a fault") {
+    const auto response = inspect("", {"Authorization: Bearer reject"});
+    CHECK(response.status == 401);
+    CHECK(contains(response.body, "sign in again"));
+    CHECK(!has_logged("the authenticator"));
   }
   SUBCASE("it hangs") {
     CHECK(inspect("", {"Authorization: Bearer hang"}).status == 503);

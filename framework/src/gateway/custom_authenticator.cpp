@@ -23,6 +23,14 @@ error authenticator_timed_out(duration limit) {
           "did not finish within " + format_duration(limit) + " (gateway.authenticator_timeout)"};
 }
 
+/// Only a rejection of the credentials is meant for the client. Any other error may come from a downstream
+/// call and name nodes or files, so it counts as a fault.
+authenticator_outcome classify(error failure) {
+  if (failure.code == code::unauthenticated || failure.code == code::permission_denied)
+    return result<authentication>(std::move(failure));
+  return error{failure.code, "failed: " + failure.message};
+}
+
 /// One run of the authenticator, on the node's task runner.
 struct authenticator_task {
   task<> operator()(context& ctx) const {
@@ -38,10 +46,15 @@ struct authenticator_task {
       auto limited = with_timeout(ctx.remaining(), implementation->authenticate(ctx, request));
       auto outcome = co_await std::move(limited);
       if (!outcome) co_return authenticator_timed_out(limit);
-      if (*outcome && (*outcome)->user)
+      if (!*outcome) co_return classify(outcome->error());
+      if ((*outcome)->user)
         if (const auto valid = (*outcome)->user->validate(); !valid)
           co_return error{code::internal, "returned an invalid user: " + valid.error().message};
       co_return outcome;
+    } catch (const framework_error&) {
+      co_return error{code::internal, describe_current_exception()};
+    } catch (const application_error& intended) {
+      co_return classify({intended.code(), intended.what()});
     } catch (...) {
       co_return error{code::internal, describe_current_exception()};
     }
