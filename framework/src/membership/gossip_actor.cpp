@@ -185,7 +185,7 @@ void gossip_actor::flush_actions(time_point now) {
   if (!changes.empty()) callbacks_.on_members_changed(apply_filter(callbacks_, std::move(changes)));
   if (ready_log_pending_ && has_joined()) {
     ready_log_pending_ = false;
-    shared_.log->info("node {} is ready", shared_.name);
+    shared_.log->info("node {} has started", shared_.name);
   }
   if (options_.role == role::member)
     seeds_.schedule.set_contact(swim_.members().live_count() > 1 && !swim_.is_isolated(), now);

@@ -89,7 +89,7 @@ TEST_CASE("the command manages a cluster from up to down and leaves no processes
   CHECK(
       cli.run_ok(std::string(greet_command) + " --node greeter-3").as_json().at("from").get<std::string>() ==
       "greeter-3");
-  CHECK(contains(cli.run_ok("logs greeter-3").out, "node greeter-3 is ready"));
+  CHECK(contains(cli.run_ok("logs greeter-3").out, "node greeter-3 has started"));
   pids.merge(pids_of(cli.run_ok("ps -o json").as_json()));
   CHECK(cli.run_ok("scale greeter=2 -o json").as_json().at("removed").get<std::vector<std::string>>() ==
         std::vector<std::string>{"greeter-3"});
