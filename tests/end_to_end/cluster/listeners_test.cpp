@@ -53,6 +53,7 @@ class exposed_node {
                                           "--cluster=exposed",
                                           "--listen=127.0.0.1:0",
                                           "--gateway.listen=127.0.0.1:0",
+                                          "--gateway.expose=*",
                                           "--metrics-listen=127.0.0.1:0",
                                           "--gateway.rpc_listen=127.0.0.1:0"};
     if (uses_tls) {
