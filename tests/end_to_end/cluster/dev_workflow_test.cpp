@@ -89,7 +89,7 @@ TEST_CASE("the command works from a subdirectory and with a local schema and sho
 TEST_CASE("logs filters by age and level and pattern before it takes the last lines") {
   const cli_fixture cli;
   cli.run_ok("up --no-gateway " + cli.hello_path());
-  CHECK(contains(cli.run("logs --since 10m").out, "ready"));
+  CHECK(contains(cli.run("logs --since 10m").out, "has started"));
   cli.run_ok("kill greeter-1");
   const std::string old_warning = "2001-01-01 10:00:00.000 warning [n] tea is out\n  and milk\n";
   const std::string recent_error =
