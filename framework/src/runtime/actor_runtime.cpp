@@ -16,6 +16,10 @@
 #include "os/thread.hpp"
 #include "runtime/user_actors.hpp"
 
+#ifdef __SANITIZE_ADDRESS__
+#include <sanitizer/lsan_interface.h>
+#endif
+
 namespace troupe::runtime {
 
 namespace {
@@ -128,6 +132,9 @@ void actor_runtime::stop_shared() {
 
 std::size_t actor_runtime::destroy_shared(std::unique_ptr<actor_runtime> shared) {
   auto* const abandoned = shared.release();
+#ifdef __SANITIZE_ADDRESS__
+  __lsan_ignore_object(abandoned);  // the remaining actors still use it, so it is not a leak
+#endif
   if (!thread_locals_destroyed) detach_current_thread();
   const auto& registry = abandoned->system_->registry();
   (void)poll_until([&] { return registry.running() == 0; }, user_actors::exit_timeout);
