@@ -24,7 +24,7 @@ LIBRARY_INCLUDES = [
     (r"spdlog/|fmt/", "spdlog"), (r"CLI/", "cli"), (r"toml\+\+/", "toml"), (r"nlohmann/", "json"), (r"tsl/", "tsl"),
     (r"prometheus/", "prometheus"), (r"sqlite3\.h$", "sqlite"), (r"libpq-fe\.h$", "postgres"), (r"cjose/", "cjose"),
     (r"openssl/", "openssl"), (r"xxh(ash|3)\.h$", "xxhash"), (r"arpa/inet\.h$", "addresses system"),
-    (r"(sys|netinet|net|arpa|linux|bits)/|\w+\.h$", "system")]
+    (r"(sys|netinet|net|arpa|linux|bits|sanitizer)/|\w+\.h$", "system")]
 IO_HEADERS = set("thread mutex shared_mutex condition_variable future semaphore latch barrier stop_token iostream "
                  "fstream ostream istream sstream filesystem random coroutine ctime csignal".split())
 # Each entry is (pattern, description, library that allows it). If the library is None, only pure modules are checked.
