@@ -1,4 +1,4 @@
-// The options that say who is calling, which all commands that call services share.
+// The options that set the metadata and the end user of the calls that a command makes.
 #pragma once
 
 #include <optional>

@@ -73,7 +73,7 @@ class intercepted_call : public intercepted_rpc {
   /// Returns true if the router made this call to resume an interrupted stream. Such a call starts with the
   /// metadata of the interrupted call, and its `proceed` finishes as soon as the stream is open again.
   virtual bool resumes_stream() const = 0;
-  /// Returns the end user for whom the call is made, or null if there is none.
+  /// Returns the call's end user, or null if the call has no user.
   virtual const end_user* user() const = 0;
   /// Returns the metadata value for `key`, or an empty string if the key is missing.
   virtual std::string metadata(std::string_view key) const = 0;
