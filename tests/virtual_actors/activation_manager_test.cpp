@@ -238,7 +238,7 @@ TEST_CASE("an oversized state is not saved and a corrupt or mistyped row is not 
   for (const auto& bad_row :
        {storage::row{world.service, "2", 1, 2, 0, "no message at all"},
         storage::row{world.service, "3", 1, 3, 0, ""}, storage::row{world.service, "4", 1, 4, 0, foreign}})
-    world.store->save(bad_row, [](const auto&) {});
+    world.store->save({bad_row}, [](const auto&) {});
   CHECK(world.run(increment, 2).starts_with("test.Cell '2': the stored row is corrupt"));
   CHECK(world.run(increment, 3).starts_with("test.Cell '3': the stored row is corrupt"));
   CHECK(world.run(increment, 4).starts_with("test.Cell '4': the stored state has a different struct type"));

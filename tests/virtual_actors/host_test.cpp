@@ -91,8 +91,10 @@ TEST_CASE("after a save conflict an idempotent call is retried and a non-idempot
     auto row = *ask_actor<result<storage::row>>([&](auto on_done) {
       store->load({"test.Cell", "1"}, on_done);
     });
-    ++row.version;
-    CHECK(ask_actor<result<storage::save_result>>([&](auto on_done) { store->save(row, on_done); }));
+    const auto expected_version = row.version++;
+    CHECK(ask_actor<result<storage::save_result>>([&](auto on_done) {
+      store->save({row, expected_version}, on_done);
+    }));
   };
   REQUIRE(cell_client.set(1, 10).wait());
   save_as_other_owner();

@@ -31,8 +31,8 @@ class world_fixture::remote_store final : public storage::store {
   void load(storage::row cached, storage::callback<storage::row> done) override {
     send(&store::load, cached, done);
   }
-  void save(storage::row next, storage::callback<storage::save_result> done) override {
-    send(&store::save, next, done);
+  void save(storage::row_update update, storage::callback<storage::save_result> done) override {
+    send(&store::save, update, done);
   }
   void scan(storage::scan_range range, storage::callback<std::vector<storage::row>> done) override {
     send(&store::scan, range, done);
@@ -57,7 +57,7 @@ class world_fixture::remote_store final : public storage::store {
       const auto response = ask_actor<result<Response>>(
           [&](auto on_response) { (*world.store.*method)(request, on_response); });
       if constexpr (std::is_same_v<Response, storage::save_result>)
-        if (world.on_commit && response.value() == storage::save_result::ok) world.on_commit(request);
+        if (world.on_commit && response.value() == storage::save_result::ok) world.on_commit(request.new_row);
       if (!is_lost) world.run_after(response_delay, [done, response] { done(response); });
     });
   }

@@ -133,13 +133,10 @@ task<> activation::commit(actor_record new_record, std::uint64_t expected_versio
     throw framework_error(
         code::failed_precondition,
         name() + " started two saves concurrently; await each save before starting the next");
-  storage::row new_row{runtime_.service,
-                       key_.text,
-                       version_ + 1,
-                       shard_,
-                       earliest_reminder(new_record.get()),
-                       std::string(new_record.bytes())};
-  const auto outcome = co_await runtime_.save(new_row);
+  storage::row_update update{{runtime_.service, key_.text, version_ + 1, shard_,
+                              earliest_reminder(new_record.get()), std::string(new_record.bytes())},
+                             version_};
+  const auto outcome = co_await runtime_.save(update);
   is_saving_ = false;
   if (!outcome || *outcome == storage::save_result::conflict) {
     ++(outcome ? counters_.save_conflicts : counters_.failed_saves);

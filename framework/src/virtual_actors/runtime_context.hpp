@@ -42,9 +42,9 @@ struct runtime_context {
     return await_callback<result<storage::row>>(
         [&](auto on_done) { store->load(std::move(query), std::move(on_done)); });
   }
-  auto save(storage::row& new_row) const {
+  auto save(storage::row_update& update) const {
     return await_callback<result<storage::save_result>>(
-        [&](auto on_done) { store->save(std::move(new_row), std::move(on_done)); });
+        [&](auto on_done) { store->save(std::move(update), std::move(on_done)); });
   }
 };
 

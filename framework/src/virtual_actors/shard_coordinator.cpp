@@ -101,10 +101,11 @@ task<> shard_coordinator::write_directory() {
   if (!proposed) co_return write_error_.clear();
   proposed->cluster = runtime_.cluster;
   if (runtime_.options.consistency != consistency::none) {
-    auto new_row = directory_row();
-    const auto expected_version = new_row.version++;
-    new_row.bytes = serialize_directory(*proposed);
-    const auto outcome = co_await runtime_.save(new_row);
+    const auto expected_version = version_;
+    storage::row_update update{directory_row(), expected_version};
+    update.new_row.version = expected_version + 1;
+    update.new_row.bytes = serialize_directory(*proposed);
+    const auto outcome = co_await runtime_.save(update);
     store_error_ = write_error_ = outcome ? "" : outcome.error().message;
     if (!outcome) co_return runtime_.log_error(store_error_);
     if (*outcome == storage::save_result::conflict || version_ != expected_version)

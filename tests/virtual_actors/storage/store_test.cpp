@@ -34,9 +34,10 @@ Value value_or_fail(result<Value> outcome) {
 row load(store& backend, const row& cached) {
   return value_or_fail(start_operation(backend, &store::load, cached).get());
 }
-save_result save(store& backend, const row& next) {
-  return value_or_fail(start_operation(backend, &store::save, next).get());
+save_result save(store& backend, const row& next, std::uint64_t expected_version) {
+  return value_or_fail(start_operation(backend, &store::save, {next, expected_version}).get());
 }
+save_result save(store& backend, const row& next) { return save(backend, next, next.version - 1); }
 
 std::string scan_keys(store& backend, scan_range range) {
   std::string keys;
@@ -55,6 +56,8 @@ void check_scans(store& backend) {
     CHECK(save(backend, entry) == save_result::ok);
   CHECK(scan_keys(backend, {}) == "habcdefg");
   CHECK(scan_keys(backend, {.due = {{"s", 30, "101"}}}) == "bdea");
+  CHECK(scan_keys(backend, {.service = "s"}) == "abcdefg");
+  CHECK(scan_keys(backend, {.service = "r"}) == "h");
 }
 
 void check_versions(store& backend) {
@@ -71,12 +74,26 @@ void check_versions(store& backend) {
   }
 }
 
+void check_deletion(store& backend) {
+  CHECK(save(backend, {"d", "", 8}, 7) == save_result::conflict);
+  CHECK(save(backend, {"d", "", 0}, 0) == save_result::ok);
+  CHECK(save(backend, {"d", "", 1ull << 60, 0, 5}, 0) == save_result::ok);
+  CHECK(value_or_fail(start_operation(backend, &store::scan, {.service = "d"}).get()).size() == 1);
+  CHECK(save(backend, {"d", "", 0}, 0) == save_result::conflict);
+  CHECK(save(backend, {"d", "", 0}, 7) == save_result::conflict);
+  CHECK(save(backend, {"d", "", 0}, 1ull << 60) == save_result::ok);
+  CHECK(load(backend, {"d", ""}).version == 0);
+  CHECK(value_or_fail(start_operation(backend, &store::scan, {.due = {{"d", 30, "1"}}}).get()).empty());
+  CHECK(save(backend, {"d", "", 1ull << 61}, 1ull << 60) == save_result::conflict);
+}
+
 void check_races(store& first, store& second) {
   for (std::uint64_t version = 1; version <= 3; ++version) {
     std::vector<std::future<result<save_result>>> saves;
     for (int i = 0; i < 400; ++i)
-      saves.push_back(start_operation(i % 2 == 0 ? first : second, &store::save,
-                                      {"race", std::to_string(i / 4), version, 0, 0, std::to_string(i)}));
+      saves.push_back(
+          start_operation(i % 2 == 0 ? first : second, &store::save,
+                          {{"race", std::to_string(i / 4), version, 0, 0, std::to_string(i)}, version - 1}));
     int winners = 0;
     for (std::size_t i = 0; i < saves.size(); ++i) {
       if (value_or_fail(saves[i].get()) == save_result::conflict) continue;
@@ -94,6 +111,7 @@ void check_contract(const std::string& location) {
   const auto first = value_or_fail(open(location)), second = value_or_fail(opening.get());
   check_scans(*first);
   check_versions(*first);
+  check_deletion(*first);
   check_races(*first, location == "memory" ? *first : *second);
 }
 
@@ -115,7 +133,9 @@ TEST_CASE("SQLite satisfies the store contract and rejects a newer schema versio
   CHECK(load(*value_or_fail(open("sqlite:" + file + "?synchronous=full")), {"s", "g"}).version == 2);
   sqlite3* raw = nullptr;
   sqlite3_open(file.c_str(), &raw);
-  sqlite3_exec(raw, "UPDATE troupe_schema SET version = 2", nullptr, nullptr, nullptr);
+  sqlite3_exec(raw, "UPDATE troupe_schema SET version = 1", nullptr, nullptr, nullptr);
+  CHECK(load(*value_or_fail(open(file)), {"s", "g"}).version == 2);
+  sqlite3_exec(raw, "UPDATE troupe_schema SET version = version + 1", nullptr, nullptr, nullptr);
   sqlite3_close(raw);
   CHECK(open(file).error().code == code::failed_precondition);
 }
@@ -124,7 +144,7 @@ TEST_CASE("a save fails if the SQLite file has been deleted") {
   const scratch_directory directory;
   const auto backend = value_or_fail(open((directory.path() / "a.db").string()));
   std::filesystem::remove(directory.path() / "a.db");
-  CHECK(!start_operation(*backend, &store::save, {"s", "ann", 1}).get());
+  CHECK(!start_operation(*backend, &store::save, {{"s", "ann", 1}}).get());
 }
 
 TEST_CASE("the SQLite write-ahead log shrinks after a large write") {
@@ -169,11 +189,14 @@ TEST_CASE("PostgreSQL satisfies the store contract and survives a crash and a fa
   standby.start();
   CHECK(save(*backend, {"s", "ann", 2}) == save_result::ok);
   primary.crash();
-  CHECK(start_operation(*backend, &store::save, {"s", "ann", 3}).get().error().code == code::unavailable);
+  CHECK(start_operation(*backend, &store::save, {{"s", "ann", 3}, 2}).get().error().code ==
+        code::unavailable);
   standby.promote();
   CHECK(load(*backend, {"s", "ann"}).version == 2);
   CHECK(save(*backend, {"s", "ann", 3}) == save_result::ok);
 
-  standby.execute("UPDATE troupe_schema SET version = 2");
+  standby.execute("UPDATE troupe_schema SET version = 1");
+  CHECK(open(standby.uri()));
+  standby.execute("UPDATE troupe_schema SET version = version + 1");
   CHECK(open(standby.uri()).error().code == code::failed_precondition);
 }

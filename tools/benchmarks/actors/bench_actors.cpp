@@ -166,15 +166,16 @@ double run_pgbench(const test::postgres_fixture& server, int connections, int ro
 double measure_store_saves(const test::postgres_fixture& server, int round) {
   struct pending_save {
     storage::store& target;
-    storage::row row_to_save;
+    storage::row_update update;
     void then(storage::callback<storage::save_result> on_saved) {
-      target.save(std::move(row_to_save), std::move(on_saved));
+      target.save(std::move(update), std::move(on_saved));
     }
   };
   const auto store = open_store(server.uri());
   const auto save_all = [&](std::uint64_t version) {
     return measure_rate(10'000, 64, [&](auto i) {
-      return pending_save{*store, {"alone", std::to_string(i), version, 0, 0, std::string(56, 'x')}};
+      return pending_save{*store,
+                          {{"alone", std::to_string(i), version, 0, 0, std::string(56, 'x')}, version - 1}};
     });
   };
   std::vector<double> rates;

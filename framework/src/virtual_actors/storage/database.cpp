@@ -24,27 +24,31 @@ constexpr std::size_t max_batch_bytes = 16u << 20;
 constexpr auto max_batching_delay = std::chrono::milliseconds(1);
 
 /// A queue of pending loads or saves.
-template <class Response>
-using request_queue = std::deque<std::pair<row, callback<Response>>>;
+template <class Request, class Response>
+using request_queue = std::deque<std::pair<Request, callback<Response>>>;
+
+const row& row_of(const row& query) { return query; }
+const row& row_of(const row_update& update) { return update.new_row; }
 
 /// A batch of loads or saves for the database. It takes requests from the front of a queue until it reaches a
 /// size limit, or until the next request is for a row that is already in the batch.
-template <class Response>
+template <class Request, class Response>
 class batch {
  public:
-  explicit batch(request_queue<Response>& queue) {
+  explicit batch(std::deque<std::pair<Request, callback<Response>>>& queue) {
     std::set<std::pair<std::string, std::string>> keys;
     std::size_t bytes = 0;
     for (; !queue.empty() && rows_.size() < max_batch_rows && bytes < max_batch_bytes; queue.pop_front()) {
-      auto& [next_row, on_done] = queue.front();
+      auto& [request, on_done] = queue.front();
+      const auto& next_row = row_of(request);
       if (!keys.emplace(next_row.key, next_row.service).second) break;
       bytes += next_row.bytes.size();
-      rows_.push_back(std::move(next_row));
+      rows_.push_back(std::move(request));
       callbacks_.push_back(std::move(on_done));
     }
   }
 
-  std::span<const row> rows() const { return rows_; }
+  std::span<const Request> rows() const { return rows_; }
   void complete(result<std::vector<Response>> responses) const {
     for (std::size_t i = 0; i < callbacks_.size(); ++i)
       callbacks_[i](responses ? result<Response>(std::move((*responses)[i]))
@@ -52,7 +56,7 @@ class batch {
   }
 
  private:
-  std::vector<row> rows_;
+  std::vector<Request> rows_;
   std::vector<callback<Response>> callbacks_;
 };
 
@@ -97,9 +101,9 @@ class batching_store final : public store {
   void load(row query, callback<row> on_done) override {
     enqueue(loads_, {std::move(query), std::move(on_done)}, read_wakeup_);
   }
-  void save(row new_row, callback<save_result> on_done) override {
+  void save(row_update update, callback<save_result> on_done) override {
     std::unique_lock lock(mutex_);
-    saves_.emplace_back(std::move(new_row), std::move(on_done));
+    saves_.emplace_back(std::move(update), std::move(on_done));
     if (saves_.size() > 1 && !has_enough_to_commit()) return;
     lock.unlock();
     write_wakeup_.notify_one();
@@ -157,8 +161,8 @@ class batching_store final : public store {
   std::vector<std::thread> threads_;
   std::mutex mutex_;  // guards the members below
   std::condition_variable read_wakeup_, write_wakeup_;
-  request_queue<row> loads_;
-  request_queue<save_result> saves_;
+  request_queue<row, row> loads_;
+  request_queue<row_update, save_result> saves_;
   std::vector<std::pair<scan_range, callback<std::vector<row>>>> scans_;
   std::size_t rows_in_flight_ = 0;
   bool is_stopping_ = false;
@@ -167,7 +171,7 @@ class batching_store final : public store {
 }  // namespace
 
 result<void> check_schema(std::int64_t version, const std::string& store_name) {
-  if (version == schema_version) return {};
+  if (version >= 1 && version <= schema_version) return {};
   return error{code::failed_precondition, store_name + " has schema version " + std::to_string(version) +
                                               ", but this release supports version " +
                                               std::to_string(schema_version) +

@@ -15,11 +15,17 @@
 
 namespace troupe::storage {
 
-/// The version of the table layout that this release creates and reads.
-inline constexpr std::int64_t schema_version = 1;
-/// Fails with `failed_precondition` unless `version` is `schema_version`. `store_name` is used in the error
-/// message.
+/// The version of the tables that this release writes. Version 1 has the same columns, but a release that
+/// writes it would drop the fields that rows have gained since.
+inline constexpr std::int64_t schema_version = 2;
+/// Fails with `failed_precondition` unless this release can read tables of `version`. `store_name` is used in
+/// the error message.
 result<void> check_schema(std::int64_t version, const std::string& store_name);
+
+/// Returns the smallest key that the page may contain, for a scan of one service.
+inline std::string first_key(const scan_range& range) {
+  return range.after.service == range.service ? range.after.key + '\0' : "";
+}
 
 /// An operation fails if the database does not respond for this long.
 inline constexpr duration database_timeout = 5s;
@@ -33,7 +39,7 @@ class database {
 
   virtual result<std::vector<row>> load(std::span<const row> queries) = 0;
   /// REQUIRES: no two rows have the same service and key.
-  virtual result<std::vector<save_result>> save(std::span<const row> new_rows) = 0;
+  virtual result<std::vector<save_result>> save(std::span<const row_update> updates) = 0;
   virtual result<std::vector<row>> scan(const scan_range& range) = 0;
 };
 

@@ -13,8 +13,8 @@ namespace {
 class memory_store final : public store {
  public:
   void load(row query, callback<row> on_done) override { on_done(find(query)); }
-  void save(row new_row, callback<save_result> on_done) override {
-    on_done(compare_and_set(std::move(new_row)));
+  void save(row_update update, callback<save_result> on_done) override {
+    on_done(compare_and_set(std::move(update)));
   }
   void scan(scan_range range, callback<std::vector<row>> on_done) override {
     on_done(range.due ? list_due(range) : list(range));
@@ -32,12 +32,18 @@ class memory_store final : public store {
     return found->second.version == query.version ? without_bytes(found->second) : found->second;
   }
 
-  save_result compare_and_set(row new_row) {
+  save_result compare_and_set(row_update update) {
     const std::lock_guard lock(mutex_);
-    auto& stored = rows_[{new_row.service, new_row.key}];
-    if (stored.version != 0 && stored.version + 1 != new_row.version) return save_result::conflict;
-    due_.erase({stored.service, stored.due, stored.key});
-    stored = std::move(new_row);
+    const std::pair id(update.new_row.service, update.new_row.key);
+    const auto found = rows_.find(id);
+    if ((found == rows_.end() ? 0 : found->second.version) != update.expected_version)
+      return save_result::conflict;
+    if (found != rows_.end()) {
+      due_.erase({id.first, found->second.due, id.second});
+      rows_.erase(found);
+    }
+    if (update.new_row.version == 0) return save_result::ok;
+    const auto& stored = rows_[id] = std::move(update.new_row);
     if (stored.due != 0) due_.emplace(stored.service, stored.due, stored.key);
     return save_result::ok;
   }
@@ -46,7 +52,11 @@ class memory_store final : public store {
     const std::lock_guard lock(mutex_);
     std::vector<row> page;
     auto position = rows_.upper_bound({range.after.service, range.after.key});
-    for (; position != rows_.end() && page.size() < range.limit; ++position) page.push_back(position->second);
+    if (range.after.service < range.service) position = rows_.lower_bound({range.service, ""});
+    for (; position != rows_.end() && page.size() < range.limit; ++position) {
+      if (!range.service.empty() && position->second.service != range.service) break;
+      page.push_back(position->second);
+    }
     return page;
   }
 

@@ -15,15 +15,23 @@
 
 namespace troupe::storage {
 
-/// One stored record, identified by `service` and `key`. Troupe never deletes rows, because a row's version
-/// is needed to reject writes from a stale owner.
+/// One stored record, identified by `service` and `key`.
 struct row {
   std::string service;
   std::string key;            // arbitrary bytes
-  std::uint64_t version = 0;  // incremented by each save; 0 if the row does not exist
+  std::uint64_t version = 0;  // grows with each save, up to 2^63 - 1; 0 if the row does not exist
   std::uint32_t shard = 0;
   std::uint64_t due = 0;  // when the next reminder is due, in Unix microseconds; 0 if there is none
   std::string bytes;
+};
+
+/// A conditional write of one row: an insertion, a replacement or a deletion.
+struct row_update {
+  /// The row to store. Its version is any number above `expected_version`, or 0 to delete the row. A row that
+  /// is created again after a deletion must not reuse a version, or a stale writer could overwrite it.
+  row new_row;
+  /// The version that the stored row must have. 0 means that the row must not exist.
+  std::uint64_t expected_version = 0;
 };
 
 enum class save_result : bool { conflict, ok };
@@ -39,6 +47,8 @@ struct scan_range {
   /// If set, the matching rows are returned, ordered by due time and key. Otherwise all rows are returned,
   /// ordered by service and key.
   std::optional<reminder_filter> due;
+  /// If not empty, only the rows of this service are returned, ordered by key. Ignored if `due` is set.
+  std::string service;
   row after;                  // the last row of the previous page; empty for the first page
   std::uint32_t limit = 256;  // the maximum number of rows in the page
 };
@@ -56,15 +66,16 @@ class store {
   /// Loads the row with the service and key of `query`. If the stored version equals `query.version`, the row
   /// is returned without its `bytes`. A row that does not exist is returned with version 0.
   virtual void load(row query, callback<row> on_done) = 0;
-  /// Writes `new_row` if the stored version is `new_row.version - 1` or the row does not exist. Otherwise the
-  /// result is `conflict`. After an error the outcome is unknown: the write may have been committed, or may
-  /// still be committed later.
-  virtual void save(row new_row, callback<save_result> on_done) = 0;
+  /// Applies `update` if the stored version equals `update.expected_version`. Otherwise the result is
+  /// `conflict`. After an error the outcome is unknown: the write may have been committed, or may still be
+  /// committed later.
+  virtual void save(row_update update, callback<save_result> on_done) = 0;
   /// Returns one page of rows. A page with fewer than `range.limit` rows is the last one.
   virtual void scan(scan_range range, callback<std::vector<row>> on_done) = 0;
 };
 
-/// What `open` does if the database file or Troupe's tables do not exist.
+/// What `open` does if the database file or Troupe's tables do not exist. `create` also upgrades the tables
+/// of an older release in place, after which older releases refuse to open them. Stop their nodes first.
 enum class if_missing : bool { fail, create };
 
 /// Opens a store, blocking until it is ready. `location` is one of:
@@ -78,7 +89,7 @@ enum class if_missing : bool { fail, create };
 /// - `invalid_argument` if `location` has none of these forms.
 /// - `unavailable` if the database cannot be opened.
 /// - `not_found` if the file or the tables do not exist and `on_missing` is `fail`.
-/// - `failed_precondition` if the tables were created by a release with another schema version.
+/// - `failed_precondition` if the tables belong to a newer release.
 /// - `unimplemented` if the program does not link troupe::sqlite or troupe::postgres, as required.
 result<std::shared_ptr<store>> open(std::string_view location, if_missing on_missing = if_missing::create);
 

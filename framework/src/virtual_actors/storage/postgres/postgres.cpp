@@ -15,21 +15,38 @@ constexpr const char* postgres_tables = R"(
     service text COLLATE "C", key bytea, version bigint NOT NULL, shard integer NOT NULL,
     due bigint NOT NULL, bytes bytea NOT NULL, PRIMARY KEY (service, key)) WITH (fillfactor = 80);
   CREATE INDEX IF NOT EXISTS troupe_rows_due ON troupe_rows (service, due, key) WHERE due > 0;
-  CREATE TABLE IF NOT EXISTS troupe_schema AS SELECT 1 AS version)";
+  CREATE TABLE IF NOT EXISTS troupe_schema AS SELECT 2 AS version)";
 constexpr const char* postgres_load = R"(
   SELECT asked.service, asked.key, version, shard, due, CASE WHEN version <> known THEN bytes END
   FROM unnest($1::text[], $2::bytea[], $3::bigint[]) WITH ORDINALITY AS asked (service, key, known, place)
   LEFT JOIN LATERAL (SELECT * FROM troupe_rows WHERE service = asked.service AND key = asked.key LIMIT 1)
     AS kept ON true
   ORDER BY place)";
-// Rows are written in key order, so that concurrent batches cannot deadlock.
+// Rows are locked in key order, so that concurrent batches do not deadlock.
 constexpr const char* postgres_save = R"(
-  INSERT INTO troupe_rows AS kept
-  SELECT * FROM unnest($1::text[], $2::bytea[], $3::bigint[], $4::bigint[], $5::bigint[], $6::bytea[])
-  ORDER BY 1, 2
-  ON CONFLICT (service, key) DO UPDATE SET version = excluded.version, due = excluded.due, bytes = excluded.bytes
-  WHERE kept.version = excluded.version - 1
-  RETURNING service, key)";
+  WITH asked AS (
+    SELECT * FROM unnest($1::text[], $2::bytea[], $3::bigint[], $4::bigint[], $5::bigint[], $6::bytea[], $7::bigint[])
+      AS asked (service, key, version, shard, due, bytes, expected) ORDER BY 1, 2),
+  matched AS (
+    SELECT asked.* FROM asked, LATERAL (SELECT FROM troupe_rows
+      WHERE service = asked.service AND key = asked.key AND version = asked.expected FOR UPDATE) AS kept),
+  absent AS (
+    SELECT * FROM asked WHERE expected = 0
+      AND (SELECT version FROM troupe_rows WHERE service = asked.service AND key = asked.key) IS NULL),
+  updated AS (
+    UPDATE troupe_rows AS kept SET version = matched.version, shard = matched.shard, due = matched.due,
+      bytes = matched.bytes
+    FROM matched WHERE kept.service = matched.service AND kept.key = matched.key AND matched.version > 0),
+  deleted AS (
+    DELETE FROM troupe_rows AS kept USING matched
+    WHERE kept.service = matched.service AND kept.key = matched.key AND matched.version = 0),
+  inserted AS (
+    INSERT INTO troupe_rows SELECT service, key, version, shard, due, bytes FROM absent WHERE version > 0
+    ON CONFLICT DO NOTHING RETURNING service, key)
+  SELECT service, key FROM matched UNION ALL SELECT * FROM inserted
+  UNION ALL SELECT service, key FROM absent WHERE version = 0)";
+constexpr const char* postgres_list_service = R"(
+  SELECT * FROM troupe_rows WHERE service = $1 AND key >= $2 ORDER BY key LIMIT $3)";
 constexpr const char* postgres_list = R"(
   SELECT * FROM troupe_rows WHERE (service, key) > ($1::text, $2::bytea) ORDER BY service, key LIMIT $3)";
 constexpr const char* postgres_list_due = R"(
@@ -82,6 +99,8 @@ class postgres_database final : public database {
     }
     const auto version = connection_.run("SELECT max(version) FROM troupe_schema");
     if (!version) return version.error();
+    if (on_missing == if_missing::create && version->number(0, 0) == 1)
+      return connection_.run_script("UPDATE troupe_schema SET version = 2 WHERE version = 1");
     return check_schema(static_cast<std::int64_t>(version->number(0, 0)), "the PostgreSQL store");
   }
 
@@ -89,11 +108,18 @@ class postgres_database final : public database {
     return to_rows(connection_.run(postgres_load, keys_and_versions(queries)));
   }
 
-  result<std::vector<save_result>> save(std::span<const row> new_rows) override {
+  result<std::vector<save_result>> save(std::span<const row_update> updates) override {
+    std::vector<row> new_rows;
+    postgres_array expected(element::bigint, updates.size());
+    for (const auto& update : updates) {
+      new_rows.push_back(update.new_row);
+      expected.add(postgres_number(update.expected_version));
+    }
     auto columns = keys_and_versions(new_rows);
     columns.push_back(column(new_rows, &row::shard));
     columns.push_back(column(new_rows, &row::due));
     columns.push_back(column(new_rows, &row::bytes, element::bytea));
+    columns.push_back(expected.take());
     const auto saved_keys = connection_.run(postgres_save, columns);
     if (!saved_keys) return saved_keys.error();
     std::vector<save_result> outcomes(new_rows.size(), save_result::ok);
@@ -107,7 +133,10 @@ class postgres_database final : public database {
   }
 
   result<std::vector<row>> scan(const scan_range& range) override {
-    const auto& [due, after, limit] = range;
+    const auto& [due, service, after, limit] = range;
+    if (!due && !service.empty())
+      return to_rows(
+          connection_.run(postgres_list_service, {service, first_key(range), postgres_number(limit)}));
     if (!due)
       return to_rows(connection_.run(postgres_list, {after.service, after.key, postgres_number(limit)}));
     return to_rows(connection_.run(

@@ -16,14 +16,21 @@ constexpr const char* sqlite_tables = R"(
     service TEXT NOT NULL, key BLOB NOT NULL, version INTEGER NOT NULL, shard INTEGER NOT NULL,
     due INTEGER NOT NULL, bytes BLOB NOT NULL, PRIMARY KEY (service, key));
   CREATE INDEX IF NOT EXISTS troupe_rows_due ON troupe_rows (service, due, key) WHERE due > 0;
-  CREATE TABLE IF NOT EXISTS troupe_schema AS SELECT 1 AS version;
+  CREATE TABLE IF NOT EXISTS troupe_schema AS SELECT 2 AS version;
+  UPDATE troupe_schema SET version = 2 WHERE version = 1;
   COMMIT)";
 constexpr const char* sqlite_load = R"(
   SELECT service, key, version, shard, due, CASE WHEN version <> ?3 THEN bytes END FROM troupe_rows
   WHERE service = CAST(?1 AS TEXT) AND key = ?2)";
-constexpr const char* sqlite_save = R"(
-  INSERT INTO troupe_rows VALUES (CAST(?1 AS TEXT), ?2, ?3, ?4, ?5, ?6)
-  ON CONFLICT DO UPDATE SET version = ?3, due = ?5, bytes = ?6 WHERE version = ?3 - 1)";
+constexpr const char* sqlite_insert = R"(
+  INSERT INTO troupe_rows VALUES (CAST(?1 AS TEXT), ?2, ?3, ?4, ?5, ?6) ON CONFLICT DO NOTHING)";
+constexpr const char* sqlite_update = R"(
+  UPDATE troupe_rows SET version = ?3, shard = ?4, due = ?5, bytes = ?6
+  WHERE service = CAST(?1 AS TEXT) AND key = ?2 AND version = ?7)";
+constexpr const char* sqlite_delete = R"(
+  DELETE FROM troupe_rows WHERE service = CAST(?1 AS TEXT) AND key = ?2 AND version = ?3)";
+constexpr const char* sqlite_list_service = R"(
+  SELECT * FROM troupe_rows WHERE service = CAST(?1 AS TEXT) AND key >= ?2 ORDER BY key LIMIT ?3)";
 constexpr const char* sqlite_list = R"(
   SELECT * FROM troupe_rows WHERE (service, key) > (CAST(?1 AS TEXT), ?2) ORDER BY service, key LIMIT ?3)";
 constexpr const char* sqlite_list_due = R"(
@@ -97,14 +104,15 @@ class sqlite_database final : public database {
       return roll_back_with_error();
     // Without a limit, the write-ahead log never shrinks from its peak size.
     if (!execute("PRAGMA journal_size_limit = 67108864")) return roll_back_with_error();
-    if (version() == 0) {
-      if (on_missing == if_missing::fail)
-        return error{code::not_found, name_ + " does not contain Troupe's tables; check the path"};
-      if (!create_tables()) return roll_back_with_error();
-    }
+    if (on_missing == if_missing::create && version() < schema_version && !create_tables())
+      return roll_back_with_error();
+    if (version() == 0)
+      return error{code::not_found, name_ + " does not contain Troupe's tables; check the path"};
     if (auto status = check_schema(version(), name_); !status) return status;
-    if (!load_.prepare(connection, sqlite_load) || !save_.prepare(connection, sqlite_save) ||
-        !list_.prepare(connection, sqlite_list) || !list_due_.prepare(connection, sqlite_list_due))
+    if (!load_.prepare(connection, sqlite_load) || !insert_.prepare(connection, sqlite_insert) ||
+        !update_.prepare(connection, sqlite_update) || !delete_.prepare(connection, sqlite_delete) ||
+        !list_service_.prepare(connection, sqlite_list_service) || !list_.prepare(connection, sqlite_list) ||
+        !list_due_.prepare(connection, sqlite_list_due))
       return roll_back_with_error();
     return {};
   }
@@ -119,19 +127,17 @@ class sqlite_database final : public database {
     return found;
   }
 
-  result<std::vector<save_result>> save(std::span<const row> new_rows) override {
+  result<std::vector<save_result>> save(std::span<const row_update> updates) override {
     std::vector<save_result> outcomes;
-    std::vector<row> no_rows;
     int has_moved = 0;
     sqlite3_file_control(file_.get(), nullptr, SQLITE_FCNTL_HAS_MOVED, &has_moved);
     if (has_moved != 0)
       return error{code::unavailable, name_ + " was deleted or replaced; restart this node to reopen it"};
     if (!execute("BEGIN IMMEDIATE")) return roll_back_with_error();
-    for (const auto& new_row : new_rows) {
-      if (!save_.run(no_rows, new_row.service, new_row.key, new_row.version, new_row.shard, new_row.due,
-                     new_row.bytes))
-        return roll_back_with_error();
-      outcomes.push_back(sqlite3_changes(file_.get()) == 1 ? save_result::ok : save_result::conflict);
+    for (const auto& update : updates) {
+      const auto outcome = apply(update);
+      if (!outcome) return roll_back_with_error();
+      outcomes.push_back(*outcome);
     }
     if (!execute("COMMIT")) return roll_back_with_error();
     return outcomes;
@@ -139,15 +145,39 @@ class sqlite_database final : public database {
 
   result<std::vector<row>> scan(const scan_range& range) override {
     std::vector<row> page;
-    const auto& [due, after, limit] = range;
-    const bool succeeded =
-        due ? list_due_.run(page, due->service, after.due, after.key, due->until, due->shards, limit)
-            : list_.run(page, after.service, after.key, limit);
+    const auto& [due, service, after, limit] = range;
+    bool succeeded = false;
+    if (due)
+      succeeded = list_due_.run(page, due->service, after.due, after.key, due->until, due->shards, limit);
+    else if (!service.empty())
+      succeeded = list_service_.run(page, service, first_key(range), limit);
+    else
+      succeeded = list_.run(page, after.service, after.key, limit);
     if (!succeeded) return roll_back_with_error();
     return page;
   }
 
  private:
+  /// Applies one update in the open transaction. Returns nothing if SQLite reports an error.
+  std::optional<save_result> apply(const row_update& update) {
+    const auto& [service, key, new_version, shard, due, bytes] = update.new_row;
+    const auto expected = update.expected_version;
+    std::vector<row> found;
+    if (new_version == 0 && expected == 0) {
+      if (!load_.run(found, service, key, expected)) return std::nullopt;
+      return found.empty() ? save_result::ok : save_result::conflict;
+    }
+    bool succeeded = false;
+    if (new_version == 0)
+      succeeded = delete_.run(found, service, key, expected);
+    else if (expected == 0)
+      succeeded = insert_.run(found, service, key, new_version, shard, due, bytes);
+    else
+      succeeded = update_.run(found, service, key, new_version, shard, due, bytes, expected);
+    if (!succeeded) return std::nullopt;
+    return sqlite3_changes(file_.get()) == 1 ? save_result::ok : save_result::conflict;
+  }
+
   bool execute(const char* sql) {
     return sqlite3_exec(file_.get(), sql, nullptr, nullptr, nullptr) == SQLITE_OK;
   }
@@ -174,7 +204,7 @@ class sqlite_database final : public database {
 
   std::string name_;
   std::unique_ptr<sqlite3, int (*)(sqlite3*)> file_{nullptr, sqlite3_close};
-  sqlite_statement load_, save_, list_, list_due_;
+  sqlite_statement load_, insert_, update_, delete_, list_, list_service_, list_due_;
 };
 
 }  // namespace
