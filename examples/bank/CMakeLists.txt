@@ -4,6 +4,3 @@ target_link_libraries(bank_idl PUBLIC troupe::troupe)
 
 add_executable(bank_branch branch.cpp)
 target_link_libraries(bank_branch PRIVATE bank_idl troupe::sqlite $<TARGET_NAME_IF_EXISTS:troupe::postgres>)
-
-add_executable(bank_auditor auditor.cpp)
-target_link_libraries(bank_auditor PRIVATE bank_idl)

@@ -1,5 +1,4 @@
 // A bank account as a virtual actor: the cluster runs one instance per account name and persists its state.
-// An account never calls another actor, so it cannot take part in a deadlock.
 #pragma once
 
 #include <troupe/troupe.hpp>
@@ -13,28 +12,29 @@ class account final : public bank::AccountService {
   account(const troupe::actor_key&, troupe::state<State> state) : state_(state) {}
 
   troupe::task<> open(troupe::context&, OpenParams::Reader params, OpenResults::Builder results) override {
-    if (state_->getOpenedWith() == 0)
-      co_await state_.save([&](State::Builder next) {
-        next.setOpenedWith(params.getCents());
-        next.setBalance(next.getBalance() + params.getCents());
-      });
-    results.setBalance(state_->getBalance());
+    auto next = state_.edit();
+    if (next.getOpenedWith() == 0) {
+      next.setOpenedWith(params.getCents());
+      next.setBalance(next.getBalance() + params.getCents());
+    }
+    results.setBalance(next.getBalance());
+    co_return;
   }
 
-  troupe::task<> book(troupe::context&, BookParams::Reader params, BookResults::Builder results) override {
-    co_await state_.save([&](State::Builder next) {
-      auto bookings = find_or_add_bookings(params.getTeller(), next);
-      // Record the outcome even if the booking is declined. Otherwise a retry of the same call could succeed
-      // later, once the balance is high enough.
-      if (params.getNumber() > bookings.getLastNumber()) {
-        bookings.setLastNumber(params.getNumber());
-        bookings.setLastBooked(next.getBalance() + params.getCents() >= 0);
-        const auto cents = bookings.getLastBooked() ? params.getCents() : 0;
-        bookings.setSum(bookings.getSum() + cents);
-        next.setBalance(next.getBalance() + cents);
-      }
-      results.setBooked(params.getNumber() == bookings.getLastNumber() && bookings.getLastBooked());
-    });
+  troupe::task<> transfer(troupe::context& ctx, TransferParams::Reader params,
+                          TransferResults::Builder results) override {
+    // Validate before the debit. The receiver could reject the credit only after the money has left.
+    if (params.getTo().size() == 0 || params.getTo().size() > troupe::actor_key::max_bytes)
+      co_return ctx.fail(troupe::code::invalid_argument, "'to' is not a valid account name");
+    if (state_->getBalance() < params.getCents()) co_return results.setPaid(false);
+    state_.edit().setBalance(state_->getBalance() - params.getCents());
+    send_message(ctx.client<bank::Account>().credit(params.getTo(), params.getCents()));
+    results.setPaid(true);
+  }
+
+  troupe::task<> credit(troupe::context&, CreditParams::Reader params, CreditResults::Builder) override {
+    state_.edit().setBalance(state_->getBalance() + params.getCents());
+    co_return;
   }
 
   troupe::task<> statement(troupe::context&, StatementParams::Reader,
@@ -44,16 +44,5 @@ class account final : public bank::AccountService {
   }
 
  private:
-  /// Returns the bookings of `teller` in `next`, adding an empty entry if needed.
-  State::Bookings::Builder find_or_add_bookings(capnp::Text::Reader teller, State::Builder next) const {
-    const auto old_tellers = state_->getTellers();
-    for (unsigned i = 0; i < old_tellers.size(); ++i)
-      if (old_tellers[i].getTeller() == teller) return next.getTellers()[i];
-    auto new_tellers = next.initTellers(old_tellers.size() + 1);
-    for (unsigned i = 0; i < old_tellers.size(); ++i) new_tellers.setWithCaveats(i, old_tellers[i]);
-    new_tellers[old_tellers.size()].setTeller(teller);
-    return new_tellers[old_tellers.size()];
-  }
-
   troupe::state<State> state_;
 };

@@ -26,16 +26,16 @@ class city_actor final : public CityService {
 
   troupe::task<> countBooking(troupe::context&, CountBookingParams::Reader,
                               CountBookingResults::Builder) override {
-    co_await state_.save([](State::Builder next) { next.setBookings(next.getBookings() + 1); });
+    state_.edit().setBookings(state_->getBookings() + 1);
+    co_return;
   }
 
   troupe::task<> reprice(troupe::context&, RepriceParams::Reader params, RepriceResults::Builder) override {
-    if (params.getFencingToken() <= state_->getFencingToken()) co_return;  // a retry, or an outdated run
-    co_await state_.save([&](State::Builder next) {
-      next.setFencingToken(params.getFencingToken());
-      next.setSurchargePerKm(std::min(next.getBookings() * cents_per_booking, base_cents_per_km));
-      next.setBookings(0);
-    });
+    if (params.getFencingToken() <= state_->getFencingToken()) co_return;  // an outdated run
+    auto next = state_.edit();
+    next.setFencingToken(params.getFencingToken());
+    next.setSurchargePerKm(std::min(next.getBookings() * cents_per_booking, base_cents_per_km));
+    next.setBookings(0);
   }
 
  private:

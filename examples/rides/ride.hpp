@@ -17,10 +17,11 @@ class ride_actor final : public RideService {
 
   troupe::task<> book(troupe::context& ctx, BookParams::Reader params,
                       BookResults::Builder results) override {
-    if (!state_.exists()) co_await create(ctx, params.getCity(), params.getKm());
-    if (state_->getRider() != user_id(ctx))
+    if (state_.exists() && state_->getRider() != user_id(ctx))
       co_return ctx.fail(troupe::code::already_exists, "this ride id is taken; choose another one");
-    results.setCents(state_->getCents());
+    auto cents = state_->getCents();
+    if (!state_.exists()) cents = co_await create(ctx, params.getCity(), params.getKm());
+    results.setCents(cents);
   }
 
   troupe::task<> advance(troupe::context& ctx, AdvanceParams::Reader params,
@@ -31,11 +32,10 @@ class ride_actor final : public RideService {
     if (!state_.exists()) co_return ctx.fail(troupe::code::not_found, "there is no such ride");
     if (state_->hasDriver() && state_->getDriver() != user_id(ctx))
       co_return ctx.fail(troupe::code::failed_precondition, "another driver has accepted this ride");
-    if (status <= state_->getStatus()) co_return;  // a retry
-    co_await state_.save([&](State::Builder next) {
-      next.setStatus(status);
-      next.setDriver(user_id(ctx));
-    });
+    if (status <= state_->getStatus()) co_return;  // the client has repeated its request
+    auto next = state_.edit();
+    next.setStatus(status);
+    next.setDriver(user_id(ctx));
   }
 
   troupe::task<> get(troupe::context& ctx, GetParams::Reader, GetResults::Builder results) override {
@@ -49,26 +49,27 @@ class ride_actor final : public RideService {
   /// The interface's $Troupe.allow guarantees that there is a user.
   static capnp::Text::Reader user_id(const troupe::context& ctx) { return ctx.user()->subject(); }
 
-  troupe::task<> create(troupe::context& ctx, capnp::Text::Reader city, std::uint16_t km) {
-    const auto quote = co_await ctx.client<Pricing>().quote(ctx, city, km);
+  /// Returns the price in cents.
+  troupe::task<std::uint64_t> create(troupe::context& ctx, capnp::Text::Reader city, std::uint16_t km) {
+    auto span = ctx.start_span("price ride");
+    const auto quote = co_await ctx.client<Pricing>().quote(ctx, city, km).parent_span(span);
     const auto cents = quote.value().getCents();  // throws if the call failed, which forwards UnknownCity
-
-    auto span = ctx.start_span("save ride");
     span.set_attribute("rides.cents", cents);
-    co_await state_.save([&](State::Builder next) {
-      next.setStatus(Status::BOOKED);
-      next.setRider(user_id(ctx));
-      next.setCents(cents);
-    });
     span.end();
+
+    auto next = state_.edit();
+    next.setStatus(Status::BOOKED);
+    next.setRider(user_id(ctx));
+    next.setCents(cents);
 
     // Pricing has validated the city, so clients cannot create an unbounded number of series or actors.
     ctx.metrics()
         .counter_family("rides_booked_total", "Rides booked", {"city"})
         .with(city.cStr())
         .increment();
-    // The demand is only an estimate, so the booking does not wait for this call.
+    // The demand is only an estimate, so the booking neither waits for this call nor makes it durable.
     ctx.client<City>().countBooking(city).then([](auto) {});
+    co_return cents;
   }
 
   troupe::state<State> state_;

@@ -69,6 +69,10 @@ enum Feature {
   endUsers @6;
   # Enables `Request.user`. A call with an end user is never sent without this feature, because the server would drop
   # the user.
+
+  exactlyOnce @7;
+  # Enables `Request.deduplication`. A call that needs it is never sent without this feature, because the server would
+  # execute a retry again.
 }
 
 struct Frame {
@@ -204,6 +208,29 @@ struct Request {
   user @21 :EndUser;
   # The end user of the whole call chain, if any. The server denies the request unless the sender may impersonate
   # "user:SUBJECT", which a sender with a client or operator certificate never may.
+  deduplication @22 :Deduplication;
+  # Set in calls to virtual actors, unless the method is read-only.
+}
+
+struct Deduplication {
+  # Identifies a call to a virtual actor, so that the actor can recognize a retry. The scheme is that of RIFL (Lee et
+  # al., "Implementing Linearizability at Large Scale and Low Latency", SOSP 2015).
+
+  router @0 :UInt64;
+  # Identifies the caller's router. Unlike the caller's epoch, it never changes while a call is in flight.
+  sequence @1 :UInt64;
+  # The router's number for this call. It starts at 1, and increases with each call.
+  oldestOpen @2 :UInt64;
+  # The lowest `sequence` among the router's unfinished calls to this actor. The actor forgets the results of the
+  # calls below it, and rejects their late attempts.
+  lostAttempts @3 :UInt32;
+  # The number of earlier attempts of this call whose outcome the router does not know.
+  sender @4 :Data;
+  # If the call delivers a durable message, the service name and key of the sending actor, separated by a zero byte.
+  # `sequence` is then that actor's number for the message, and the other fields above are unused. Only a node may set
+  # this field.
+  expiresAt @5 :UInt64;
+  # For a durable message, when the sender stops retrying, in Unix microseconds.
 }
 
 struct EndUser {

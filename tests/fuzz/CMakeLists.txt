@@ -22,9 +22,11 @@ foreach(part jwt_verifier key_set)
   target_sources(fuzz_jwt PRIVATE "${PROJECT_SOURCE_DIR}/framework/src/gateway/jwt/${part}.cpp")
 endforeach()
 target_include_directories(fuzz_jwt PRIVATE "${PROJECT_SOURCE_DIR}/tests")
-# Compile records.cpp directly, because linking its module would pull in most other modules.
+# Compile these sources directly, because linking their module would pull in most other modules.
 troupe_add_fuzzer(record troupe_virtual_actors_sharding)
-target_sources(fuzz_record PRIVATE "${PROJECT_SOURCE_DIR}/framework/src/virtual_actors/records.cpp")
+foreach(part actor_record call_log message_outbox records timer_set)
+  target_sources(fuzz_record PRIVATE "${PROJECT_SOURCE_DIR}/framework/src/virtual_actors/${part}.cpp")
+endforeach()
 troupe_add_fuzzer(recording spdlog::spdlog)
 target_compile_definitions(fuzz_recording PRIVATE TROUPE_RECORDING_HEAD="${CMAKE_CURRENT_SOURCE_DIR}/recording_head")
 target_include_directories(fuzz_recording PRIVATE "${PROJECT_SOURCE_DIR}/tools/lib")

@@ -4,6 +4,7 @@
 #include <troupe/detail/wire/kj_errors.hpp>
 
 #include "expect.hpp"
+#include "virtual_actors/actor_record.hpp"
 #include "virtual_actors/records.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -15,9 +16,13 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
                  "a directory survives a round trip");
   const auto actor = actor_record::parse(bytes);
   if (!actor) return 0;
-  const auto copy = actor_record::parse(actor->bytes());
-  fuzz::expect(copy && copy->reminders().by_name == actor->reminders().by_name,
-               "an actor record survives a round trip");
-  (void)wire::catch_kj_errors("", [&] { earliest_reminder(actor->get().getState().getAs<stored::Actor>()); });
+  (void)actor->next_due();
+  for (const auto& message : actor->outbox.messages) (void)message.name();
+  (void)wire::catch_kj_errors(
+      "", [&] { (void)actor->state.get().getAs<stored::Actor>().getCalls().totalSize(); });
+  const auto written = actor->serialize();
+  if (!written) return 0;  // too large
+  const auto copy = actor_record::parse(*written);
+  fuzz::expect(copy && copy->serialize().value() == *written, "an actor record survives a round trip");
   return 0;
 }

@@ -1,5 +1,7 @@
-// The code and the claims of framework/docs/guides/virtual-actors.md.
+// The code and the claims of framework/docs/guides/virtual-actors.md, exactly-once.md,
+// durable-messages.md and reminders.md.
 #include <chrono>
+#include <set>
 #include <string>
 
 #include <doctest/doctest.h>
@@ -21,8 +23,10 @@ class counter final : public CounterService {
   counter(const troupe::actor_key&, troupe::state<State> state) : state_(state) {}
 
   troupe::task<> add(troupe::context&, AddParams::Reader params, AddResults::Builder results) override {
-    co_await state_.save([&](State::Builder next) { next.setSum(next.getSum() + params.getAmount()); });
-    results.setSum(state_->getSum());
+    auto next = state_.edit();
+    next.setSum(next.getSum() + params.getAmount());
+    results.setSum(next.getSum());
+    co_return;
   }
 
   troupe::task<> get(troupe::context&, GetParams::Reader, GetResults::Builder results) override {
@@ -31,38 +35,197 @@ class counter final : public CounterService {
   }
 
   troupe::task<> expire(troupe::context&, ExpireParams::Reader params, ExpireResults::Builder) override {
-    set_reminder("expire", {.delay = std::chrono::seconds(params.getSeconds())});
+    set_reminder("reset", {.delay = std::chrono::seconds(params.getSeconds())}, "the sum has expired");
     co_return;
   }
 
-  troupe::task<> on_reminder(troupe::context&, const std::string& /*name*/) override {
-    co_await state_.clear();
+  troupe::task<> on_reminder(troupe::context& ctx, const troupe::reminder& reminder) override {
+    ctx.log().info("{}, attempt {}: {}", reminder.name, reminder.attempt, reminder.payload);
+    state_.clear();
+    co_return;
   }
 
  private:
   troupe::state<State> state_;
 };
 
-TEST_CASE("virtual actors: state and reminders survive the owner") {
-  const auto result = troupe::testing::simulate(1, [](simulation& sim) {
-    const auto counters = sim.host<counter>(3);
-    const auto sum_of = [&](const char* name) {
-      const auto current = counters.get(name).wait();
-      return current.value().getSum();
+class order final : public OrderService {
+ public:
+  using State = OrderState;
+
+  order(const troupe::actor_key&, troupe::state<State> state, int* charges)
+      : state_(state), charges_(*charges) {}
+
+  troupe::task<> place(troupe::context& ctx, PlaceParams::Reader params, PlaceResults::Builder) override {
+    const auto counters = ctx.client<Counter>();
+    state_.edit().setTimesPlaced(state_->getTimesPlaced() + 1);
+    send_message(counters.add(params.getCounter(), 1), std::chrono::seconds(params.getDelaySeconds()));
+    co_return;
+  }
+
+  troupe::task<> charge(troupe::context&, ChargeParams::Reader, ChargeResults::Builder) override {
+    state_.edit().setIsCharging(true);
+    co_await state_.commit();
+    co_await charge_card();  // runs at most once for this call
+    state_.edit().setIsCharging(false);
+  }
+
+  troupe::task<> decline(troupe::context& ctx, DeclineParams::Reader, DeclineResults::Builder) override {
+    state_.edit().setTimesPlaced(99);
+    send_message(ctx.client<Counter>().add("declined", 1));
+    co_return ctx.fail(troupe::code::failed_precondition, "declined");
+  }
+
+  troupe::task<> placed(troupe::context&, PlacedParams::Reader params,
+                        PlacedResults::Builder results) override {
+    if (params.getMustEdit()) state_.edit();
+    results.setTimes(state_->getTimesPlaced());
+    co_return;
+  }
+
+ private:
+  troupe::task<> charge_card() {
+    ++charges_;
+    co_await troupe::sleep(5s);
+  }
+
+  troupe::state<State> state_;
+  int& charges_;
+};
+
+std::int64_t read_sum(const troupe::client<Counter>& counters, const std::string& name) {
+  const auto current = counters.get(name).timeout(60s).wait();
+  return current.value().getSum();
+}
+
+std::uint32_t times_placed(const troupe::client<Order>& orders, const std::string& name) {
+  const auto current = orders.placed(name, false).wait();
+  return current.value().getTimes();
+}
+
+void kill_node(simulation& sim, troupe::node_id node) {
+  std::size_t index = 0;
+  while (!sim.is_running(index) || sim[index].self().node != node) ++index;
+  sim.kill(index);
+}
+
+void run_simulation(std::uint64_t seeds, const simulation::test& test) {
+  const auto result = troupe::testing::simulate(seeds, test);
+  INFO(result);
+  CHECK(result);
+}
+
+TEST_CASE("virtual actors: every acknowledged call and message takes effect once under random faults") {
+  run_simulation(10, [](simulation& sim) {
+    auto* const charges = &sim.make_fixture<int>(0);
+    sim.add("node", 3, [store = sim.store, charges](troupe::node& node) {
+      node.host_virtual<counter>(store);
+      node.host_virtual<order>(store, charges);
+    });
+    const auto counters = sim.client<Counter>();
+    const auto orders = sim.client<Order>();
+    std::set<std::int64_t> sums;
+    std::int64_t added = 0, unknown = 0;
+    sim.start_faults();
+    sim.run(4, [&](std::size_t user) -> troupe::task<> {
+      const auto name = std::to_string(user % 2);
+      for (int i = 0; i < 25; ++i) {
+        const auto reply = co_await counters.add("direct", 1).timeout(60s);
+        ++(reply ? added : unknown);
+        sim.check(!reply || sums.insert(reply->getSum()).second, "each call has its own result");
+        (void)co_await orders.place(name, "sent", i % 5 == 0 ? 2u : 0u);
+        co_await troupe::sleep(400ms);
+      }
+    });
+    sim.stop_faults();
+    const auto direct = read_sum(counters, "direct");
+    sim.check(direct >= added && direct <= added + unknown, "each call takes effect once");
+    sim.check(unknown <= 4, "almost all calls succeed");
+    (void)orders.place("0", "flush", 0).wait();  // a write replaces an outdated activation
+    (void)orders.place("1", "flush", 0).wait();
+    const std::int64_t placed = times_placed(orders, "0") + times_placed(orders, "1") - 2;
+    for (int i = 0; i < 100 && read_sum(counters, "sent") < placed; ++i) sim.wait(5s);
+    sim.wait(5s);
+    sim.check(read_sum(counters, "sent") == placed, "each committed message takes effect once");
+  });
+}
+
+TEST_CASE("virtual actors: an idempotency key joins separate calls for a limited time") {
+  run_simulation(1, [](simulation& sim) {
+    sim.add("node", 2, [store = sim.store](troupe::node& node) {
+      node.host_virtual<counter>({.actors = {.idempotency_window = 1min}}, store);
+    });
+    const auto counters = sim.client<Counter>();
+    const auto add_with_key = [&](std::int64_t amount) {
+      return counters.add("visits", amount).metadata("idempotency-key", "8e03978e").wait();
     };
+    const auto first = add_with_key(5);
+    kill_node(sim, first.replica());
+    const auto repeated = add_with_key(5);
+    sim.check(repeated.value().getSum() == 5, "the next owner returns the stored result");
+    sim.check(add_with_key(6).error().code == troupe::code::failed_precondition, "a key has one request");
+    const auto other_user = counters.add("visits", 5)
+                                .metadata("idempotency-key", "8e03978e")
+                                .as_user(troupe::end_user("bob"))
+                                .wait();
+    sim.check(other_user.value().getSum() == 10, "each user has separate keys");
+    sim.wait(6min);
+    const auto late = add_with_key(5);
+    sim.check(late.value().getSum() == 15, "the key expires");
+  });
+}
+
+TEST_CASE("virtual actors: a failed call changes nothing, and a call is not repeated after commit()") {
+  run_simulation(1, [](simulation& sim) {
+    auto& charges = sim.make_fixture<int>(0);
+    const auto counters = sim.host<counter>();
+    const auto orders = sim.host<order>(2, &charges);
+    const auto declined = orders.decline("7").wait();
+    sim.wait(1s);
+    sim.check(times_placed(orders, "7") == 0 && read_sum(counters, "declined") == 0,
+              "the turn is rolled back");
+    sim.check(orders.placed("7", true).wait().error().code == troupe::code::failed_precondition,
+              "a read-only method cannot edit");
+
+    auto& status = sim.make_fixture<troupe::code>(troupe::code::ok);
+    orders.charge("7").then([&status](const auto& reply) { status = reply ? status : reply.error().code; });
+    sim.wait(1s);
+    kill_node(sim, declined.replica());
+    sim.wait(30s);
+    sim.check(status == troupe::code::aborted && charges == 1, "the retry fails instead of charging again");
+  });
+}
+
+TEST_CASE(
+    "virtual actors: a delayed message waits, and outlives its sender's node and its receiver's absence") {
+  run_simulation(1, [](simulation& sim) {
+    const auto orders = sim.host<order>(2, &sim.make_fixture<int>(0));
+    const auto placed = orders.place("7", "late", 30).wait();
+    sim.check(orders.place("7", "early", 0).wait(), "the sender does not wait for the receiver");
+    kill_node(sim, placed.replica());
+    const auto counters = sim.host<counter>();
+    sim.wait(20s);
+    sim.check(read_sum(counters, "early") == 1 && read_sum(counters, "late") == 0, "only one message is due");
+    sim.wait(15s);
+    sim.check(read_sum(counters, "late") == 1, "the delayed message arrives");
+  });
+}
+
+TEST_CASE("virtual actors: state and reminders survive the owner") {
+  run_simulation(1, [](simulation& sim) {
+    const auto counters = sim.host<counter>(3);
+    const auto sum_of = [&](const char* name) { return read_sum(counters, name); };
     const auto reply = counters.add("visits", 5).wait();
     sim.check(reply.value().getSum() == 5 && sum_of("other") == 0, "each key has its own state");
 
     const auto scheduled = counters.expire("visits", 20).wait();
-    std::size_t owner = 0;
-    while (sim[owner].self().node != scheduled.replica()) ++owner;
-    sim.kill(owner);
+    kill_node(sim, scheduled.replica());
     sim.check(sum_of("visits") == 5, "the next owner loads the state");
     sim.wait(20s);
     sim.check(sum_of("visits") == 0, "the next owner fires the reminder");
+    sim.check(sim.log().find("reset, attempt 1: the sum has expired") != std::string::npos,
+              "it has its payload");
   });
-  INFO(result);
-  CHECK(result);
 }
 
 }  // namespace guides::virtual_actors

@@ -3,6 +3,9 @@ troupe_add_test(virtual_actors
     history_test.cpp
     host_test.cpp
     activation_manager_test.cpp
+    call_log_test.cpp
+    message_outbox_test.cpp
+    reminder_test.cpp
     schedule_test.cpp
     world_fixture.cpp
   LINKS troupe_static_sqlite troupe_static_postgres

@@ -1,98 +1,11 @@
 // Tests the lifecycle of a virtual actor in virtual time: executing calls one at a time (turns), saving
-// state, deactivation, handoff to another node, and reminders.
-#include <algorithm>
-#include <set>
-
+// state, deactivation, and handoff to another node.
 #include <doctest/doctest.h>
 
-#include "world_fixture.hpp"
-
-namespace {
+#include "manager_fixture.hpp"
 
 using namespace troupe;
 using namespace troupe::test;
-using virtual_actors::activation;
-
-/// Records which of the actor's callbacks have run, and configures their behavior. An event is "+KEY" for
-/// `on_activate`, "-KEY" for `on_deactivate`, or the name of a timer or reminder that fired.
-struct hook_log {
-  std::vector<std::string> events;
-  std::set<std::string> failing_events;
-  bool sets_reminder_on_activate = false;
-  bool saves_on_deactivate = false;
-};
-
-class recording_cell final : public cell {
- public:
-  recording_cell(const actor_key& key, state<State> actor_state, hook_log* hooks)
-      : cell(key, actor_state, ""), key_(key.text), hooks_(*hooks) {}
-
-  task<> on_activate(context&) override {
-    if (hooks_.sets_reminder_on_activate) set_reminder("regular", {1min, 1min});
-    co_return record_event("+" + key_);
-  }
-  task<> on_deactivate(context&) override {
-    record_event("-" + key_);
-    if (hooks_.saves_on_deactivate) co_await write(value() + 100);
-  }
-  task<> on_timer(context&, const std::string& name) override { co_return record_event(name); }
-  task<> on_reminder(context&, const std::string& name) override { co_return record_event(name); }
-
- private:
-  void record_event(const std::string& event) {
-    hooks_.events.push_back(event);
-    if (hooks_.failing_events.contains(event)) throw std::runtime_error(event + " fails");
-  }
-
-  std::string key_;
-  hook_log& hooks_;
-};
-
-task<> do_nothing() { co_return; }
-task<> increment(activation& actor) { return cell_of(actor).write(cell_of(actor).value() + 1); }
-
-task<> sleep_for(world_fixture& world, duration delay) {
-  co_await await_callback<bool>(
-      [&](auto on_elapsed) { world.run_after(delay, [on_elapsed] { on_elapsed(true); }); });
-}
-
-struct manager_fixture : hook_log, world_fixture {
-  explicit manager_fixture(sharding::options settings = {}, std::size_t count = 1)
-      : world_fixture(count, settings, actor_class::of<recording_cell>(static_cast<hook_log*>(this))) {
-    start_all();
-  }
-
-  machine& owner(std::uint32_t key = 1) { return *owners_of(key).at(0); }
-  /// Runs `turn_work` as one call to the actor `key`, on the machine `target` or, if that is null, on the
-  /// actor's owner. Returns an empty string on success, or the reason for the failure.
-  std::string run(const work& turn_work, std::uint32_t key = 1, machine* target = nullptr) {
-    std::optional<outcome> turn_result;
-    call(target != nullptr ? *target : owner(key), key, turn_work,
-         [&](const outcome& reported) { turn_result = reported; });
-    while (!turn_result) advance(1ms);
-    if (const auto* const moved = outcome_as<virtual_actors::redirection>(*turn_result)) return moved->reason;
-    if (const auto* const lost = outcome_as<virtual_actors::abandoned>(*turn_result)) return lost->reason;
-    return turn_result->index() == 0 ? "" : std::get<std::string>(*turn_result);
-  }
-  std::uint64_t value(std::uint32_t key = 1) {
-    std::uint64_t current_value = 0;
-    CHECK(run([&](activation& actor) { return current_value = cell_of(actor).value(), do_nothing(); }, key) ==
-          "");
-    return current_value;
-  }
-  void set_reminder(const char* name, std::optional<schedule> timing, std::uint32_t key = 1) {
-    CHECK(run([&](activation& actor) { return actor.set_reminder(name, timing), do_nothing(); }, key) == "");
-  }
-  void restart(duration downtime = 0s) {
-    kill(machines[0]);
-    advance(downtime);
-    start(machines[0]);
-    advance(2500ms);
-  }
-  auto event_count(const std::string& event) const { return std::count(events.begin(), events.end(), event); }
-};
-
-}  // namespace
 
 // --- Executing calls and saving state ------------------------------------------------------------------
 
@@ -148,6 +61,7 @@ TEST_CASE("a turn is abandoned after a failed save even if the handler catches t
   const auto ignore_save_failure = [](activation& actor) -> task<> {
     try {
       co_await increment(actor);
+      co_await actor.commit();
     } catch (...) {
     }
   };
@@ -155,15 +69,17 @@ TEST_CASE("a turn is abandoned after a failed save even if the handler catches t
   CHECK(world.run(increment) == "test.Cell '1' cannot be activated: the store is out of reach");
 }
 
-TEST_CASE("a second concurrent save is rejected") {
+TEST_CASE("a second concurrent commit is rejected") {
   manager_fixture world;
-  const auto save_twice = [](activation& actor) -> task<> {
-    auto first = increment(actor), second = increment(actor);
-    co_await std::move(first);
-    co_await std::move(second);
+  const auto commit_twice = [](activation& actor) -> task<> {
+    co_await increment(actor);
+    auto first = actor.commit();
+    first.start();
+    auto second = actor.commit();
+    second.start();
+    CHECK(second.failure() != nullptr);
   };
-  CHECK(world.run(save_twice).ends_with("await each save before starting the next"));
-  CHECK(world.value() == 1);
+  CHECK(world.run(commit_twice).ends_with("co_await the commit"));
 }
 
 TEST_CASE("an owner that cannot reach the store serves reads with fencing but not with leases") {
@@ -211,14 +127,14 @@ TEST_CASE("a newer schema reads older state and an older schema preserves unknow
   world.restart();
   CHECK(world.run([](activation& actor) {
     CHECK(later_state(actor)->getLimit() == 7);
-    return later_state(actor).save([](auto next) { next.setNote("kept"); });
+    return later_state(actor).edit().setNote("kept"), do_nothing();
   }) == "");
   world.restart();
   world.run(increment);
   CHECK(world.value() == 2);
   CHECK(world.run([](activation& actor) {
     CHECK(later_state(actor)->getNote() == "kept");
-    return later_state(actor).clear();
+    return later_state(actor).clear(), do_nothing();
   }) == "");
   world.restart();
   CHECK(world.value() == 0);
@@ -228,13 +144,13 @@ TEST_CASE("an oversized state is not saved and a corrupt or mistyped row is not 
   manager_fixture world;
   CHECK(world
             .run([](activation& actor) {
-              return state<cells::LaterCellState>(actor).save([](auto next) { next.initNote(17 << 20); });
+              return state<cells::LaterCellState>(actor).edit().initNote(17 << 20), do_nothing();
             })
             .ends_with("split it across several actors"));
   CHECK(world.run(increment) == "");
   capnp::MallocMessageBuilder other;
   other.initRoot<stored::Actor>().getState().initAs<cells::LaterCellState>();
-  const std::string foreign(virtual_actors::actor_record::from_builder(other)->bytes());
+  const std::string foreign(virtual_actors::flat_struct(other.getRoot<stored::Actor>().asReader()).bytes());
   for (const auto& bad_row :
        {storage::row{world.service, "2", 1, 2, 0, "no message at all"},
         storage::row{world.service, "3", 1, 3, 0, ""}, storage::row{world.service, "4", 1, 4, 0, foreign}})
@@ -364,71 +280,4 @@ TEST_CASE("an owner finishes draining while one actor keeps calling another in t
     if (i == 80) world.drain(old_owner, [] {});
   }
   CHECK(old_owner.manager == nullptr);
-}
-
-// --- Reminders -----------------------------------------------------------------------------------------
-
-TEST_CASE("a reminder fires once and on time after its key moves to another owner") {
-  manager_fixture world({.idle_timeout = 1s}, 2);
-  world.set_reminder("due", {{1min}});
-  world.set_reminder("cancelled", {{1min}});
-  world.set_reminder("cancelled", {});
-  auto& old_owner = world.owner();
-  world.kill(old_owner);
-  for (auto& machine : world.machines)
-    world_fixture::set_member_state(machine, old_owner, sharding::member_state::dead);
-  world.advance(59900ms);
-  CHECK(world.event_count("due") == 0);
-  world.advance(150ms);
-  CHECK(world.event_count("due") == 1);
-  world.advance(1min);
-  CHECK(world.event_count("due") + world.event_count("cancelled") == 1);
-}
-
-TEST_CASE("missed reminders fire according to their missed_policy") {
-  manager_fixture world;
-  world.set_reminder("once", {{1min, 1min}});
-  world.set_reminder("each", {{1min, 1min, missed_policy::catch_up}});
-  world.set_reminder("skip", {{1min, 1min, missed_policy::skip}});
-  world.restart(210s);
-  CHECK(std::tuple(world.event_count("once"), world.event_count("each"), world.event_count("skip")) ==
-        std::tuple(1, 3, 0));
-  world.advance(30s);
-  CHECK(std::tuple(world.event_count("once"), world.event_count("each"), world.event_count("skip")) ==
-        std::tuple(2, 4, 1));
-}
-
-TEST_CASE("a reminder that throws is retried with backoff and does not delay other reminders") {
-  manager_fixture world;
-  world.failing_events = {"bad"};
-  world.set_reminder("bad", {{1s}});
-  for (std::uint32_t key = 1; key <= 1000; ++key) world.set_reminder("good", {{5s}}, key);
-  world.restart(10s);
-  CHECK(world.event_count("good") == 1000);
-  world.advance(1min);
-  CHECK((world.event_count("bad") > 3 && world.event_count("bad") < 15));
-  CHECK(world.logged_errors.back().ends_with("bad fails"));
-}
-
-TEST_CASE("a handler that throws sets no reminder and a spawned task runs as a later turn") {
-  manager_fixture world;
-  world.run([](activation& actor) -> task<> {
-    actor.set_reminder("never", {{1s}});
-    throw std::runtime_error("no");
-  });
-  world.run([](activation& actor) {
-    actor.spawn([](activation& self) -> task<> { co_await increment(self); }(actor));
-    return increment(actor);
-  });
-  world.advance(5s);
-  CHECK(world.event_count("never") == 0);
-  CHECK(world.value() == 2);
-}
-
-TEST_CASE("a reminder set in on_activate is not postponed by reactivation or lost if the first call fails") {
-  manager_fixture world({.idle_timeout = 5s});
-  world.sets_reminder_on_activate = true;
-  world.run([](auto&) -> task<> { throw std::runtime_error("no"); });
-  world.advance(190s);
-  CHECK(world.event_count("regular") == 3);
 }

@@ -32,11 +32,12 @@ class cell : public cells::CellService {
                      {.delay = std::chrono::milliseconds(params.getMillis())});
     co_return;
   }
-  task<> on_reminder(context&, const std::string& name) override { return write(std::stoull(name)); }
+  task<> on_reminder(context&, const reminder& fired) override { return write(std::stoull(fired.name)); }
 
   std::uint64_t value() const { return state_->getValue(); }
   task<> write(std::uint64_t value) {
-    return state_.save([&](State::Builder next) { next.setValue(value); });
+    state_.edit().setValue(value);
+    co_return;
   }
 
  private:

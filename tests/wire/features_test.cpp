@@ -21,6 +21,6 @@ TEST_CASE("every feature has a name and is in the set of all features") {
     CHECK(to_string(static_cast<feature>(number)) != "?");
   }
   CHECK(to_string(feature_set::all()) ==
-        "load_queries, redirects, sync_pings, chunks, streams, impersonation, end_users");
+        "load_queries, redirects, sync_pings, chunks, streams, impersonation, end_users, exactly_once");
   CHECK(to_string(feature_set{}) == "none");
 }

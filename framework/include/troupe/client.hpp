@@ -138,6 +138,7 @@ class pending_call {
 
 template <class Results>
 class broadcast_response;
+class virtual_actor;
 
 /// A call that has not been sent yet. `wait`, `then`, `start` or `co_await` sends it. A call can be sent only
 /// once; afterwards every member of it and of its copies throws `std::logic_error`. Not thread-safe.
@@ -291,6 +292,8 @@ class [[nodiscard("a call is not sent until you use wait(), then() or co_await")
   }
 
  private:
+  friend class virtual_actor;  // takes an unsent call in order to store it as a message
+
   void require_unsent() const {
     // Copies of this object share `call_`, so a set `started` time also reveals that a copy was sent.
     if (!call_ || call_->started != time_point{})

@@ -213,7 +213,7 @@ class context {
   void set_ready(bool is_ready, std::string_view reason = {}) const;
   /// Sets a reminder; see `virtual_actor::set_reminder`. Throws `application_error` if the service is not a
   /// virtual actor.
-  void set_reminder(std::string_view name, const schedule& timing) const;
+  void set_reminder(std::string_view name, const schedule& timing, std::string_view payload = {}) const;
 
  private:
   friend struct internal::context_access;

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 
 #include <troupe/base/time.hpp>
 
@@ -22,6 +23,13 @@ struct schedule {
   duration delay{0};   // time until the first firing
   duration period{0};  // time between firings, at least 1 ms; 0 fires only once
   troupe::missed_policy missed = missed_policy::coalesce;
+};
+
+/// One firing of a reminder, as passed to `virtual_actor::on_reminder`.
+struct reminder {
+  std::string name;
+  std::string payload;        // the bytes that were passed to `set_reminder`
+  std::uint32_t attempt = 1;  // counts the attempts of this firing, starting at 1
 };
 
 }  // namespace troupe

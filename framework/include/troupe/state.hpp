@@ -1,20 +1,24 @@
 // The persistent state of a virtual actor: one Cap'n Proto struct that survives deactivation and node
-// failures. Reads always return the last saved version, and `save` is the only way to modify it.
+// failures.
 //
-//   co_await state_.save([&](auto next) { next.setBalance(state_->getBalance() + cents); });
-//   results.setBalance(state_->getBalance());
+//   auto next = state_.edit();
+//   next.setBalance(next.getBalance() + cents);
+//   results.setBalance(next.getBalance());
+//
+// Each run of a handler or hook is a transaction. If it succeeds, Troupe commits its changes and its results
+// in one write before it responds. If it fails or throws, the changes are discarded.
 #pragma once
 
-#include <concepts>
-
 #include <troupe/detail/api/activation_context.hpp>
-#include <troupe/offload.hpp>
 
 namespace troupe {
 
 /// A handle to a virtual actor's state, which is loaded from the store and passed to the actor's constructor.
 /// The schema may evolve: stored fields that this program does not know are preserved, and fields that are
 /// missing from the stored data have their default values.
+///
+/// `edit`, `clear` and `commit` throw `application_error` if they are called outside the actor's handlers and
+/// hooks, or by a `readOnly` method.
 template <class Struct>
 class state {
  public:
@@ -22,8 +26,8 @@ class state {
 
   explicit state(activation_context& activation) : activation_(&activation) {}
 
-  /// Returns a reader for the last saved version. The reader stays valid until the current handler or hook
-  /// finishes, and does not reflect later saves.
+  /// Returns a reader for the committed state. It does not show uncommitted changes; read those through
+  /// `edit`. The reader stays valid until the current handler or hook finishes.
   reader operator*() const { return activation_->state().template getAs<Struct>(); }
   auto operator->() const {
     struct arrow_proxy {
@@ -32,28 +36,24 @@ class state {
     };
     return arrow_proxy{**this};
   }
-  /// Returns true if the actor has saved state. Before the first save and after `clear`, it returns false and
-  /// all fields have their default values.
+  /// Returns true if the actor has committed state. Otherwise all fields have their default values.
   bool exists() const { return !activation_->state().isNull(); }
 
-  /// Calls `modify` immediately on a copy of the state, and returns a task that completes when the copy has
-  /// been committed to the store. Throws `application_error` if it is called outside the actor's handlers and
-  /// hooks, if another save is in progress, or if the state exceeds 16 MiB.
+  /// Returns a writable copy of the state, which is committed if the current handler or hook succeeds.
+  /// Further calls return the same copy, which stays valid until that handler or hook finishes. The call
+  /// fails with RESOURCE_EXHAUSTED if the state then exceeds 16 MiB.
+  typename Struct::Builder edit() { return activation_->edit().template getAs<Struct>(); }
+  /// Deletes the state when the current handler or hook commits. Builders that `edit` has returned must no
+  /// longer be used. The actor's reminders are kept; see also `virtual_actor::delete_actor`.
+  void clear() { activation_->edit().clear(); }
+
+  /// Commits the changes so far, for a handler that must record something before it causes an effect outside
+  /// the actor. Most handlers do not need it. After this commit the call is never executed again: if it is
+  /// interrupted before it finishes, its retry fails with ABORTED.
   ///
-  /// It also throws if the store fails, or if another node has taken over the key and saved in the meantime.
-  /// The actor is then deactivated when the handler finishes, even if the exception is caught. The remote
-  /// caller is told that the outcome is unknown, and retries only if the method's idempotency allows it.
-  template <std::invocable<typename Struct::Builder> Modify>
-  task<> save(Modify&& modify) {
-    static_assert(internal::is_safe_in_co_await<Modify>,
-                  "g++ before 13 would destroy the lambda's captures twice; capture by reference instead");
-    return activation_->save([&](capnp::AnyPointer::Builder draft) { modify(draft.getAs<Struct>()); });
-  }
-  /// Deletes the state, with the same guarantees and errors as `save`. The actor's reminders (persistent
-  /// timers) are kept.
-  task<> clear() {
-    return activation_->save([](capnp::AnyPointer::Builder draft) { draft.clear(); });
-  }
+  /// Throws `application_error` if another commit is in progress, if the store fails, or if another node has
+  /// taken over the actor. In the last two cases the attempt is abandoned even if the exception is caught.
+  task<> commit() { return activation_->commit(); }
 
  private:
   activation_context* activation_;

@@ -21,6 +21,7 @@
 #include <type_traits>
 
 #include <troupe/actor_key.hpp>
+#include <troupe/client.hpp>
 #include <troupe/detail/api/activation_context.hpp>
 #include <troupe/service.hpp>
 #include <troupe/state.hpp>
@@ -33,7 +34,9 @@ class activation;
 
 /// The base class of generated virtual actor services. Virtual actors are not reentrant: a handler or hook
 /// runs to completion, including everything that it awaits, before the next one for the same key starts. Such
-/// a run is called a turn. A call that cycles back to its own key therefore waits until its deadline.
+/// a run is called a turn. A turn is a transaction: its changes to the state, its reminders and its messages
+/// are committed together if it succeeds, and are discarded otherwise. A call that cycles back to its own key
+/// therefore waits until its deadline.
 ///
 /// The object may be destroyed between any two turns, so nothing that outlives a turn, such as a `call::then`
 /// callback, may refer to it.
@@ -45,18 +48,21 @@ class virtual_actor : public service {
   /// Runs after the actor is constructed and before it handles its first call. If it throws, that call fails
   /// with the exception.
   virtual task<> on_activate(context&) { co_return; }
-  /// Runs before the actor is deactivated because it is idle or is moving to another node. It may save state.
+  /// Runs before the actor is deactivated because it is idle or is moving to another node. It may edit state.
   /// It does not run if the node dies or loses ownership of the key, so do not rely on it.
   virtual task<> on_deactivate(context&) { co_return; }
   /// Runs when a timer set with `set_timer` fires.
   virtual task<> on_timer(context&, const std::string& /*name*/) { co_return; }
-  /// Runs when a reminder fires. Delivery is at least once: it runs again if it throws or if the node dies
-  /// before it finishes.
-  virtual task<> on_reminder(context&, const std::string& /*name*/) { co_return; }
+  /// Runs when a reminder fires. The firing's completion commits with the hook's changes, so they take effect
+  /// once. If the hook throws or the node dies, it runs again after a backoff, up to
+  /// `hosting.actors.max_attempts` times in total. The reminder is then a dead letter, and no longer fires.
+  virtual task<> on_reminder(context&, const reminder&) { co_return; }
 
  protected:
-  // These functions throw `application_error` if called outside the actor's handlers and hooks. Setting a
-  // timer or reminder replaces an existing one with the same name.
+  // These functions throw `application_error` if called outside the actor's handlers and hooks. Except for
+  // those about timers, they also throw in a `readOnly` method and in an actor without a `State`, and they
+  // take effect when the turn commits. Setting a timer or reminder replaces an existing one with the same
+  // name.
 
   /// Sets an in-memory timer. The timer does not prevent an idle actor from being deactivated, and is lost
   /// when that happens.
@@ -65,16 +71,34 @@ class virtual_actor : public service {
   }
   void cancel_timer(std::string_view name) { require_activation().set_timer(name, std::nullopt); }
   /// Sets a persistent reminder, which survives deactivation and node failures. The node that owns the actor
-  /// fires it according to that node's wall clock. The reminder is stored with the next `state::save`, or
-  /// when the current handler finishes without throwing. Throws `application_error` if the actor has no
-  /// `State`.
+  /// fires it according to that node's wall clock. `payload` holds arbitrary bytes for
+  /// `on_reminder`, and counts toward the size limit of the actor's state.
   ///
   /// If called from `on_activate`, leaves an existing reminder unchanged, because each activation would
   /// otherwise postpone it.
-  void set_reminder(std::string_view name, const schedule& timing) {
-    require_activation().set_reminder(name, timing);
+  void set_reminder(std::string_view name, const schedule& timing, std::string_view payload = {}) {
+    require_activation().set_reminder(name, timing, payload);
   }
   void cancel_reminder(std::string_view name) { require_activation().set_reminder(name, std::nullopt); }
+
+  /// Sends a durable one-way message: an unsent call to a virtual actor, such as `accounts.credit("bob", 5)`.
+  /// The message commits with the turn, is delivered after `delay`, and takes effect once. Its results are
+  /// discarded. Messages without a delay reach each receiver in the order in which this actor sent them.
+  ///
+  /// Throws `application_error` if the method is read-only or does not belong to a virtual actor, or if 1,000
+  /// messages are already waiting. See framework/docs/guides/durable-messages.md.
+  template <class Results>
+  void send_message(call<Results>&& message, duration delay = duration::zero()) {
+    require_activation().send_message(message.unsent(), delay);
+  }
+
+  /// Deletes the actor's state, reminders and dead letters, and deactivates the actor without running
+  /// `on_deactivate`. Messages that it has sent are still delivered. Its row is removed from the store once
+  /// no retry can need it. A later call with the same key starts a new actor.
+  void delete_actor() { require_activation().delete_actor(); }
+  /// Makes Troupe call `delete_actor` after `delay`, replacing any earlier expiry.
+  void set_expiry(duration delay) { require_activation().set_expiry(delay); }
+  void cancel_expiry() { require_activation().set_expiry(std::nullopt); }
 
  private:
   friend class virtual_actors::activation;  // sets `activation_` after construction
@@ -85,8 +109,9 @@ class virtual_actor : public service {
 
   activation_context& require_activation() const {
     if (activation_ != nullptr) return *activation_;
-    throw framework_error(code::failed_precondition,
-                          "cannot set timers or reminders in a constructor; set them in on_activate()");
+    throw framework_error(
+        code::failed_precondition,
+        "a constructor cannot use timers, reminders or messages; use on_activate() instead");
   }
 
   activation_context* activation_ = nullptr;

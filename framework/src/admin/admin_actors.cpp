@@ -1,6 +1,7 @@
 // The methods of the admin service that inspect virtual actors.
 #include <algorithm>
 
+#include <troupe/offload.hpp>
 #include <troupe/reflection/json.hpp>
 
 #include "admin/admin_service.hpp"
@@ -102,15 +103,15 @@ task<> admin_service::locate(context&, LocateParams::Reader params, LocateResult
   builder.setBusyMicros(to_micros(location.turn_elapsed));
   builder.setQueuedCalls(static_cast<std::uint32_t>(location.queued_calls));
   builder.setVersion(location.version);
-  builder.setBytes(location.record->bytes().size());
-  builder.setSavedAgoMicros(age_of(location.record->get().getSavedAt()));
-  builder.setReminders(location.record->get().getReminders().size());
+  builder.setBytes(location.bytes);
+  builder.setSavedAgoMicros(age_of(location.record->saved_at));
+  builder.setReminders(static_cast<std::uint32_t>(location.record->reminders.by_name.size()));
 }
 
 task<> admin_service::inspect(context& ctx, InspectParams::Reader params, InspectResults::Builder results) {
   audit(ctx, "inspect");
   const auto location = co_await locate_actor(node_, params.getService(), params.getKey());
-  if (!location.state_schema || !location.record->get().hasState())
+  if (!location.state_schema || !location.record->state)
     co_return ctx.fail(code::not_found, wire::text_of(params.getService()) + " '" +
                                             wire::text_of(params.getKey()) + "' has no saved state");
   if (const auto type_check = location.record->check_type(*location.state_schema); !type_check)
@@ -119,7 +120,7 @@ task<> admin_service::inspect(context& ctx, InspectParams::Reader params, Inspec
   const auto json = co_await on_pool(
       [](const virtual_actors::actor_location& actor) {
         return reflection::to_json_text(
-            actor.record->get().getState().getAs<capnp::DynamicStruct>(*actor.state_schema));
+            actor.record->state.get().getAs<capnp::DynamicStruct>(*actor.state_schema));
       },
       location);
   if (!json) co_return ctx.fail(json.error());

@@ -135,12 +135,12 @@ void context::spawn(task<> work) const {
     host_.background().start("a background task", std::move(work));
 }
 
-void context::set_reminder(std::string_view name, const schedule& timing) const {
+void context::set_reminder(std::string_view name, const schedule& timing, std::string_view payload) const {
   if (activation_ == nullptr)
     throw framework_error(
         code::failed_precondition,
         "set_reminder() requires a virtual actor; annotate the interface with $Troupe.virtualActor");
-  activation_->set_reminder(name, timing);
+  activation_->set_reminder(name, timing, payload);
 }
 
 void context::fail(code code, std::string_view message) {

@@ -32,6 +32,22 @@ duration chain_age_of(const outgoing_call& call, time_point now) {
   return now - (call.chain_started != time_point{} ? call.chain_started : call.started);
 }
 
+bool needs_deduplication(const outgoing_call& call) {
+  return call.affinity && call.policy == rpc::owner_policy &&
+         call.traits.idempotency != rpc::idempotency::read_only;
+}
+
+/// Returns why a node with `features` must not receive `call`, or null if it may.
+const char* describe_missing_feature(outgoing_call& call, wire::feature_set features) {
+  if (!features.has(wire::feature::impersonation) && call.envelope().is_forwarded())
+    return "the node's version cannot authorize calls forwarded by a gateway; upgrade the node";
+  if (!features.has(wire::feature::end_users) && call.envelope().has_user())
+    return "the node's version does not support end users; upgrade the node";
+  if (!features.has(wire::feature::exactly_once) && call.traits.idempotency == rpc::idempotency::exactly_once)
+    return "the node's version cannot recognize retries of calls to virtual actors; upgrade the node";
+  return nullptr;
+}
+
 }  // namespace
 
 // --- Setup and new calls ---------------------------------------------------------------------------
@@ -150,6 +166,11 @@ void router_actor::start_call(call_ptr call, time_point now) {
   if (envelope.is_forwarded())
     envelope.set_shedding_priority(
         rpc::assigned_priority::draw(mix(node_context_.self.epoch().value ^ mix(++random_counter_))));
+  if (needs_deduplication(request)) {
+    request.traits.idempotency = rpc::idempotency::exactly_once;
+    // A durable message already has the number that its sender gave it.
+    if (!envelope.has_deduplication()) request.sequence = open_actor_calls_.begin(*request.affinity);
+  }
   router::call_spec spec{.service = core_.intern(request.service),
                          .method = request.method_ids,
                          .traits = request.traits,
@@ -225,13 +246,8 @@ void router_actor::perform(router::send_attempt command, time_point now) {
   }
   const auto target = connections_.assign(command.to, command.attempt);
   if (!target) return core_.on_send_failed(command.attempt, "not connected", now, actions_);
-  if (!target->features.has(wire::feature::impersonation) && call.envelope().is_forwarded())
-    return core_.on_send_failed(
-        command.attempt, "the node's version cannot authorize calls forwarded by a gateway; upgrade the node",
-        now, actions_);
-  if (!target->features.has(wire::feature::end_users) && call.envelope().has_user())
-    return core_.on_send_failed(
-        command.attempt, "the node's version does not support end users; upgrade the node", now, actions_);
+  if (const auto* const reason = describe_missing_feature(call, target->features))
+    return core_.on_send_failed(command.attempt, reason, now, actions_);
   stamp_request(call, command, target->features, now);
   auto& message = call.envelope().message();
   const auto words = wire::message_words(message);
@@ -268,6 +284,11 @@ void router_actor::stamp_request(outgoing_call& call, const router::send_attempt
        .chain_age = chain_age_of(call, now),
        .admit_cycle = call.is_reentrant},
       call.trace);
+  if (call.sequence != 0)
+    call.envelope().set_deduplication({.router = router_id_,
+                                       .sequence = call.sequence,
+                                       .oldest_open = open_actor_calls_.oldest(*call.affinity),
+                                       .lost_attempts = command.lost_attempts});
 }
 
 void router_actor::perform(router::cancel_attempt command) {
@@ -316,6 +337,7 @@ void router_actor::resume_stream(call_ptr call, duration delay) {
 
 void router_actor::perform(router::finish& command, time_point now) {
   auto call = std::move(calls_[router::router_core::slot_of(command.call)]);
+  if (call->sequence != 0) open_actor_calls_.end(*call->affinity, call->sequence);
   if (command.winner) call->replica = current_response_.node;
   // `command.winner` is the attempt whose response completed the call. It is set even if that response is an
   // error returned by the handler, so check for such an error here.

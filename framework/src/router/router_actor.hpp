@@ -14,6 +14,7 @@
 #include <vector>
 
 #include <troupe/balancing/explanation.hpp>
+#include <troupe/base/hash.hpp>
 #include <troupe/detail/router/outgoing_call.hpp>
 #include <troupe/detail/wire/message.hpp>
 #include <troupe/wire/features.hpp>
@@ -24,7 +25,9 @@
 #include "router/core/router_core.hpp"
 #include "router/node_change.hpp"
 #include "router/open_streams.hpp"
+#include "router/retry/open_actor_calls.hpp"
 #include "router/timer_queue.hpp"
+#include "runtime/clock.hpp"
 #include "runtime/connection_stats.hpp"
 #include "runtime/node_context.hpp"
 #include "runtime/pinned_actor.hpp"
@@ -157,6 +160,9 @@ class router_actor final : public runtime::pinned_actor,
   std::vector<node_id> unresponsive_nodes_;  // nodes whose streams have yet to be moved elsewhere
 
   std::vector<call_ptr> calls_;  // the calls in flight, indexed by `router_core::slot_of(id)`
+  retry::open_actor_calls open_actor_calls_;
+  /// See `wire::deduplication::router`.
+  const std::uint64_t router_id_ = mix(node_context_.self.epoch().value) ^ runtime::wall_micros();
   router::actions actions_;
   std::size_t next_action_ = 0;
   std::size_t next_finish_ = 0;

@@ -46,6 +46,8 @@ std::string idempotency_expression(idempotency value) {
       return "::troupe::rpc::idempotency::idempotent";
     case idempotency::read_only:
       return "::troupe::rpc::idempotency::read_only";
+    case idempotency::exactly_once:  // cannot be declared
+      break;
   }
   return "";
 }

@@ -10,6 +10,8 @@ std::string_view to_string(idempotency value) {
       return "idempotent";
     case idempotency::read_only:
       return "readOnly";
+    case idempotency::exactly_once:
+      return "exactlyOnce";
   }
   return "?";
 }

@@ -72,7 +72,7 @@ constexpr std::array hosting_option_table = {
     option_of<&service_config::actors, &actor_options::consistency>(
         "actors.consistency", one_of(consistency_choices),
         "Which calls to a virtual actor are linearizable: no calls ('none'), calls that save state "
-        "('fence'), or all calls ('lease'). Retried writes are never linearizable."),
+        "('fence'), or all calls ('lease')."),
     option_of<&service_config::actors, &actor_options::minority>(
         "actors.minority", one_of(minority_choices),
         "Whether a node rejects or serves calls to virtual actors while it can reach fewer than half of the "
@@ -104,6 +104,25 @@ constexpr std::array hosting_option_table = {
         "actors.hook_timeout", between(1ms, 24h),
         "The time limit of one run of an actor's hook, such as on_reminder, or of a task that it has "
         "spawned."),
+    option_of<&service_config::actors, &actor_options::idempotency_window>(
+        "actors.idempotency_window", between(1s, 7 * 24h),
+        "How long an actor keeps the results of a call that has an idempotency key. Raising it makes the "
+        "rows "
+        "of busy actors larger."),
+    option_of<&service_config::actors, &actor_options::max_attempts>(
+        "actors.max_attempts", at_least(0).with_unit("attempts"),
+        "The maximum number of attempts to fire a reminder or to deliver a message, which then becomes a "
+        "dead "
+        "letter. 0 means no limit."),
+    option_of<&service_config::actors, &actor_options::max_backoff>(
+        "actors.max_backoff", between(1s, 24h),
+        "The longest delay between two attempts of a reminder or message. The delay starts at 1 s and grows "
+        "by "
+        "a factor of 4."),
+    option_of<&service_config::actors, &actor_options::message_timeout>(
+        "actors.message_timeout", between(1s, 7 * 24h),
+        "How long after its first attempt an undelivered message becomes a dead letter. Raising it makes "
+        "receivers remember their senders for longer."),
 };
 // Checks that every member of `service_config` has a table entry, with three exceptions: `name` and
 // `interceptors` are not options, and `actors` is covered field by field by the last entries of the table.

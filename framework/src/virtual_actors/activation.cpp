@@ -72,8 +72,21 @@ task<> activation::run_hook(const char* subject, task_function hook) {
   co_await std::move(run);
 }
 
+task<> activation::activate() {
+  object_ = runtime_.actors.make(key_, *this);
+  object_->activation_ = this;
+  ++counters_.activations;
+  auto hook = run_hook("on_activate()", [this](context& ctx) { return object_->on_activate(ctx); });
+  co_await std::move(hook);
+  co_await commit_turn();
+  is_active_ = true;
+}
+
 task<> activation::deactivate() {
-  return run_hook("on_deactivate()", [this](context& ctx) { return object_->on_deactivate(ctx); });
+  if (!object_) co_return;
+  auto hook = run_hook("on_deactivate()", [this](context& ctx) { return object_->on_deactivate(ctx); });
+  co_await std::move(hook);
+  co_await commit_turn();
 }
 
 void activation::spawn(task<> work) {
@@ -84,58 +97,161 @@ void activation::spawn(task_function work) {
   cold_fields().spawned.push_back(run_hook("a background task", std::move(work)));
 }
 
-// --- State ---------------------------------------------------------------------------------------------
+// --- The record ----------------------------------------------------------------------------------------
 
 task<result<void>> activation::load() {
-  storage::row query{runtime_.service, key_.text};
-  const auto stored_row = co_await runtime_.load(query);
-  if (!stored_row) co_return stored_row.error();
-  if (stored_row->version == 0) co_return result<void>();
-  auto parsed = actor_record::parse(stored_row->bytes);
-  if (!parsed) co_return parsed.error();
-  if (runtime_.options.consistency != consistency::none && parsed->get().getTerm() > term_)
-    co_return error{code::unavailable,
-                    "this node no longer owns the actor: a newer owner has already saved the actor's state"};
-  record_ = std::move(*parsed);
-  version_ = stored_row->version;
-  if (stored_row->due != 0) cold_fields().reminders = record_.reminders();
-  co_return record_.check_type(*runtime_.actors.state);
+  if (runtime_.actors.state) {
+    storage::row query{runtime_.service, key_.text};
+    const auto stored_row = co_await runtime_.load(query);
+    if (!stored_row) co_return stored_row.error();
+    auto parsed = stored_row->version != 0 ? actor_record::parse(stored_row->bytes) : actor_record();
+    if (!parsed) co_return parsed.error();
+    if (runtime_.options.consistency != consistency::none && parsed->term > term_)
+      co_return error{
+          code::unavailable,
+          "this node no longer owns the actor: a newer owner has already saved the actor's state"};
+    if (auto type_check = parsed->check_type(*runtime_.actors.state); !type_check) co_return type_check;
+    set_record(std::move(*parsed));
+    version_ = stored_row->version;
+  }
+  is_loaded_ = true;
+  co_return result<void>();
 }
 
-task<> activation::activate() {
-  object_ = runtime_.actors.make(key_, *this);
-  object_->activation_ = this;
-  ++counters_.activations;
-  auto hook = run_hook("on_activate()", [this](context& ctx) { return object_->on_activate(ctx); });
-  co_await std::move(hook);
-  is_active_ = true;
+void activation::set_record(actor_record committed) {
+  record_ = std::move(committed);
+  record_bytes_ = record_.memory_bytes();
+  record_due_ = record_.next_due(message_outbox::attempts_in_flight::ignore);
 }
 
-task<> activation::save(const std::function<void(capnp::AnyPointer::Builder)>& change) {
-  require_turn("save");
-  capnp::MallocMessageBuilder draft(static_cast<capnp::uint>(state_bytes() / sizeof(capnp::word) + 64));
-  auto root = draft.initRoot<stored::Actor>();
-  root.getState().set(state());
-  change(root.getState());
-  root.setTerm(term_);
-  root.setSavedAt(runtime_.wall_micros());
-  root.setSchemaId(runtime_.actors.state->getProto().getId());
-  if (cold_) write_reminders(root, cold_->reminders);
-  auto new_record = actor_record::from_builder(draft);
-  if (!new_record) throw framework_error(new_record.error().code, name() + ": " + new_record.error().message);
-  if (cold_) cold_->reminders_changed = false;
-  return commit(std::move(*new_record), version_);
+activation::transaction& activation::current_transaction() {
+  if (!transaction_) {
+    transaction_ = std::make_unique<transaction>();
+    transaction_->next = record_;
+  }
+  return *transaction_;
 }
 
-task<> activation::commit(actor_record new_record, std::uint64_t expected_version) {
-  if (end_reason_) throw framework_error(code::unavailable, *end_reason_);
-  if (expected_version != version_ || std::exchange(is_saving_, true))
+actor_record& activation::changes() {
+  require_turn("change its state, reminders and messages");
+  if (is_read_only_)
+    throw framework_error(code::failed_precondition,
+                          "a readOnly method of " + name() +
+                              " tried to change its state, reminders or messages; remove the annotation");
+  if (!runtime_.actors.state)
+    throw framework_error(code::failed_precondition,
+                          "reminders, messages and the expiry are stored with the actor's state, but " +
+                              runtime_.service + " does not declare a State type");
+  current_transaction().must_save = true;
+  return transaction_->next;
+}
+
+capnp::AnyPointer::Builder activation::edit() {
+  const auto& current = changes().state;
+  auto& edited = transaction_->edited_state;
+  if (!edited) {
+    edited.emplace(static_cast<capnp::uint>(current.bytes().size() / sizeof(capnp::word) + 64));
+    edited->getRoot<capnp::AnyPointer>().set(current.get());
+  }
+  return edited->getRoot<capnp::AnyPointer>();
+}
+
+void activation::delete_actor() {
+  auto& next = changes();
+  edit().clear();
+  next.reminders = {};
+  next.expires_at = 0;
+  std::erase_if(next.outbox.messages, [](const auto& message) { return message.retry.is_dead; });
+  transaction_->deletes_actor = true;
+}
+
+// --- Calls ---------------------------------------------------------------------------------------------
+
+result<const logged_call*> activation::begin_call(const call_identity& identity) {
+  auto earlier = record_.calls.check(identity, runtime_.reminder_time());
+  if (earlier && *earlier == nullptr) call_ = &identity;
+  if (earlier && *earlier != nullptr) ++counters_.duplicate_calls;
+  return earlier;
+}
+
+void activation::log_call(call_outcome outcome, flat_struct results) {
+  current_transaction().next.calls.record({*call_, outcome, std::move(results)}, runtime_.reminder_time());
+}
+
+// Even a call that changes nothing is saved if an earlier attempt may still commit. The save makes that
+// attempt's compare-and-set fail, so the call cannot take effect after the caller was told that it had none.
+
+void activation::complete_call(capnp::AnyPointer::Reader results) {
+  auto& current = current_transaction();
+  if (call_->lost_attempts > 0 || !call_->idempotency_key.empty()) current.must_save = true;
+  log_call(current.must_save ? call_outcome::completed : call_outcome::unchanged,
+           flat_struct::copy_of(results));
+}
+
+void activation::roll_back() {
+  if (is_saving_)
+    end("a handler or hook finished while its commit was still in progress; co_await the commit");
+  transaction_.reset();
+  if (call_ == nullptr || call_->lost_attempts == 0 || has_committed_early_) return;
+  log_call(call_outcome::no_effect);
+  transaction_->must_save = true;
+}
+
+// --- Commits -------------------------------------------------------------------------------------------
+
+task<> activation::commit() {
+  changes();
+  if (is_saving_)
     throw framework_error(
         code::failed_precondition,
-        name() + " started two saves concurrently; await each save before starting the next");
-  storage::row_update update{{runtime_.service, key_.text, version_ + 1, shard_,
-                              earliest_reminder(new_record.get()), std::string(new_record.bytes())},
-                             version_};
+        name() + " started two commits concurrently; await each one before starting the next");
+  if (call_ != nullptr) log_call(call_outcome::partial);
+  transaction_->old_states.push_back(record_.state);
+  co_await save_transaction();
+  has_committed_early_ = call_ != nullptr;
+}
+
+task<> activation::commit_turn() {
+  if (is_saving_) roll_back();
+  if (!transaction_) co_return;
+  if (transaction_->must_save && runtime_.actors.state)
+    co_await save_transaction();
+  else
+    set_record(std::move(transaction_->next));
+  if (transaction_->deletes_actor) is_active_ = false;
+  transaction_.reset();
+}
+
+task<> activation::save_transaction() {
+  if (end_reason_) throw framework_error(code::unavailable, *end_reason_);
+  auto& next = transaction_->next;
+  if (auto& edited = transaction_->edited_state) {
+    next.state = flat_struct::copy_of(edited->getRoot<capnp::AnyPointer>().asReader());
+    next.schema_id = runtime_.actors.state->getProto().getId();
+  }
+  next.term = term_;
+  next.saved_at = runtime_.reminder_time();
+  // Work on a copy, so that a record that turns out to be too large leaves the outbox unchanged.
+  auto candidate = next;
+  const auto outcomes = cold_ ? cold_->outcomes : std::vector<delivery_outcome>();
+  const auto effects = candidate.outbox.advance(outcomes, next.saved_at, runtime_.options);
+  auto bytes = candidate.serialize();
+  if (!bytes) throw framework_error(bytes.error().code, name() + ": " + bytes.error().message);
+  next.outbox = candidate.outbox;
+  // The first version is the current time, so that it differs from every version of a deleted row.
+  storage::row new_row{
+      runtime_.service,     key_.text,        version_ != 0 ? version_ + 1 : next.saved_at, shard_,
+      candidate.next_due(), std::move(*bytes)};
+  co_await save_row(std::move(new_row));
+  if (cold_) cold_->outcomes.erase(cold_->outcomes.begin(), cold_->outcomes.begin() + std::ssize(outcomes));
+  set_record(std::move(candidate));
+  act_on(effects);
+}
+
+task<> activation::save_row(storage::row new_row) {
+  const auto new_version = new_row.version;
+  storage::row_update update{std::move(new_row), version_};
+  is_saving_ = true;
   const auto outcome = co_await runtime_.save(update);
   is_saving_ = false;
   if (!outcome || *outcome == storage::save_result::conflict) {
@@ -145,94 +261,14 @@ task<> activation::commit(actor_record new_record, std::uint64_t expected_versio
     throw framework_error(code::unavailable, *end_reason_);
   }
   ++counters_.saves;
-  ++version_;
-  superseded_.push_back(std::exchange(record_, std::move(new_record)));
+  version_ = new_version;
+  has_saved_in_turn_ = true;
 }
 
 void activation::end_turn() {
-  if (is_saving_) end("a handler or hook finished while its save was still in progress; co_await the save");
-  superseded_.clear();
-  if (!has_unsaved_reminders()) return;
-  auto unsaved = std::exchange(cold_->reminders, record_.reminders());
-  for (auto& [reminder_name, reminder] : cold_->reminders.by_name)
-    reminder.not_before = unsaved.by_name[reminder_name].not_before;
-  cold_->reminders_changed = false;
-}
-
-// --- Timers and reminders ------------------------------------------------------------------------------
-
-void activation::set_timer(std::string_view name, std::optional<schedule> timing) {
-  require_turn("set a timer");
-  cold_fields().timers.set(name, timing, timer_clock());
-}
-
-void activation::set_reminder(std::string_view name, std::optional<schedule> timing) {
-  require_turn("set a reminder");
-  if (!runtime_.actors.state)
-    throw framework_error(code::failed_precondition, "reminders are stored with the actor's state, but " +
-                                                         runtime_.service + " does not declare a State type");
-  // Ignore an attempt by `on_activate` to reschedule an existing reminder. If the actor was loaded in order
-  // to fire that reminder, the reminder would be postponed every time and never fire.
-  if (!is_active_ && timing && cold_fields().reminders.by_name.contains(name)) return;
-  if (cold_fields().reminders.set(name, timing, runtime_.wall_micros())) cold_->reminders_changed = true;
-}
-
-time_point activation::next_alarm() const {
-  if (!cold_) return never;
-  const auto now = runtime_.now();
-  const auto next_due_time = [now](const timer_set& timers, std::uint64_t clock) {
-    const auto* const earliest_timer = timers.earliest();
-    if (earliest_timer == nullptr) return never;
-    const auto remaining = std::max(earliest_timer->second.next_attempt(), clock) - clock;
-    // Cap the delay at one day. The alarm is recomputed when it fires.
-    return now + std::chrono::microseconds(std::min(remaining, to_micros(24h)));
-  };
-  if (!cold_->spawned.empty()) return now;
-  return std::min(next_due_time(cold_->timers, timer_clock()),
-                  next_due_time(cold_->reminders, runtime_.wall_micros()));
-}
-
-task<> activation::run_next_due() {
-  if (!cold_) co_return;
-  if (!cold_->spawned.empty()) {
-    auto work = std::move(cold_->spawned.front());
-    cold_->spawned.pop_front();
-    co_return co_await std::move(work);
-  }
-  // Run the earliest timer or the earliest reminder, whichever is more overdue, so that a timer that is
-  // always due cannot starve the reminders.
-  const auto lateness = [](const timer_set& timers, std::uint64_t clock) -> std::optional<std::uint64_t> {
-    const auto* const earliest_timer = timers.earliest();
-    if (earliest_timer == nullptr || earliest_timer->second.next_attempt() > clock) return std::nullopt;
-    return clock - earliest_timer->second.next_attempt();
-  };
-  const auto now = timer_clock(), wall_now = runtime_.wall_micros();
-  const auto timer_lateness = lateness(cold_->timers, now);
-  if (lateness(cold_->reminders, wall_now) > timer_lateness) co_return co_await fire_reminder(wall_now);
-  if (!timer_lateness) co_return;
-  const auto due = *cold_->timers.earliest();
-  cold_->timers.advance(due, now);
-  if (!due.second.should_fire(now)) co_return;
-  auto hook = run_hook("on_timer()", [&](context& ctx) { return object_->on_timer(ctx, due.first); });
-  co_await std::move(hook);
-}
-
-task<> activation::fire_reminder(std::uint64_t wall_now) {
-  const auto due = *cold_->reminders.earliest();
-  try {
-    if (due.second.should_fire(wall_now)) {
-      ++counters_.reminders;
-      auto hook =
-          run_hook("on_reminder()", [&](context& ctx) { return object_->on_reminder(ctx, due.first); });
-      co_await std::move(hook);
-    }
-  } catch (...) {
-    const auto backoff = std::clamp((wall_now - due.second.due) / 2, to_micros(1s), to_micros(1min));
-    cold_->reminders.by_name[due.first].not_before = runtime_.wall_micros() + backoff;
-    cold_->reminders_changed = true;  // makes `end_turn` undo the failed hook's unsaved reminder changes
-    throw;
-  }
-  if (cold_->reminders.advance(due, wall_now)) cold_->reminders_changed = true;
+  call_ = nullptr;
+  roll_back();
+  is_read_only_ = has_saved_in_turn_ = has_committed_early_ = false;
 }
 
 }  // namespace troupe::virtual_actors

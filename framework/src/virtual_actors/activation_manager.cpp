@@ -37,6 +37,10 @@ activation_manager::activation_manager(runtime_context actor_context,
       reminders_(
           runtime_, coordinator_, [this](const storage::row& row) { on_reminder_due(row); },
           [this] { return has_capacity(); }) {
+  runtime_.reminder_time = [this] {
+    return reminder_clock_.read(to_micros(runtime_.now().time_since_epoch()), runtime_.wall_micros());
+  };
+  runtime_.on_alarm_changed = [this](activation& actor) { update_alarm(actor, runtime_.now()); };
   schedule_tick_by(runtime_.now());
 }
 
@@ -55,22 +59,19 @@ task<turn_outcome> activation_manager::run_turn(const turn& request, time_point 
   if (request.is_awaited) table_.record_call(*actor, now);
 
   std::exception_ptr thrown;
-  bool is_usable = actor->object() != nullptr;
+  bool must_restart = false;
   try {
-    if (!is_usable) {
-      auto redirect = co_await activate(*actor);
-      if (!redirect && request.is_awaited && !request.is_awaited(runtime_.now()))
-        redirect = {runtime_.self, caller_gone_reason};
+    if (actor->object() == nullptr) {
+      auto redirect = co_await prepare(*actor, request);
       if (redirect) {
         release(actor);
         co_return std::move(*redirect);
       }
-      is_usable = true;
     }
     co_await request.work(*actor);
-    if (actor->has_unsaved_reminders()) co_await actor->save_reminders();
+    if (actor->has_changes()) co_await actor->commit_turn();
   } catch (const restart_service& restart) {
-    is_usable = false;
+    must_restart = true;
     thrown = std::make_exception_ptr(
         framework_error(code::internal, actor->name() + " is being restarted: " + restart.what()));
   } catch (...) {
@@ -90,7 +91,7 @@ task<turn_outcome> activation_manager::run_turn(const turn& request, time_point 
     co_await coordinator_.wait_for_update();
   }
   const bool is_abandoned = actor->end_reason() != nullptr;
-  if (!is_usable) actor->end("the activation failed");
+  if (must_restart || !actor->is_loaded()) actor->end("the activation failed");
   release(actor);
   if (is_abandoned) {
     coordinator_.refresh_directory();
@@ -150,9 +151,9 @@ task<bool> activation_manager::wait_for_turn(const activation_ptr& actor, const 
   throw overload_error(", and this call would miss its deadline");
 }
 
-task<std::optional<redirection>> activation_manager::activate(activation& actor) {
-  collect_idle(runtime_.now());
-  if (runtime_.actors.state) {
+task<std::optional<redirection>> activation_manager::prepare(activation& actor, const turn& request) {
+  if (!actor.is_loaded()) {
+    collect_idle(runtime_.now());
     const auto loaded = co_await actor.load();
     if (!loaded && loaded.error().code != code::unavailable)
       throw framework_error(loaded.error().code, actor.name() + ": " + loaded.error().message);
@@ -160,13 +161,20 @@ task<std::optional<redirection>> activation_manager::activate(activation& actor)
   }
   if (actor.end_reason())
     co_return redirection{{}, actor.name() + " cannot be activated: " + *actor.end_reason()};
+  if (!request.needs_object) co_return std::nullopt;
+  if (actor.has_expired()) {
+    actor.delete_actor();
+    co_await actor.commit_turn();
+  }
   co_await actor.activate();
-  if (actor.has_unsaved_reminders()) co_await actor.save_reminders();
+  if (request.is_awaited && !request.is_awaited(runtime_.now()))
+    co_return redirection{runtime_.self, caller_gone_reason};
   co_return std::nullopt;
 }
 
 void activation_manager::release(const activation_ptr& actor) {
   actor->end_turn();
+  if (actor->has_unusable_object()) actor->end("the actor was deleted or failed to activate");
   if (actor->end_reason()) table_.remove(actor);
   table_.update(*actor, actor->next_alarm());
   schedule_tick_by(actor->scheduling.alarm);
@@ -230,7 +238,6 @@ task<> activation_manager::deactivate(activation_ptr actor) {
   table_.unlist(*actor);
   try {
     co_await actor->deactivate();
-    if (actor->has_unsaved_reminders()) co_await actor->save_reminders();
   } catch (...) {
     runtime_.log_error("on_deactivate() of '" + actor->key().text + "' " + describe_current_exception());
   }
@@ -239,7 +246,11 @@ task<> activation_manager::deactivate(activation_ptr actor) {
 }
 
 task<> activation_manager::fire_timer(actor_key key, sharding::shard shard) {
-  const turn alarm{std::move(key), shard, [](activation& actor) { return actor.run_next_due(); }};
+  const bool is_resident = runtime_.actors.resident_key && key.text == runtime_.actors.resident_key->text;
+  const turn alarm{.key = std::move(key),
+                   .shard = shard,
+                   .work = [](activation& actor) { return actor.run_next_due(); },
+                   .needs_object = is_resident};
   duration retry_delay{0};
   try {
     const auto outcome = co_await run_turn(alarm, runtime_.now());
@@ -251,8 +262,12 @@ task<> activation_manager::fire_timer(actor_key key, sharding::shard shard) {
   const auto actor = table_.find(shard, alarm.key.text);
   if (!actor) co_return;
   actor->scheduling.is_firing = false;
-  table_.update(*actor, std::max(actor->next_alarm(), runtime_.now() + retry_delay));
-  schedule_tick_by(actor->scheduling.alarm);
+  update_alarm(*actor, runtime_.now() + retry_delay);
+}
+
+void activation_manager::update_alarm(activation& actor, time_point earliest) {
+  table_.update(actor, std::max(actor.next_alarm(), earliest));
+  schedule_tick_by(actor.scheduling.alarm);
 }
 
 void activation_manager::activate_resident(time_point now) {

@@ -15,6 +15,7 @@
 
 #include "virtual_actors/activation_table.hpp"
 #include "virtual_actors/handoff_manager.hpp"
+#include "virtual_actors/reminder_clock.hpp"
 #include "virtual_actors/reminder_service.hpp"
 #include "virtual_actors/shard_coordinator.hpp"
 
@@ -34,6 +35,8 @@ struct turn {
   /// For a nested call (one made by a handler), the time at which the outermost call started. Otherwise
   /// `never`.
   time_point chain_started = never;
+  /// If false, the work runs without activating the actor, so `activation::object` may be null.
+  bool needs_object = true;
 };
 
 struct done {};
@@ -52,7 +55,8 @@ class activation_manager {
   activation_manager(const activation_manager&) = delete;
 
   /// Runs `request.work` with exclusive access to the virtual actor, first loading (activating) the actor if
-  /// it is not in memory. `request` must outlive the task. Propagates exceptions from the work. Throws
+  /// it is not in memory. `request` must outlive the task. Commits the work's changes unless it throws, and
+  /// propagates its exceptions. Throws
   /// `application_error` if the actor cannot be activated or is overloaded.
   task<turn_outcome> run_turn(const turn& request, time_point now);
   /// Hands off all actors to other replicas, and then calls `on_left`.
@@ -60,9 +64,12 @@ class activation_manager {
   /// Starts `work` and keeps it alive until it completes. The task must not throw.
   void start_background_task(task<> work);
 
-  /// Sets `runtime_context::make_context`. Must be called before the first turn, unless it was already set.
-  void set_context_factory(decltype(runtime_context::make_context) factory) {
-    runtime_.make_context = std::move(factory);
+  /// Sets the two members of `runtime_context` with these names. Must be called before the first turn, unless
+  /// they were already set.
+  void connect(decltype(runtime_context::make_context) make_context,
+               std::shared_ptr<router::channel> channel) {
+    runtime_.make_context = std::move(make_context);
+    runtime_.channel = std::move(channel);
   }
 
   const runtime_context& runtime() const { return runtime_; }
@@ -79,7 +86,8 @@ class activation_manager {
   /// Waits in the busy actor's queue until `request` may run. Returns false if the actor's in-memory instance
   /// ends first. Throws `application_error` if the queue is full or the caller's deadline is too close.
   task<bool> wait_for_turn(const activation_ptr& actor, const turn& request, time_point now);
-  task<std::optional<redirection>> activate(activation& actor);
+  /// Loads the actor and creates its object, as far as `request` needs that and it has not happened yet.
+  task<std::optional<redirection>> prepare(activation& actor, const turn& request);
   /// Gives up exclusive access to the actor and passes it to the next queued call, if there is one.
   void release(const activation_ptr& actor);
 
@@ -93,12 +101,14 @@ class activation_manager {
   /// REQUIRES: `actor` is not busy.
   task<> deactivate(activation_ptr actor);
   task<> fire_timer(actor_key key, sharding::shard shard);
+  void update_alarm(activation& actor, time_point earliest);
   /// Activates the actor of `actor_class::resident_key` if this replica owns it and it is not in memory.
   void activate_resident(time_point now);
   void on_reminder_due(const storage::row& row);
 
   runtime_context runtime_;
   std::function<void(const actor_totals&)> on_totals_;
+  reminder_clock reminder_clock_;
   actor_totals counters_;
   activation_table table_;
   shard_coordinator coordinator_;

@@ -107,6 +107,7 @@ task<result<actor_location>> locate(activation_manager& manager, const interface
                                                : 0s,
                            .queued_calls = actor ? actor->scheduling.waiters.size() : 0,
                            .version = stored_row->version,
+                           .bytes = stored_row->bytes.size(),
                            .record = std::make_shared<actor_record>(std::move(*parsed_record)),
                            .state_schema = manager.runtime().actors.state};
 }

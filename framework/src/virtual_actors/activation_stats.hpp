@@ -33,6 +33,7 @@ struct actor_location {
   duration turn_elapsed{0};           // how long its current call or timer has been running here
   std::size_t queued_calls = 0;
   std::uint64_t version = 0;
+  std::size_t bytes = 0;  // size of the stored row
   std::shared_ptr<const actor_record> record;
   std::optional<capnp::StructSchema> state_schema;  // the expected type of the state
 };

@@ -1,8 +1,12 @@
 #include "virtual_actors/host.hpp"
 
 #include <algorithm>
+#include <array>
+#include <exception>
+#include <optional>
 #include <utility>
 
+#include <troupe/base/hash.hpp>
 #include <troupe/detail/wire/kj_errors.hpp>
 
 #include "server/incoming_request.hpp"
@@ -11,7 +15,99 @@ namespace troupe::virtual_actors {
 
 namespace {
 
+constexpr std::size_t max_idempotency_key_bytes = 255;
+
+/// Joins `parts` so that different lists give different strings.
+std::string join_unambiguously(std::initializer_list<std::string_view> parts) {
+  std::string joined;
+  for (const auto part : parts) joined.append(std::to_string(part.size())).append(":").append(part);
+  return joined;
+}
+
+/// Adds the request's idempotency key, if it has one, to `identity`. The key is scoped to the authenticated
+/// caller, so that a caller cannot get the results of another. All nodes count as one caller.
+void add_idempotency_key(call_identity& identity, const context& ctx, std::uint64_t keep_until) {
+  const auto key = ctx.metadata(rpc::idempotency_key_metadata);
+  if (key.empty()) return;
+  if (key.size() > max_idempotency_key_bytes)
+    throw application_error(code::invalid_argument, "the idempotency key has " + std::to_string(key.size()) +
+                                                        " bytes, but the limit is " +
+                                                        std::to_string(max_idempotency_key_bytes));
+  const auto* const peer = ctx.peer_identity();
+  const auto* const user = ctx.user();
+  identity.idempotency_key = join_unambiguously(
+      {peer != nullptr && peer->kind != principal_kind::node ? short_name(*peer) : "",
+       user != nullptr ? user->issuer() : "", user != nullptr ? user->subject() : "", key});
+  const auto& request = internal::context_access::request(ctx);
+  const auto params = request.params().getAs<capnp::AnyStruct>().canonicalize();
+  identity.fingerprint = hash_of(params.begin(), params.asBytes().size(),
+                                 mix(request.method().interface_id) + request.method().ordinal);
+  identity.keep_until = std::max(identity.keep_until, keep_until);
+}
+
+/// Returns the identity of the call that the request of `ctx` is an attempt of. Returns nothing for a caller
+/// of an older release, which retries only methods that are declared as safe to repeat.
+std::optional<call_identity> identify_call(const context& ctx, const runtime_context& runtime) {
+  const auto& request = internal::context_access::request(ctx);
+  const auto fields = wire::read_deduplication(request.message());
+  if (!fields) return std::nullopt;
+  const auto* const peer = ctx.peer_identity();
+  const auto now = runtime.reminder_time(), skew = to_micros(max_clock_skew);
+  if (!fields->sender.empty()) {
+    if (!ctx.forwarded_by().empty() || (peer != nullptr && peer->kind != principal_kind::node))
+      throw framework_error(code::permission_denied, "only a node may deliver a durable message");
+    if (fields->expires_at < now)
+      throw framework_error(code::aborted, "the message arrived after hosting.actors.message_timeout");
+    return call_identity{.caller = join_unambiguously({fields->sender}),
+                         .sequence = fields->sequence,
+                         .oldest_open = fields->sequence,
+                         .keep_until = std::min(fields->expires_at, now + to_micros(8 * 24h)) + skew};
+  }
+  // The authenticated identity is included, because a caller can claim any node id and router id.
+  const std::array ids{request.caller().node.value, fields->router};
+  call_identity identity{
+      .caller = join_unambiguously({{reinterpret_cast<const char*>(ids.data()), sizeof(ids)},
+                                    peer != nullptr ? short_name(*peer) : ""}),
+      .sequence = fields->sequence,
+      .oldest_open = std::min(fields->oldest_open, fields->sequence),
+      .lost_attempts = fields->lost_attempts,
+      .keep_until = now + to_micros(request.timeout()) + skew};
+  add_idempotency_key(identity, ctx, now + to_micros(runtime.options.idempotency_window));
+  return identity;
+}
+
 task<> skip_handler() { co_return; }
+
+task<> run_handler(activation& actor, context& ctx, const method_descriptor& method) {
+  auto& request = internal::context_access::request(ctx);
+  internal::context_access::set_activation(ctx, &actor);
+  return actor.object()->dispatch(ctx, method.interface_id, method.ordinal, request.params(),
+                                  request.results());
+}
+
+/// Runs the handler of a method that may change the actor, unless an earlier attempt of the call has run it.
+task<> run_handler_once(activation& actor, context& ctx, const method_descriptor& method,
+                        const std::optional<call_identity>& identity) {
+  auto& request = internal::context_access::request(ctx);
+  if (identity) {
+    const auto earlier = actor.begin_call(*identity);
+    if (!earlier) co_return ctx.fail(earlier.error().code, earlier.error().message);
+    if (*earlier != nullptr) co_return request.results().set((*earlier)->results.get());
+  }
+  std::exception_ptr thrown;
+  try {
+    co_await run_handler(actor, ctx, method);
+  } catch (...) {
+    thrown = std::current_exception();
+  }
+  if (thrown || request.failed())
+    actor.roll_back();
+  else if (identity)
+    actor.complete_call(request.results().asReader());
+  if (!thrown) co_return;
+  co_await actor.commit_turn();
+  std::rethrow_exception(thrown);
+}
 
 }  // namespace
 
@@ -40,10 +136,10 @@ host::host(const interface_descriptor& descriptor, runtime_context actor_context
 }
 
 task<> host::on_start(context& ctx) {
-  manager_.set_context_factory([&channel = internal::context_access::channel(ctx),
-                                &owner = internal::context_access::host(ctx)](background_state& state) {
-    return std::make_unique<context>(state, channel, owner);
-  });
+  const auto& channel = internal::context_access::channel(ctx);
+  manager_.connect([&channel, &owner = internal::context_access::host(ctx)](
+                       background_state& state) { return std::make_unique<context>(state, channel, owner); },
+                   channel);
   co_return;
 }
 
@@ -55,18 +151,19 @@ task<> host::dispatch(context& ctx, std::uint64_t interface_id, std::uint16_t or
 
 task<> host::serve(context& ctx, const method_descriptor& method) {
   auto& request = internal::context_access::request(ctx);
+  const bool is_read_only = method.traits.idempotency == rpc::idempotency::read_only;
+  const auto identity = is_read_only ? std::nullopt : identify_call(ctx, manager_.runtime());
+  const auto work = [&](activation& actor) {
+    // An interceptor may have given up on the request while it waited for the actor.
+    if (request.has_outcome()) return skip_handler();
+    if (!is_read_only) return run_handler_once(actor, ctx, method, identity);
+    actor.begin_read_only_call();
+    return run_handler(actor, ctx, method);
+  };
   const turn call{
       .key = method.key(request.params()),
       .shard = sharding::shard_of(method.affinity(request.params())),
-      .work =
-          [&ctx, &method](activation& actor) {
-            // An interceptor may have given up on the request while it waited for the actor.
-            if (internal::context_access::request(ctx).has_outcome()) return skip_handler();
-            internal::context_access::set_activation(ctx, &actor);
-            return actor.object()->dispatch(ctx, method.interface_id, method.ordinal,
-                                            internal::context_access::request(ctx).params(),
-                                            internal::context_access::request(ctx).results());
-          },
+      .work = std::cref(work),
       .is_awaited = [&ctx](time_point now) { return !ctx.cancelled() && now < ctx.deadline(); },
       .mean_duration = &mean_durations_[static_cast<std::size_t>(&method - interface_.methods.data())],
       .chain_started = request.chain().empty() ? never : request.chain_start()};

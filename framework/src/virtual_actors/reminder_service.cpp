@@ -30,7 +30,7 @@ void reminder_service::tick(time_point now) {
 
 task<> reminder_service::scan() {
   storage::scan_range query{
-      .due = {{runtime_.service, runtime_.wall_micros() + to_micros(2 * scan_interval)}}};
+      .due = {{runtime_.service, runtime_.reminder_time() + to_micros(2 * scan_interval)}}};
   const auto now = runtime_.now();
   for (sharding::shard shard = 0; shard < runtime_.shards; ++shard)
     query.due->shards += coordinator_.serves(shard, now) ? '1' : '0';

@@ -36,6 +36,15 @@ struct runtime_context {
   std::function<void(const std::string&)> log_error;
   /// Creates the context of one run of a hook.
   std::function<std::unique_ptr<context>(background_state&)> make_context;
+  /// Carries the calls that deliver durable messages.
+  std::shared_ptr<router::channel> channel;
+
+  // The `activation_manager` sets the next two members.
+
+  /// Returns the time of the `reminder_clock`, in microseconds since the Unix epoch.
+  std::function<std::uint64_t()> reminder_time;
+  /// Called if an actor's `next_alarm` has changed outside a turn.
+  std::function<void(activation&)> on_alarm_changed;
 
   // Awaitable versions of the store's operations. They move from their argument when they are awaited.
   auto load(storage::row& query) const {
@@ -57,6 +66,7 @@ struct actor_totals {
   std::string health_problem;
   // Counts since the service started.
   std::uint64_t activations = 0, saves = 0, save_conflicts = 0, failed_saves = 0, reminders = 0;
+  std::uint64_t dead_letters = 0, duplicate_calls = 0, messages_sent = 0;
   std::uint64_t handoffs = 0;  // actors unloaded because they moved to another replica
   /// Calls returned unexecuted because this replica did not serve the actor's shard.
   std::uint64_t redirected = 0;

@@ -36,19 +36,20 @@ class job_actor final : public job::JobService {
     if (state_->getPeriodMicros() == period) co_return;
     cancel_reminder(reminder_name);  // `on_activate` cannot replace an existing reminder
     set_reminder(reminder_name, job_->timing);
-    co_await state_.save([&](State::Builder next) { next.setPeriodMicros(period); });
+    state_.edit().setPeriodMicros(period);
   }
 
-  task<> on_reminder(context& ctx, const std::string&) override {
-    // This save fails if another owner has saved in the meantime, so no two runs get the same token.
-    co_await state_.save([](State::Builder next) { next.setFencingToken(next.getFencingToken() + 1); });
+  task<> on_reminder(context& ctx, const reminder&) override {
+    // This commit fails if another owner has saved in the meantime, so no two runs get the same token.
+    state_.edit().setFencingToken(state_->getFencingToken() + 1);
+    co_await state_.commit();
     try {
       co_await job_->work(ctx, state_->getFencingToken());
     } catch (const restart_service& restart) {
       // A job has no object to rebuild, and a new activation would repeat the run without a backoff.
       throw std::runtime_error(restart.what());
     }
-    co_await state_.save([](State::Builder next) { next.setLastSuccessMicros(runtime::wall_micros()); });
+    state_.edit().setLastSuccessMicros(runtime::wall_micros());
   }
 
   task<> status(context&, StatusParams::Reader, StatusResults::Builder results) override {
@@ -75,6 +76,9 @@ job_service make_job_service(const std::string& name, duration period, job_funct
                          job_definition{name, timing, std::move(work)}))};
   hosted.config.actors.hook_timeout =
       options.timeout.value_or(std::min<duration>(default_run_timeout(period), 24h));
+  // A job that keeps failing must recover without an operator, so it never becomes a dead letter.
+  hosted.config.actors.max_attempts = 0;
+  hosted.config.actors.max_backoff = 1min;
   hosted.actors.resident_key = actor_key{name};
   return hosted;
 }

@@ -122,6 +122,16 @@ std::optional<end_user> request_envelope::user() const {
   return read(request_.asReader().getUser());
 }
 
+void request_envelope::set_deduplication(const deduplication& fields) {
+  auto builder = request_.getDeduplication();
+  builder.setRouter(fields.router);
+  builder.setSequence(fields.sequence);
+  builder.setOldestOpen(fields.oldest_open);
+  builder.setLostAttempts(fields.lost_attempts);
+  if (!fields.sender.empty()) builder.setSender(data_of(fields.sender));
+  builder.setExpiresAt(fields.expires_at);
+}
+
 void request_envelope::set_origin_identity(std::string_view origin_identity) {
   fill(request_.initOriginIdentity(size_of(origin_identity)), origin_identity);
 }
@@ -187,6 +197,14 @@ result<end_user> read_user(const message& source) {
 
 std::string_view read_origin_identity(const message& source) {
   return view_of(source.root().getRequest().getOriginIdentity());
+}
+
+std::optional<deduplication> read_deduplication(const message& source) {
+  const auto request = source.root().getRequest();
+  if (!request.hasDeduplication()) return std::nullopt;
+  const auto reader = request.getDeduplication();
+  return deduplication{reader.getRouter(),       reader.getSequence(),         reader.getOldestOpen(),
+                       reader.getLostAttempts(), bytes_of(reader.getSender()), reader.getExpiresAt()};
 }
 
 std::string_view read_metadata(const message& source, std::string_view key) {

@@ -18,6 +18,8 @@ std::string_view to_string(feature value) {
       return "impersonation";
     case feature::end_users:
       return "end_users";
+    case feature::exactly_once:
+      return "exactly_once";
   }
   return "?";
 }

@@ -18,6 +18,11 @@ namespace troupe::wire {
 inline std::string text_of(capnp::Text::Reader text) { return {text.begin(), text.size()}; }
 /// Returns a view that is valid for the lifetime of the message.
 inline std::string_view view_of(capnp::Text::Reader text) { return {text.begin(), text.size()}; }
+/// Convert between `Data` and a string of arbitrary bytes, without copying.
+inline std::string_view bytes_of(capnp::Data::Reader data) { return {data.asChars().begin(), data.size()}; }
+inline capnp::Data::Reader data_of(std::string_view bytes) {
+  return kj::arrayPtr(bytes.data(), bytes.size()).asBytes();
+}
 
 /// Returns a peer's error or shutdown message, truncated to 1,024 bytes because it will be logged.
 inline std::string_view read_reason(capnp::Text::Reader text) {

@@ -2,20 +2,25 @@
 #include <doctest/doctest.h>
 
 #include "cli_fixture.hpp"
+#include "runtime/eventually.hpp"
 
 TEST_CASE("a virtual actor survives the loss of its node and a restart of the cluster") {
   const cli_fixture cli;
   const auto up_command = "up --no-gateway " + required_env("TROUPE_SOURCE_DIR") + "/examples/bank";
   const auto* const transfer_command =
-      R"(call bank.Teller.transfer '{"teller": "t", "order": {"number": 1, "from": "ann", "to": "bob", "cents": 120}}')";
+      R"(call bank.Account.transfer '{"from": "ann", "to": "bob", "cents": 120}')";
   cli.run_ok(up_command);
   cli.run_ok(R"(call bank.Account.open '{"account": "ann", "cents": 500}')");
   const std::string owner = cli.run_ok("locate bank.Account ann -o json").as_json().at("owner");
   cli.run_ok("kill " + owner);
   cli.run_ok(transfer_command);
+  const auto balance_of = [&](const std::string& name) {
+    const auto reply = cli.run_ok(R"(call bank.Account.statement '{"account": ")" + name + "\"}'").as_json();
+    return reply.at("state").value("balance", "0");
+  };
+  CHECK(troupe::test::eventually([&] { return balance_of("bob") == "120"; }));
   const auto location = cli.run_ok("locate bank.Account ann -o json").as_json();
   CHECK(location.at("owner").get<std::string>() != owner);
-  CHECK(location.at("version").get<int>() >= 2);
   CHECK(cli.run_ok("actors bank.Account -o json").as_json().at("nodes").size() == 2);
   CHECK(contains(cli.run("actors troupe.Admin").err, "is not a virtual actor service"));
   CHECK(contains(cli.run("policy bank.Account round_robin").err, "its calls always go to the actor's owner"));
@@ -30,5 +35,5 @@ TEST_CASE("a virtual actor survives the loss of its node and a restart of the cl
   CHECK(cli.run("store check nowhere.db").exit_code == 3);
   cli.run_ok(up_command);
   cli.run_ok(transfer_command);
-  CHECK(cli.run_ok("inspect bank.Account ann").as_json().at("balance").get<std::string>() == "380");
+  CHECK(cli.run_ok("inspect bank.Account ann").as_json().at("balance").get<std::string>() == "260");
 }

@@ -1,10 +1,12 @@
 // Chaos test for virtual actors. Eight nodes with skewed clocks are killed, frozen, drained and partitioned
-// at random, up to three at a time, under two workloads:
+// at random, up to three at a time. A PostgreSQL store also crashes and drops its connections. No call may
+// fail in either of two workloads:
 //
 // - Clients read and write registers (actors that hold one integer). The history of operations on each
 //   register must be linearizable.
-// - Customers transfer money between the accounts of examples/bank. Every audit must find the initial total,
-//   and the final balances must match the transfers that were confirmed to the customers.
+// - Customers transfer money between the accounts of examples/bank. The final balances must match the
+// transfers
+//   that were confirmed to the customers.
 #include <array>
 #include <atomic>
 #include <cstdio>
@@ -17,7 +19,7 @@
 #include <signal.h>
 
 #include "../load_balancing/network_namespace.hpp"
-#include "bank/audit.hpp"
+#include "bank.troupe.hpp"
 #include "cell.troupe.hpp"
 #include "fixture.hpp"
 #include "runtime/clock.hpp"
@@ -29,6 +31,8 @@ using namespace troupe;
 using namespace troupe::actors_bench;
 
 constexpr unsigned node_count = 8;
+/// Longer than any round of faults, so that a node and the store are reachable within each call's deadline.
+constexpr duration call_timeout = 60s;
 
 /// Reads and writes 64 registers (actors that hold one integer) at a steady rate, and records the operations
 /// on each register for a linearizability check.
@@ -37,20 +41,19 @@ class register_workload {
   register_workload(const node& caller, const std::string& service, bool include_reads)
       : service_(service), cells_(caller.client<cells::Cell>(service)), include_reads_(include_reads) {}
 
-  // Stops the load and prints the result. Returns true if all histories are linearizable and fewer than 10%
-  // of the calls failed.
+  // Stops the load and prints the result. Returns true if all histories are linearizable and no call failed.
   bool verify() {
     calls_.stop_sending();
-    calls_.wait_until_drained(30s);
+    calls_.wait_until_drained(call_timeout);
     std::size_t violations = 0;
     for (const auto& register_history : histories_)
       if (const auto violation = test::find_violation(register_history); !violation.empty())
         ++violations, std::puts(violation.c_str());
     const auto totals = calls_.records().summarize({}, runtime::now());
-    std::printf("%s: %lu calls, %lu failed (%lu of them reads); %zu of %zu histories are not linearizable\n",
-                service_.c_str(), totals.calls, totals.failed, failed_reads_, violations, histories_.size());
-    if (failed_reads_ > 0) std::printf("first failed read:\n%s\n", first_failed_read_.c_str());
-    return violations == 0 && totals.failed < totals.calls / 10;
+    std::printf("%s: %lu calls, %lu failed; %zu of %zu histories are not linearizable\n", service_.c_str(),
+                totals.calls, totals.failed, violations, histories_.size());
+    if (!first_failure_.empty()) std::printf("first failure:\n%s\n", first_failure_.c_str());
+    return violations == 0 && totals.failed == 0;
   }
 
  private:
@@ -61,14 +64,15 @@ class register_workload {
     const auto record = [=, this](const auto& reply, std::uint64_t observed) {
       histories_[key].push_back(
           {invocation.began, reply ? runtime::now() : never, observed, invocation.value_written});
-      if (!reply && invocation.value_written == 0 && failed_reads_++ == 0)
-        first_failed_read_ = reply.error().explain();
+      if (!reply && first_failure_.empty()) first_failure_ = reply.error().explain();
       load::report_outcome(done)(reply);
     };
     if (invocation.value_written == 0)
-      cells_.get(key).then([record](const auto& reply) { record(reply, reply ? reply->getValue() : 0); });
+      cells_.get(key).timeout(call_timeout).then([record](const auto& reply) {
+        record(reply, reply ? reply->getValue() : 0);
+      });
     else
-      cells_.swap(key, invocation.value_written).then([record](const auto& reply) {
+      cells_.swap(key, invocation.value_written).timeout(call_timeout).then([record](const auto& reply) {
         record(reply, reply ? reply->getBefore() : 0);
       });
   }
@@ -76,15 +80,13 @@ class register_workload {
   std::string service_;
   client<cells::Cell> cells_;
   bool include_reads_;
-  // The next three members are accessed only on the event loop thread until all calls have completed.
+  // The next two members are accessed only on the event loop thread until all calls have completed.
   std::array<std::vector<test::operation>, 64> histories_;
-  std::uint64_t failed_reads_ = 0;
-  std::string first_failed_read_;
+  std::string first_failure_;
   load::steady_load calls_{200, [this](auto number, const auto& done) { call(number, done); }};
 };
 
-/// Transfers money between accounts from eight customer threads, which track the expected balances. A ninth
-/// thread repeatedly audits the total amount of money.
+/// Transfers money between accounts from eight customer threads, which track the expected balances.
 class bank_workload {
  public:
   explicit bank_workload(const node& caller) : caller_(caller) {
@@ -95,59 +97,47 @@ class bank_workload {
     }
     for (unsigned i = 0; i < 8; ++i)
       threads_.emplace_back([this, i](const std::stop_token& stop) { run_customer(i, stop); });
-    threads_.emplace_back([this](const std::stop_token& stop) { run_auditor(stop); });
   }
 
-  // Stops the threads and prints the result. Returns true if at least one audit completed, no audit found
-  // money lost or created, and every account has its expected balance.
+  // Stops the threads and prints the result. Returns true if no transfer failed, and every account reaches
+  // its expected balance once the last credits have been delivered.
   bool verify() {
     threads_.clear();
-    unsigned wrong_balances = 0;
-    for (std::size_t i = 0; i < names_.size(); ++i) {
-      const auto reply = caller_.client<bank::Account>().statement(names_[i]).wait();
-      wrong_balances += reply.value().getState().getBalance() != expected_balances_[i];
-    }
-    std::printf("bank: %u transfers; %u of %u audits found a wrong total; %u of %zu balances are wrong\n",
-                transfers_.load(), bad_audits_, audits_, wrong_balances, names_.size());
-    return wrong_balances == 0 && bad_audits_ == 0 && audits_ > 0;
+    const auto deadline = runtime::now() + 5min;
+    while (count_wrong_balances() > 0 && runtime::now() < deadline) std::this_thread::sleep_for(1s);
+    const auto wrong_balances = count_wrong_balances();
+    std::printf("bank: %u transfers, %u failed; %u of %zu balances are wrong\n", transfers_.load(),
+                failures_.load(), wrong_balances, names_.size());
+    return wrong_balances == 0 && failures_ == 0;
   }
 
  private:
-  void run_customer(unsigned customer, const std::stop_token& stop) {
-    random_source random(customer);
-    for (std::uint64_t number = 1; !stop.stop_requested(); ++number, ++transfers_) {
-      const auto payer = random.below(accounts), payee = (payer + 1 + random.below(accounts - 1)) % accounts;
-      const auto cents = 1 + random.below(500);
-      const auto fill_params = [&](bank::Teller::TransferParams::Builder params) {
-        params.setTeller("teller " + std::to_string(customer));
-        params.initOrder().setNumber(number);
-        params.getOrder().setFrom(names_[payer]);
-        params.getOrder().setTo(names_[payee]);
-        params.getOrder().setCents(cents);
-      };
-      for (int attempt = 0; attempt < 100; ++attempt) {
-        std::this_thread::sleep_for(20ms * (1 + attempt));
-        const auto reply = caller_.client<bank::Teller>().transfer(fill_params).wait();
-        if (reply && reply->getPaid()) expected_balances_[payer] -= cents, expected_balances_[payee] += cents;
-        if (reply) break;
-      }
+  unsigned count_wrong_balances() const {
+    unsigned count = 0;
+    for (std::size_t i = 0; i < names_.size(); ++i) {
+      const auto reply = caller_.client<bank::Account>().statement(names_[i]).timeout(call_timeout).wait();
+      count += reply.value().getState().getBalance() != expected_balances_[i];
     }
+    return count;
   }
 
-  void run_auditor(const std::stop_token& stop) {
-    for (; !stop.stop_requested(); std::this_thread::sleep_for(500ms)) try {
-        bad_audits_ += audit(caller_, names_).accounted_for != 1000 * accounts;
-        ++audits_;
-      } catch (const call_failed&) {  // An audit that fails has no result, so it is not counted.
-      }
+  void run_customer(unsigned customer, const std::stop_token& stop) {
+    random_source random(customer);
+    const auto stub = caller_.client<bank::Account>();
+    for (; !stop.stop_requested(); std::this_thread::sleep_for(20ms), ++transfers_) {
+      const auto payer = random.below(accounts), payee = (payer + 1 + random.below(accounts - 1)) % accounts;
+      const auto cents = 1 + random.below(500);
+      const auto reply = stub.transfer(names_[payer], names_[payee], cents).timeout(call_timeout).wait();
+      if (!reply && failures_++ == 0) std::printf("first failure:\n%s\n", reply.error().explain().c_str());
+      if (reply && reply->getPaid()) expected_balances_[payer] -= cents, expected_balances_[payee] += cents;
+    }
   }
 
   static constexpr std::uint32_t accounts = 20;
   const node& caller_;
   std::vector<std::string> names_;
   std::array<std::atomic<std::int64_t>, accounts> expected_balances_;
-  std::atomic<unsigned> transfers_ = 0;
-  unsigned audits_ = 0, bad_audits_ = 0;
+  std::atomic<unsigned> transfers_ = 0, failures_ = 0;
   std::vector<std::jthread> threads_;
 };
 
@@ -196,6 +186,27 @@ void inject_faults(local::local_cluster& cluster, const load_balancing::network_
               fault_counts[2], fault_counts[3]);
 }
 
+/// Until `stop` is requested, crashes the server for up to 3 s or closes its connections, about every 10 s.
+/// Both faults can lose the response to a commit.
+void inject_store_faults(const test::postgres_fixture& server, std::uint64_t seed,
+                         const std::stop_token& stop) {
+  random_source random(mix(seed));
+  unsigned crashes = 0, disconnections = 0;
+  while (std::this_thread::sleep_for(from_seconds(random.between(5, 15))), !stop.stop_requested()) {
+    if (random.below(2) == 0) {
+      ++disconnections;
+      server.execute(
+          "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'troupe'");
+      continue;
+    }
+    ++crashes;
+    server.crash();
+    std::this_thread::sleep_for(from_seconds(random.between(0, 3)));
+    server.start();
+  }
+  std::printf("store: %u crashes, %u losses of all connections\n", crashes, disconnections);
+}
+
 /// Returns the definitions of the cluster's nodes. Each node gets a different `CLOCK_SKEW` environment
 /// variable, so their clocks run at different speeds (see skewed_clock.cpp).
 std::vector<local::node_group> skewed_nodes() {
@@ -230,7 +241,12 @@ int main(int argc, char** argv) {
     register_workload leased(*testbed.caller, "test.Cell", true),
         fenced(*testbed.caller, "test.Fenced", false);
     bank_workload bank(*testbed.caller);
-    inject_faults(*testbed.cluster, network, from_seconds(60 * minutes), seed);
+    {
+      const std::jthread store_faults([&](const std::stop_token& stop) {
+        if (testbed.postgres) inject_store_faults(*testbed.postgres, seed, stop);
+      });
+      inject_faults(*testbed.cluster, network, from_seconds(60 * minutes), seed);
+    }
     const bool passed = std::min({leased.verify(), fenced.verify(), bank.verify()});
     std::puts(passed ? "PASSED" : "FAILED");
     return passed ? 0 : 1;

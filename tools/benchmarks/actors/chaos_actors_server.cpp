@@ -1,4 +1,4 @@
-// Server for `chaos_actors`. It hosts the accounts and tellers of examples/bank, and two services whose
+// Server for `chaos_actors`. It hosts the accounts of examples/bank, and two services whose
 // actors each store one integer. Actors of the first service serve calls only while their node holds a lease.
 // The second service uses no leases, and relies on the store to reject writes of stale state (fencing).
 #include <string>
@@ -6,7 +6,6 @@
 #include <troupe/troupe.hpp>
 
 #include "bank/account.hpp"
-#include "bank/teller.hpp"
 #include "virtual_actors/cell.hpp"
 
 int main(int argc, char** argv) {
@@ -17,7 +16,6 @@ int main(int argc, char** argv) {
     const auto store = troupe::open_store(store_uri);
     const troupe::service_config leased{.actors = {.consistency = troupe::consistency::lease}};
     node.host_virtual<account>(leased, store);
-    node.host_virtual<teller>(leased, store, node.client<bank::Account>());
     node.host_virtual<troupe::test::cell>(leased, store, node.name());
     node.host_virtual<troupe::test::cell>({.name = "test.Fenced"}, store, node.name());
   });

@@ -12,6 +12,7 @@
 #include "../output.hpp"
 #include "base/format_bytes.hpp"
 #include "node/ask_actor.hpp"
+#include "virtual_actors/actor_record.hpp"
 #include "virtual_actors/records.hpp"
 
 namespace troupe::command {
@@ -43,11 +44,12 @@ result<void> check_row(const storage::row& row) {
   }
   const auto decoded = actor_record::parse(row.bytes);
   if (!decoded) return decoded.error();
-  if (virtual_actors::earliest_reminder(decoded->get()) == row.due && row.shard < sharding::shard_count)
+  if ((row.due == decoded->next_due() || (row.due == 0 && decoded->is_empty())) &&
+      row.shard < sharding::shard_count)
     return {};
-  return error{
-      code::data_loss,
-      "the 'due' column does not match the actor's earliest reminder, or the 'shard' column is out of range"};
+  return error{code::data_loss,
+               "the 'due' column does not match the actor's next reminder or message, or the 'shard' column "
+               "is out of range"};
 }
 
 void check_store(const common_options& common, const std::string& location) {
@@ -88,8 +90,8 @@ void check_store(const common_options& common, const std::string& location) {
         exit_failed, "damaged rows found: " + std::to_string(damaged_rows) + "; restore them from a backup");
 }
 
-std::string encode_state(stored::Actor::Reader actor) {
-  const auto words = actor.getState().getAs<capnp::AnyStruct>().canonicalize();
+std::string encode_state(const actor_record& actor) {
+  const auto words = actor.state.get().getAs<capnp::AnyStruct>().canonicalize();
   return kj::encodeBase64(words.asBytes()).cStr();
 }
 
@@ -100,10 +102,10 @@ void dump_row(const storage::row& row) {
                   [](unsigned char byte) { return byte >= 0x80; }))  // The key may not be valid UTF-8.
     line["keyBase64"] = kj::encodeBase64(kj::arrayPtr(row.key.data(), row.key.size()).asBytes()).cStr();
   if (const auto decoded = actor_record::parse(row.bytes)) {
-    line["savedAt"] = decoded->get().getSavedAt();
-    for (const auto& [name, reminder] : decoded->reminders().by_name)
+    line["savedAt"] = decoded->saved_at;
+    for (const auto& [name, reminder] : decoded->reminders.by_name)
       line["reminders"][name] = json::object({{"due", reminder.due}, {"period", reminder.period}});
-    if (decoded->get().hasState()) line["state"] = encode_state(decoded->get());
+    if (decoded->state) line["state"] = encode_state(*decoded);
   } else {
     line["error"] = decoded.error().message;
   }

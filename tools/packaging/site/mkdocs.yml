@@ -25,6 +25,9 @@ nav:
       - guides/blocking-code.md
       - guides/caf.md
       - guides/virtual-actors.md
+      - guides/exactly-once.md
+      - guides/durable-messages.md
+      - guides/reminders.md
       - guides/background-work.md
       - guides/singleton-job.md
       - guides/schema-evolution.md

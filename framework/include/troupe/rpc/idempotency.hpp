@@ -13,6 +13,9 @@ enum class idempotency : std::uint8_t {
   none = 0,        // non-idempotent, so a call is never executed twice
   idempotent = 1,  // executing a call twice has the same effect as executing it once
   read_only = 2,   // has no side effects
+  /// The server recognizes retries. It cannot be declared: the router sets it for the calls to virtual actors
+  /// that are not read-only.
+  exactly_once = 3,
 };
 
 /// Whether the router may send a second attempt if the first exceeds the method's 95th percentile latency
@@ -34,6 +37,10 @@ enum class call_cycle : std::uint8_t {
 /// Returned by a replica that rejects a request because of overload. `do_not_retry` means that the other
 /// replicas appear to be overloaded too.
 enum class retry_advice : bool { may_retry, do_not_retry };
+
+/// The metadata key with which a caller marks separate calls to a virtual actor as repetitions of one
+/// operation. A gateway sets it from the header Idempotency-Key. See framework/docs/guides/exactly-once.md.
+inline constexpr const char* idempotency_key_metadata = "idempotency-key";
 
 /// Returns the name used in the IDL, such as "readOnly".
 std::string_view to_string(idempotency value);

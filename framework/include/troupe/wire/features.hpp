@@ -21,8 +21,9 @@ enum class feature : std::uint16_t {
   streams = 4,        // A reply can open a stream of items.
   impersonation = 5,  // A gateway can call on behalf of its own caller.
   end_users = 6,      // A request can carry an end user.
+  exactly_once = 7,   // A virtual actor recognizes the retries of a call.
 };
-inline constexpr std::uint16_t feature_count = 7;
+inline constexpr std::uint16_t feature_count = 8;
 
 std::string_view to_string(feature value);
 
@@ -36,7 +37,7 @@ class feature_set {
   /// The features that this release supports.
   static constexpr feature_set all() {
     return {feature::load_queries, feature::redirects,     feature::sync_pings, feature::chunks,
-            feature::streams,      feature::impersonation, feature::end_users};
+            feature::streams,      feature::impersonation, feature::end_users,  feature::exactly_once};
   }
   /// The features assumed for a peer that sends no feature list. This set must never change.
   static constexpr feature_set baseline() {

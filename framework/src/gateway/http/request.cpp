@@ -137,6 +137,8 @@ std::optional<reply> parse_headers(const kj::HttpHeaders& headers, const header_
                        " bytes; send less");
   else if (!baggage.empty())
     parsed.metadata.emplace_back("baggage", baggage);
+  if (const auto key = header_value(headers, names.idempotency_key); !key.empty())
+    parsed.metadata.emplace_back(rpc::idempotency_key_metadata, key);
   parsed.response_format = accepted_stream_format(headers, names);
   parsed.last_event_id = header_value(headers, names.last_event_id);
   headers.forEach([&](kj::StringPtr name, kj::StringPtr value) {
@@ -165,6 +167,7 @@ header_names::header_names(kj::HttpHeaderTable::Builder& table)
       accept(table.add("Accept")),
       last_event_id(table.add("Last-Event-ID")),
       content_encoding(table.add("Content-Encoding")),
+      idempotency_key(table.add("Idempotency-Key")),
       origin(table.add("Origin")),
       allow_origin(table.add("Access-Control-Allow-Origin")),
       allow_methods(table.add("Access-Control-Allow-Methods")),

@@ -7,6 +7,7 @@
 //
 //   Connect-Timeout-Ms: 250     the timeout for the whole call; defaults to the method's timeout
 //   Troupe-Meta-Tenant: a       the metadata "tenant", if `gateway.allowed_metadata` lists it
+//   Idempotency-Key: 8e03978e   lets a virtual actor recognize a repeated request
 //   baggage: k=v                W3C baggage, which becomes the metadata "baggage"
 //   traceparent: 00-...         the W3C trace context to continue
 //   Accept: text/event-stream   streams results as server-sent events instead of NDJSON
@@ -38,7 +39,7 @@ struct header_names {
   explicit header_names(kj::HttpHeaderTable::Builder& table);
 
   kj::HttpHeaderId authorization, www_authenticate, timeout, traceparent, tracestate, baggage, cookie, expect,
-      accept, last_event_id, content_encoding;
+      accept, last_event_id, content_encoding, idempotency_key;
   kj::HttpHeaderId origin, allow_origin, allow_methods, allow_headers, max_age, vary, cache_control,
       content_security_policy, content_type_options;
 };

@@ -80,7 +80,7 @@ kj::Promise<void> responder::send_preflight() const {
   // left out, because they are meant for non-browser clients, which CORS does not restrict.
   headers.set(names_.allow_headers,
               "Authorization, Content-Type, Connect-Protocol-Version, Connect-Timeout-Ms, Last-Event-ID, "
-              "traceparent, tracestate, baggage");
+              "Idempotency-Key, traceparent, tracestate, baggage");
   headers.set(names_.max_age, "7200");
   response_.send(204, reason_phrase(204), headers, std::uint64_t{0});
   return kj::READY_NOW;

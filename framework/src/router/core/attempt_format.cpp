@@ -17,6 +17,7 @@ std::string reason_to_retry(retry::retry_decision decision, rpc::idempotency ide
     case retry::retry_decision::free_once:
       return "the request was not executed";
     case retry::retry_decision::from_budget:
+      if (idempotency == rpc::idempotency::exactly_once) return "a virtual actor recognizes retries";
       return idempotency == rpc::idempotency::read_only ? "the method is read-only"
                                                         : "the method is idempotent";
     case retry::retry_decision::not_retryable:

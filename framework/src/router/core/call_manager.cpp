@@ -180,7 +180,7 @@ void call_manager::launch(call_state& call, const balancing::picked_replica& pic
   if (index > 0) redirect_threshold = 0;
   out.push_back(send_attempt{call.id, call.attempt(index), call.records[index].node,
                              static_cast<std::uint8_t>(index + (call.redirected ? 0 : 1)),
-                             call.spec.deadline - now, redirect_threshold});
+                             call.spec.deadline - now, redirect_threshold, call.unknown_outcomes});
   if (index == 0) send_probes(call.spec.service, now, out);
 }
 

@@ -83,6 +83,13 @@ void call_manager::on_response(attempt_id attempt, const attempt_response& respo
   record.note = effective.message;
   if (call->has_owner && is_temporarily_unavailable(record))
     return follow_owner(*call, index, response.owner, now, out);
+  if (record.outcome == retry::attempt_outcome::lost) {
+    ++call->unknown_outcomes;
+    // A virtual actor's owner abandons an attempt if the store fails or the actor moves. The call is not the
+    // cause, so it is retried until its deadline.
+    if (call->has_owner && retry::may_overlap(call->spec.traits.idempotency))
+      return follow_owner(*call, index, record.node, now, out);
+  }
   if (call->spec.pinned_node && response.owner && response.owner != record.node)
     return finish_call(*call, {}, {code::failed_precondition, record.note}, now, out);
   if (record.outcome == retry::attempt_outcome::redirected) call->redirected = true, ++counters_.redirects;
@@ -129,6 +136,7 @@ void call_manager::lose_attempt(attempt_id attempt, node_id node, std::string_vi
   if (call == nullptr || call->records[index].node != node) return;
   call->records[index].outcome = retry::attempt_outcome::lost;
   call->records[index].code = code::unavailable;
+  ++call->unknown_outcomes;
   call->records[index].note = reason.empty() ? "connection lost after sending" : std::string(reason);
   end_attempt(*call, index, balancing::outcome::lost, nullptr, service_of(*call), now);
   on_attempt_failed(*call, index, now, out);
@@ -175,7 +183,8 @@ void call_manager::on_attempt_failed(call_state& call, std::size_t attempt, time
       return retry_call(call, last, retry_cost::first_free, now, out);
     case retry::retry_decision::from_budget:
       // When a node that owns virtual actors dies, all calls to those actors are lost at once. Retrying them
-      // is not extra load for the next owner, so the first retry is not charged to the retry budget.
+      // is not extra load for the next owner, so these retries are not charged to the retry budget.
+      if (call.has_owner) call.free_retry = call_state::free_retry_state::unused;
       return retry_call(call, last, call.has_owner ? retry_cost::first_free : retry_cost::budget, now, out);
     case retry::retry_decision::not_retryable:
       return finish_call(call, {}, non_idempotent_error(view_of(call, now), last), now, out);
@@ -184,8 +193,8 @@ void call_manager::on_attempt_failed(call_state& call, std::size_t attempt, time
   }
 }
 
-// Resends a call that reached a replica that does not own its virtual actor. That is not a failure, so the
-// new attempt counts against neither `max_attempts` nor the retry budget.
+// Resends a call that reached a replica that does not own its virtual actor, or cannot serve it at the
+// moment. The new attempt counts against neither `max_attempts` nor the retry budget.
 void call_manager::follow_owner(call_state& call, std::size_t attempt, node_id owner, time_point now,
                                 actions& out) {
   constexpr std::uint8_t max_immediate_redirects = 3;

@@ -11,8 +11,8 @@ std::uint32_t call_state::counted_attempts() const {
 std::uint32_t call_state::lost_attempts() const {
   std::uint32_t count = 0;
   for (std::size_t i = 0; i < records.size(); ++i)
-    count += !states[i].in_flight && records[i].outcome == retry::attempt_outcome::lost &&
-             records[i].code == code::unavailable;
+    count += !states[i].in_flight && !states[i].exempt &&
+             records[i].outcome == retry::attempt_outcome::lost && records[i].code == code::unavailable;
   return count;
 }
 
@@ -21,6 +21,14 @@ std::size_t call_state::open_attempt(const balancing::picked_replica& picked, no
   // until the call's deadline. Once there are too many of those, overwrite the last one and reuse its number.
   if (!records.empty() && !counts_against_limit(records.size() - 1) &&
       records.size() - counted_attempts() >= max_uncounted_attempts) {
+    // The history must still show that the call may have been executed, so a lost attempt replaces an earlier
+    // one instead.
+    if (records.back().outcome == retry::attempt_outcome::lost) {
+      auto earlier = records.size() - 2;
+      while (counts_against_limit(earlier)) --earlier;
+      records[earlier] = std::move(records.back());
+      states[earlier] = states.back();
+    }
     records.pop_back();
     states.pop_back();
   }

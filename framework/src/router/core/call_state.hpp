@@ -61,6 +61,7 @@ struct call_state {
   enum class stall_hedge : std::uint8_t { none, needed, sent } stall_hedge = stall_hedge::none;
   enum class hedge : std::uint8_t { none, scheduled, decided } hedge = hedge::none;
   rpc::retry_advice advice = rpc::retry_advice::may_retry;
+  std::uint32_t unknown_outcomes = 0;   // attempts that were lost, or that the replica abandoned
   std::size_t pending_bytes = 0;        // parameter size while waiting for send buffer space; otherwise 0
   std::uint64_t node_filter = 0;        // Bloom filter of the attempts' nodes, to speed up scans by node
   std::vector<attempt_record> records;  // one per attempt, in the same order as `states`

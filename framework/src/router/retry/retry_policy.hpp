@@ -36,6 +36,7 @@ constexpr retry_decision decide(attempt_outcome outcome, rpc::idempotency idempo
   switch (idempotency) {
     case rpc::idempotency::idempotent:
     case rpc::idempotency::read_only:
+    case rpc::idempotency::exactly_once:
       return retry_decision::from_budget;
     case rpc::idempotency::none:
       break;

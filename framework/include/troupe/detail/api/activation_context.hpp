@@ -3,7 +3,6 @@
 // `IGrainContext` in Orleans.
 #pragma once
 
-#include <functional>
 #include <optional>
 #include <string_view>
 
@@ -15,18 +14,25 @@
 
 namespace troupe {
 
+namespace router {
+class outgoing_call;
+}
+
 /// The framework's implementation of a virtual actor's state, timers, reminders and background tasks. The
 /// classes `virtual_actor`, `state` and `context` forward to the functions of the same names here, and
 /// document them.
 class activation_context {
  public:
   virtual capnp::AnyPointer::Reader state() const = 0;
-  /// Changes the actor's persistent state. `change` is applied to a copy of the state before this function
-  /// returns. The returned task completes when that copy is committed.
-  virtual task<> save(const std::function<void(capnp::AnyPointer::Builder)>& change) = 0;
+  virtual capnp::AnyPointer::Builder edit() = 0;
+  virtual task<> commit() = 0;
   // An empty `timer_schedule` or `reminder_schedule` cancels the timer or reminder called `name`.
   virtual void set_timer(std::string_view name, std::optional<schedule> timer_schedule) = 0;
-  virtual void set_reminder(std::string_view name, std::optional<schedule> reminder_schedule) = 0;
+  virtual void set_reminder(std::string_view name, std::optional<schedule> reminder_schedule,
+                            std::string_view payload = {}) = 0;
+  virtual void send_message(router::outgoing_call& message, duration delay) = 0;
+  virtual void set_expiry(std::optional<duration> delay) = 0;
+  virtual void delete_actor() = 0;
   virtual void spawn(task<> background_task) = 0;
   virtual void spawn(task_function background_task) = 0;
 

@@ -102,8 +102,9 @@ class outgoing_call final : public runtime::completed_call {
 
   time_point started{};
   time_point deadline{};
-  call_id id;       // set when the router starts the call
-  node_id replica;  // the replica that responded, or else the last one tried
+  std::uint64_t sequence = 0;  // see `wire::deduplication`; 0 if the router has not numbered the call
+  call_id id;                  // set when the router starts the call
+  node_id replica;             // the replica that responded, or else the last one tried
 
   /// Asks the caller's memory limit callback, if there is one, whether a large response or stream item of
   /// size `bytes` may be received. See `partial_admission`.

@@ -69,6 +69,17 @@ struct attempt_head {
   bool admit_cycle = false;
 };
 
+/// Identifies a call to a virtual actor across its attempts. `Deduplication` in call.capnp defines the
+/// fields.
+struct deduplication {
+  std::uint64_t router = 0;
+  std::uint64_t sequence = 0;
+  std::uint64_t oldest_open = 0;
+  std::uint32_t lost_attempts = 0;
+  std::string_view sender;
+  std::uint64_t expires_at = 0;
+};
+
 struct request_head {
   method_address method;
   attempt_head attempt;
@@ -109,6 +120,9 @@ class request_envelope {
   void set_user(const end_user& user);
   bool has_user() const { return request_.asReader().hasUser(); }
   std::optional<end_user> user() const;
+  /// Sets or replaces the fields by which a virtual actor recognizes a retry.
+  void set_deduplication(const deduplication& fields);
+  bool has_deduplication() const { return request_.asReader().hasDeduplication(); }
   /// Returns a hash that identifies the original caller of a nested or forwarded call, or 0 for any other
   /// call.
   std::uint64_t origin_hash() const;
@@ -124,7 +138,7 @@ class request_envelope {
  private:
   // The first segment of the message, which Cap'n Proto requires to be zeroed. It fits 256 bytes of
   // parameters.
-  std::array<capnp::word, 51> scratch_{};
+  std::array<capnp::word, 52> scratch_{};
   message_builder message_;
   idl::Request::Builder request_ = nullptr;  // Valid after `begin`.
 };
@@ -143,6 +157,8 @@ result<end_user> read_user(const message& source);
 
 /// Returns the identity of the top-level caller, as claimed by the sender, or an empty string if it is unset.
 std::string_view read_origin_identity(const message& source);
+/// Returns the fields by which a virtual actor recognizes a retry, or nothing if the request has none.
+std::optional<deduplication> read_deduplication(const message& source);
 /// Returns the metadata value for `key`, or an empty string if there is none.
 std::string_view read_metadata(const message& source, std::string_view key);
 

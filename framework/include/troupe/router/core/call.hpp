@@ -73,6 +73,7 @@ struct send_attempt {
   /// The replica returns the request unexecuted (a redirect) if it already has this many requests queued or
   /// running. 0 disables redirects.
   std::uint32_t redirect_threshold = 0;
+  std::uint32_t lost_attempts = 0;  // the earlier attempts that ended with an unknown outcome
 };
 /// Notify node `to` that the attempt's response is no longer needed.
 struct cancel_attempt {

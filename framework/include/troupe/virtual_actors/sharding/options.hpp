@@ -8,9 +8,7 @@
 
 namespace troupe {
 
-/// The guarantee for calls to one key while nodes disagree about membership, as in a network partition. In
-/// every mode, a retried idempotent write is not linearizable: it can run again after a later write and
-/// overwrite it.
+/// The guarantee for calls to one key while nodes disagree about membership, as in a network partition.
 enum class consistency : std::uint8_t {
   /// No consistency guarantee; intended for caches. Each replica computes the owner of a key from its own
   /// list of cluster members, so the replicas do not need a shared store.
@@ -56,6 +54,17 @@ struct options {
   /// The time limit of one run of an actor's hook, such as `on_reminder`, or of a task that it has spawned.
   /// From 1 ms to 24 h. The actor's calls wait during such a run.
   duration hook_timeout = 1min;
+  /// How long an actor keeps the results of a call that has an idempotency key. From 1 s to 7 days.
+  duration idempotency_window = 1h;
+  /// The limit on attempts to fire a reminder or to deliver a message, which then becomes a dead letter. 0
+  /// means no limit.
+  std::uint32_t max_attempts = 10;
+  /// The limit on the delay between those attempts, which starts at 1 s and grows by a factor of 4. From 1 s
+  /// to 24 h.
+  duration max_backoff = 24h;
+  /// How long after its first attempt an undelivered message becomes a dead letter. The receiver remembers
+  /// the sender for this long. From 1 s to 7 days.
+  duration message_timeout = 48h;
 };
 
 }  // namespace troupe::sharding
