@@ -223,13 +223,13 @@ TEST_CASE("random faults keep writes and leased reads linearizable and all keys 
 
 TEST_CASE("random faults keep histories linearizable on SQLite") {
   const scratch_directory directory;
-  run_schedules(6, *storage::open((directory.path() / "cells.db").string()));
+  run_schedules(6, *storage::open((directory.path() / "cells.db?durability=relaxed").string()));
 }
 
 TEST_CASE("random faults keep histories linearizable on PostgreSQL" *
           doctest::skip(postgres_fixture::bin_directory().empty())) {
   const postgres_fixture server;
-  run_schedules(4, *storage::open(server.uri() + "&options=-csynchronous_commit%3Doff"));
+  run_schedules(4, *storage::open(server.uri() + "&durability=relaxed"));
 }
 
 TEST_CASE("random schedules detect stale reads without leases and two owners under extreme clock drift") {

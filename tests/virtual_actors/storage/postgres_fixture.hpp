@@ -24,7 +24,7 @@ class postgres_fixture {
   }
 
   /// Starts a server, as a standby of `primary` if that is not null. Throws `std::runtime_error` on failure,
-  /// as do `start`, `promote`, `execute` and `run`.
+  /// as do `start`, `stop`, `promote`, `execute` and `run`.
   explicit postgres_fixture(const postgres_fixture* primary = nullptr)
       : directory_(std::filesystem::temp_directory_path() / "troupe-postgres-XXXXXX") {
     if (::mkdtemp(directory_.data()) == nullptr ||
@@ -47,10 +47,11 @@ class postgres_fixture {
   std::string uri() const { return "postgresql:///postgres?user=troupe&host=" + directory_; }
 
   void start() const { run("pg_ctl -D data -l log -o \"-h '' -k " + directory_ + "\" start"); }
+  void stop() const { run("pg_ctl -D data -m fast stop"); }
   void crash() const { (void)try_run("pg_ctl -D data -m immediate stop"); }
   void promote() const { run("pg_ctl -D data promote"); }
   void execute(const std::string& sql) const { run("psql '" + uri() + "' -c \"" + sql + "\""); }
-  /// Runs a program from `bin_directory()` and returns its output.
+  /// Runs a program from `bin_directory()`, or one with an absolute path, and returns its output.
   std::string run(const std::string& command) const {
     const bool succeeded = try_run(command);
     std::ifstream file(directory_ + "/output");
@@ -66,9 +67,9 @@ class postgres_fixture {
     const auto id = std::to_string(unprivileged_id);
     const auto user_prefix =
         ::geteuid() == 0 ? "setpriv --clear-groups --reuid " + id + " --regid " + id + " " : "";
-    return std::system(
-               ("cd " + directory_ + " && " + user_prefix + bin_directory() + "/" + command + " >output 2>&1")
-                   .c_str()) == 0;
+    const auto path_prefix = command.starts_with('/') ? "" : bin_directory() + "/";
+    return std::system(("cd " + directory_ + " && " + user_prefix + path_prefix + command + " >output 2>&1")
+                           .c_str()) == 0;
   }
 
   std::string directory_;

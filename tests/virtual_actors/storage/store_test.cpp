@@ -1,43 +1,16 @@
 // Runs the same contract tests against every store backend, and tests the failures specific to each backend.
-#include <future>
+#include <atomic>
 
-#include <doctest/doctest.h>
 #include <sqlite3.h>
 
-#include <troupe/virtual_actors/storage/store.hpp>
-
-#include "postgres_fixture.hpp"
 #include "scratch_directory.hpp"
+#include "store_calls.hpp"
 
 namespace {
 
 using namespace troupe;
-using namespace troupe::storage;
+using namespace troupe::test::store_calls;
 using test::postgres_fixture;
-
-template <class Request, class Response>
-std::future<result<Response>> start_operation(store& backend,
-                                              void (store::*method)(Request, callback<Response>),
-                                              std::type_identity_t<Request> request) {
-  const auto promise = std::make_shared<std::promise<result<Response>>>();
-  auto future = promise->get_future();
-  (backend.*method)(std::move(request),
-                    [promise](result<Response> response) { promise->set_value(std::move(response)); });
-  return future;
-}
-
-template <class Value>
-Value value_or_fail(result<Value> outcome) {
-  if (!outcome) FAIL(outcome.error().describe());
-  return std::move(*outcome);
-}
-row load(store& backend, const row& cached) {
-  return value_or_fail(start_operation(backend, &store::load, cached).get());
-}
-save_result save(store& backend, const row& next, std::uint64_t expected_version) {
-  return value_or_fail(start_operation(backend, &store::save, {next, expected_version}).get());
-}
-save_result save(store& backend, const row& next) { return save(backend, next, next.version - 1); }
 
 std::string scan_keys(store& backend, scan_range range) {
   std::string keys;
@@ -115,11 +88,35 @@ void check_contract(const std::string& location) {
   check_races(*first, location == "memory" ? *first : *second);
 }
 
-bool has_postgres() {
-  if (postgres_fixture::bin_directory().empty())
-    MESSAGE("skipped because PostgreSQL is not installed; tools/test --all installs it");
-  return !postgres_fixture::bin_directory().empty();
-}
+/// While it exists, counts how often SQLite syncs a write-ahead log that was opened after its construction.
+class sync_counter {
+ public:
+  sync_counter() {
+    file_system_.zName = "counting";
+    file_system_.xOpen = [](sqlite3_vfs*, const char* name, sqlite3_file* file, int flags, int* out_flags) {
+      const auto status = real_file_system()->xOpen(real_file_system(), name, file, flags, out_flags);
+      if (status != SQLITE_OK || (flags & SQLITE_OPEN_WAL) == 0) return status;
+      static const auto real_sync = file->pMethods->xSync;
+      static auto methods = *file->pMethods;
+      methods.xSync = [](sqlite3_file* log, int mode) { return ++count, real_sync(log, mode); };
+      file->pMethods = &methods;
+      return status;
+    };
+    sqlite3_vfs_register(&file_system_, 1);
+  }
+  sync_counter(const sync_counter&) = delete;
+  ~sync_counter() {
+    sqlite3_vfs_unregister(&file_system_);
+    sqlite3_vfs_register(real_file_system(), 1);
+  }
+
+  static inline std::atomic<int> count = 0;
+
+ private:
+  static sqlite3_vfs* real_file_system() { return sqlite3_vfs_find("unix"); }
+
+  sqlite3_vfs file_system_ = *real_file_system();
+};
 
 }  // namespace
 
@@ -130,7 +127,7 @@ TEST_CASE("SQLite satisfies the store contract and rejects a newer schema versio
   const std::string file = directory.path() / "a store.db";
   CHECK(open(file, if_missing::fail).error().code == code::not_found);
   check_contract(file);
-  CHECK(load(*value_or_fail(open("sqlite:" + file + "?synchronous=full")), {"s", "g"}).version == 2);
+  CHECK(load(*value_or_fail(open("sqlite:" + file + "?durability=full")), {"s", "g"}).version == 2);
   sqlite3* raw = nullptr;
   sqlite3_open(file.c_str(), &raw);
   sqlite3_exec(raw, "UPDATE troupe_schema SET version = 1", nullptr, nullptr, nullptr);
@@ -140,11 +137,42 @@ TEST_CASE("SQLite satisfies the store contract and rejects a newer schema versio
   CHECK(open(file).error().code == code::failed_precondition);
 }
 
-TEST_CASE("a save fails if the SQLite file has been deleted") {
+TEST_CASE("SQLite syncs each commit before acknowledging it, unless durability is relaxed") {
+  const scratch_directory directory;
+  const sync_counter counter;
+  const auto count_syncs = [&](const std::string& location) {
+    const auto backend = value_or_fail(open((directory.path() / location).string()));
+    save(*backend, {"s", "ann", 1});
+    sync_counter::count = 0;
+    for (std::uint64_t version = 2; version <= 11; ++version) save(*backend, {"s", "ann", version});
+    return sync_counter::count.load();
+  };
+  CHECK(count_syncs("a.db") >= 10);
+  CHECK(count_syncs("b.db?durability=relaxed") == 0);
+}
+
+TEST_CASE("while SQLite is locked, loads succeed and queued saves fail") {
+  const scratch_directory directory;
+  const std::string file = directory.path() / "a.db";
+  const auto backend = value_or_fail(open(file + "?request_timeout=500ms"));
+  sqlite3* raw = nullptr;
+  sqlite3_open(file.c_str(), &raw);
+  sqlite3_exec(raw, "BEGIN IMMEDIATE", nullptr, nullptr, nullptr);
+  std::vector<std::future<result<save_result>>> saves;
+  for (int i = 0; i < 100; ++i) saves.push_back(start_save(*backend, {"s", "ann", 1}));  // one batch each
+  CHECK(load(*backend, {"s", "ann"}).version == 0);
+  CHECK(fails_with(saves.front().get(), "locked"));
+  CHECK(fails_with(saves.back().get(), "waited more than 500 ms"));
+  sqlite3_close(raw);
+  CHECK(save(*backend, {"s", "ann", 1}) == save_result::ok);
+}
+
+TEST_CASE("loads and saves fail if the SQLite file has been deleted") {
   const scratch_directory directory;
   const auto backend = value_or_fail(open((directory.path() / "a.db").string()));
   std::filesystem::remove(directory.path() / "a.db");
-  CHECK(!start_operation(*backend, &store::save, {{"s", "ann", 1}}).get());
+  CHECK(fails_with(start_save(*backend, {"s", "ann", 1}).get(), "deleted"));
+  CHECK(fails_with(try_load(*backend, {"s", "ann"}), "deleted"));
 }
 
 TEST_CASE("the SQLite write-ahead log shrinks after a large write") {
@@ -163,6 +191,7 @@ TEST_CASE("an invalid store location is rejected without revealing the password"
   CHECK(!open((directory.path() / "no" / "folder.db").string()));
   for (const auto* location :
        {"", ":memory:", "mysql://ann:secret@db", "host=db password=secret", "a.db?fast",
+        "a.db?durability=secret", "a.db?pool_size=1", "a.db?request_timeout=secret",
         "postgresql://ann:secret@[::1", "postgresql://ann:secret@127.0.0.1:1/bank",
         "postgresql://ann:secret%zz@127.0.0.1:1/bank", "postgresql://ann:x@secret@127.0.0.1:1/bank",
         "postgresql://127.0.0.1:secret/x@127.0.0.1:1/bank",
@@ -195,8 +224,8 @@ TEST_CASE("PostgreSQL satisfies the store contract and survives a crash and a fa
   CHECK(load(*backend, {"s", "ann"}).version == 2);
   CHECK(save(*backend, {"s", "ann", 3}) == save_result::ok);
 
-  standby.execute("UPDATE troupe_schema SET version = 1");
-  CHECK(open(standby.uri()));
+  standby.execute("UPDATE troupe_schema SET version = 1; DROP FUNCTION troupe_save");
+  CHECK(save(*value_or_fail(open(standby.uri())), {"s", "ann", 4}) == save_result::ok);
   standby.execute("UPDATE troupe_schema SET version = version + 1");
   CHECK(open(standby.uri()).error().code == code::failed_precondition);
 }

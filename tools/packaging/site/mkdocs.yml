@@ -28,6 +28,7 @@ nav:
       - guides/exactly-once.md
       - guides/durable-messages.md
       - guides/reminders.md
+      - guides/store-in-production.md
       - guides/background-work.md
       - guides/singleton-job.md
       - guides/schema-evolution.md

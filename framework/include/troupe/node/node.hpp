@@ -13,6 +13,7 @@
 //   auto reply = node.client<shop::Cart>().get("ann").wait();
 #pragma once
 
+#include <cstdio>
 #include <functional>
 #include <memory>
 #include <stdexcept>
@@ -56,9 +57,11 @@ class start_error : public std::runtime_error {
 
 /// Opens a state store for `node::host_virtual`. `location` is a SQLite file ("bank.db"), a PostgreSQL URL
 /// ("postgresql://db/bank") or "memory". Link `troupe::sqlite` or `troupe::postgres` to use a database.
-/// Throws `start_error` on failure.
+/// `storage::open` lists the parameters that can follow. If the database is unavailable, this function waits
+/// for up to `startup_timeout` (60 s) and prints the reason to stderr. Throws `start_error` on failure.
 inline std::shared_ptr<storage::store> open_store(std::string_view location) {
-  auto opened = storage::open(location);
+  auto opened = storage::open_when_available(
+      location, [](const std::string& message) { std::fprintf(stderr, "troupe: %s\n", message.c_str()); });
   if (!opened) throw start_error(opened.error());
   return *opened;
 }

@@ -3,20 +3,21 @@
 #pragma once
 
 #include <memory>
-#include <string>
-#include <string_view>
 
 #include "virtual_actors/storage/database.hpp"
+#include "virtual_actors/storage/location.hpp"
 
 namespace troupe::storage {
 
 /// Opens an SQLite database in WAL mode (component troupe::sqlite). The processes of one machine can share
-/// the file but write one at a time, so a process that freezes during a commit delays all saves. `location`
-/// is a path, optionally followed by "?synchronous=full". See `open` for the errors.
-[[gnu::weak]] result<std::unique_ptr<database>> open_sqlite(std::string_view location, if_missing on_missing);
+/// the file but write one at a time, so a process that freezes during a commit delays all saves. The address
+/// is a path. See `open` for the errors.
+[[gnu::weak]] result<std::unique_ptr<database>> open_sqlite(const store_location& location,
+                                                            if_missing on_missing);
 
-/// Connects to PostgreSQL (component troupe::postgres). Each batch is a single statement, so a node that
-/// freezes or is partitioned away holds no locks. See `open` for the errors.
-[[gnu::weak]] result<std::unique_ptr<database>> open_postgres(std::string uri, if_missing on_missing);
+/// Connects to PostgreSQL (component troupe::postgres). Each batch is sent together with its commit, so the
+/// server does not hold locks while it waits for a node's next request. See `open` for the errors.
+[[gnu::weak]] result<std::unique_ptr<database>> open_postgres(const store_location& location,
+                                                              if_missing on_missing);
 
 }  // namespace troupe::storage

@@ -2,9 +2,7 @@
 
 #include <chrono>
 #include <condition_variable>
-#include <deque>
 #include <mutex>
-#include <set>
 #include <thread>
 #include <utility>
 
@@ -12,59 +10,28 @@
 
 #include "os/fork_detector.hpp"
 #include "os/thread.hpp"
+#include "virtual_actors/storage/batch_queue.hpp"
 
 namespace troupe::storage {
 
 namespace {
 
-constexpr std::size_t max_batch_rows = 1024;
-constexpr std::size_t max_batch_bytes = 16u << 20;
 // While a large batch is committing, a small batch of saves waits at most this long for more saves to join
 // it.
 constexpr auto max_batching_delay = std::chrono::milliseconds(1);
+constexpr duration lock_retry_interval = 20ms;
 
-/// A queue of pending loads or saves.
-template <class Request, class Response>
-using request_queue = std::deque<std::pair<Request, callback<Response>>>;
-
-const row& row_of(const row& query) { return query; }
-const row& row_of(const row_update& update) { return update.new_row; }
-
-/// A batch of loads or saves for the database. It takes requests from the front of a queue until it reaches a
-/// size limit, or until the next request is for a row that is already in the batch.
-template <class Request, class Response>
-class batch {
- public:
-  explicit batch(std::deque<std::pair<Request, callback<Response>>>& queue) {
-    std::set<std::pair<std::string, std::string>> keys;
-    std::size_t bytes = 0;
-    for (; !queue.empty() && rows_.size() < max_batch_rows && bytes < max_batch_bytes; queue.pop_front()) {
-      auto& [request, on_done] = queue.front();
-      const auto& next_row = row_of(request);
-      if (!keys.emplace(next_row.key, next_row.service).second) break;
-      bytes += next_row.bytes.size();
-      rows_.push_back(std::move(request));
-      callbacks_.push_back(std::move(on_done));
-    }
-  }
-
-  std::span<const Request> rows() const { return rows_; }
-  void complete(result<std::vector<Response>> responses) const {
-    for (std::size_t i = 0; i < callbacks_.size(); ++i)
-      callbacks_[i](responses ? result<Response>(std::move((*responses)[i]))
-                              : result<Response>(responses.error()));
-  }
-
- private:
-  std::vector<Request> rows_;
-  std::vector<callback<Response>> callbacks_;
-};
+/// Fails each of `waiters`. Whatever the cause, the `store` interface reports `unavailable`.
+template <class Waiters>
+void fail_all(const Waiters& waiters, const std::string& message) {
+  for (const auto& waiter : waiters) waiter.on_done(error{code::unavailable, message});
+}
 
 class batching_store final : public store {
  public:
   /// Connections with an even index are used for saves, and the others for loads and scans.
-  explicit batching_store(std::vector<std::unique_ptr<database>> connections)
-      : connections_(std::move(connections)) {}
+  batching_store(std::vector<std::unique_ptr<database>> connections, duration timeout)
+      : connections_(std::move(connections)), timeout_(timeout) {}
 
   /// Starts a thread for each connection. Fails with `resource_exhausted` if that is not possible.
   result<void> start() {
@@ -99,27 +66,40 @@ class batching_store final : public store {
   }
 
   void load(row query, callback<row> on_done) override {
-    enqueue(loads_, {std::move(query), std::move(on_done)}, read_wakeup_);
+    enqueue_read(loads_, std::move(query), std::move(on_done));
   }
   void save(row_update update, callback<save_result> on_done) override {
     std::unique_lock lock(mutex_);
-    saves_.emplace_back(std::move(update), std::move(on_done));
+    if (saves_.is_full() || locked_saves_.is_full()) {
+      lock.unlock();
+      return on_done(queue_full());
+    }
+    saves_.push(std::move(update), {std::move(on_done), current_time() + timeout_});
     if (saves_.size() > 1 && !has_enough_to_commit()) return;
     lock.unlock();
     write_wakeup_.notify_one();
   }
   void scan(scan_range range, callback<std::vector<row>> on_done) override {
-    enqueue(scans_, {std::move(range), std::move(on_done)}, read_wakeup_);
+    enqueue_read(scans_, std::move(range), std::move(on_done));
   }
 
  private:
-  template <class Queue>
-  void enqueue(Queue& queue, typename Queue::value_type request, std::condition_variable& wakeup) {
-    {
-      const std::lock_guard lock(mutex_);
-      queue.push_back(std::move(request));
+  using save_queue = batch_queue<row_update, save_result>;
+
+  static error queue_full() {
+    return {code::unavailable, "too many requests are waiting for the store; check the database's load"};
+  }
+
+  template <class Request, class Response>
+  void enqueue_read(batch_queue<Request, Response>& queue, Request request, callback<Response> on_done) {
+    std::unique_lock lock(mutex_);
+    if (queue.is_full()) {
+      lock.unlock();
+      return on_done(queue_full());
     }
-    wakeup.notify_one();
+    queue.push(std::move(request), {std::move(on_done), current_time() + timeout_});
+    lock.unlock();
+    read_wakeup_.notify_one();
   }
 
   /// Returns true if enough saves are queued to start another commit: at least half as many as are being
@@ -127,48 +107,107 @@ class batching_store final : public store {
   /// the rest.
   bool has_enough_to_commit() const { return 2 * saves_.size() >= rows_in_flight_; }
 
+  bool has_retry() const { return !locked_saves_.empty() && !is_retrying_; }
+  bool is_retry_due() const { return has_retry() && current_time() >= next_retry_; }
+
   // `write_batch` and `read_batch` each wait for one batch of requests and execute it. They return false once
   // the store is stopping and their queues are empty.
 
   bool write_batch(database& connection) {
     std::unique_lock lock(mutex_);
-    write_wakeup_.wait(lock, [this] { return is_stopping_ || !saves_.empty(); });
-    write_wakeup_.wait_for(lock, max_batching_delay,
-                           [this] { return is_stopping_ || has_enough_to_commit(); });
-    if (saves_.empty()) return !is_stopping_;
-    const batch requests(saves_);
-    rows_in_flight_ += requests.rows().size();
+    while (saves_.empty() && !is_retry_due()) {
+      if (has_retry())
+        write_wakeup_.wait_for(lock, next_retry_ - current_time());
+      else if (is_stopping_)
+        return false;
+      else
+        write_wakeup_.wait(lock);
+    }
+    const bool is_retry = is_retry_due();
+    if (is_retry)
+      is_retrying_ = true;
+    else
+      write_wakeup_.wait_for(lock, max_batching_delay,
+                             [this] { return is_stopping_ || has_enough_to_commit(); });
+    auto batch = (is_retry ? locked_saves_ : saves_).pop_batch(current_time());
+    rows_in_flight_ += batch.requests.size();
+    if (!saves_.empty()) write_wakeup_.notify_one();
     lock.unlock();
-    requests.complete(connection.save(requests.rows()));
+    fail_all(std::exchange(batch.expired, {}), is_retry ? lock_timeout_message_ : queue_timeout_message_);
+    const auto locked = commit(connection, batch);
     lock.lock();
-    rows_in_flight_ -= requests.rows().size();
+    rows_in_flight_ -= batch.requests.size();
+    if (is_retry) is_retrying_ = false;
+    if (is_retry || locked_saves_.empty()) next_retry_ = current_time() + lock_retry_interval;
+    for (const auto i : locked) locked_saves_.push(std::move(batch.requests[i]), std::move(batch.waiters[i]));
     return true;
+  }
+
+  /// Saves a batch and completes its requests, except those whose rows are locked. Returns their indexes.
+  static std::vector<std::size_t> commit(database& connection, save_queue::batch& batch) {
+    std::vector<std::size_t> locked;
+    if (batch.requests.empty()) return locked;
+    const auto outcomes = connection.save(batch.requests);
+    if (!outcomes) {
+      fail_all(std::exchange(batch.waiters, {}), outcomes.error().message);
+      return locked;
+    }
+    for (std::size_t i = 0; i < outcomes->size(); ++i) {
+      const auto outcome = (*outcomes)[i];
+      if (outcome == write_outcome::locked)
+        locked.push_back(i);
+      else  // The callback is destroyed here, because its captures must not be released under the mutex.
+        std::exchange(batch.waiters[i].on_done,
+                      nullptr)(outcome == write_outcome::ok ? save_result::ok : save_result::conflict);
+    }
+    return locked;
   }
 
   bool read_batch(database& connection) {
     std::unique_lock lock(mutex_);
     read_wakeup_.wait(lock, [this] { return is_stopping_ || !loads_.empty() || !scans_.empty(); });
     if (loads_.empty() && scans_.empty()) return false;
-    const batch requests(loads_);
-    const auto scans = std::exchange(scans_, {});
+    const auto loads = loads_.pop_batch(current_time());
+    const auto scans = scans_.pop_batch(current_time(), 1);
     lock.unlock();
-    if (!requests.rows().empty()) requests.complete(connection.load(requests.rows()));
-    for (const auto& [range, on_done] : scans) on_done(connection.scan(range));
+    fail_all(loads.expired, queue_timeout_message_);
+    fail_all(scans.expired, queue_timeout_message_);
+    if (!loads.requests.empty()) {
+      auto rows = connection.load(loads.requests);
+      if (!rows) fail_all(loads.waiters, rows.error().message);
+      for (std::size_t i = 0; rows && i < rows->size(); ++i) loads.waiters[i].on_done(std::move((*rows)[i]));
+    }
+    if (!scans.requests.empty()) {
+      auto page = connection.scan(scans.requests.front());
+      if (page)
+        scans.waiters.front().on_done(std::move(page));
+      else
+        fail_all(scans.waiters, page.error().message);
+    }
     return true;
   }
 
   std::vector<std::unique_ptr<database>> connections_;
+  const duration timeout_;
+  const std::string queue_timeout_message_ = "a request waited more than " + format_duration(timeout_) +
+                                             " for a connection to the store; check the database's load";
+  const std::string lock_timeout_message_ = "another transaction has locked the row or its table for " +
+                                            format_duration(timeout_) + "; find and end that transaction";
   std::vector<std::thread> threads_;
   std::mutex mutex_;  // guards the members below
   std::condition_variable read_wakeup_, write_wakeup_;
-  request_queue<row, row> loads_;
-  request_queue<row_update, save_result> saves_;
-  std::vector<std::pair<scan_range, callback<std::vector<row>>>> scans_;
+  batch_queue<row, row> loads_;
+  batch_queue<scan_range, std::vector<row>> scans_;
+  save_queue saves_, locked_saves_;
+  time_point next_retry_;  // of `locked_saves_`
+  bool is_retrying_ = false;
   std::size_t rows_in_flight_ = 0;
   bool is_stopping_ = false;
 };
 
 }  // namespace
+
+time_point current_time() { return time_point(std::chrono::steady_clock::now().time_since_epoch()); }
 
 result<void> check_schema(std::int64_t version, const std::string& store_name) {
   if (version >= 1 && version <= schema_version) return {};
@@ -179,9 +218,10 @@ result<void> check_schema(std::int64_t version, const std::string& store_name) {
 }
 
 result<std::shared_ptr<store>> with_group_commit(
-    const std::function<result<std::unique_ptr<database>>()>& connect, unsigned connections) {
+    const std::function<result<std::unique_ptr<database>>()>& connect, unsigned connections,
+    duration timeout) {
   std::vector<std::unique_ptr<database>> databases;
-  while (databases.size() < 2 * connections) {
+  while (databases.size() < connections) {
     auto connection = connect();
     if (!connection) return connection.error();
     databases.push_back(std::move(*connection));
@@ -190,7 +230,7 @@ result<std::shared_ptr<store>> with_group_commit(
   const auto destroy = [owner = os::process_mark()](batching_store* instance) {
     if (owner.is_same_process()) delete instance;
   };
-  std::shared_ptr<batching_store> created(new batching_store(std::move(databases)), destroy);
+  std::shared_ptr<batching_store> created(new batching_store(std::move(databases), timeout), destroy);
   if (const auto started = created->start(); !started) return started.error();
   return std::shared_ptr<store>(std::move(created));
 }

@@ -2,7 +2,8 @@
 //
 // Each connection has its own thread, and the saves that arrive while the thread is busy form its next
 // transaction. A lone save therefore starts immediately, while concurrent saves share the cost of one commit.
-// Loads and scans use separate connections, so they never queue behind a commit.
+// Loads and scans use separate connections, so they never queue behind a save. Saves of locked rows are
+// retried in batches of their own, on one connection at a time.
 #pragma once
 
 #include <functional>
@@ -27,8 +28,11 @@ inline std::string first_key(const scan_range& range) {
   return range.after.service == range.service ? range.after.key + '\0' : "";
 }
 
-/// An operation fails if the database does not respond for this long.
-inline constexpr duration database_timeout = 5s;
+/// Reads the monotonic clock. Databases always run in real time.
+time_point current_time();
+
+/// `locked` means that another transaction holds the row. Nothing was written, and the save can be retried.
+enum class write_outcome : std::uint8_t { ok, conflict, locked };
 
 /// A blocking connection to a database, used by one thread. The operations are batch versions of those of
 /// `store`: `load` and `save` return one result per row, in the same order. A connection must remain usable
@@ -39,14 +43,16 @@ class database {
 
   virtual result<std::vector<row>> load(std::span<const row> queries) = 0;
   /// REQUIRES: no two rows have the same service and key.
-  virtual result<std::vector<save_result>> save(std::span<const row_update> updates) = 0;
+  virtual result<std::vector<write_outcome>> save(std::span<const row_update> updates) = 0;
   virtual result<std::vector<row>> scan(const scan_range& range) = 0;
 };
 
 /// Returns a store that batches concurrent saves into one transaction. It calls `connect` to open
-/// `connections` database connections for saves, and as many again for loads and scans. Fails with the error
-/// of `connect`, or with `resource_exhausted` if a thread cannot be started.
+/// `connections` database connections, of which half are for saves and half for loads and scans. A request
+/// fails if it has not started within `timeout`. This function fails with the error of `connect`, or with
+/// `resource_exhausted` if a thread cannot be started.
 result<std::shared_ptr<store>> with_group_commit(
-    const std::function<result<std::unique_ptr<database>>()>& connect, unsigned connections);
+    const std::function<result<std::unique_ptr<database>>()>& connect, unsigned connections,
+    duration timeout);
 
 }  // namespace troupe::storage

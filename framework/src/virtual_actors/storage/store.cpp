@@ -1,3 +1,5 @@
+#include <thread>
+
 #include <troupe/virtual_actors/storage/store.hpp>
 
 #include "virtual_actors/storage/backends.hpp"
@@ -14,25 +16,57 @@ error not_linked(const std::string& database, const std::string& component) {
                                    component + ")"};
 }
 
-}  // namespace
-
-result<std::shared_ptr<store>> open(std::string_view location, if_missing on_missing) {
+result<std::shared_ptr<store>> open_database(store_location location, if_missing on_missing) {
   constexpr std::string_view sqlite_prefix = "sqlite:";
-  if (location == "memory") return make_memory_store();
-  if (location.starts_with("postgresql://") || location.starts_with("postgres://")) {
+  auto& address = location.address;
+  const auto timeout = location.options.request_timeout;
+  if (address == "memory") return make_memory_store();
+  if (address.starts_with("postgresql://") || address.starts_with("postgres://")) {
     if (open_postgres == nullptr) return not_linked("PostgreSQL", "postgres");
-    return with_group_commit([&] { return open_postgres(std::string(location), on_missing); }, 2);
+    return with_group_commit([&] { return open_postgres(location, on_missing); }, location.options.pool_size,
+                             timeout);
   }
-  if (location.starts_with(sqlite_prefix)) location.remove_prefix(sqlite_prefix.size());
+  if (address.starts_with(sqlite_prefix)) address.erase(0, sqlite_prefix.size());
   // A mistyped connection string must not become a file name. The error does not quote it, because it may
   // contain a password.
-  const auto path = location.substr(0, location.find('?'));
-  if (path.empty() || path.find_first_of(":=") != std::string_view::npos)
+  const auto path = address.substr(0, address.find('?'));
+  if (path.empty() || path.find_first_of(":=") != std::string::npos)
     return error{code::invalid_argument,
                  "invalid store location; expected the path of an SQLite file, postgresql://HOST/DATABASE, "
                  "or 'memory'"};
+  if (path != address)
+    return error{code::invalid_argument,
+                 "unknown store parameter; SQLite accepts durability, request_timeout and startup_timeout"};
   if (open_sqlite == nullptr) return not_linked("SQLite", "sqlite");
-  return with_group_commit([&] { return open_sqlite(location, on_missing); }, 1);
+  return with_group_commit([&] { return open_sqlite(location, on_missing); }, 2, timeout);
+}
+
+}  // namespace
+
+result<std::shared_ptr<store>> open(std::string_view location, if_missing on_missing) {
+  const auto parsed = parse_location(location);
+  if (!parsed) return parsed.error();
+  return open_database(*parsed, on_missing);
+}
+
+result<std::shared_ptr<store>> open_when_available(std::string_view location,
+                                                   const std::function<void(const std::string&)>& log) {
+  constexpr duration retry_interval = 250ms, log_interval = 10s;
+  const auto parsed = parse_location(location);
+  if (!parsed) return parsed.error();
+  const auto limit = format_duration(parsed->options.startup_timeout);
+  const auto deadline = current_time() + parsed->options.startup_timeout;
+  for (auto next_log = current_time();; std::this_thread::sleep_for(retry_interval)) {
+    auto opened = open_database(*parsed, if_missing::create);
+    if (opened || opened.error().code != code::unavailable) return opened;
+    const auto now = current_time();
+    if (now >= deadline)
+      return error{code::unavailable, "the store did not become available within " + limit +
+                                          " (startup_timeout): " + opened.error().message};
+    if (now < next_log) continue;
+    next_log = now + log_interval;
+    log("waiting up to " + limit + " for the store: " + opened.error().message);
+  }
 }
 
 }  // namespace troupe::storage

@@ -58,39 +58,56 @@ using callback = std::function<void(result<Value>)>;
 
 /// An asynchronous store. All functions are thread-safe and must not block. Each callback is invoked exactly
 /// once, on any thread, and must not block either. Loads and saves of one row are linearizable. Failures are
-/// reported as `unavailable`.
+/// reported as `unavailable`. Their messages are meant for the log, and may name a host, a file or a table.
 class store {
  public:
   virtual ~store() = default;
 
   /// Loads the row with the service and key of `query`. If the stored version equals `query.version`, the row
-  /// is returned without its `bytes`. A row that does not exist is returned with version 0.
+  /// is returned without its `bytes`. A row that does not exist is returned with version 0. Any version other
+  /// than `query.version` is returned only once it is as durable as an acknowledged save.
   virtual void load(row query, callback<row> on_done) = 0;
   /// Applies `update` if the stored version equals `update.expected_version`. Otherwise the result is
   /// `conflict`. After an error the outcome is unknown: the write may have been committed, or may still be
   /// committed later.
   virtual void save(row_update update, callback<save_result> on_done) = 0;
-  /// Returns one page of rows. A page with fewer than `range.limit` rows is the last one.
+  /// Returns one page of rows. A page with fewer than `range.limit` rows is the last one. Unlike a load,
+  /// a scan may return a commit that a database failover can still undo.
   virtual void scan(scan_range range, callback<std::vector<row>> on_done) = 0;
 };
 
 /// What `open` does if the database file or Troupe's tables do not exist. `create` also upgrades the tables
-/// of an older release in place, after which older releases refuse to open them. Stop their nodes first.
+/// of an older release in place, after which older releases reject them. Stop their nodes first.
 enum class if_missing : bool { fail, create };
 
-/// Opens a store, blocking until it is ready. `location` is one of:
+/// Opens a store. It blocks, but makes only one attempt. `location` is one of:
 ///
 ///   memory                          In memory. The data is lost when the store is destroyed.
-///   bank.db, sqlite:bank.db         SQLite, for the processes of one machine. A power failure may lose the
-///                                   latest saves, unless the path is followed by "?synchronous=full".
+///   bank.db, sqlite:bank.db         SQLite, for the processes of one machine.
 ///   postgresql://ann@one,two/bank   A libpq URI. Of several hosts, the one that accepts writes is used.
 ///
-/// Errors:
+/// Parameters can follow, as in "bank.db?durability=relaxed&request_timeout=2s". These are the defaults:
+///
+///   durability=full       An acknowledged save survives a power failure. `relaxed` does not wait for the
+///   disk. pool_size=4           The number of PostgreSQL connections, from 2 to 64. request_timeout=5s How
+///   long a request may wait in the queue, and then for the database. 10ms to 1h. startup_timeout=60s   How
+///   long `open_when_available` waits. 0s to 24h.
+///
+/// Errors, which never contain the password:
 /// - `invalid_argument` if `location` has none of these forms.
-/// - `unavailable` if the database cannot be opened.
-/// - `not_found` if the file or the tables do not exist and `on_missing` is `fail`.
-/// - `failed_precondition` if the tables belong to a newer release.
+/// - `unavailable` if the database is unreachable, read-only or locked, so that a later attempt may succeed.
+/// - `permission_denied` if PostgreSQL rejects the login.
+/// - `not_found` if the PostgreSQL database or role does not exist, or if the file or the tables do not exist
+///   and `on_missing` is `fail`.
+/// - `failed_precondition` if the tables belong to a newer release, a privilege is missing, the SQLite file
+/// is
+///   unusable, or PostgreSQL runs with fsync=off.
 /// - `unimplemented` if the program does not link troupe::sqlite or troupe::postgres, as required.
 result<std::shared_ptr<store>> open(std::string_view location, if_missing on_missing = if_missing::create);
+
+/// Like `open` with `if_missing::create`, but retries `unavailable` errors until the location's
+/// `startup_timeout` has passed. While it waits, it passes the reason to `log` every 10 seconds.
+result<std::shared_ptr<store>> open_when_available(std::string_view location,
+                                                   const std::function<void(const std::string&)>& log);
 
 }  // namespace troupe::storage

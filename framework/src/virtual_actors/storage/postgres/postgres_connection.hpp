@@ -1,9 +1,11 @@
 // A blocking libpq connection with timeouts and automatic reconnection. If the URI lists several hosts, it
 // connects to the one that currently accepts writes. Values are transferred in PostgreSQL's binary format.
+//
+// Each statement runs in its own transaction, which takes one round trip. Nothing outlives that transaction,
+// so the connection works through a pooler in transaction mode. See decision record 31.
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -12,6 +14,8 @@
 #include <libpq-fe.h>
 
 #include <troupe/base/result.hpp>
+
+#include "virtual_actors/storage/location.hpp"
 
 namespace troupe::storage {
 
@@ -25,6 +29,10 @@ class postgres_table {
   /// 0.
   std::string bytes(int row_index, int column) const;
   std::uint64_t number(int row_index, int column) const;
+
+  ExecStatusType status() const { return PQresultStatus(rows_.get()); }
+  /// Returns a field of the statement's error, such as `PG_DIAG_SQLSTATE`, or an empty string.
+  std::string error_field(int field) const;
 
  private:
   std::unique_ptr<PGresult, void (*)(PGresult*)> rows_;
@@ -47,29 +55,48 @@ class postgres_array {
   std::string bytes_;
 };
 
-/// A connection to PostgreSQL. Every failure is reported as `unavailable`, and the next operation reconnects.
+/// A connection to PostgreSQL. If it breaks, the next operation reconnects. Operations fail with `aborted` if
+/// a lock timeout rolled the transaction back, and with `unavailable` if a later attempt may succeed. Other
+/// codes mean that the configuration is wrong.
 class postgres_connection {
  public:
-  explicit postgres_connection(std::string uri) : uri_(std::move(uri)) {}
+  explicit postgres_connection(store_location location) : location_(std::move(location)) {}
+  postgres_connection(const postgres_connection&) = delete;
 
-  /// Executes one statement, preparing it on first use.
-  /// REQUIRES: `statement` is a string literal, because its address identifies the prepared statement.
-  result<postgres_table> run(const char* statement, const std::vector<std::string>& parameters = {});
-  /// Executes several statements in one transaction.
-  result<void> run_script(const char* statements);
+  /// Executes one statement on a server that accepts writes.
+  result<postgres_table> read(const char* statement, const std::vector<std::string>& parameters = {}) {
+    return run(statement, parameters, false);
+  }
+  /// Like `read`, but also fails if the server would lose the commit in a power failure, unless durability is
+  /// relaxed.
+  result<postgres_table> write(const char* statement, const std::vector<std::string>& parameters = {}) {
+    return run(statement, parameters, location_.options.is_durable);
+  }
 
  private:
+  result<postgres_table> run(const char* statement, const std::vector<std::string>& parameters,
+                             bool needs_fsync);
   result<void> connect();
-  /// Waits for the result of a command. `send_status` is the return value of the PQsend function that sent
-  /// it.
-  result<postgres_table> receive(int send_status);
-  /// Closes the connection and returns `message` as a single-line error.
-  error disconnect_with_error(std::string message);
+  /// Adds a statement to the pipeline. Returns false on failure.
+  bool send(const char* statement, const std::vector<std::string>& parameters = {});
+  /// Ends the pipeline, and waits for the result of each statement in it. Fails only if the connection is
+  /// lost.
+  result<std::vector<postgres_table>> receive();
+  /// Waits until the server has sent or accepted more data. Cancels the transaction if that takes too long.
+  result<void> wait_for_server();
+  /// Returns the error of a finished transaction, if any, and leaves the connection ready for the next one.
+  result<void> check_commit(const std::vector<postgres_table>& results);
+  /// Closes the connection in the middle of a transaction, and returns `message` as an error.
+  error abandon(std::string message);
 
-  std::string uri_;
+  store_location location_;
   std::unique_ptr<PGconn, void (*)(PGconn*)> connection_{nullptr, PQfinish};
-  /// The name of each prepared statement, keyed by the address of its SQL text.
-  std::map<const char*, std::string> prepared_;
+  /// The keys that cancel the transaction of the current connection, and of the last abandoned one.
+  std::shared_ptr<PGcancel> cancel_key_, abandoned_cancel_key_;
+  time_point next_connect_;
+  // These two describe the current transaction.
+  bool has_timed_out_ = false;
+  bool is_unreplicated_ = false;
 };
 
 }  // namespace troupe::storage

@@ -1,4 +1,5 @@
 #include <filesystem>
+#include <optional>
 #include <thread>
 #include <utility>
 
@@ -40,11 +41,12 @@ constexpr const char* sqlite_list_due = R"(
   ORDER BY due, key LIMIT ?6)";
 
 /// The busy handler, which waits for another process's lock. It polls at a short, fixed interval, because
-/// SQLite's default backoff grows to 100 ms and lets other writers starve this one.
-int wait_for_lock(void*, int attempts) {
+/// SQLite's default backoff grows to 100 ms and lets other writers starve this one. `timeout` points to a
+/// `duration`.
+int wait_for_lock(void* timeout, int attempts) {
   constexpr duration poll_interval = 250us;
   std::this_thread::sleep_for(poll_interval);
-  return attempts < database_timeout / poll_interval;
+  return attempts < *static_cast<const duration*>(timeout) / poll_interval;
 }
 
 class sqlite_statement {
@@ -92,15 +94,17 @@ class sqlite_statement {
 
 class sqlite_database final : public database {
  public:
-  result<void> open(const std::string& path, bool syncs_each_commit, if_missing on_missing) {
+  result<void> open(const store_location& location, if_missing on_missing) {
+    const auto& path = location.address;
+    timeout_ = location.options.request_timeout;
     name_ = "the store " + path;
     sqlite3* connection = nullptr;
     const auto opened = sqlite3_open_v2(
         path.c_str(), &connection, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX, nullptr);
     file_.reset(connection);
     if (opened != SQLITE_OK) return roll_back_with_error();
-    sqlite3_busy_handler(connection, wait_for_lock, nullptr);
-    if (!execute(syncs_each_commit ? "PRAGMA synchronous = FULL" : "PRAGMA synchronous = NORMAL"))
+    sqlite3_busy_handler(connection, wait_for_lock, &timeout_);
+    if (!execute(location.options.is_durable ? "PRAGMA synchronous = FULL" : "PRAGMA synchronous = NORMAL"))
       return roll_back_with_error();
     // Without a limit, the write-ahead log never shrinks from its peak size.
     if (!execute("PRAGMA journal_size_limit = 67108864")) return roll_back_with_error();
@@ -109,6 +113,9 @@ class sqlite_database final : public database {
     if (version() == 0)
       return error{code::not_found, name_ + " does not contain Troupe's tables; check the path"};
     if (auto status = check_schema(version(), name_); !status) return status;
+    // A process may have died between writing a commit and syncing it. A checkpoint syncs it before it is
+    // read.
+    if (on_missing == if_missing::create) execute("PRAGMA wal_checkpoint(PASSIVE)");
     if (!load_.prepare(connection, sqlite_load) || !insert_.prepare(connection, sqlite_insert) ||
         !update_.prepare(connection, sqlite_update) || !delete_.prepare(connection, sqlite_delete) ||
         !list_service_.prepare(connection, sqlite_list_service) || !list_.prepare(connection, sqlite_list) ||
@@ -118,6 +125,7 @@ class sqlite_database final : public database {
   }
 
   result<std::vector<row>> load(std::span<const row> queries) override {
+    if (const auto status = check_file(); !status) return status.error();
     std::vector<row> found;
     for (const auto& query : queries) {
       const auto previous_size = found.size();
@@ -127,12 +135,9 @@ class sqlite_database final : public database {
     return found;
   }
 
-  result<std::vector<save_result>> save(std::span<const row_update> updates) override {
-    std::vector<save_result> outcomes;
-    int has_moved = 0;
-    sqlite3_file_control(file_.get(), nullptr, SQLITE_FCNTL_HAS_MOVED, &has_moved);
-    if (has_moved != 0)
-      return error{code::unavailable, name_ + " was deleted or replaced; restart this node to reopen it"};
+  result<std::vector<write_outcome>> save(std::span<const row_update> updates) override {
+    std::vector<write_outcome> outcomes;
+    if (const auto status = check_file(); !status) return status.error();
     if (!execute("BEGIN IMMEDIATE")) return roll_back_with_error();
     for (const auto& update : updates) {
       const auto outcome = apply(update);
@@ -144,6 +149,7 @@ class sqlite_database final : public database {
   }
 
   result<std::vector<row>> scan(const scan_range& range) override {
+    if (const auto status = check_file(); !status) return status.error();
     std::vector<row> page;
     const auto& [due, service, after, limit] = range;
     bool succeeded = false;
@@ -159,13 +165,13 @@ class sqlite_database final : public database {
 
  private:
   /// Applies one update in the open transaction. Returns nothing if SQLite reports an error.
-  std::optional<save_result> apply(const row_update& update) {
+  std::optional<write_outcome> apply(const row_update& update) {
     const auto& [service, key, new_version, shard, due, bytes] = update.new_row;
     const auto expected = update.expected_version;
     std::vector<row> found;
     if (new_version == 0 && expected == 0) {
       if (!load_.run(found, service, key, expected)) return std::nullopt;
-      return found.empty() ? save_result::ok : save_result::conflict;
+      return found.empty() ? write_outcome::ok : write_outcome::conflict;
     }
     bool succeeded = false;
     if (new_version == 0)
@@ -175,16 +181,28 @@ class sqlite_database final : public database {
     else
       succeeded = update_.run(found, service, key, new_version, shard, due, bytes, expected);
     if (!succeeded) return std::nullopt;
-    return sqlite3_changes(file_.get()) == 1 ? save_result::ok : save_result::conflict;
+    return sqlite3_changes(file_.get()) == 1 ? write_outcome::ok : write_outcome::conflict;
+  }
+
+  /// Fails if the path no longer leads to the open file. Its rows would be stale, and new saves would be
+  /// lost.
+  result<void> check_file() {
+    int has_moved = 0;
+    sqlite3_file_control(file_.get(), nullptr, SQLITE_FCNTL_HAS_MOVED, &has_moved);
+    if (has_moved == 0) return {};
+    return error{code::unavailable, name_ + " was deleted or replaced; restart this node to reopen it"};
   }
 
   bool execute(const char* sql) {
     return sqlite3_exec(file_.get(), sql, nullptr, nullptr, nullptr) == SQLITE_OK;
   }
 
-  /// Returns SQLite's last error, and rolls back the open transaction if there is one.
+  /// Returns SQLite's last error, and rolls back the open transaction if there is one. The code is
+  /// `unavailable` only if another process holds a lock.
   error roll_back_with_error() {
-    error last_error{code::unavailable, name_ + ": " + sqlite3_errmsg(file_.get())};
+    const bool is_locked = sqlite3_errcode(file_.get()) == SQLITE_BUSY;
+    error last_error{is_locked ? code::unavailable : code::failed_precondition,
+                     name_ + ": " + sqlite3_errmsg(file_.get())};
     if (file_ && sqlite3_get_autocommit(file_.get()) == 0) execute("ROLLBACK");
     return last_error;
   }
@@ -198,27 +216,25 @@ class sqlite_database final : public database {
     // If several processes switch to WAL mode at once, SQLite returns SQLITE_BUSY without calling the busy
     // handler.
     for (int attempts = 0; !execute("PRAGMA journal_mode = WAL"); ++attempts)
-      if (sqlite3_errcode(file_.get()) != SQLITE_BUSY || wait_for_lock(nullptr, attempts) == 0) return false;
+      if (sqlite3_errcode(file_.get()) != SQLITE_BUSY || wait_for_lock(&timeout_, attempts) == 0)
+        return false;
     return execute(sqlite_tables);
   }
 
   std::string name_;
+  duration timeout_{};
   std::unique_ptr<sqlite3, int (*)(sqlite3*)> file_{nullptr, sqlite3_close};
   sqlite_statement load_, insert_, update_, delete_, list_, list_service_, list_due_;
 };
 
 }  // namespace
 
-result<std::unique_ptr<database>> open_sqlite(std::string_view location, if_missing on_missing) {
-  const std::string path(location.substr(0, location.find('?')));
-  const auto option = location.substr(path.size());
-  if (!option.empty() && option != "?synchronous=full")
-    return error{code::invalid_argument,
-                 "unsupported parameter after the SQLite path; only ?synchronous=full is allowed"};
+result<std::unique_ptr<database>> open_sqlite(const store_location& location, if_missing on_missing) {
+  const auto& path = location.address;
   if (std::error_code ignored; on_missing == if_missing::fail && !std::filesystem::exists(path, ignored))
     return error{code::not_found, "SQLite database " + path + " does not exist"};
   auto backend = std::make_unique<sqlite_database>();
-  if (const auto opened = backend->open(path, !option.empty(), on_missing); !opened) return opened.error();
+  if (const auto opened = backend->open(location, on_missing); !opened) return opened.error();
   return std::unique_ptr<database>(std::move(backend));
 }
 

@@ -1,0 +1,285 @@
+// Tests the PostgreSQL store against real servers during switchovers, outages and other operations.
+#include <thread>
+
+#include <libpq-fe.h>
+#include <signal.h>
+
+#include <troupe/base/time.hpp>
+
+#include "store_calls.hpp"
+
+namespace {
+
+using namespace troupe;
+using namespace troupe::test::store_calls;
+using test::postgres_fixture;
+
+template <class Condition>
+void wait_until(Condition condition) {
+  for (int attempts = 0; !condition(); ++attempts) {
+    if (attempts == 3000) FAIL("the condition did not hold within 30 s");
+    std::this_thread::sleep_for(10ms);
+  }
+}
+
+/// The connection of another program, such as an operator's psql.
+class sql_session {
+ public:
+  explicit sql_session(const std::string& uri) : connection_(PQconnectdb(uri.c_str()), PQfinish) {}
+
+  /// Returns the first field of the last statement's result.
+  std::string query(const std::string& sql) const {
+    const std::unique_ptr<PGresult, void (*)(PGresult*)> table(PQexec(connection_.get(), sql.c_str()),
+                                                               PQclear);
+    REQUIRE(std::string(PQerrorMessage(connection_.get())) == "");
+    return PQntuples(table.get()) > 0 ? PQgetvalue(table.get(), 0, 0) : "";
+  }
+
+  /// Changes a setting of the running server. All of its processes have been signalled when this returns.
+  void configure(const std::string& name, const std::string& value) const {
+    query("ALTER SYSTEM SET " + name + " = '" + value + "'");
+    query("SELECT pg_reload_conf()");
+    wait_until([&] { return query("SHOW " + name) == value; });
+  }
+
+  /// Returns the process IDs of the stores' connections.
+  std::string store_processes() const {
+    return query(
+        "SELECT array_agg(pid ORDER BY pid) FROM pg_stat_activity WHERE application_name = 'troupe'");
+  }
+
+ private:
+  std::unique_ptr<PGconn, void (*)(PGconn*)> connection_;
+};
+
+/// A primary with a synchronous standby.
+struct replicated_pair {
+  replicated_pair() {
+    primary.execute("ALTER SYSTEM SET synchronous_standby_names = '*'");
+    primary.stop();  // A restart applies the setting before any commit, which a reload does not.
+    primary.start();
+    standby.emplace(&primary);
+  }
+  std::string uri() const { return primary.uri() + "," + standby->host(); }
+
+  postgres_fixture primary;
+  std::optional<postgres_fixture> standby;
+};
+
+/// PgBouncer in transaction mode, with one server connection that all clients share.
+class pgbouncer_fixture {
+ public:
+  static constexpr const char* program = "/usr/sbin/pgbouncer";
+
+  explicit pgbouncer_fixture(const postgres_fixture& server) : uri_(server.uri() + "&port=6432") {
+    std::ofstream(server.host() + "/pool.ini")
+        << "[databases]\npostgres = user=troupe host=" << server.host()
+        << "\n[pgbouncer]\npool_mode = transaction\ndefault_pool_size = 1\nauth_type = any\n"
+        << "logfile = pool.log\npidfile = pool.pid\nunix_socket_dir = " << server.host() << "\n";
+    std::filesystem::permissions(server.host() + "/pool.ini", std::filesystem::perms::others_read,
+                                 std::filesystem::perm_options::add);
+    server.run(std::string(program) + " -d pool.ini");
+    wait_until([&] { return static_cast<bool>(std::ifstream(server.host() + "/pool.pid") >> process_); });
+    wait_until([&] { return PQping(uri_.c_str()) == PQPING_OK; });
+  }
+  pgbouncer_fixture(const pgbouncer_fixture&) = delete;
+  ~pgbouncer_fixture() { ::kill(process_, SIGKILL); }
+
+  const std::string& uri() const { return uri_; }
+
+ private:
+  std::string uri_;
+  pid_t process_ = 0;
+};
+
+/// Repeats a save that may exceed a short `request_timeout` on a loaded machine.
+void save_eventually(store& backend, const row& next) {
+  wait_until([&] { return static_cast<bool>(start_save(backend, next).get()); });
+}
+
+}  // namespace
+
+TEST_CASE("every PostgreSQL connection follows a switchover while the old primary keeps running") {
+  if (!has_postgres()) return;
+  const replicated_pair servers;
+  const auto backend = value_or_fail(open(servers.uri()));
+  CHECK(save(*backend, {"s", "ann", 1}) == save_result::ok);
+  sql_session(servers.primary.uri()).configure("default_transaction_read_only", "on");
+  CHECK(fails_with(try_load(*backend, {"s", "ann", 1}), "read-only"));
+  servers.standby->promote();
+  sql_session(servers.standby->uri()).configure("synchronous_standby_names", "");
+  for (std::uint64_t version = 2; version < 20; ++version) {
+    CHECK(save(*backend, {"s", "ann", version}) == save_result::ok);
+    CHECK(load(*backend, {"s", "ann", version - 1}).version == version);
+  }
+}
+
+TEST_CASE("without its synchronous standby, the store acknowledges nothing new and opens no connections") {
+  if (!has_postgres()) return;
+  const replicated_pair servers;
+  const auto patient = value_or_fail(open(servers.uri() + "&application_name=patient"));
+  for (const auto* key : {"ann", "bob", "cy"}) CHECK(save(*patient, {"s", key, 1}) == save_result::ok);
+  std::shared_ptr<store> backend;
+  wait_until([&] {
+    const auto opened = open(servers.uri() + "&request_timeout=200ms&options=-cclient_min_messages%3Derror");
+    return opened && (backend = *opened);
+  });
+  const sql_session operator_session(servers.primary.uri());
+  const auto processes = operator_session.store_processes();
+  servers.standby->stop();
+
+  CHECK(fails_with(start_save(*backend, {"s", "ann", 2}).get(), "synchronous standby"));
+  CHECK(!start_operation(*backend, &store::save, {{"s", "bob", 0}, 1}).get());
+  // Both commits are now visible on the primary, but a failover would undo them.
+  CHECK(operator_session.query("SELECT string_agg(version::text, ' ' ORDER BY key) FROM troupe_rows") ==
+        "2 1");
+  CHECK(fails_with(try_load(*backend, {"s", "ann", 1}), "synchronous standby"));
+  CHECK(!try_load(*backend, {"s", "bob"}));
+  CHECK(!start_operation(*backend, &store::save, {{"s", "bob", 0}, 0}).get());
+  CHECK(load(*patient, {"s", "cy", 1}).version == 1);  // confirming a known version needs no standby
+
+  std::vector<std::future<result<save_result>>> saves;
+  for (int i = 0; i < 100; ++i) saves.push_back(start_save(*backend, {"s", std::to_string(i), 1}));
+  for (auto& pending : saves) CHECK(!pending.get());
+  CHECK(operator_session.store_processes() == processes);
+
+  servers.standby->start();
+  wait_until([&] { return static_cast<bool>(try_load(*backend, {"s", "ann"})); });
+  servers.primary.crash();
+  servers.standby->promote();
+  sql_session(servers.standby->uri()).configure("synchronous_standby_names", "");
+  CHECK(load(*patient, {"s", "ann"}).version == 2);
+}
+
+TEST_CASE("the store works through PgBouncer in transaction mode and leaves nothing in the session") {
+  if (!has_postgres()) return;
+  if (!std::filesystem::exists(pgbouncer_fixture::program)) {
+    MESSAGE("skipped because PgBouncer is not installed; tools/test --all installs it");
+    return;
+  }
+  const postgres_fixture server;
+  server.execute("ALTER ROLE troupe SET synchronous_commit = off");
+  const pgbouncer_fixture pooler(server);
+  const sql_session neighbor(pooler.uri() + "&application_name=neighbor");
+  const std::string settings =
+      "SELECT string_agg(name || '=' || setting, ' ' ORDER BY name) FROM pg_settings WHERE source = "
+      "'session'";
+  const auto settings_before = neighbor.query(settings);  // PgBouncer itself sets some
+  const auto backend = value_or_fail(open(pooler.uri()));
+  for (std::uint64_t version = 1; version <= 10; ++version) {
+    CHECK(save(*backend, {"s", "ann", version}) == save_result::ok);
+    CHECK(load(*backend, {"s", "ann"}).version == version);
+  }
+  // A failed transaction must return the only server connection to the pool.
+  neighbor.query("ALTER TABLE troupe_rows ADD CHECK (version < 11)");
+  CHECK(fails_with(start_save(*backend, {"s", "ann", 11}).get(), "SQLSTATE 23514"));
+  CHECK(neighbor.query(settings) == settings_before);
+  CHECK(neighbor.query("SELECT count(*) FROM pg_prepared_statements") == "0");
+
+  // A commit that waits for a missing standby is cancelled through the pooler.
+  const auto server_process = neighbor.query("SELECT pg_backend_pid()");
+  const auto impatient = value_or_fail(open(pooler.uri() + "&request_timeout=500ms"));
+  sql_session(server.uri()).configure("synchronous_standby_names", "missing");
+  result<save_result> outcome = save_result::ok;
+  for (int i = 0; outcome; ++i) outcome = start_save(*impatient, {"s", std::to_string(i), 1}).get();
+  CHECK(fails_with(outcome, "synchronous standby"));
+  CHECK(neighbor.query("SELECT pg_backend_pid()") == server_process);
+}
+
+TEST_CASE("a locked PostgreSQL row delays only the saves of its own key") {
+  if (!has_postgres()) return;
+  const postgres_fixture server;
+  const auto backend = value_or_fail(open(server.uri() + "&request_timeout=60s&pool_size=2"));
+  const auto impatient = value_or_fail(open(server.uri() + "&request_timeout=300ms"));
+  for (const auto* key : {"locked", "changed"}) CHECK(save(*backend, {"s", key, 1}) == save_result::ok);
+  const sql_session holder(server.uri());
+  holder.query(
+      "BEGIN; SELECT FROM troupe_rows FOR UPDATE; UPDATE troupe_rows SET version = 7 WHERE key = 'changed';"
+      "INSERT INTO troupe_rows VALUES ('s', 'inserted', 1, 0, 0, '')");
+  auto locked = start_save(*backend, {"s", "locked", 2}), changed = start_save(*backend, {"s", "changed", 2});
+  auto inserted = start_save(*backend, {"s", "inserted", 1});
+  for (std::uint64_t version = 1; version <= 5; ++version) {
+    std::vector<std::future<result<save_result>>> others;
+    for (int i = 0; i < 20; ++i) others.push_back(start_save(*backend, {"s", std::to_string(i), version}));
+    for (auto& other : others) CHECK(value_or_fail(other.get()) == save_result::ok);
+  }
+  CHECK(load(*backend, {"s", "locked"}).version == 1);
+  CHECK(fails_with(start_save(*impatient, {"s", "locked", 2}).get(), "has locked the row"));
+  CHECK(locked.wait_for(0s) == std::future_status::timeout);
+  holder.query("COMMIT");
+  CHECK(value_or_fail(locked.get()) == save_result::ok);
+  CHECK(value_or_fail(changed.get()) == save_result::conflict);
+  CHECK(value_or_fail(inserted.get()) == save_result::conflict);
+
+  holder.query("BEGIN; LOCK TABLE troupe_rows");
+  CHECK(fails_with(try_load(*impatient, {"s", "locked"}), "cancelled after 300 ms"));
+  CHECK(fails_with(start_save(*impatient, {"s", "locked", 3}).get(), "has locked the row or its table"));
+  holder.query("COMMIT");
+  save_eventually(*impatient, {"s", "locked", 3});
+}
+
+TEST_CASE("a node waits for PostgreSQL at startup, unless waiting cannot help") {
+  if (!has_postgres()) return;
+  const postgres_fixture server;
+  std::vector<std::string> messages;
+  const auto record = [&](const std::string& message) { messages.push_back(message); };
+  CHECK(open_when_available(server.uri() + "&user=stranger", record).error().code == code::not_found);
+  server.execute("CREATE ROLE guest LOGIN; REVOKE CREATE ON SCHEMA public FROM PUBLIC");
+  CHECK(fails_with(open_when_available(server.uri() + "&user=guest", record), "permission denied",
+                   code::failed_precondition));
+  CHECK(messages.empty());
+  server.stop();
+  CHECK(fails_with(open(server.uri()), "cannot connect"));
+  CHECK(fails_with(open_when_available(server.uri() + "&startup_timeout=100ms", record), "within 100 ms"));
+  const auto backend = value_or_fail(open_when_available(server.uri(), [&](const std::string& message) {
+    if (message.starts_with("waiting up to ") &&
+        !std::filesystem::exists(server.host() + "/data/postmaster.pid"))
+      server.start();
+  }));
+  CHECK(save(*backend, {"s", "ann", 1}) == save_result::ok);
+}
+
+TEST_CASE("PostgreSQL commits are durable whatever the server's defaults, unless durability is relaxed") {
+  if (!has_postgres()) return;
+  const postgres_fixture server;
+  CHECK(open(server.uri()));
+  const sql_session operator_session(server.uri());
+  // The trigger runs during the commit, and records the setting that applies to it.
+  operator_session.query(
+      "CREATE TABLE seen AS SELECT ''::text AS setting;"
+      "CREATE FUNCTION record_setting() RETURNS trigger LANGUAGE plpgsql AS"
+      "  $$ BEGIN UPDATE seen SET setting = current_setting('synchronous_commit'); RETURN NULL; END $$;"
+      "CREATE CONSTRAINT TRIGGER recorder AFTER INSERT ON troupe_rows INITIALLY DEFERRED"
+      "  FOR EACH ROW EXECUTE FUNCTION record_setting()");
+  const auto commit_setting = [&](const std::string& server_default) {
+    const auto backend =
+        value_or_fail(open(server.uri() + "&options=-csynchronous_commit%3D" + server_default));
+    CHECK(save(*backend, {"s", server_default, 1}) == save_result::ok);
+    return operator_session.query("SELECT setting FROM seen");
+  };
+  CHECK(commit_setting("off") == "on");
+  CHECK(commit_setting("remote_apply") == "remote_apply");
+  CHECK(commit_setting("on&durability=relaxed") == "off");
+
+  const auto backend = value_or_fail(open(server.uri()));
+  operator_session.configure("fsync", "off");
+  CHECK(fails_with(open(server.uri()), "fsync=off", code::failed_precondition));
+  CHECK(fails_with(start_save(*backend, {"s", "ann", 1}).get(), "fsync=off"));
+  CHECK(save(*value_or_fail(open(server.uri() + "&durability=relaxed")), {"s", "bob", 1}) == save_result::ok);
+}
+
+TEST_CASE("a request to a frozen PostgreSQL process fails, and the store reconnects") {
+  if (!has_postgres()) return;
+  const postgres_fixture server;
+  CHECK(open(server.uri() + "&application_name=setup"));
+  const auto backend = value_or_fail(open(server.uri() + "&request_timeout=300ms&pool_size=2"));
+  const auto writer = std::stoi(
+      sql_session(server.uri())
+          .query(
+              "SELECT pid FROM pg_stat_activity WHERE application_name = 'troupe' ORDER BY backend_start"));
+  ::kill(writer, SIGSTOP);
+  const auto outcome = start_save(*backend, {"s", "ann", 1}).get();
+  ::kill(writer, SIGCONT);
+  CHECK(fails_with(outcome, "has not responded"));
+  save_eventually(*backend, {"s", "bob", 1});
+}
