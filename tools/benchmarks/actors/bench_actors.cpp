@@ -137,7 +137,7 @@ void measure_activation() {
               measure_activation_overhead(testbed.cells));
 }
 
-/// Measures a baseline for the PostgreSQL store by running the store's upsert statement through pgbench.
+/// Measures a baseline for the PostgreSQL store by running a prepared, conditional upsert through pgbench.
 /// Returns rows per second. 64 rows are in flight, divided evenly among `connections`.
 double run_pgbench(const test::postgres_fixture& server, int connections, int round) {
   const auto rows = 64 / connections;
@@ -171,7 +171,7 @@ double measure_store_saves(const test::postgres_fixture& server, int round) {
       target.save(std::move(update), std::move(on_saved));
     }
   };
-  const auto store = open_store(server.uri());
+  const auto store = open_store(server.uri() + "&" + durability);
   const auto save_all = [&](std::uint64_t version) {
     return measure_rate(10'000, 64, [&](auto i) {
       return pending_save{*store,
@@ -278,6 +278,7 @@ int main(int argc, char** argv) {
   parser.add_option("PART", selected, "benchmarks to run (default: all)")->check(CLI::IsMember(benchmarks));
   CLI11_PARSE(parser, argc, argv);
   std::puts("Transport: Unix sockets, between nodes and from both Troupe and pgbench to PostgreSQL");
+  std::printf("Stores: %s\n", durability.c_str());
   try {
     for (const auto& name : selected) benchmarks.at(name)(), std::fflush(stdout);
   } catch (const std::exception& exception) {

@@ -235,6 +235,7 @@ int main(int argc, char** argv) {
   parser.add_option("--seed", seed, "random seed for the sequence of faults")->capture_default_str();
   parser.add_flag("--postgres", on_postgres, "store state in PostgreSQL instead of SQLite");
   CLI11_PARSE(parser, argc, argv);
+  std::printf("Store: %s, %s\n", on_postgres ? "PostgreSQL" : "SQLite", durability.c_str());
   try {
     const auto network = value_or_throw(load_balancing::network_namespace::enter());
     fixture testbed(skewed_nodes(), on_postgres ? store_kind::postgres : store_kind::sqlite);

@@ -24,6 +24,9 @@ Value value_or_throw(result<Value> outcome) {
 
 enum class store_kind : bool { sqlite, postgres };
 
+/// The durability setting of all stores in the benchmarks, which print it with their results.
+inline const std::string durability = "durability=full";
+
 /// A temporary directory that is removed, with its contents, on destruction.
 struct temp_directory {
   const std::filesystem::path path =
@@ -46,7 +49,8 @@ struct fixture {
       group.program = std::filesystem::read_symlink("/proc/self/exe").parent_path() / group.program;
       group.arguments.insert(
           group.arguments.end(),
-          {"--store", postgres ? postgres->uri() : (directory.path / "store.db").string()});
+          {"--store", postgres ? postgres->uri() + "&" + durability
+                               : (directory.path / "store.db").string() + "?" + durability});
     }
     cluster.emplace(
         value_or_throw(local::start_ready({"actors", std::move(groups)}, directory.path / "cluster")));
