@@ -113,6 +113,8 @@ struct Directory {
   replicas @0 :List(Replica);
   shards @1 :List(ShardAssignment);
   cluster @2 :Text;
+  lastRollback @3 :UInt64;
+  # Increases each time that a replica finds that the store has lost data. All replicas then drop their actors.
 
   struct Replica {
     node @0 :UInt64;
@@ -124,6 +126,8 @@ struct Directory {
     # 0 if the replica is leaving.
     lease @5 :UInt32;
     # How long the replica may serve its shards after it has read the directory.
+    heartbeatSlot @6 :UInt32;
+    # The key of the replica's row under the name "SERVICE/heartbeat". Only the version of that row has a meaning.
   }
 
   struct ShardAssignment {

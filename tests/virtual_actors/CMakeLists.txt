@@ -7,6 +7,7 @@ troupe_add_test(virtual_actors
     message_outbox_test.cpp
     reminder_test.cpp
     schedule_test.cpp
+    store_monitor_test.cpp
     world_fixture.cpp
   LINKS troupe_static_sqlite troupe_static_postgres
   OPTIMIZED SECONDS 240)

@@ -65,8 +65,8 @@ TEST_CASE("a turn is abandoned after a failed save even if the handler catches t
     } catch (...) {
     }
   };
-  CHECK(world.run(ignore_save_failure) == "test.Cell '1': the store is out of reach");
-  CHECK(world.run(increment) == "test.Cell '1' cannot be activated: the store is out of reach");
+  CHECK(world.run(ignore_save_failure) == "test.Cell '1': the actor store is unavailable");
+  CHECK(world.run(increment, 1, world.machines.data()).ends_with(": the actor store is unavailable"));
 }
 
 TEST_CASE("a second concurrent commit is rejected") {
@@ -82,15 +82,17 @@ TEST_CASE("a second concurrent commit is rejected") {
   CHECK(world.run(commit_twice).ends_with("co_await the commit"));
 }
 
-TEST_CASE("an owner that cannot reach the store serves reads with fencing but not with leases") {
+TEST_CASE("an owner that cannot reach the store serves no calls and reports the cause") {
   for (const auto mode : {consistency::fence, consistency::lease}) {
     manager_fixture world({.consistency = mode});
     world.value();
     world.machines[0].store_failure_rate = 1;
     world.advance(2s);
-    CHECK(
-        world.run([](auto&) { return do_nothing(); }, 1, world.machines.data()) ==
-        (mode == consistency::lease ? "cannot confirm ownership of the key: the store is out of reach" : ""));
+    CHECK(world.run([](auto&) { return do_nothing(); }, 1, world.machines.data()) ==
+          "cannot confirm ownership of the key: the actor store is unavailable");
+    const auto& stats = world.machines[0].stats;
+    CHECK(stats.health_problem.ends_with("the store is out of reach"));
+    CHECK((stats.store.load.errors > 0 && stats.store.save.latency.sum_seconds > 0));
   }
 }
 
@@ -100,10 +102,10 @@ TEST_CASE("leases are renewed while the eviction of a dead replica hangs in the 
   auto& dying = world.machines[&world.owner() == &world.machines[0] ? 1 : 0];
   world.kill(dying);
   for (auto& machine : world.machines) {
-    machine.saves_hang_until = world.now + 10s;
+    machine.saves_hang_until = world.now + 1700ms;
     world_fixture::set_member_state(machine, dying, sharding::member_state::dead);
   }
-  for (int i = 0; i < 12; ++i, world.advance(1s)) CHECK(world.value() == 0);
+  for (int i = 0; i < 40; ++i, world.advance(100ms)) CHECK(world.value() == 0);
   for (std::uint32_t key = 0; key < world_fixture::total_shards; ++key)
     CHECK(world.owners_of(key).size() == 1);
 }

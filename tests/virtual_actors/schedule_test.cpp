@@ -66,6 +66,8 @@ class random_schedule {
       if (const auto violation = find_violation(histories_[key]); !violation.empty())
         return "key " + std::to_string(key) + ": " + violation;
     }
+    for (const auto& line : world_.logged_errors)
+      if (line.find("has lost data") != std::string::npos) return "a false alarm: " + line;
     return failure_;
   }
 

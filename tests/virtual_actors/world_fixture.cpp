@@ -104,6 +104,8 @@ void world_fixture::start(machine& host) {
   };
   host_context.fetch_membership = [&host](const auto& on_view) { on_view(host.view); };
   host_context.log_error = [this](const std::string& message) { logged_errors.push_back(message); };
+  host_context.log_incident = host_context.log_error;
+  host_context.set_unready_reason = [](const std::string&) {};
   host_context.make_context = [this](background_state& state) {
     return std::make_unique<context>(state, no_channel_, hook_host_);
   };

@@ -357,6 +357,16 @@ void node_impl::collect_counters(event_counts& counts) const {
                         std::max<std::int64_t>(certificate_watch_->seconds_left(), 0));
 }
 
+void node_impl::set_store_problem(const std::string& service, const std::string& reason) {
+  const auto previous = health.get(service).status.state;
+  health.set_store_problem(service, reason);
+  const auto status = health.get(service).status;
+  if (status.state == previous) return;
+  shared->log->log(status.state == ready_state::not_ready ? spdlog::level::warn : spdlog::level::info,
+                   "service {} is {}", service, status.describe());
+  publish_services();
+}
+
 void node_impl::publish_services() {
   const std::lock_guard lock(publish_mutex_);
   gossip().publish(advertised_services());

@@ -39,6 +39,8 @@ class node_impl final : public managed_node {
   result<void> host(const interface_descriptor& interface, const service_config& base_config,
                     std::function<std::unique_ptr<service>()> factory, internal::overridden_hooks hooks = {});
   void mark_ready();
+  /// Makes a virtual actor service not ready for `reason`, or ready if `reason` is empty. Thread-safe.
+  void set_store_problem(const std::string& service, const std::string& reason);
   /// Implements `node::system`.
   caf::actor_system& share_system();
   enum class stop_mode : bool { graceful, abrupt };

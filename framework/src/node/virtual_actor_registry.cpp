@@ -55,8 +55,13 @@ sharding::membership_snapshot make_snapshot(const std::string& service,
   for (const auto& source : report.members) {
     auto& member =
         snapshot.members[source.id.node] = {source.id.epoch, source.name, to_member_state(source.state)};
-    for (const auto& entry : source.registration.services)
-      if (entry.name == service && source.mode == membership::mode::ready) member.weight = entry.weight;
+    member.hosts_service = false;
+    for (const auto& entry : source.registration.services) {
+      if (entry.name != service) continue;
+      member.hosts_service = true;
+      member.readiness = entry.readiness;
+      if (source.mode == membership::mode::ready) member.weight = entry.weight;
+    }
   }
   return snapshot;
 }
@@ -80,7 +85,11 @@ virtual_actors::runtime_context make_runtime_context(node_impl& node, const std:
                   on_snapshot(make_snapshot(service, report));
                 });
               },
-          .log_error = runtime::rate_limited_logger(node.shared->log, service)};
+          .log_error = runtime::rate_limited_logger(node.shared->log, service),
+          .log_incident = [log = node.shared->log,
+                           service](const std::string& message) { log->error("{}: {}", service, message); },
+          .set_unready_reason =
+              [&node, service](const std::string& reason) { node.set_store_problem(service, reason); }};
 }
 
 }  // namespace

@@ -76,7 +76,7 @@ constexpr std::array hosting_option_table = {
     option_of<&service_config::actors, &actor_options::minority>(
         "actors.minority", one_of(minority_choices),
         "Whether a node rejects or serves calls to virtual actors while it can reach fewer than half of the "
-        "members it knew."),
+        "service's replicas that it knew."),
     option_of<&service_config::actors, &actor_options::lease>(
         "actors.lease", between(500ms, 1min),
         "How long a replica may keep serving its virtual actors without confirmation from the store. Raising "

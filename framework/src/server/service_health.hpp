@@ -31,31 +31,54 @@ struct service_health {
   friend bool operator==(const service_health&, const service_health&) = default;
 };
 
-/// The latest health that the supervisor has reported for each service. Thread-safe.
+/// The latest health that the supervisor has reported for each service, combined with the health of its
+/// actor store. Thread-safe.
 class service_health_table {
  public:
   void set(const std::string& service, service_health health) {
     const std::lock_guard lock(mutex_);
     services_[service] = std::move(health);
   }
+  /// Sets why a virtual actor service cannot use its store, or clears that if `reason` is empty. The service
+  /// is `starting` until the reason is first cleared. Unlike the supervisor's reports, this does not make the
+  /// node reject requests, because the service itself responds with the cause and the owner.
+  void set_store_problem(const std::string& service, std::string reason) {
+    const std::lock_guard lock(mutex_);
+    services_.try_emplace(service);
+    auto& status =
+        store_statuses_.try_emplace(service, readiness_status{ready_state::starting}).first->second;
+    if (reason.empty())
+      status.state = ready_state::ready;
+    else if (status.state == ready_state::ready)
+      status.state = ready_state::not_ready;
+    status.reason = std::move(reason);
+  }
   /// A service without a report is healthy.
   service_health get(std::string_view service) const {
     const std::lock_guard lock(mutex_);
     const auto found = services_.find(service);
-    return found != services_.end() ? found->second : service_health();
+    return found != services_.end() ? with_store_status(found->first, found->second) : service_health();
   }
   /// Fails with `unavailable` and names the service if one is still starting.
   result<void> check_started() const {
     const std::lock_guard lock(mutex_);
-    for (const auto& [name, health] : services_)
-      if (health.status.state == ready_state::starting)
+    for (const auto& [name, reported] : services_)
+      if (const auto health = with_store_status(name, reported); health.status.state == ready_state::starting)
         return error{code::unavailable, "service " + name + " is " + health.status.describe()};
     return {};
   }
 
  private:
+  service_health with_store_status(const std::string& service, service_health health) const {
+    const auto found = store_statuses_.find(service);
+    if (found != store_statuses_.end() && health.status.state == ready_state::ready)
+      health.status = found->second;
+    return health;
+  }
+
   mutable std::mutex mutex_;
   std::map<std::string, service_health, std::less<>> services_;
+  std::map<std::string, readiness_status> store_statuses_;
 };
 
 }  // namespace troupe::server

@@ -106,10 +106,12 @@ task<result<void>> activation::load() {
     if (!stored_row) co_return stored_row.error();
     auto parsed = stored_row->version != 0 ? actor_record::parse(stored_row->bytes) : actor_record();
     if (!parsed) co_return parsed.error();
-    if (runtime_.options.consistency != consistency::none && parsed->term > term_)
+    if (runtime_.options.consistency != consistency::none && parsed->term > term_) {
+      runtime_.report_newer_term(shard_, parsed->term);
       co_return error{
           code::unavailable,
           "this node no longer owns the actor: a newer owner has already saved the actor's state"};
+    }
     if (auto type_check = parsed->check_type(*runtime_.actors.state); !type_check) co_return type_check;
     set_record(std::move(*parsed));
     version_ = stored_row->version;
@@ -256,7 +258,6 @@ task<> activation::save_row(storage::row new_row) {
   is_saving_ = false;
   if (!outcome || *outcome == storage::save_result::conflict) {
     ++(outcome ? counters_.save_conflicts : counters_.failed_saves);
-    if (!outcome) runtime_.log_error(outcome.error().message);
     end(outcome ? "save conflict: another owner saved the actor's state first" : outcome.error().message);
     throw framework_error(code::unavailable, *end_reason_);
   }

@@ -27,9 +27,8 @@ activation_manager::activation_manager(runtime_context actor_context,
       on_totals_(std::move(on_totals)),
       table_(runtime_, counters_),
       coordinator_(runtime_,
-                   [this](const std::vector<sharding::shard>& lost) {
-                     for (const auto shard : lost)
-                       handoffs_.drop_all(shard, "its shard was reassigned to another owner");
+                   [this](const std::vector<sharding::shard>& lost, const char* reason) {
+                     for (const auto shard : lost) handoffs_.drop_all(shard, reason);
                      schedule_tick_by(runtime_.now());
                    }),
       handoffs_(runtime_, counters_, table_, coordinator_,
@@ -202,7 +201,7 @@ void activation_manager::tick() {
   collect_idle(now);
   reminders_.tick(now);
   activate_resident(now);
-  counters_.health_problem = coordinator_.health_problem(now);
+  coordinator_.update_totals(counters_, now);
   if (on_totals_) on_totals_(counters_);
   if (on_left_ && coordinator_.has_left()) std::exchange(on_left_, nullptr)();
   const bool is_busy =

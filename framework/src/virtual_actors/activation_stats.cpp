@@ -92,7 +92,9 @@ task<result<actor_location>> locate(activation_manager& manager, const interface
   co_await manager.admit(shard);
   storage::row query{manager.runtime().service, key};
   const auto stored_row = co_await manager.runtime().load(query);
-  if (!stored_row) co_return stored_row.error();
+  if (!stored_row)
+    co_return error{code::unavailable,
+                    stored_row.error().message + ": " + manager.runtime().last_store_error};
   auto parsed_record = stored_row->version != 0 ? actor_record::parse(stored_row->bytes) : actor_record();
   if (!parsed_record) co_return parsed_record.error();
   const auto& assignment = manager.leases().current_directory().shards[shard];

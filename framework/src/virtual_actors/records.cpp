@@ -22,6 +22,7 @@ std::string serialize_directory(const sharding::directory& shard_directory) {
   capnp::MallocMessageBuilder message;
   auto root = message.initRoot<stored::Directory>();
   wire::fill(root.initCluster(wire::size_of(shard_directory.cluster)), shard_directory.cluster);
+  root.setLastRollback(shard_directory.last_rollback);
   auto replicas = root.initReplicas(static_cast<capnp::uint>(shard_directory.replicas.size()));
   for (capnp::uint i = 0; i < replicas.size(); ++i) {
     const auto& source = shard_directory.replicas[i];
@@ -32,6 +33,7 @@ std::string serialize_directory(const sharding::directory& shard_directory) {
     wire::fill(entry.initName(wire::size_of(source.name)), source.name);
     entry.setWeight(source.weight);
     entry.setLease(ceil_micros(source.lease));
+    entry.setHeartbeatSlot(source.heartbeat_slot);
   }
   auto shards = root.initShards(static_cast<capnp::uint>(shard_directory.shards.size()));
   for (capnp::uint i = 0; i < shards.size(); ++i) {
@@ -52,12 +54,14 @@ result<sharding::directory> parse_directory(std::string_view bytes, std::uint32_
   const auto status = read_stored_row<stored::Directory>(bytes, [&](auto root) {
     if (root.getShards().size() != shards || root.getReplicas().size() > max_replicas) return;
     parsed.cluster = wire::text_of(root.getCluster());
+    parsed.last_rollback = root.getLastRollback();
     for (const auto entry : root.getReplicas())
       parsed.replicas.push_back({{{entry.getNode()}, {entry.getEpoch()}},
                                  entry.getGeneration(),
                                  wire::text_of(entry.getName()),
                                  entry.getWeight(),
-                                 microseconds(entry.getLease())});
+                                 microseconds(entry.getLease()),
+                                 entry.getHeartbeatSlot()});
     for (const auto entry : root.getShards())
       parsed.shards.push_back({{entry.getOwner()},
                                {entry.getPreviousOwner()},

@@ -10,6 +10,12 @@
 
 namespace troupe::virtual_actors {
 
+/// Returns true if `row_service` names rows that Troupe keeps for itself, such as shard directories and
+/// heartbeats, rather than the rows of actors. The name of a service cannot contain '/'.
+inline bool is_internal_service(std::string_view row_service) {
+  return row_service.find('/') != std::string_view::npos;
+}
+
 /// A service's shard directory is stored in a row whose `service` is the service's name plus this suffix.
 inline constexpr std::string_view directory_suffix = "/directory";
 std::string serialize_directory(const sharding::directory& shard_directory);

@@ -3,8 +3,6 @@
 #include <utility>
 #include <vector>
 
-#include "api/callback_awaiter.hpp"
-
 namespace troupe::virtual_actors {
 
 namespace {
@@ -35,9 +33,8 @@ task<> reminder_service::scan() {
   for (sharding::shard shard = 0; shard < runtime_.shards; ++shard)
     query.due->shards += coordinator_.serves(shard, now) ? '1' : '0';
   for (;;) {
-    const auto page = co_await await_callback<result<std::vector<storage::row>>>(
-        [this, &query](auto on_page) { runtime_.store->scan(query, std::move(on_page)); });
-    if (!page) co_return runtime_.log_error(page.error().message);
+    const auto page = co_await runtime_.scan(query);
+    if (!page) co_return;
     for (const auto& row : *page)
       if (row.shard < runtime_.shards) on_due_(row);
     if (page->size() < query.limit) co_return;

@@ -6,16 +6,23 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include <troupe/virtual_actor.hpp>
 #include <troupe/virtual_actors/sharding/options.hpp>
 #include <troupe/virtual_actors/storage/store.hpp>
 
 #include "api/callback_awaiter.hpp"
+#include "virtual_actors/actor_totals.hpp"
+#include "virtual_actors/sharding/directory.hpp"
 #include "virtual_actors/sharding/membership_snapshot.hpp"
 #include "virtual_actors/sharding/shard_placement.hpp"
 
 namespace troupe::virtual_actors {
+
+/// The message that callers get for any failure of the store. The store's own message may contain its
+/// address.
+inline constexpr const char* store_unavailable_message = "the actor store is unavailable";
 
 struct runtime_context {
   std::string service;
@@ -45,31 +52,30 @@ struct runtime_context {
   std::function<std::uint64_t()> reminder_time;
   /// Called if an actor's `next_alarm` has changed outside a turn.
   std::function<void(activation&)> on_alarm_changed;
+  /// Logs an error without rate limiting. Use it for rare events that an operator must not miss.
+  std::function<void(const std::string&)> log_incident;
+  /// Sets the readiness of the service on this node. `reason` is empty if the service is ready.
+  std::function<void(const std::string& reason)> set_unready_reason;
 
-  // Awaitable versions of the store's operations. They move from their argument when they are awaited.
-  auto load(storage::row& query) const {
-    return await_callback<result<storage::row>>(
-        [&](auto on_done) { store->load(std::move(query), std::move(on_done)); });
-  }
-  auto save(storage::row_update& update) const {
-    return await_callback<result<storage::save_result>>(
-        [&](auto on_done) { store->save(std::move(update), std::move(on_done)); });
-  }
-};
+  // The `shard_coordinator` sets the next three functions.
 
-/// The statistics of one service's virtual actors on one node.
-struct actor_totals {
-  // Gauges: the active actors, their memory in bytes, and the shards that this replica owns.
-  std::uint64_t live = 0, bytes = 0, shards = 0;
-  /// A problem with shard ownership that needs an operator's attention if it persists, or empty if there is
-  /// none. See `shard_coordinator::health_problem`.
-  std::string health_problem;
-  // Counts since the service started.
-  std::uint64_t activations = 0, saves = 0, save_conflicts = 0, failed_saves = 0, reminders = 0;
-  std::uint64_t dead_letters = 0, duplicate_calls = 0, messages_sent = 0;
-  std::uint64_t handoffs = 0;  // actors unloaded because they moved to another replica
-  /// Calls returned unexecuted because this replica did not serve the actor's shard.
-  std::uint64_t redirected = 0;
+  /// Called after a store operation has failed.
+  std::function<void()> on_store_error;
+  /// Reports that an actor's row has a higher term than the one under which this replica owns the shard.
+  std::function<void(sharding::shard, sharding::term)> report_newer_term;
+  /// Reports proof that the store has lost committed data. Logs `detail`, and makes all replicas drop their
+  /// actors. This replica's actors have ended when the function returns.
+  std::function<void(const std::string& detail)> report_rollback;
+
+  // The store's operations. They move from their argument when they are awaited, and record metrics. A
+  // failure is logged, and is then returned with the message `store_unavailable_message`, which is safe for
+  // callers.
+  task<result<storage::row>> load(storage::row& query) const;
+  task<result<storage::save_result>> save(storage::row_update& update) const;
+  task<result<std::vector<storage::row>>> scan(const storage::scan_range& range) const;
+
+  mutable store_totals store_metrics;
+  mutable std::string last_store_error;  // the store's own message, which only operators may see
 };
 
 }  // namespace troupe::virtual_actors

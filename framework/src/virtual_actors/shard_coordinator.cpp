@@ -1,6 +1,7 @@
 #include "virtual_actors/shard_coordinator.hpp"
 
 #include <algorithm>
+#include <numeric>
 #include <utility>
 
 #include "virtual_actors/records.hpp"
@@ -9,13 +10,21 @@ namespace troupe::virtual_actors {
 
 using sharding::shard_status;
 
-shard_coordinator::shard_coordinator(const runtime_context& runtime,
-                                     std::function<void(const std::vector<sharding::shard>&)> on_change)
+shard_coordinator::shard_coordinator(runtime_context& runtime, change_listener on_change)
     : runtime_(runtime),
       on_change_(std::move(on_change)),
-      leases_(runtime.self, runtime.wall_micros(), runtime.options, runtime.shards) {}
+      leases_(runtime.self, runtime.wall_micros(), runtime.options, runtime.shards),
+      monitor_(runtime, leases_, [this] { refresh_directory(); }) {
+  runtime.on_store_error = [this] { monitor_.request_heartbeat(); };
+  runtime.report_newer_term = [this](sharding::shard shard, sharding::term saved_term) {
+    leases_.observe_term(shard, saved_term);
+    refresh_directory_soon();
+  };
+  runtime.report_rollback = [this](const std::string& detail) { handle_rollback(detail); };
+}
 
 void shard_coordinator::tick(time_point now) {
+  monitor_.publish(now);
   waiters_.wake_all();
   if (needs_refresh_) refresh_directory();
   if (now < next_poll_ || !polling_.done()) return;
@@ -40,6 +49,36 @@ void shard_coordinator::log_persistent_problem(time_point now) {
   runtime_.log_error("this node may be unable to serve its actors: " + problem);
 }
 
+std::string shard_coordinator::store_problem(time_point now) const {
+  auto problem = monitor_.problem(now);
+  return problem.empty() ? write_error_ : problem;
+}
+
+void shard_coordinator::update_totals(actor_totals& totals, time_point now) const {
+  totals.store = runtime_.store_metrics;
+  totals.store_ready = monitor_.is_ready();
+  totals.store_rollbacks = rollbacks_;
+  totals.store_foreign_writes = monitor_.foreign_writes();
+  totals.health_problem = store_problem(now);
+  if (totals.health_problem.empty())
+    totals.health_problem = leases_.health_problem(now);
+  else if (totals.health_problem == store_unavailable_message && !runtime_.last_store_error.empty())
+    totals.health_problem += "; its last error was: " + runtime_.last_store_error;
+}
+
+void shard_coordinator::handle_rollback(const std::string& detail) {
+  if (leases_.record_rollback(runtime_.now())) {
+    ++rollbacks_;
+    runtime_.log_incident("the actor store has lost data, probably in a restore or a failover (" + detail +
+                          "); dropping all actors, which will be loaded again from the store's older state");
+  }
+  monitor_.forget_heartbeat();
+  std::vector<sharding::shard> all_shards(runtime_.shards);
+  std::iota(all_shards.begin(), all_shards.end(), 0u);
+  on_change_(all_shards, "the actor store has lost data");
+  refresh_directory_soon();
+}
+
 // --- The directory -------------------------------------------------------------------------------------
 
 void shard_coordinator::refresh_directory() {
@@ -52,8 +91,12 @@ void shard_coordinator::refresh_directory() {
 task<> shard_coordinator::refresh_while_needed() {
   while (std::exchange(needs_refresh_, false)) {
     const auto status = co_await read_directory();
-    store_error_ = status ? write_error_ : status.error().message;
-    if (!status) runtime_.log_error(store_error_);
+    if (status)
+      monitor_.start_due_work(runtime_.now());
+    else
+      monitor_.record_failure(status.error().message);
+    // `runtime_context` has already logged the failures of the store itself.
+    if (!status && status.error().code != code::unavailable) runtime_.log_error(status.error().message);
     // Do not await the write. Reading the shard directory renews this replica's lease on its shards, so the
     // reads must continue even if a write hangs.
     if (status && writing_.done()) (writing_ = write_directory()).start();
@@ -63,6 +106,11 @@ task<> shard_coordinator::refresh_while_needed() {
 
 storage::row shard_coordinator::directory_row() const {
   return {.service = runtime_.service + std::string(directory_suffix), .version = version_};
+}
+
+void shard_coordinator::adopt_directory(sharding::directory stored, time_point request_started) {
+  on_change_(leases_.update_directory(std::move(stored), request_started, runtime_.now()),
+             "its shard was reassigned to another owner");
 }
 
 task<result<void>> shard_coordinator::read_directory() {
@@ -87,8 +135,12 @@ task<result<void>> shard_coordinator::read_directory() {
                       "the actor store is in use by cluster " + stored->cluster +
                           "; if that cluster no longer exists, delete the store's row for " +
                           stored_row->service};
+    if (stored_row->version < version_)
+      handle_rollback("the shard directory is missing or has an older version");
+    else if (leases_.announces_rollback(*stored))
+      handle_rollback("another replica has detected the loss");
     version_ = stored_row->version;
-    on_change_(leases_.update_directory(std::move(*stored), started, runtime_.now()));
+    adopt_directory(std::move(*stored), started);
   }
   leases_.renew_lease(started);
   last_read_started_ = started;
@@ -103,16 +155,17 @@ task<> shard_coordinator::write_directory() {
   if (runtime_.options.consistency != consistency::none) {
     const auto expected_version = version_;
     storage::row_update update{directory_row(), expected_version};
-    update.new_row.version = expected_version + 1;
+    // After a rollback, the clock keeps a version from being reused for different contents.
+    const auto new_version = update.new_row.version = std::max(expected_version + 1, runtime_.wall_micros());
     update.new_row.bytes = serialize_directory(*proposed);
     const auto outcome = co_await runtime_.save(update);
-    store_error_ = write_error_ = outcome ? "" : outcome.error().message;
-    if (!outcome) co_return runtime_.log_error(store_error_);
+    write_error_ = outcome ? "" : outcome.error().message;
+    if (!outcome) co_return;
     if (*outcome == storage::save_result::conflict || version_ != expected_version)
       co_return refresh_directory();
-    ++version_;
+    version_ = new_version;
   }
-  on_change_(leases_.update_directory(std::move(*proposed), started, runtime_.now()));
+  adopt_directory(std::move(*proposed), started);
   waiters_.wake_all();
   refresh_directory();  // the new directory may require a further change
 }
@@ -125,7 +178,7 @@ task<std::optional<redirection>> shard_coordinator::admit(sharding::shard shard)
   constexpr duration max_wait = 100ms;
   const auto arrived = runtime_.now();
   for (auto now = arrived; !serves(shard, now); now = runtime_.now()) {
-    if (now - arrived >= max_wait || !store_error_.empty()) co_return redirect(shard, now);
+    if (now - arrived >= max_wait || !store_problem(now).empty()) co_return redirect(shard, now);
     if (leases_.status_of(shard, now) != shard_status::waiting) {
       // The shard's previous owner may have just sent the caller here, so this replica's copy of the shard
       // directory may be stale. Send the caller elsewhere only if the directory was read again after the call
@@ -144,8 +197,8 @@ redirection shard_coordinator::redirect(sharding::shard shard, time_point now) c
   const auto owner = leases_.current_directory().shards[shard].owner;
   const auto status = leases_.status_of(shard, now);
   const std::string uncertain_prefix = "cannot confirm ownership of the key: ";
-  if (!store_error_.empty())
-    return {status == shard_status::owned_elsewhere ? owner : node_id{}, uncertain_prefix + store_error_};
+  if (const auto problem = store_problem(now); !problem.empty())
+    return {status == shard_status::owned_elsewhere ? owner : node_id{}, uncertain_prefix + problem};
   if (status == shard_status::owned_elsewhere)
     return {owner, leases_.is_in_minority(now) ? uncertain_prefix + leases_.uncertainty_reason(now)
                                                : "moved: the key is owned by " + leases_.name_of(owner)};

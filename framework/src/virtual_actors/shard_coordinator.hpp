@@ -9,6 +9,7 @@
 
 #include "virtual_actors/runtime_context.hpp"
 #include "virtual_actors/sharding/shard_lease_manager.hpp"
+#include "virtual_actors/store_monitor.hpp"
 #include "virtual_actors/wait_list.hpp"
 
 namespace troupe::virtual_actors {
@@ -21,11 +22,14 @@ struct redirection {
 
 class shard_coordinator {
  public:
+  /// Receives shards whose actors must be dropped immediately, and the reason.
+  using change_listener = std::function<void(const std::vector<sharding::shard>&, const char* reason)>;
+
   /// `on_change` is called for each new version of the shard directory, which records the owner of each
   /// shard. It receives the shards that this replica has lost, including any that the replica has since
-  /// regained. `runtime` must outlive this object.
-  shard_coordinator(const runtime_context& runtime,
-                    std::function<void(const std::vector<sharding::shard>&)> on_change);
+  /// regained. It receives all shards if the store has lost data. `runtime` must outlive this object, which
+  /// sets the functions by which `runtime` reports to it.
+  shard_coordinator(runtime_context& runtime, change_listener on_change);
 
   sharding::shard_lease_manager& leases() { return leases_; }
   const sharding::shard_lease_manager& leases() const { return leases_; }
@@ -43,13 +47,13 @@ class shard_coordinator {
   /// write to the store.
   void refresh_directory_soon() { needs_refresh_ = true; }
   /// Returns true if this replica has removed itself from the shard directory and has no write in flight that
-  /// could add it again.
-  bool has_left() const { return leases_.has_left() && writing_.done(); }
-  /// Describes a problem that may prevent this replica from serving calls to virtual actors, such as a
-  /// failing store. Returns an empty string if there is none.
-  std::string health_problem(time_point now) const {
-    return store_error_.empty() ? leases_.health_problem(now) : store_error_;
+  /// could add it again. A replica that has lost the store cannot remove itself, and leaves that to the
+  /// others.
+  bool has_left() const {
+    return (leases_.has_left() && writing_.done()) || monitor_.has_lost_store(runtime_.now());
   }
+  /// Sets the fields of `totals` that describe the store and this replica's health.
+  void update_totals(actor_totals& totals, time_point now) const;
   /// Returns an awaitable that completes when `tick` next runs or the store next responds, whichever is
   /// first.
   auto wait_for_update() { return waiters_.wait(); }
@@ -66,17 +70,22 @@ class shard_coordinator {
   task<result<void>> read_directory();
   task<> write_directory();
   storage::row directory_row() const;
+  void adopt_directory(sharding::directory stored, time_point request_started);
+  void handle_rollback(const std::string& detail);
+  /// Returns a message for callers that explains why the store is unusable, or an empty string.
+  std::string store_problem(time_point now) const;
   void log_persistent_problem(time_point now);
 
   const runtime_context& runtime_;
-  std::function<void(const std::vector<sharding::shard>&)> on_change_;
+  change_listener on_change_;
   sharding::shard_lease_manager leases_;
+  store_monitor monitor_;
+  std::uint64_t rollbacks_ = 0;
   std::uint64_t version_ = 0;  // the version of the store's row that holds the shard directory
   time_point last_read_started_{};
   time_point next_poll_{};
   time_point next_problem_log_ = never;
   bool needs_refresh_ = false;
-  std::string store_error_;  // the latest error from the store; empty if there is none
   std::string write_error_;  // the error of the last write; empty if it succeeded
   wait_list waiters_;
   task<> polling_, refreshing_, writing_;

@@ -48,6 +48,9 @@ struct lease_fixture {
   void step(member& replica) const {
     replica.manager.update_membership(replica.view, now);
     replica.manager.update_directory(*replica.store, now, now);
+    for (const auto& unknown : replica.manager.unknown_replicas())
+      if (!members.at(unknown.id.node.value).is_frozen)
+        replica.manager.observe_heartbeat(unknown.id, to_micros(now.time_since_epoch()), now);
     replica.manager.pace_handoffs(now, [](shard) { return true; });
     for (shard index = 0; index < shards && !replica.is_busy; ++index)
       if (replica.manager.phase_of(index) == phase::closing)
@@ -198,11 +201,10 @@ TEST_CASE("the losing side of a two-node partition takes over if the winning sid
   CHECK(cluster.served_count({2}) == 64);
 }
 
-TEST_CASE("a node that starts without discovering the others does not keep their shards") {
+TEST_CASE("a node that starts without discovering the others does not take their shards") {
   lease_fixture cluster(3);
   std::erase_if(cluster.join().view.members, [](const auto& entry) { return entry.first.value != 4; });
   for (const std::uint64_t number : {1u, 2u, 3u}) cluster.members.at(number).view.members.erase({4});
-  cluster.advance(30s);
   const auto settled = cluster.stored;
   cluster.advance(2min);
   CHECK(cluster.stored == settled);
@@ -218,4 +220,26 @@ TEST_CASE("a replica with a different store serves no shards and reports the rea
   CHECK(cluster.served_count({3}) == 0);
   CHECK(cluster.members.at(3).manager.uncertainty_reason(cluster.now) ==
         "replica n1 is missing from this node's store; all replicas must use the same store");
+}
+
+TEST_CASE("a replica that cannot write is evicted only by one whose own writes have kept succeeding") {
+  lease_fixture cluster(2);
+  auto& survivor = cluster.members.at(1);
+  cluster.members.at(2).is_frozen = true;
+  survivor.view.members[{2}].readiness = ready_state::not_ready;
+  store_health health(cluster.settings.lease);
+  const auto write_heartbeats = [&](int count) {
+    for (int i = 0; i < count; ++i) {
+      health.record_success(cluster.now, cluster.now);
+      survivor.manager.update_store_status(health.status(cluster.now));
+      cluster.advance(1s);
+    }
+  };
+  write_heartbeats(3);
+  SUBCASE("the store returned an error") { health.record_failure(cluster.now); }
+  SUBCASE("the store hung") { cluster.advance(1500ms); }
+  write_heartbeats(3);
+  CHECK(cluster.stored.replicas.size() == 2);
+  write_heartbeats(2);
+  CHECK(cluster.served_count({1}) == 64);
 }

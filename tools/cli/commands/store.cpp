@@ -42,6 +42,7 @@ result<void> check_row(const storage::row& row) {
     const auto decoded = virtual_actors::parse_directory(row.bytes);
     return decoded ? result<void>() : decoded.error();
   }
+  if (virtual_actors::is_internal_service(row.service)) return {};
   const auto decoded = actor_record::parse(row.bytes);
   if (!decoded) return decoded.error();
   if ((row.due == decoded->next_due() || (row.due == 0 && decoded->is_empty())) &&
@@ -65,7 +66,7 @@ void check_store(const common_options& common, const std::string& location) {
           stderr, "troupe: %s\n",
           escape_control_characters(row.service + " '" + row.key + "': " + status.error().message).c_str());
     }
-    if (is_shard_directory(row)) return;
+    if (virtual_actors::is_internal_service(row.service)) return;
     auto& totals = services[row.service];
     ++totals.actors;
     totals.bytes += row.bytes.size();
@@ -96,7 +97,7 @@ std::string encode_state(const actor_record& actor) {
 }
 
 void dump_row(const storage::row& row) {
-  if (is_shard_directory(row)) return;
+  if (virtual_actors::is_internal_service(row.service)) return;
   json line = json::object({{"service", row.service}, {"key", row.key}, {"version", row.version}});
   if (std::any_of(row.key.begin(), row.key.end(),
                   [](unsigned char byte) { return byte >= 0x80; }))  // The key may not be valid UTF-8.

@@ -44,6 +44,7 @@ nav:
       - guides/configuration.md
       - guides/service-discovery.md
       - guides/health-checks.md
+      - guides/store-health.md
       - guides/kubernetes.md
       - guides/systemd.md
       - guides/rolling-upgrades.md

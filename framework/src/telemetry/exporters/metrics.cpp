@@ -210,7 +210,48 @@ families actor_families(const server::server_actor::report& report, const manage
   export_field(
       counter("actor_redirected_requests", "Requests redirected because this node did not own the actor"),
       &actor_totals::redirected);
+  export_field(counter("actor_dead_letters", "Reminders and messages that have used up their attempts"),
+               &actor_totals::dead_letters);
+  export_field(
+      counter("actor_duplicate_calls", "Retries that received the stored result of an earlier attempt"),
+      &actor_totals::duplicate_calls);
+  export_field(counter("actor_messages_sent", "Durable messages delivered to other actors"),
+               &actor_totals::messages_sent);
+  export_field(gauge("actor_store_ready", "1 while this replica can use the actor store, otherwise 0"),
+               &actor_totals::store_ready);
+  export_field(counter("actor_store_rollbacks", "Times that the actor store was found to have lost data"),
+               &actor_totals::store_rollbacks);
+  export_field(counter("actor_store_foreign_writes", "Noticed writes to the actor store by another cluster"),
+               &actor_totals::store_foreign_writes);
   return output;
+}
+
+families actor_latency_families(const server::server_actor::report& report, const managed_node& node) {
+  auto latency =
+      histogram("actor_store_duration_seconds", "Latency of store operations, including failed ones");
+  auto errors = counter("actor_store_errors", "Store operations that failed");
+  auto lateness =
+      histogram("actor_reminder_lateness_seconds", "Time from when a reminder was due until it fired");
+  std::vector<double> bounds;
+  for (const auto bound : virtual_actors::duration_histogram::bounds) bounds.push_back(to_seconds(bound));
+  for (const auto& service : report.services) {
+    const auto handle = node.find_virtual_actors(service.name);
+    if (!handle) continue;
+    const auto totals = handle->counters();
+    const auto add_operation = [&](const char* name,
+                                   const virtual_actors::store_operation_totals& operation) {
+      const labels operation_labels{{"service", service.name}, {"operation", name}};
+      add_histogram(latency, operation_labels, bounds, operation.latency.counts,
+                    operation.latency.sum_seconds);
+      add(errors, operation_labels, operation.errors);
+    };
+    add_operation("load", totals.store.load);
+    add_operation("save", totals.store.save);
+    add_operation("scan", totals.store.scan);
+    add_histogram(lateness, {{"service", service.name}}, bounds, totals.reminder_lateness.counts,
+                  totals.reminder_lateness.sum_seconds);
+  }
+  return {std::move(latency), std::move(errors), std::move(lateness)};
 }
 
 families cluster_families(const node_snapshot& snapshot) {
@@ -280,7 +321,8 @@ std::string render_metrics(const node_snapshot& snapshot, const managed_node& no
   for (auto group :
        {node_families(snapshot, node), cluster_families(snapshot),
         server_families(snapshot.server_report, node), actor_families(snapshot.server_report, node),
-        client_families(snapshot.calls), custom_families(node.telemetry.registry)})
+        actor_latency_families(snapshot.server_report, node), client_families(snapshot.calls),
+        custom_families(node.telemetry.registry)})
     std::move(group.begin(), group.end(), std::back_inserter(output));
   std::erase_if(output, [](const auto& family) { return family.metric.empty(); });
   return prometheus::TextSerializer().Serialize(output);

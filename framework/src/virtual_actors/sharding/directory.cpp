@@ -1,6 +1,7 @@
 #include "virtual_actors/sharding/directory.hpp"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 namespace troupe::sharding {
@@ -16,6 +17,14 @@ std::vector<weighted_node> directory::eligible_nodes() const {
   for (const auto& entry : replicas)
     if (entry.weight > 0) nodes.push_back({entry.id.node, entry.weight});
   return nodes;
+}
+
+std::uint32_t directory::free_heartbeat_slot() const {
+  std::set<std::uint32_t> used;
+  for (const auto& entry : replicas) used.insert(entry.heartbeat_slot);
+  std::uint32_t slot = 0;
+  while (used.contains(slot)) ++slot;
+  return slot;
 }
 
 void directory::evict(node_id node) {

@@ -26,6 +26,7 @@ struct replica {
   std::uint32_t weight = 0;  // relative share of the shards; 0 while the replica is leaving
   /// How long the replica may keep serving its shards after it last confirmed its ownership in the store.
   duration lease{0};
+  std::uint32_t heartbeat_slot = 0;  // identifies the row to which the replica writes its heartbeats
 
   friend bool operator==(const replica&, const replica&) = default;
 };
@@ -45,11 +46,17 @@ struct directory {
   std::vector<replica> replicas;  // at most one per node
   std::vector<shard_assignment> shards;
   std::string cluster;  // the cluster to which the replicas belong
+  /// Increases each time that a replica finds that the store has lost data, which notifies the other
+  /// replicas.
+  std::uint64_t last_rollback = 0;
 
   /// Returns the replica on `node`, or null if the directory does not list the node.
   const replica* find(node_id node) const;
   /// Returns the replicas that can be assigned shards, which are those that are not leaving.
   std::vector<weighted_node> eligible_nodes() const;
+  /// Returns the lowest heartbeat slot that no replica uses. New replicas thus reuse the rows of departed
+  /// ones.
+  std::uint32_t free_heartbeat_slot() const;
 
   /// Removes the replica on `node` and leaves its shards without an owner. The replica may not know this and
   /// keep serving, so each shard records the replica's lease duration, for which the next owner must wait.

@@ -7,6 +7,7 @@
 #include <string>
 
 #include <troupe/base/ids.hpp>
+#include <troupe/base/ready_state.hpp>
 
 namespace troupe::sharding {
 
@@ -16,7 +17,11 @@ struct peer {
   troupe::epoch epoch;
   std::string name;
   member_state state = member_state::alive;
-  std::uint32_t weight = 0;  // 0 unless the member is a ready replica of the service
+  std::uint32_t weight =
+      0;  // 0 unless the member hosts the service, has finished its setup and is not draining
+  bool hosts_service = true;
+  /// `starting` until the replica has first been able to use the store, and `not_ready` if it no longer can.
+  ready_state readiness = ready_state::ready;
 };
 
 struct membership_snapshot {

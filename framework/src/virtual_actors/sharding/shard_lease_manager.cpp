@@ -32,7 +32,8 @@ shard_lease_manager::shard_lease_manager(node_id self, std::uint64_t generation,
       generation_(generation),
       settings_(settings),
       target_owners_(shards),
-      shard_states_(shards) {
+      shard_states_(shards),
+      highest_terms_(shards) {
   directory_.shards.resize(shards);
 }
 
@@ -41,6 +42,10 @@ shard_lease_manager::shard_lease_manager(node_id self, std::uint64_t generation,
 void shard_lease_manager::update_membership(membership_snapshot snapshot, time_point now) {
   membership_ = std::move(snapshot);
   resolver_.update(membership_, now);
+  const auto previous = std::exchange(unready_since_, {});
+  for (const auto& [node, member] : membership_.members)
+    if (member.readiness == ready_state::not_ready)
+      unready_since_[node] = previous.contains(node) ? previous.at(node) : now;
   track_unknown_replicas(now);
 }
 
@@ -51,6 +56,8 @@ std::vector<shard> shard_lease_manager::update_directory(directory stored, time_
   if (enrolled && evicted_at_) on_probation_until_ = now + 3s;
   if (enrolled != is_enrolled()) evicted_at_ = enrolled ? std::nullopt : std::optional(now);
   const bool placement_changed = stored.eligible_nodes() != directory_.eligible_nodes();
+  if (announces_rollback(stored)) must_announce_rollback_ = false;
+  last_rollback_ = std::max(last_rollback_.value_or(0), stored.last_rollback);
   directory_ = std::move(stored);
   if (placement_changed)
     target_owners_ =
@@ -62,6 +69,7 @@ std::vector<shard> shard_lease_manager::update_directory(directory stored, time_
   std::int64_t shards_to_move = 0;
   for (shard shard_id = 0; shard_id < shard_states_.size(); ++shard_id) {
     const auto& assignment = directory_.shards[shard_id];
+    observe_term(shard_id, assignment.term);
     const term local_term = enrolled && assignment.owner == self_ ? assignment.term : 0;
     shards_to_move += local_term != 0 && target_owners_[shard_id] != self_;
     if (local_term == shard_states_[shard_id].term) continue;
@@ -80,13 +88,32 @@ std::vector<shard> shard_lease_manager::update_directory(directory stored, time_
   return lost_shards;
 }
 
+void shard_lease_manager::observe_heartbeat(identity replica_id, std::uint64_t version, time_point now) {
+  const auto found = unknown_.find(replica_id);
+  if (found == unknown_.end()) return;
+  if (std::exchange(found->second.heartbeat_version, version).value_or(version) != version)
+    found->second.last_active = now;
+}
+
+void shard_lease_manager::observe_term(shard shard_id, term saved_term) {
+  constexpr term max_term = term{1} << 63;  // a corrupt row must not make the terms wrap around
+  if (saved_term < max_term) highest_terms_[shard_id] = std::max(highest_terms_[shard_id], saved_term);
+}
+
+bool shard_lease_manager::record_rollback(time_point now) {
+  // A restored directory may name this replica as the owner of a shard whose real owner still has a lease.
+  paused_until_ = now + settings_.lease * 11 / 10;
+  return !std::exchange(must_announce_rollback_, true);
+}
+
 void shard_lease_manager::leave() {
   is_leaving_ = true;
   for (auto& state : shard_states_) state.next_transition = {};
 }
 
 void shard_lease_manager::track_unknown_replicas(time_point now) {
-  const auto previous = std::exchange(unknown_since_, {});
+  const auto previous = std::exchange(unknown_, {});
+  if (membership_.find(self_) == nullptr) return;  // before the node has joined, it knows no replica
   for (const auto& enrolled : directory_.replicas) {
     // If this replica was evicted, count every replica in the directory toward the cluster size, even those
     // that gossip never reported. Otherwise this node could wrongly conclude that it is in the majority.
@@ -94,7 +121,7 @@ void shard_lease_manager::track_unknown_replicas(time_point now) {
     const auto* const member = membership_.find(enrolled.id.node);
     if (member != nullptr && member->epoch >= enrolled.id.epoch) continue;
     const auto found = previous.find(enrolled.id);
-    unknown_since_[enrolled.id] = found != previous.end() ? found->second : now;
+    unknown_[enrolled.id] = found != previous.end() ? found->second : unknown_replica{now, now, std::nullopt};
   }
 }
 
@@ -118,7 +145,18 @@ std::optional<directory> shard_lease_manager::propose_directory(time_point now,
                         : place_shards(nodes, static_cast<std::uint32_t>(shard_states_.size())),
                     wall_micros);
   }
+  raise_outdated_terms(proposed);
+  if (must_announce_rollback_) proposed.last_rollback = std::max(last_rollback_.value_or(0) + 1, wall_micros);
   return proposed != directory_ ? std::optional(std::move(proposed)) : std::nullopt;
+}
+
+// An owner whose term is below the term in an actor's row cannot load that actor. The compare-and-set on the
+// directory succeeds only if no other replica has taken over the shard, so raising the term is safe.
+void shard_lease_manager::raise_outdated_terms(directory& proposed) const {
+  for (shard shard_id = 0; shard_id < highest_terms_.size(); ++shard_id)
+    if (auto& assignment = proposed.shards[shard_id];
+        assignment.owner && assignment.term < highest_terms_[shard_id])
+      assignment.term = highest_terms_[shard_id] + 1;
 }
 
 void shard_lease_manager::apply_local_changes(directory& proposed, time_point now) const {
@@ -127,8 +165,12 @@ void shard_lease_manager::apply_local_changes(directory& proposed, time_point no
     const auto& local = *membership_.find(self_);
     // Remove the entry that an earlier instance of this replica may have left in the shard directory.
     proposed.evict(self_);
-    proposed.replicas.push_back(
-        {{self_, local.epoch}, generation_, local.name, local.weight, settings_.lease});
+    proposed.replicas.push_back({{self_, local.epoch},
+                                 generation_,
+                                 local.name,
+                                 local.weight,
+                                 settings_.lease,
+                                 proposed.free_heartbeat_slot()});
   }
   for (shard shard_id = 0; shard_id < shard_states_.size(); ++shard_id)
     if (shard_states_[shard_id].phase == phase::released) proposed.release(shard_id);
@@ -148,10 +190,24 @@ void shard_lease_manager::apply_local_changes(directory& proposed, time_point no
 /// their shards immediately.
 void shard_lease_manager::derive_from_membership(directory& proposed) const {
   proposed.replicas.clear();
+  const auto is_available = [](const peer& member) {
+    return member.weight > 0 && member.state <= member_state::suspect;
+  };
+  const bool has_ready_replica =
+      std::any_of(membership_.members.begin(), membership_.members.end(), [&](const auto& entry) {
+        return is_available(entry.second) && entry.second.readiness == ready_state::ready;
+      });
   for (const auto& [node, member] : membership_.members) {
-    const auto weight = node == self_ && is_leaving_ ? 0 : member.weight;
-    if (node == self_ || (weight > 0 && member.state <= member_state::suspect))
-      proposed.replicas.push_back({{node, member.epoch}, generation_, member.name, weight});
+    const bool is_excluded =
+        (node == self_ && is_leaving_) || (has_ready_replica && member.readiness != ready_state::ready);
+    const auto weight = is_excluded ? 0 : member.weight;
+    if (node == self_ || (!is_excluded && is_available(member)))
+      proposed.replicas.push_back({{node, member.epoch},
+                                   generation_,
+                                   member.name,
+                                   weight,
+                                   0s,
+                                   static_cast<std::uint32_t>(proposed.replicas.size())});
   }
   for (shard shard_id = 0; shard_id < shard_states_.size(); ++shard_id) {
     const auto owner = proposed.shards[shard_id].owner;
@@ -164,6 +220,10 @@ void shard_lease_manager::derive_from_membership(directory& proposed) const {
 bool shard_lease_manager::may_enroll(time_point now) const {
   const auto* const local = membership_.find(self_);
   if (is_leaving_ || local == nullptr || local->weight == 0 || is_in_minority(now)) return false;
+  if (!store_.can_write || waits_for_unknown_replica(now)) return false;
+  // After an eviction, do not take shards from other replicas while the cause may still be present.
+  if (evicted_at_ && !directory_.replicas.empty() && (!store_.is_stable || membership_.isolated))
+    return false;
   return !evicted_at_ || now >= *evicted_at_ + (resolver_.has_strict_majority() ? 1s : 5s);
 }
 
@@ -172,28 +232,42 @@ bool shard_lease_manager::may_enroll(time_point now) const {
 // that was evicted must add itself again and stay listed for a probation period, which shows that the other
 // side is dead.
 bool shard_lease_manager::may_evict(time_point now) const {
-  if (resolver_.minority_since() != never && settings_.minority == minority_policy::reject) return false;
+  if ((membership_.isolated || resolver_.minority_since() != never) &&
+      settings_.minority == minority_policy::reject)
+    return false;
   return resolver_.has_strict_majority() || (!evicted_at_ && now >= on_probation_until_);
 }
 
 bool shard_lease_manager::should_evict(const replica& other, time_point now) const {
-  if (const auto unknown = unknown_since_.find(other.id); unknown != unknown_since_.end())
-    return now >= unknown->second + unknown_replica_grace;
-  const auto& member = *membership_.find(other.id.node);
-  return member.state >= member_state::dead || member.epoch > other.id.epoch;
+  if (const auto unknown = unknown_.find(other.id); unknown != unknown_.end())
+    return is_presumed_dead(unknown->second, now);
+  const auto* const member = membership_.find(other.id.node);
+  if (member == nullptr) return false;
+  if (member->state >= member_state::dead || member->epoch > other.id.epoch) return true;
+  // Evict a replica that cannot write only if this one has written since. If the store is down for all
+  // replicas, moving shards would not help.
+  const auto unready = unready_since_.find(other.id.node);
+  return unready != unready_since_.end() && store_.is_stable &&
+         store_.last_heartbeat_started >= unready->second;
+}
+
+// Missing heartbeats prove nothing while the store is failing.
+bool shard_lease_manager::is_presumed_dead(const unknown_replica& unknown, time_point now) const {
+  return store_.is_stable && now >= unknown.last_active + unknown_replica_grace;
 }
 
 const peer* shard_lease_manager::find_unenrolled_replica() const {
   for (const auto& [node, member] : membership_.members)
     if (node != self_ && member.weight > 0 && member.state <= member_state::suspect &&
-        directory_.find(node) == nullptr)
+        member.readiness == ready_state::ready && directory_.find(node) == nullptr)
       return &member;
   return nullptr;
 }
 
 bool shard_lease_manager::should_move(shard shard_id) const {
   return shard_states_[shard_id].term != 0 && target_owners_[shard_id] != self_ &&
-         (is_leaving_ || membership_.is_alive(target_owners_[shard_id]));
+         (is_leaving_ || (membership_.is_alive(target_owners_[shard_id]) &&
+                          !unready_since_.contains(target_owners_[shard_id])));
 }
 
 bool shard_lease_manager::pace_handoffs(time_point now, const std::function<bool(shard)>& has_actors) {
@@ -241,10 +315,12 @@ shard_status shard_lease_manager::status_of(shard shard_id, time_point now) cons
   const auto owner = directory_.shards[shard_id].owner;
   if (state.term == 0)
     return owner && owner != self_ ? shard_status::owned_elsewhere : shard_status::uncertain;
-  if (is_in_minority(now)) return shard_status::uncertain;
+  if (is_in_minority(now) || (!store_.can_write && needs_lease(access_mode::save)))
+    return shard_status::uncertain;
   const bool admits_turns =
       state.phase == phase::open || (state.phase == phase::closing && state.allows_turns);
-  const bool is_open = admits_turns && now >= state.usable_at && may_respond(access_mode::read, now);
+  const bool is_open =
+      admits_turns && now >= std::max(state.usable_at, paused_until_) && may_respond(access_mode::read, now);
   return is_open ? shard_status::serving : shard_status::waiting;
 }
 
@@ -254,13 +330,40 @@ bool shard_lease_manager::has_left() const {
                                     [](const shard_state& state) { return state.term == 0; });
 }
 
+std::uint32_t shard_lease_manager::heartbeat_slot() const {
+  return is_enrolled() ? directory_.find(self_)->heartbeat_slot : directory_.free_heartbeat_slot();
+}
+
+std::vector<replica> shard_lease_manager::unknown_replicas() const {
+  std::vector<replica> replicas;
+  for (const auto& entry : directory_.replicas)
+    if (unknown_.contains(entry.id)) replicas.push_back(entry);
+  return replicas;
+}
+
+bool shard_lease_manager::waits_for_unknown_replica(time_point now) const {
+  return !is_enrolled() && std::any_of(unknown_.begin(), unknown_.end(), [&](const auto& entry) {
+    return !is_presumed_dead(entry.second, now);
+  });
+}
+
+const replica* shard_lease_manager::find_foreign_replica() const {
+  for (const auto& [replica_id, unknown] : unknown_)
+    if (unknown.last_active >= unknown.noticed + unknown_replica_grace)
+      return directory_.find(replica_id.node);
+  return nullptr;
+}
+
 std::string shard_lease_manager::health_problem(time_point now) const {
   if (is_in_minority(now))
-    return "this node can reach only " +
-           (membership_.isolated ? "a few" : std::to_string(resolver_.reachable_count())) + " of the " +
+    return "this node can reach only " + std::to_string(resolver_.reachable_count()) + " of the " +
            std::to_string(resolver_.known_count()) +
-           " known members, so it may be partitioned; restore the other members, or see the option "
+           " known replicas, so it may be partitioned; restore the other replicas, or see the option "
            "hosting.actors.minority";
+  if (const auto* const foreign = find_foreign_replica())
+    return "the actor store is in use by replica " + foreign->name +
+           ", which is running but is not a member of this node's cluster; join the two nodes into one "
+           "cluster, or give each cluster its own store";
   if (const auto* const other = find_unenrolled_replica(); other != nullptr && is_enrolled())
     return "replica " + other->name +
            " is missing from this node's store; all replicas must use the same store";
@@ -273,6 +376,8 @@ std::string shard_lease_manager::uncertainty_reason(time_point now) const {
   const auto* const local = membership_.find(self_);
   if (local == nullptr) return "this node has not joined the cluster yet";
   if (local->weight == 0) return "this node is not ready yet (see node::mark_ready)";
+  if (waits_for_unknown_replica(now))
+    return "this node is checking whether the store's previous replicas have exited";
   return "the actor's key has not been assigned to a replica yet";
 }
 

@@ -3,7 +3,8 @@
 // to the shard directory, the shared record of each shard's owner. It does no I/O.
 //
 // A replica adds itself to the directory. A shard changes owner in one of two ways: the owner releases it
-// after deactivating its actors, or another replica that considers the owner dead evicts the owner.
+// after deactivating its actors, or another replica that evicts the owner, because
+// gossip reports that the owner is dead or cannot write to the store.
 // Membership only triggers these changes. The compare-and-set in the store decides whether they take effect.
 //
 // During a handoff, a shard passes through these phases (a turn is one call or timer that an actor runs):
@@ -30,6 +31,7 @@
 #include "virtual_actors/sharding/directory.hpp"
 #include "virtual_actors/sharding/membership_snapshot.hpp"
 #include "virtual_actors/sharding/split_brain_resolver.hpp"
+#include "virtual_actors/sharding/store_health.hpp"
 
 namespace troupe::sharding {
 
@@ -56,12 +58,24 @@ class shard_lease_manager {
   /// `request_started` is when this replica sent the store request that read or wrote `stored`. Returns the
   /// shards that this replica has lost, even if it has regained them since. The caller must drop the actors
   /// of those shards immediately.
-  /// REQUIRES: `stored` has the same number of shards as the current directory and is not older.
+  /// REQUIRES: `stored` has the same number of shards as the current directory. If it is older,
+  /// `record_rollback` has been called.
   std::vector<shard> update_directory(directory stored, time_point request_started, time_point now);
   /// Renews the lease after a read that started at `request_started` has confirmed the current directory.
   void renew_lease(time_point request_started) {
     lease_expiry_ = std::max(lease_expiry_, request_started + settings_.lease);
   }
+  void update_store_status(const store_status& status) { store_ = status; }
+  /// Records the version of the heartbeat row of one of the `unknown_replicas`. A version that keeps changing
+  /// shows that the replica is running, although gossip does not report it.
+  void observe_heartbeat(identity replica_id, std::uint64_t version, time_point now);
+  /// Records that an actor of the shard was saved under the term `saved_term`. If the directory has a lower
+  /// term, as it can after a restore, the next proposal raises it.
+  void observe_term(shard shard_id, term saved_term);
+  /// Records that the store has lost data. The replica pauses until all earlier leases have expired, and
+  /// notifies the other replicas through the directory. The caller must drop all actors. Returns false if the
+  /// replica already knew of this rollback.
+  bool record_rollback(time_point now);
   /// Starts a graceful leave: the replica hands off all of its shards and accepts no new ones.
   void leave();
 
@@ -108,6 +122,21 @@ class shard_lease_manager {
   /// Returns true if this replica rejects calls because it is on the minority side of a partition.
   bool is_in_minority(time_point now) const;
   bool has_left() const;
+  /// Returns true if `stored` reports a rollback of the store that no earlier directory has reported.
+  bool announces_rollback(const directory& stored) const {
+    return last_rollback_ && stored.last_rollback > *last_rollback_;
+  }
+  /// Returns the slot to which this replica writes its heartbeats. Replicas that are not in the directory
+  /// share one slot.
+  std::uint32_t heartbeat_slot() const;
+  /// Returns the replicas that the directory lists but gossip does not. They may be new, may have died before
+  /// this node started, or may belong to another cluster.
+  std::vector<replica> unknown_replicas() const;
+  /// Returns true if this replica stays out of the directory because an unknown replica may be running.
+  bool waits_for_unknown_replica(time_point now) const;
+  /// Returns an unknown replica that has kept writing heartbeats for too long to be a new member, or null.
+  const replica* find_foreign_replica() const;
+  const membership_snapshot& membership() const { return membership_; }
   const directory& current_directory() const { return directory_; }
   /// Returns the name of `node`, its ID in hex if the name is unknown, or an empty string if `node` is unset.
   std::string name_of(node_id node) const;
@@ -124,6 +153,13 @@ class shard_lease_manager {
     time_point next_transition{};
   };
 
+  struct unknown_replica {
+    time_point noticed{};
+    time_point last_active{};  // when its heartbeat row last changed, or `noticed`
+    std::optional<std::uint64_t> heartbeat_version;
+  };
+
+  bool is_presumed_dead(const unknown_replica& unknown, time_point now) const;
   bool is_enrolled_in(const directory& candidate) const;
   bool may_enroll(time_point now) const;
   bool may_evict(time_point now) const;
@@ -135,6 +171,7 @@ class shard_lease_manager {
   void track_unknown_replicas(time_point now);
   void apply_local_changes(directory& proposed, time_point now) const;
   void derive_from_membership(directory& proposed) const;
+  void raise_outdated_terms(directory& proposed) const;
 
   node_id self_;
   std::uint64_t generation_;
@@ -144,8 +181,14 @@ class shard_lease_manager {
   directory directory_;
   std::vector<node_id> target_owners_;  // per shard: the replica that should own it
   std::vector<shard_state> shard_states_;
-  /// For each replica in `directory_` that gossip has not reported, when that was first noticed.
-  std::map<identity, time_point> unknown_since_;
+  std::vector<term> highest_terms_;  // per shard: the highest term seen in a directory or an actor's row
+  std::map<identity, unknown_replica> unknown_;  // the replicas in `directory_` that gossip has not reported
+  /// For each replica that gossip reports as unable to write to the store, when that was first noticed.
+  std::map<node_id, time_point> unready_since_;
+  store_status store_;
+  std::optional<std::uint64_t> last_rollback_;  // the highest `directory::last_rollback` seen
+  bool must_announce_rollback_ = false;
+  time_point paused_until_{};
   time_point lease_expiry_{};
   std::optional<time_point> evicted_at_;
   time_point on_probation_until_{};

@@ -1,6 +1,6 @@
 // The split-brain resolver detects whether this node is on the minority side of a network partition, like
 // Akka's "keep majority" strategy. It compares the number of reachable members with the number of known
-// members.
+// members. Only members that host the service are counted.
 //
 // The set of known members shrinks in three ways:
 // - A member that leaves gracefully is forgotten immediately.
@@ -29,8 +29,8 @@ class split_brain_resolver {
 
   std::size_t reachable_count() const { return reachable_count_; }
   std::size_t known_count() const { return known_members_.size(); }
-  /// Returns the time since which this node has been isolated or has reached fewer than half of the known
-  /// members. Returns `never` if neither is the case.
+  /// Returns the time since which this node has reached fewer than half of the known
+  /// members. Returns `never` if it reaches at least half.
   time_point minority_since() const { return minority_since_; }
   /// Returns true if more than half of the known members are reachable, which can hold for only one side of a
   /// partition.

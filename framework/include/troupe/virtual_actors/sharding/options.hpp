@@ -16,14 +16,13 @@ enum class consistency : std::uint8_t {
   /// Calls that save state are linearizable. A read-only call may get a stale response from the actor's
   /// previous owner, until that replica next reads the ownership table (the shard directory) from the store.
   fence,
-  /// All calls are linearizable, provided that no clock runs more than 10% faster than another. No call
-  /// succeeds while the store is unreachable.
+  /// All calls are linearizable, provided that no clock runs more than 10% faster than another.
   lease,
 };
 
 /// Whether a node rejects or serves virtual actor calls while it is on the minority side of a network
-/// partition, that is, while it can reach fewer than half of the known members. Under `consistency::none`, it
-/// always serves them.
+/// partition, that is, while it can reach fewer than half of the service's known replicas. Under
+/// `consistency::none`, it always serves them.
 enum class minority_policy : std::uint8_t { reject, serve };
 
 }  // namespace troupe
@@ -36,6 +35,7 @@ struct options {
   /// How long a replica may keep serving its shards of virtual actors after it last confirmed in the store
   /// that it owns them, from 500 ms to 1 min. After a replica is declared dead, its actors are unavailable
   /// for 1.1 times this long. Each replica confirms its ownership at least five times per lease.
+  /// A replica that cannot write to the store stays ready for three times this long, and for at least 3 s.
   duration lease = 1s;
   /// The approximate time over which actors move, at an even rate, to a replica that has joined. At most 1 h.
   duration rebalance_window = 5s;

@@ -1,0 +1,60 @@
+// The statistics of one service's virtual actors on one node, from which metrics are exported.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+#include <troupe/base/time.hpp>
+
+namespace troupe::virtual_actors {
+
+struct duration_histogram {
+  /// Inclusive upper bounds of the buckets. One more bucket counts all longer durations.
+  static constexpr std::array<duration, 18> bounds = {250us,  500us, 1ms,   2500us, 5ms,   10ms,
+                                                      25ms,   50ms,  100ms, 250ms,  500ms, 1s,
+                                                      2500ms, 5s,    10s,   1min,   10min, 1h};
+
+  void record(duration value) {
+    ++counts[static_cast<std::size_t>(std::lower_bound(bounds.begin(), bounds.end(), value) -
+                                      bounds.begin())];
+    sum_seconds += to_seconds(value);
+  }
+
+  std::array<std::uint64_t, bounds.size() + 1> counts{};
+  double sum_seconds = 0;
+};
+
+struct store_operation_totals {
+  duration_histogram latency;  // includes the operations that failed
+  std::uint64_t errors = 0;
+};
+
+struct store_totals {
+  store_operation_totals load, save, scan;
+};
+
+struct actor_totals {
+  // Gauges: the active actors, their memory in bytes, and the shards that this replica owns.
+  std::uint64_t live = 0, bytes = 0, shards = 0;
+  std::uint64_t store_ready = 0;  // 1 if this replica is ready, which requires that it can write to the store
+  /// A problem with shard ownership or the store that needs an operator's attention if it persists, or an
+  /// empty string. It may contain the store's address, so do not send it to callers.
+  std::string health_problem;
+  // Counts since the service started.
+  std::uint64_t activations = 0, saves = 0, save_conflicts = 0, failed_saves = 0, reminders = 0;
+  std::uint64_t handoffs = 0;  // actors unloaded because they moved to another replica
+  /// Calls returned unexecuted because this replica did not serve the actor's shard.
+  std::uint64_t redirected = 0;
+  std::uint64_t dead_letters = 0;          // reminders and messages that have used up their attempts
+  std::uint64_t duplicate_calls = 0;       // retries that received the stored result of an earlier attempt
+  std::uint64_t messages_sent = 0;         // durable messages delivered to other actors
+  std::uint64_t store_rollbacks = 0;       // times that the store was found to have lost data
+  std::uint64_t store_foreign_writes = 0;  // writes by another cluster that this replica has noticed
+  duration_histogram reminder_lateness;    // from a reminder's due time to the start of its handler
+  store_totals store;
+};
+
+}  // namespace troupe::virtual_actors
