@@ -2,6 +2,8 @@
 
 #include <string>
 
+#include "router/core/attempt.hpp"
+
 namespace troupe::router {
 
 namespace {
@@ -128,6 +130,12 @@ error deadline_exceeded_error(const failure_view& view) {
   if (view.call.records.empty())
     return {code::deadline_exceeded, "The deadline of the call to " + name +
                                          " had passed before the call started. Use a longer timeout."};
+  // A longer timeout is not the remedy if a virtual actor was unavailable, for example because of its store.
+  if (const auto& last = view.call.records.back(); view.call.has_owner && is_temporarily_unavailable(last))
+    return {code::deadline_exceeded, describe_last_attempt(view, last) +
+                                         ", and no replica accepted the call before the deadline. An earlier "
+                                         "attempt may have been executed. " +
+                                         describe_replicas(view)};
   return {code::deadline_exceeded, "No response from " + name + " before the deadline. " +
                                        describe_replicas(view) +
                                        " If the method needs more time, raise its timeout."};
