@@ -36,3 +36,41 @@ groups:
         expr: troupe_certificate_seconds_left < 7 * 86400
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+
+      # Virtual actors and their store.
+      - alert: TroupeStoreUnavailable
+        expr: troupe_actor_store_ready == 0
+        for: 1m
+        annotations:
+          summary: "{{ $labels.instance }} cannot use the actor store of {{ $labels.service }}"
+          description: "The node's log has the store's error."
+      - alert: TroupeStoreErrors
+        expr: |
+          sum by (service) (rate(troupe_actor_store_errors_total[1m]))
+            / sum by (service) (rate(troupe_actor_store_duration_seconds_count[1m])) > 0.01
+        for: 2m
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the store operations of {{ $labels.service }} are failing"
+      - alert: TroupeStoreSlow
+        expr: histogram_quantile(0.99, sum by (service, le) (rate(troupe_actor_store_duration_seconds_bucket{operation="save"}[1m]))) > 0.25
+        for: 2m
+        annotations:
+          summary: "Saves of {{ $labels.service }} are slow"
+      - alert: TroupeStoreLostData
+        expr: sum by (service) (increase(troupe_actor_store_rollbacks_total[15m])) > 0
+        annotations:
+          summary: "The actor store of {{ $labels.service }} has lost committed data"
+          description: "The database was restored, or it failed over to a standby that was behind."
+      - alert: TroupeStoreShared
+        expr: sum by (service) (increase(troupe_actor_store_foreign_writes_total[5m])) > 0
+        annotations:
+          summary: "Another cluster is using the actor store of {{ $labels.service }}"
+      - alert: TroupeRemindersLate
+        expr: histogram_quantile(0.99, sum by (service, le) (rate(troupe_actor_reminder_lateness_seconds_bucket[1m]))) > 10
+        for: 2m
+        annotations:
+          summary: "Reminders of {{ $labels.service }} are firing late"
+      - alert: TroupeDeadLetters
+        expr: sum by (service) (increase(troupe_actor_dead_letters_total[15m])) > 0
+        annotations:
+          summary: "Reminders or messages of {{ $labels.service }} have used up their attempts"

@@ -37,3 +37,95 @@ tests:
               summary: "1 node(s) were recently declared dead"
       - eval_time: 4m
         alertname: TroupeEventLoopBusy
+  # Each alert fires for bank.Account, and none fires for the healthy bank.Teller.
+  - interval: 15s
+    input_series:
+      - series: 'troupe_actor_store_ready{service="bank.Account",instance="bank-1"}'
+        values: "1x4 0x16"
+      - series: 'troupe_actor_store_errors_total{service="bank.Account",operation="save"}'
+        values: "0+10x20"
+      - series: 'troupe_actor_store_duration_seconds_count{service="bank.Account",operation="save"}'
+        values: "0+100x20"
+      - series: 'troupe_actor_store_duration_seconds_bucket{service="bank.Account",operation="save",le="0.25"}'
+        values: "0+50x20"
+      - series: 'troupe_actor_store_duration_seconds_bucket{service="bank.Account",operation="save",le="1"}'
+        values: "0+100x20"
+      - series: 'troupe_actor_store_duration_seconds_bucket{service="bank.Account",operation="save",le="+Inf"}'
+        values: "0+100x20"
+      - series: 'troupe_actor_store_rollbacks_total{service="bank.Account"}'
+        values: "0x8 1x12"
+      - series: 'troupe_actor_store_foreign_writes_total{service="bank.Account"}'
+        values: "0x8 1+1x12"
+      - series: 'troupe_actor_reminder_lateness_seconds_bucket{service="bank.Account",le="10"}'
+        values: "0+1x20"
+      - series: 'troupe_actor_reminder_lateness_seconds_bucket{service="bank.Account",le="60"}'
+        values: "0+5x20"
+      - series: 'troupe_actor_reminder_lateness_seconds_bucket{service="bank.Account",le="+Inf"}'
+        values: "0+5x20"
+      - series: 'troupe_actor_dead_letters_total{service="bank.Account"}'
+        values: "0x8 2x12"
+      - series: 'troupe_actor_store_ready{service="bank.Teller",instance="bank-1"}'
+        values: "1x14 0 1x5"
+      - series: 'troupe_actor_store_errors_total{service="bank.Teller",operation="save"}'
+        values: "3x20"
+      - series: 'troupe_actor_store_duration_seconds_count{service="bank.Teller",operation="save"}'
+        values: "0+100x20"
+      - series: 'troupe_actor_store_duration_seconds_bucket{service="bank.Teller",operation="save",le="0.25"}'
+        values: "0+100x20"
+      - series: 'troupe_actor_store_duration_seconds_bucket{service="bank.Teller",operation="save",le="+Inf"}'
+        values: "0+100x20"
+      - series: 'troupe_actor_store_rollbacks_total{service="bank.Teller"}'
+        values: "1x20"
+      - series: 'troupe_actor_store_foreign_writes_total{service="bank.Teller"}'
+        values: "0x20"
+      - series: 'troupe_actor_reminder_lateness_seconds_bucket{service="bank.Teller",le="10"}'
+        values: "0+5x20"
+      - series: 'troupe_actor_reminder_lateness_seconds_bucket{service="bank.Teller",le="+Inf"}'
+        values: "0+5x20"
+      - series: 'troupe_actor_dead_letters_total{service="bank.Teller"}'
+        values: "0x20"
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: TroupeStoreUnavailable
+        exp_alerts:
+          - exp_labels: {service: bank.Account, instance: bank-1}
+            exp_annotations:
+              summary: "bank-1 cannot use the actor store of bank.Account"
+              description: "The node's log has the store's error."
+      - eval_time: 4m
+        alertname: TroupeStoreErrors
+        exp_alerts:
+          - exp_labels: {service: bank.Account}
+            exp_annotations:
+              summary: "10% of the store operations of bank.Account are failing"
+      - eval_time: 4m
+        alertname: TroupeStoreSlow
+        exp_alerts:
+          - exp_labels: {service: bank.Account}
+            exp_annotations:
+              summary: "Saves of bank.Account are slow"
+      - eval_time: 4m
+        alertname: TroupeStoreLostData
+        exp_alerts:
+          - exp_labels: {service: bank.Account}
+            exp_annotations:
+              summary: "The actor store of bank.Account has lost committed data"
+              description: "The database was restored, or it failed over to a standby that was behind."
+      - eval_time: 4m
+        alertname: TroupeStoreShared
+        exp_alerts:
+          - exp_labels: {service: bank.Account}
+            exp_annotations:
+              summary: "Another cluster is using the actor store of bank.Account"
+      - eval_time: 4m
+        alertname: TroupeRemindersLate
+        exp_alerts:
+          - exp_labels: {service: bank.Account}
+            exp_annotations:
+              summary: "Reminders of bank.Account are firing late"
+      - eval_time: 4m
+        alertname: TroupeDeadLetters
+        exp_alerts:
+          - exp_labels: {service: bank.Account}
+            exp_annotations:
+              summary: "Reminders or messages of bank.Account have used up their attempts"
