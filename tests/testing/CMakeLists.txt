@@ -10,6 +10,7 @@ troupe_add_test(testing
     lifecycle_test.cpp
     planted_bugs_test.cpp
     simulation_test.cpp
+    store_health_test.cpp
   LINKS troupe_tested_shop
   SECONDS 180)
 troupe_add_idl(troupe_test_testing lifecycle.capnp)

@@ -9,6 +9,7 @@
 
 #include "testing/crash_handler.hpp"
 #include "testing/simulated_kernel.hpp"
+#include "testing/simulated_store.hpp"
 #include "testing/test_log.hpp"
 
 namespace troupe::testing {
@@ -46,7 +47,11 @@ run_record simulation::run_once(const run_plan& plan, const test& body) {
 }
 
 simulation::simulation(simulated_kernel& kernel, const run_plan& plan)
-    : cluster(plan.seed), kernel_(kernel), plan_(plan) {
+    : cluster(plan.seed),
+      kernel_(kernel),
+      plan_(plan),
+      simulated_store_(std::make_shared<simulated_store>(kernel.scheduler(), store)) {
+  store = simulated_store_;
   subnet = "127.0.0.";
   if (plan.is_traced) kernel_.scheduler().trace = &record_.trace;
   kernel_.scheduler().after_turn = [this] { check_invariants(); };
@@ -95,6 +100,26 @@ void simulation::slow_down(std::size_t index, duration amount) {
 void simulation::skew_clock(std::size_t index, duration amount) {
   process_of(index).clock_skew = amount;
   log_event(index, fmt::format("wall clock offset set to {:+.3f} s", to_seconds(amount)));
+}
+
+void simulation::impair_store(std::size_t index, const store_fault& injected) {
+  set_store_fault(index, 0, injected);
+}
+
+void simulation::impair_whole_store(const store_fault& injected) {
+  set_store_fault(std::nullopt, 0, injected);
+}
+
+void simulation::set_store_fault(std::optional<std::size_t> target, std::size_t layer,
+                                 const store_fault& injected) {
+  simulated_store_->set_fault(target ? name(*target) : "", layer, injected);
+  const auto effect = injected == store_fault{} ? "store fault removed"
+                      : injected.is_down
+                          ? "store unreachable"
+                          : fmt::format("store delayed by {} with {}% of commit replies lost",
+                                        format_duration(injected.delay), injected.lost_reply_percent);
+  for (std::size_t index = 0; index < size(); ++index)
+    if (!target || index == *target) log_event(index, effect);
 }
 
 // Runs the test's coroutines as scheduler events, so that they keep running while a node is being drained.
@@ -191,10 +216,13 @@ void simulation::schedule_next_fault(const std::shared_ptr<const fault_options>&
     const auto victim = config->nodes.empty() ? random_index(size(), rng)
                                               : config->nodes[random_index(config->nodes.size(), rng)];
     if (plan_.faults && !plan_.faults->contains(number)) return;
-    if (!is_up(victim) || !victims_.insert(victim).second) return;
+    auto kinds = config->kinds;
+    if (!simulated_store_->is_used())
+      std::erase_if(kinds, [](fault kind) { return kind >= fault::store_lost_reply; });
+    if (kinds.empty() || !is_up(victim) || !victims_.insert(victim).second) return;
     const auto fault_duration =
         from_seconds(to_seconds(config->max_duration) * std::exp2(-5 * rng.uniform()));
-    const auto planned = make_fault(config->kinds[random_index(config->kinds.size(), rng)], victim, rng);
+    const auto planned = make_fault(kinds[random_index(kinds.size(), rng)], victim, rng);
     record_.faults[number] = timed_line(now() - sim_scheduler::start_time, name(victim),
                                         planned.description + ", for " + format_duration(fault_duration));
     planned.begin();
@@ -238,6 +266,15 @@ simulation::planned_fault simulation::make_fault(fault kind, std::size_t victim,
       rng.sample(others, 1);
       for (const auto sender : others) paths.emplace_back(sender, victim);
       return make_network_fault(victim, "cut off from " + join_names(others), paths, {.drop_percent = 100});
+    case fault::store_lost_reply:
+      return make_store_fault(victim, victim, "commit replies lost",
+                              {.lost_reply_percent = 1 + rng.below(100)});
+    case fault::store_delay:
+      return make_store_fault(victim, victim, "store delayed", {.delay = random_duration(1500ms, rng)});
+    case fault::store_cut:
+      return make_store_fault(victim, victim, "cut off from the store", {.is_down = true});
+    case fault::store_outage:
+      return make_store_fault(victim, std::nullopt, "store down for all nodes", {.is_down = true});
     case fault::partition:
       break;
   }
@@ -255,6 +292,12 @@ simulation::planned_fault simulation::make_network_fault(
     for (const auto& [from, to] : paths) set_fault_layer(from, to, 1 + victim, value);
   };
   return {std::move(description), [apply, injected] { apply(injected); }, [apply] { apply({}); }};
+}
+
+simulation::planned_fault simulation::make_store_fault(std::size_t victim, std::optional<std::size_t> target,
+                                                       std::string description, store_fault injected) {
+  return {std::move(description), [=, this] { set_store_fault(target, 1 + victim, injected); },
+          [=, this] { set_store_fault(target, 1 + victim, {}); }};
 }
 
 std::string simulation::join_names(const nodes& indexes) const {

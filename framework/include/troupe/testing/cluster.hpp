@@ -98,7 +98,8 @@ class cluster {
         });
     return client<typename Service::Interface>();
   }
-  /// The store for virtual actors, in memory by default. It outlives the nodes and is not affected by faults.
+  /// The store for virtual actors, in memory by default. It outlives the nodes. Only a `simulation`
+  /// can inject faults into it.
   std::shared_ptr<storage::store> store;
 
   /// Returns a stub that calls through the test's client node.

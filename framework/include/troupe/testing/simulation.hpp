@@ -20,24 +20,42 @@
 namespace troupe::testing {
 
 class simulated_kernel;
+class simulated_store;
 struct process;
 
 /// The kinds of random fault. Each targets one node and ends automatically; after `kill` and `drain`, the
-/// node is restarted.
+/// node is restarted. The store faults are injected only if a node keeps virtual actors in `cluster::store`.
 enum class fault : std::uint8_t {
   kill,
   drain,
   freeze,
-  partition,      // separates the node, and possibly some others, from the rest
-  cut,            // drops all traffic from one other node to the target node
-  lossy_network,  // adds up to 300 ms of latency and 30% loss to inbound traffic
-  slow,           // delays each job on the node by up to 20 ms
-  clock_skew,     // offsets the wall clock by up to a minute
+  partition,         // separates the node, and possibly some others, from the rest
+  cut,               // drops all traffic from one other node to the target node
+  lossy_network,     // adds up to 300 ms of latency and 30% loss to inbound traffic
+  slow,              // delays each job on the node by up to 20 ms
+  clock_skew,        // offsets the wall clock by up to a minute
+  store_lost_reply,  // up to all of the node's saves commit, possibly late, but report an error
+  store_delay,       // delays each of the node's store operations by up to 1.5 s
+  store_cut,         // fails all of the node's store operations
+  store_outage,      // fails the store operations of all nodes, even those not in `fault_options::nodes`
+};
+
+/// A fault of the connection between a node and `cluster::store`. The default value means no fault.
+struct store_fault {
+  duration delay{0};  // how long each operation takes; must not be negative
+  /// The share of saves, from 0 to 100, that report an error although the store executes them. Half of these
+  /// are executed up to 2 s later.
+  std::uint32_t lost_reply_percent = 0;
+  bool is_down = false;  // all operations fail without being executed
+
+  friend bool operator==(const store_fault&, const store_fault&) = default;
 };
 
 struct fault_options {
-  std::vector<fault> kinds = {fault::kill, fault::drain,         fault::freeze, fault::partition,
-                              fault::cut,  fault::lossy_network, fault::slow,   fault::clock_skew};
+  std::vector<fault> kinds = {fault::kill,        fault::drain,      fault::freeze,
+                              fault::partition,   fault::cut,        fault::lossy_network,
+                              fault::slow,        fault::clock_skew, fault::store_lost_reply,
+                              fault::store_delay, fault::store_cut,  fault::store_outage};
   /// The nodes that faults may target, or all nodes if empty. A node is the target of at most one fault at a
   /// time.
   cluster::nodes nodes;
@@ -92,6 +110,11 @@ class simulation final : public cluster {
   void slow_down(std::size_t index, duration amount);
   /// Offsets a node's wall clock by `amount`, which may be negative. Monotonic clocks are not affected.
   void skew_clock(std::size_t index, duration amount);
+  /// Sets the fault of a node's connection to `store`, replacing the previous one. Pass `{}` to remove it.
+  /// The fault persists across restarts. It has no effect if the test has assigned another object to `store`.
+  void impair_store(std::size_t index, const store_fault& injected);
+  /// Like `impair_store`, but for all nodes, including those added later. Faults of single nodes still apply.
+  void impair_whole_store(const store_fault& injected);
 
   /// If `condition` is false, fails the run and throws. `description` states what should be true. Handlers
   /// may call this too.
@@ -133,6 +156,10 @@ class simulation final : public cluster {
   void run_after(duration delay, std::function<void()> action);
   void schedule_next_fault(const std::shared_ptr<const fault_options>& config);
   planned_fault make_fault(fault kind, std::size_t victim, random_source& rng);
+  /// `target` is the index of a node, or unset for all nodes.
+  void set_store_fault(std::optional<std::size_t> target, std::size_t layer, const store_fault& injected);
+  planned_fault make_store_fault(std::size_t victim, std::optional<std::size_t> target,
+                                 std::string description, store_fault injected);
   std::string join_names(const nodes& indexes) const;
   planned_fault make_network_fault(std::size_t victim, std::string description,
                                    const std::vector<std::pair<std::size_t, std::size_t>>& paths,
@@ -140,6 +167,7 @@ class simulation final : public cluster {
 
   simulated_kernel& kernel_;
   const run_plan& plan_;
+  std::shared_ptr<simulated_store> simulated_store_;
   std::optional<run_record> outcome_;
   run_record record_;
   bool has_returned_ = false;
