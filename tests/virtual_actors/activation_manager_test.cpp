@@ -69,6 +69,20 @@ TEST_CASE("a turn is abandoned after a failed save even if the handler catches t
   CHECK(world.run(increment, 1, world.machines.data()).ends_with(": the actor store is unavailable"));
 }
 
+TEST_CASE("a row that has gone back to an earlier version is reported as lost data") {
+  manager_fixture world;
+  storage::row earlier;
+  world.run(increment);
+  world.store->load({world.service, "1"}, [&](const auto& loaded) { earlier = loaded.value(); });
+  world.run(increment);
+  world.store->save({{world.service, "1"}, earlier.version + 1}, [](const auto&) {});
+  world.store->save({earlier}, [](const auto&) {});
+  CHECK(world.run(increment) != "");
+  world.advance(5s);
+  CHECK(world.owner().stats.store_rollbacks == 1);
+  CHECK(world.value() == 1);
+}
+
 TEST_CASE("a second concurrent commit is rejected") {
   manager_fixture world;
   const auto commit_twice = [](activation& actor) -> task<> {

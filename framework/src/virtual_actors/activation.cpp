@@ -255,15 +255,26 @@ task<> activation::save_row(storage::row new_row) {
   storage::row_update update{std::move(new_row), version_};
   is_saving_ = true;
   const auto outcome = co_await runtime_.save(update);
-  is_saving_ = false;
   if (!outcome || *outcome == storage::save_result::conflict) {
     ++(outcome ? counters_.save_conflicts : counters_.failed_saves);
+    is_saving_ = false;
     end(outcome ? "save conflict: another owner saved the actor's state first" : outcome.error().message);
     throw framework_error(code::unavailable, *end_reason_);
   }
+  is_saving_ = false;
   ++counters_.saves;
   version_ = new_version;
   has_saved_in_turn_ = true;
+}
+
+// Versions only grow, so a stored version below one that the store has confirmed proves a loss of data. The
+// heartbeats miss a loss that contains none of them.
+task<> activation::check_for_rollback() {
+  storage::row query{runtime_.service, key_.text};
+  const auto stored_row = co_await runtime_.load(query);
+  if (!end_reason_ && stored_row && stored_row->version != 0 && stored_row->version < version_)
+    runtime_.report_rollback("the row of " + name() +
+                             " is older than a version that the store had confirmed");
 }
 
 void activation::end_turn() {

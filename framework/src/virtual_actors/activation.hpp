@@ -148,6 +148,7 @@ class activation final : public activation_context {
   task<> save_transaction();
   /// Replaces the actor's row, or deletes it if `new_row.version` is 0.
   task<> save_row(storage::row new_row);
+  task<> check_for_rollback();
   void act_on(const message_outbox::effects& committed);
   task<> run_delivery(durable_message message);
   void report_dead_letter(const std::string& subject, const retry_state& retry);

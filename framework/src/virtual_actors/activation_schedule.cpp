@@ -140,6 +140,9 @@ task<> activation::run_reminder_hook(const timer_set::entry& fired, std::uint64_
   if (!object_) co_await activate();
   if (!record_.reminders.contains(fired)) co_return;  // `on_activate` has cancelled it
   ++counters_.reminders;
+  if (fired.second.retry.attempts == 1)
+    counters_.reminder_lateness.record(
+        std::chrono::microseconds(std::max(runtime_.reminder_time(), fired.second.due) - fired.second.due));
   const reminder firing{fired.first, fired.second.payload, fired.second.retry.attempts};
   auto hook = run_hook("on_reminder()", [&](context& ctx) { return object_->on_reminder(ctx, firing); });
   co_await std::move(hook);

@@ -45,6 +45,10 @@ struct runtime_context {
   std::function<std::unique_ptr<context>(background_state&)> make_context;
   /// Carries the calls that deliver durable messages.
   std::shared_ptr<router::channel> channel;
+  /// Logs an error without rate limiting. Use it for rare events that an operator must not miss.
+  std::function<void(const std::string&)> log_incident;
+  /// Sets the readiness of the service on this node. `reason` is empty if the service is ready.
+  std::function<void(const std::string& reason)> set_unready_reason;
 
   // The `activation_manager` sets the next two members.
 
@@ -52,10 +56,6 @@ struct runtime_context {
   std::function<std::uint64_t()> reminder_time;
   /// Called if an actor's `next_alarm` has changed outside a turn.
   std::function<void(activation&)> on_alarm_changed;
-  /// Logs an error without rate limiting. Use it for rare events that an operator must not miss.
-  std::function<void(const std::string&)> log_incident;
-  /// Sets the readiness of the service on this node. `reason` is empty if the service is ready.
-  std::function<void(const std::string& reason)> set_unready_reason;
 
   // The `shard_coordinator` sets the next three functions.
 
