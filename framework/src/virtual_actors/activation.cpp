@@ -257,6 +257,7 @@ task<> activation::save_row(storage::row new_row) {
   const auto outcome = co_await runtime_.save(update);
   if (!outcome || *outcome == storage::save_result::conflict) {
     ++(outcome ? counters_.save_conflicts : counters_.failed_saves);
+    if (outcome) co_await check_for_rollback();
     is_saving_ = false;
     end(outcome ? "save conflict: another owner saved the actor's state first" : outcome.error().message);
     throw framework_error(code::unavailable, *end_reason_);
