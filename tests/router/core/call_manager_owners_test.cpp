@@ -132,6 +132,31 @@ TEST_CASE("a draining owner is called only if another replica redirects to it") 
   CHECK(fixture.last_target() == node_number(1));
 }
 
+TEST_CASE("a call that its owner abandons is retried until its deadline and then has an unknown outcome") {
+  owner_fixture fixture;
+  fixture.call_key(7, rpc::idempotency::exactly_once);
+  fixture.advance(6s);  // a slow attempt must not prevent the next one
+  std::size_t responses = 0, abandoned = 0;
+  for (; fixture.finished_count() == 0; fixture.advance(1ms)) {
+    if (responses == fixture.sent_count()) continue;
+    CHECK(fixture.last<send_attempt>().lost_attempts == abandoned);
+    // Alternate with rejections, which may overwrite earlier attempts in the call's history.
+    if (responses++ % 2 == 1) {
+      fixture.redirect_to({});
+      continue;
+    }
+    ++abandoned;
+    fixture.core.on_response(fixture.last<send_attempt>().attempt,
+                             {retry::attempt_outcome::lost, code::unavailable, "the store is unavailable"},
+                             fixture.now, fixture.out);
+  }
+  CHECK(abandoned > 3);
+  CHECK(fixture.last<finish>().failure.code == code::deadline_exceeded);
+  CHECK(fixture.last<finish>().failure.message.find("was not executed") == std::string::npos);
+  fixture.call_key(7, rpc::idempotency::exactly_once);
+  CHECK(fixture.last<send_attempt>().lost_attempts == 0);
+}
+
 TEST_CASE("a call that is redirected until its deadline fails as UNAVAILABLE rather than DEADLINE_EXCEEDED") {
   for (duration latency = 1ms; latency < 100ms; latency += 7ms) {
     owner_fixture fixture;

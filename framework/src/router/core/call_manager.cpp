@@ -353,7 +353,7 @@ void call_manager::tick(time_point now, actions& out) {
 // --- Finishing calls --------------------------------------------------------------------------------
 
 void call_manager::expire(call_state& call, time_point now, actions& out) {
-  const bool reached_replica = call.counted_attempts() > 0 || call.redirected;
+  const bool reached_replica = call.counted_attempts() > 0 || call.redirected || call.unknown_outcomes > 0;
   const bool was_only_rejected = !reached_replica && call.exempt_attempts > 0;
   service_state& service = service_of(call);
   for (std::size_t i = 0; i < call.states.size(); ++i) {

@@ -70,8 +70,10 @@ time_point redirect_retry_time(const call_state& call, const attempt_record& las
   // owner with retries.
   const time_point retry_at = std::max(earliest, now + std::min<duration>((now - call.started) / 10, 500ms));
   // Leave time for a response. If an attempt were in flight at the deadline, the caller could not know
-  // whether it was executed.
-  const duration needed = std::max(2 * (last.ended - last.started), (call.spec.deadline - call.started) / 20);
+  // whether it was executed. That is already unknown if an earlier attempt was lost.
+  if (call.unknown_outcomes > 0) return retry_at;
+  const duration needed = std::max(std::min<duration>(2 * (last.ended - last.started), 500ms),
+                                   (call.spec.deadline - call.started) / 20);
   return retry_at + needed > call.spec.deadline ? never : retry_at;
 }
 

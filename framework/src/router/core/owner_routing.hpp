@@ -50,7 +50,7 @@ owner_route route_to_owner(const call_state& call, service_state& service, peer_
 
 /// Returns the time at which to retry a virtual actor call that keeps reaching replicas that do not own the
 /// actor. The result is no earlier than `earliest`. It is `never` if too little time would remain before the
-/// deadline.
+/// deadline, and no attempt can have been executed so far.
 time_point redirect_retry_time(const call_state& call, const attempt_record& last, time_point earliest,
                                time_point now);
 
