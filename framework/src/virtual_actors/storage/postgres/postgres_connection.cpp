@@ -60,7 +60,7 @@ error connect_error(std::string_view message) {
   };
   constexpr const char* malformed =
       "the URI is malformed (percent-encode special characters in the password)";
-  constexpr std::array<known_failure, 18> failures{{
+  constexpr std::array<known_failure, 19> failures{{
       {"URI", malformed, code::invalid_argument},
       {"percent-encoded", malformed, code::invalid_argument},
       {"invalid ", "a port or parameter in the URI is invalid", code::invalid_argument},
@@ -76,6 +76,7 @@ error connect_error(std::string_view message) {
       {"does not exist", "the database, the role or a certificate file does not exist", code::not_found},
       {"read-only", "the server is read-only"},
       {"too many", "the server has too many connections"},
+      {"connection slots", "the server has too many connections"},
       {"the database system is", "the server is starting, stopping or recovering"},
       {"closed the connection", "the server closed the connection"},
       {"SSL", "TLS negotiation failed"},
