@@ -50,6 +50,8 @@ struct Actor {
     # The caller's identity followed by the key that it sent, or empty if it sent none.
     fingerprint @8 :UInt64;
     # A hash of the method and the parameters, if there is a key.
+    client @9 :UInt64;
+    # A hash of the authenticated client or end user, or 0 for a call by a node.
 
     enum Outcome {
       noEffect @0;

@@ -14,6 +14,7 @@ interface Order $Troupe.service("docs.Order") $Troupe.virtualActor $Troupe.timeo
   place @0 (order :Text $Troupe.affinityKey, counter :Text, delaySeconds :UInt32) -> ();
   charge @1 (order :Text $Troupe.affinityKey) -> ();
   decline @2 (order :Text $Troupe.affinityKey) -> ();
+  remove @4 (order :Text $Troupe.affinityKey) -> ();
   placed @3 (order :Text $Troupe.affinityKey, mustEdit :Bool) -> (times :UInt32) $Troupe.idempotency(readOnly);
 }
 

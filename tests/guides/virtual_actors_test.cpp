@@ -76,6 +76,12 @@ class order final : public OrderService {
     co_return ctx.fail(troupe::code::failed_precondition, "declined");
   }
 
+  troupe::task<> remove(troupe::context&, RemoveParams::Reader, RemoveResults::Builder) override {
+    co_return delete_actor();
+  }
+
+  troupe::task<> on_activate(troupe::context& ctx) override { co_return ctx.log().info("order activated"); }
+
   troupe::task<> placed(troupe::context&, PlacedParams::Reader params,
                         PlacedResults::Builder results) override {
     if (params.getMustEdit()) state_.edit();
@@ -169,7 +175,7 @@ TEST_CASE("virtual actors: an idempotency key joins separate calls for a limited
                                 .as_user(troupe::end_user("bob"))
                                 .wait();
     sim.check(other_user.value().getSum() == 10, "each user has separate keys");
-    sim.wait(6min);
+    sim.wait(7min);
     const auto late = add_with_key(5);
     sim.check(late.value().getSum() == 15, "the key expires");
   });

@@ -63,6 +63,16 @@ TEST_CASE("an idempotency key outlives its call until it expires") {
   CHECK(decide(calls, keyed) == "FAILED_PRECONDITION");
 }
 
+TEST_CASE("one client cannot fill the call log") {
+  call_log calls;
+  auto attempt = numbered(1, 1);
+  for (attempt.client = 7; decide(calls, attempt) == "run"; ++attempt.sequence) calls.record({attempt}, 0);
+  CHECK(calls.entries.size() == call_log::max_entries_per_client);
+  CHECK(decide(after_reload(calls), attempt) == "RESOURCE_EXHAUSTED");
+  attempt.client = 8;
+  CHECK(decide(calls, attempt) == "run");
+}
+
 TEST_CASE("a full call log rejects new callers until entries expire") {
   call_log calls;
   for (std::size_t i = 0; i < call_log::max_entries; ++i)

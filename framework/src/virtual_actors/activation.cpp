@@ -73,6 +73,10 @@ task<> activation::run_hook(const char* subject, task_function hook) {
 }
 
 task<> activation::activate() {
+  if (has_expired()) {
+    delete_actor();
+    co_await commit_turn();
+  }
   object_ = runtime_.actors.make(key_, *this);
   object_->activation_ = this;
   ++counters_.activations;
@@ -169,9 +173,8 @@ void activation::delete_actor() {
 
 // --- Calls ---------------------------------------------------------------------------------------------
 
-result<const logged_call*> activation::begin_call(const call_identity& identity) {
+result<const logged_call*> activation::find_earlier_attempt(const call_identity& identity) {
   auto earlier = record_.calls.check(identity, runtime_.reminder_time());
-  if (earlier && *earlier == nullptr) call_ = &identity;
   if (earlier && *earlier != nullptr) ++counters_.duplicate_calls;
   return earlier;
 }
@@ -185,7 +188,7 @@ void activation::log_call(call_outcome outcome, flat_struct results) {
 
 void activation::complete_call(capnp::AnyPointer::Reader results) {
   auto& current = current_transaction();
-  if (call_->lost_attempts > 0 || !call_->idempotency_key.empty()) current.must_save = true;
+  if (call_->may_be_repetition()) current.must_save = true;
   log_call(current.must_save ? call_outcome::completed : call_outcome::unchanged,
            flat_struct::copy_of(results));
 }
@@ -194,7 +197,7 @@ void activation::roll_back() {
   if (is_saving_)
     end("a handler or hook finished while its commit was still in progress; co_await the commit");
   transaction_.reset();
-  if (call_ == nullptr || call_->lost_attempts == 0 || has_committed_early_) return;
+  if (call_ == nullptr || !call_->may_be_repetition() || has_committed_early_) return;
   log_call(call_outcome::no_effect);
   transaction_->must_save = true;
 }
@@ -220,23 +223,28 @@ task<> activation::commit_turn() {
     co_await save_transaction();
   else
     set_record(std::move(transaction_->next));
-  if (transaction_->deletes_actor) is_active_ = false;
   transaction_.reset();
 }
 
 task<> activation::save_transaction() {
-  if (end_reason_) throw framework_error(code::unavailable, *end_reason_);
   auto& next = transaction_->next;
   if (auto& edited = transaction_->edited_state) {
     next.state = flat_struct::copy_of(edited->getRoot<capnp::AnyPointer>().asReader());
     next.schema_id = runtime_.actors.state->getProto().getId();
   }
   next.term = term_;
-  next.saved_at = runtime_.reminder_time();
+  const auto now = runtime_.reminder_time();
+  // If this node was paused for that long, the call may have run elsewhere, and the actor may have been
+  // deleted since. The compare-and-set cannot tell that from an actor that never had a row.
+  if (version_ == 0 && call_ != nullptr && now > call_->keep_until)
+    end("the call's deadline passed long ago");
+  if (end_reason_) throw framework_error(code::unavailable, *end_reason_);
+  next.saved_at = std::max(next.saved_at, now);
+  next.calls.drop_expired(now);
   // Work on a copy, so that a record that turns out to be too large leaves the outbox unchanged.
   auto candidate = next;
   const auto outcomes = cold_ ? cold_->outcomes : std::vector<delivery_outcome>();
-  const auto effects = candidate.outbox.advance(outcomes, next.saved_at, runtime_.options);
+  const auto effects = candidate.outbox.advance(outcomes, now, runtime_.options);
   auto bytes = candidate.serialize();
   if (!bytes) throw framework_error(bytes.error().code, name() + ": " + bytes.error().message);
   next.outbox = candidate.outbox;
@@ -244,7 +252,9 @@ task<> activation::save_transaction() {
   storage::row new_row{
       runtime_.service,     key_.text,        version_ != 0 ? version_ + 1 : next.saved_at, shard_,
       candidate.next_due(), std::move(*bytes)};
+  const bool deletes_actor = transaction_->deletes_actor;
   co_await save_row(std::move(new_row));
+  if (deletes_actor) is_active_ = false;
   if (cold_) cold_->outcomes.erase(cold_->outcomes.begin(), cold_->outcomes.begin() + std::ssize(outcomes));
   set_record(std::move(candidate));
   act_on(effects);

@@ -47,6 +47,7 @@ class activation final : public activation_context {
   task<result<void>> load();
   /// Constructs the application's actor object, runs its `on_activate` hook and commits the hook's changes.
   /// Exceptions from these steps propagate to the caller.
+  /// If the actor has expired, deletes its state first.
   task<> activate();
   /// Runs the actor's `on_deactivate` hook, if the object exists, and commits. Propagates its exceptions.
   task<> deactivate();
@@ -57,9 +58,11 @@ class activation final : public activation_context {
 
   /// Makes the rest of the turn belong to a read-only call, which may not change the record.
   void begin_read_only_call() { is_read_only_ = true; }
-  /// Makes the rest of the turn belong to the call `identity`, which must outlive the turn. Returns null if
-  /// the handler must run, or else the entry that has the call's results. Fails as `call_log::check` does.
-  result<const logged_call*> begin_call(const call_identity& identity);
+  /// Returns null if the handler of the call `identity` must run, or else the entry that has the call's
+  /// results. Fails as `call_log::check` does.
+  result<const logged_call*> find_earlier_attempt(const call_identity& identity);
+  /// Makes the rest of the turn belong to the call `identity`, which must outlive the turn.
+  void begin_call(const call_identity& identity) { call_ = &identity; }
   /// Adds the results of the call to the turn's changes.
   void complete_call(capnp::AnyPointer::Reader results);
   /// Discards the turn's uncommitted changes, because its handler or hook has failed.

@@ -160,12 +160,7 @@ task<std::optional<redirection>> activation_manager::prepare(activation& actor, 
   }
   if (actor.end_reason())
     co_return redirection{{}, actor.name() + " cannot be activated: " + *actor.end_reason()};
-  if (!request.needs_object) co_return std::nullopt;
-  if (actor.has_expired()) {
-    actor.delete_actor();
-    co_await actor.commit_turn();
-  }
-  co_await actor.activate();
+  if (request.needs_object) co_await actor.activate();
   if (request.is_awaited && !request.is_awaited(runtime_.now()))
     co_return redirection{runtime_.self, caller_gone_reason};
   co_return std::nullopt;
@@ -255,6 +250,7 @@ task<> activation_manager::fire_timer(actor_key key, sharding::shard shard) {
     const auto outcome = co_await run_turn(alarm, runtime_.now());
     if (std::holds_alternative<redirection>(outcome)) retry_delay = tick_interval;
   } catch (...) {
+    retry_delay = tick_interval;  // the failed work may still be due
     runtime_.log_error("a timer, reminder or task of '" + alarm.key.text + "' " +
                        describe_current_exception());
   }

@@ -62,7 +62,8 @@ call_log read_calls(capnp::List<stored::Actor::LoggedCall>::Reader list) {
     calls.entries.push_back(std::make_shared<const logged_call>(
         logged_call{{std::string(wire::bytes_of(source.getCaller())), source.getSequence(),
                      source.getOldestOpen(), source.getLostAttempts(), source.getKeepUntil(),
-                     std::string(wire::bytes_of(source.getIdempotencyKey())), source.getFingerprint()},
+                     std::string(wire::bytes_of(source.getIdempotencyKey())), source.getFingerprint(),
+                     source.getClient()},
                     outcome,
                     flat_struct::copy_of(source.getResults())}));
   }
@@ -81,6 +82,7 @@ void write_calls(stored::Actor::Builder root, const call_log& calls) {
     target.setKeepUntil(identity.keep_until);
     if (!identity.idempotency_key.empty()) target.setIdempotencyKey(wire::data_of(identity.idempotency_key));
     target.setFingerprint(identity.fingerprint);
+    target.setClient(identity.client);
     if (outcome == call_outcome::partial) target.setOutcome(stored_outcome::PARTIAL);
     if (outcome != call_outcome::completed) continue;
     target.setOutcome(stored_outcome::COMPLETED);

@@ -27,7 +27,7 @@ bool is_outdated(const call_identity& attempt, const call_identity& logged) {
 
 result<const logged_call*> call_log::check(const call_identity& attempt, std::uint64_t now) const {
   const logged_call* earlier = nullptr;
-  std::size_t needed_entries = 0;
+  std::size_t needed_entries = 0, needed_by_client = 0;
   for (const auto& entry : entries) {
     const auto& logged = entry->identity;
     if (is_outdated(attempt, logged))
@@ -40,15 +40,17 @@ result<const logged_call*> call_log::check(const call_identity& attempt, std::ui
                    "the idempotency key was already used for a different request; use a new key"};
     if ((has_same_key || is_same_call(attempt, logged)) && entry->outcome != call_outcome::no_effect)
       earlier = entry.get();
-    needed_entries += !is_expired && !is_superseded(logged, attempt);
+    if (is_expired || is_superseded(logged, attempt)) continue;
+    ++needed_entries;
+    needed_by_client += attempt.client != 0 && attempt.client == logged.client;
   }
   if (earlier != nullptr && earlier->outcome == call_outcome::partial)
     return error{code::aborted,
                  "an earlier attempt of this call committed changes but did not succeed, so the call is not "
                  "executed again; check the actor's state before you repeat it"};
-  if (earlier == nullptr && needed_entries >= max_entries)
+  if (earlier == nullptr && (needed_entries >= max_entries || needed_by_client >= max_entries_per_client))
     return error{code::resource_exhausted,
-                 "the actor already remembers " + std::to_string(max_entries) +
+                 "the actor already remembers " + std::to_string(needed_entries) +
                      " calls in order to recognize their retries; try again later, or use more actors"};
   return earlier;
 }
@@ -58,13 +60,18 @@ void call_log::record(logged_call call, std::uint64_t now) {
   // A call that had no effect leaves its key unused, so that the client can repeat it.
   if (call.outcome == call_outcome::no_effect) identity.idempotency_key.clear();
   std::erase_if(entries, [&](const auto& entry) {
-    if (!is_superseded(entry->identity, identity)) return entry->identity.keep_until < now;
+    if (!is_superseded(entry->identity, identity)) return false;
     // The new entry takes over the task of rejecting the late attempts of the dropped one.
     identity.keep_until = std::max(identity.keep_until, entry->identity.keep_until);
     identity.oldest_open = std::max(identity.oldest_open, entry->identity.oldest_open);
     return true;
   });
+  drop_expired(now);
   entries.push_back(std::make_shared<const logged_call>(std::move(call)));
+}
+
+void call_log::drop_expired(std::uint64_t now) {
+  std::erase_if(entries, [now](const auto& entry) { return entry->identity.keep_until < now; });
 }
 
 std::uint64_t call_log::keep_until() const {

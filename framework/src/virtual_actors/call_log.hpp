@@ -30,6 +30,10 @@ struct call_identity {
   std::uint64_t keep_until = 0;     // no retry arrives after this time
   std::string idempotency_key;      // prefixed with the caller's identity; empty if there is none
   std::uint64_t fingerprint = 0;    // a hash of the method and the parameters, if there is a key
+  std::uint64_t client = 0;         // a hash of the authenticated client or end user; 0 for a node
+
+  /// Returns true if an earlier attempt, or an earlier call with the same key, may still be committing.
+  bool may_be_repetition() const { return lost_attempts > 0 || !idempotency_key.empty(); }
 };
 
 enum class call_outcome : std::uint8_t {
@@ -47,6 +51,8 @@ struct logged_call {
 
 struct call_log {
   static constexpr std::size_t max_entries = 10'000;
+  /// Keeps a single client or end user from filling the log, which would lock out all others.
+  static constexpr std::size_t max_entries_per_client = 1000;
 
   /// Decides what to do with an attempt. Returns null if it may run, or else the entry whose results answer
   /// it. Fails with:
@@ -56,6 +62,7 @@ struct call_log {
   result<const logged_call*> check(const call_identity& attempt, std::uint64_t now) const;
   /// Adds `call`, and drops the entries that are no longer needed, including any of the same call.
   void record(logged_call call, std::uint64_t now);
+  void drop_expired(std::uint64_t now);
   /// Returns the time after which no entry is needed, or 0 if the log is empty.
   std::uint64_t keep_until() const;
 

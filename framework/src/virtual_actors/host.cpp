@@ -24,6 +24,15 @@ std::string join_unambiguously(std::initializer_list<std::string_view> parts) {
   return joined;
 }
 
+/// Identifies the authenticated client and the end user of a request. Returns an empty string if it has
+/// neither.
+std::string client_of(const context& ctx) {
+  const auto* const peer = ctx.peer_identity();
+  const auto name = peer != nullptr && peer->kind != principal_kind::node ? short_name(*peer) : "";
+  const auto* const user = ctx.user();
+  return user != nullptr ? join_unambiguously({name, user->issuer(), user->subject()}) : name;
+}
+
 /// Adds the request's idempotency key, if it has one, to `identity`. The key is scoped to the authenticated
 /// caller, so that a caller cannot get the results of another. All nodes count as one caller.
 void add_idempotency_key(call_identity& identity, const context& ctx, std::uint64_t keep_until) {
@@ -33,11 +42,7 @@ void add_idempotency_key(call_identity& identity, const context& ctx, std::uint6
     throw application_error(code::invalid_argument, "the idempotency key has " + std::to_string(key.size()) +
                                                         " bytes, but the limit is " +
                                                         std::to_string(max_idempotency_key_bytes));
-  const auto* const peer = ctx.peer_identity();
-  const auto* const user = ctx.user();
-  identity.idempotency_key = join_unambiguously(
-      {peer != nullptr && peer->kind != principal_kind::node ? short_name(*peer) : "",
-       user != nullptr ? user->issuer() : "", user != nullptr ? user->subject() : "", key});
+  identity.idempotency_key = join_unambiguously({client_of(ctx), key});
   const auto& request = internal::context_access::request(ctx);
   const auto params = request.params().getAs<capnp::AnyStruct>().canonicalize();
   identity.fingerprint = hash_of(params.begin(), params.asBytes().size(),
@@ -56,12 +61,12 @@ std::optional<call_identity> identify_call(const context& ctx, const runtime_con
   if (!fields->sender.empty()) {
     if (!ctx.forwarded_by().empty() || (peer != nullptr && peer->kind != principal_kind::node))
       throw framework_error(code::permission_denied, "only a node may deliver a durable message");
-    if (fields->expires_at < now)
+    if (fields->expires_at < now - skew)
       throw framework_error(code::aborted, "the message arrived after hosting.actors.message_timeout");
     return call_identity{.caller = join_unambiguously({fields->sender}),
                          .sequence = fields->sequence,
                          .oldest_open = fields->sequence,
-                         .keep_until = std::min(fields->expires_at, now + to_micros(8 * 24h)) + skew};
+                         .keep_until = std::min(fields->expires_at, now + to_micros(8 * 24h)) + 2 * skew};
   }
   // The authenticated identity is included, because a caller can claim any node id and router id.
   const std::array ids{request.caller().node.value, fields->router};
@@ -72,7 +77,8 @@ std::optional<call_identity> identify_call(const context& ctx, const runtime_con
       .oldest_open = std::min(fields->oldest_open, fields->sequence),
       .lost_attempts = fields->lost_attempts,
       .keep_until = now + to_micros(request.timeout()) + skew};
-  add_idempotency_key(identity, ctx, now + to_micros(runtime.options.idempotency_window));
+  if (const auto name = client_of(ctx); !name.empty()) identity.client = hash_of(name);
+  add_idempotency_key(identity, ctx, now + to_micros(runtime.options.idempotency_window) + skew);
   return identity;
 }
 
@@ -90,9 +96,12 @@ task<> run_handler_once(activation& actor, context& ctx, const method_descriptor
                         const std::optional<call_identity>& identity) {
   auto& request = internal::context_access::request(ctx);
   if (identity) {
-    const auto earlier = actor.begin_call(*identity);
+    const auto earlier = actor.find_earlier_attempt(*identity);
     if (!earlier) co_return ctx.fail(earlier.error().code, earlier.error().message);
     if (*earlier != nullptr) co_return request.results().set((*earlier)->results.get());
+    // The object is created only now, because `on_activate` could revive an actor that the call has deleted.
+    if (actor.object() == nullptr) co_await actor.activate();
+    actor.begin_call(*identity);
   }
   std::exception_ptr thrown;
   try {
@@ -166,7 +175,8 @@ task<> host::serve(context& ctx, const method_descriptor& method) {
       .work = std::cref(work),
       .is_awaited = [&ctx](time_point now) { return !ctx.cancelled() && now < ctx.deadline(); },
       .mean_duration = &mean_durations_[static_cast<std::size_t>(&method - interface_.methods.data())],
-      .chain_started = request.chain().empty() ? never : request.chain_start()};
+      .chain_started = request.chain().empty() ? never : request.chain_start(),
+      .needs_object = !identity};
   if (call.key.text.size() > actor_key::max_bytes)
     co_return ctx.fail(code::invalid_argument, "the actor key has " + std::to_string(call.key.text.size()) +
                                                    " bytes, but the limit is " +
