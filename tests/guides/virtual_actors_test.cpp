@@ -202,6 +202,16 @@ TEST_CASE("virtual actors: a failed call changes nothing, and a call is not repe
   });
 }
 
+TEST_CASE("virtual actors: repeating a call that deleted its actor does not activate the actor again") {
+  run_simulation(1, [](simulation& sim) {
+    const auto orders = sim.host<order>(1, &sim.make_fixture<int>(0));
+    for (int i = 0; i < 2; ++i)
+      sim.check(orders.remove("7").metadata("idempotency-key", "1").wait(), "it succeeds");
+    const auto lines = sim.log();
+    sim.check(lines.find("order activated") == lines.rfind("order activated"), "there is one activation");
+  });
+}
+
 TEST_CASE(
     "virtual actors: a delayed message waits, and outlives its sender's node and its receiver's absence") {
   run_simulation(1, [](simulation& sim) {
