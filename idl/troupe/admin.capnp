@@ -131,6 +131,36 @@ interface Admin $Troupe.service("troupe.Admin") $Troupe.timeout("2s") {
   # service's calls. Send it to all replicas of the service, because callers use the lowest percentage that any of them
   # has been given. An empty `version` removes all such overrides for the service. Fails with NOT_FOUND if this node
   # does not host the service, and with FAILED_PRECONDITION if the service consists of virtual actors.
+
+  listActors @24 (service :Text, cursor :Data) -> (actors :List(StoredActor), cursor :Data)
+      $Troupe.idempotency(readOnly) $Troupe.timeout("10s") $Troupe.allow(.operators);
+  # Returns one page of the virtual actors that the store holds for a service. Pass an empty `cursor` first, and then
+  # the one from the previous response, until that is empty. Any page may be empty.
+
+  listPending @25 (service :Text, key :Text, allKeys :Bool, deadOnly :Bool, cursor :Data)
+      -> (items :List(PendingItem), cursor :Data)
+      $Troupe.idempotency(readOnly) $Troupe.timeout("10s") $Troupe.allow(.operators);
+  # Returns the reminders and undelivered messages of one actor, or one page of those of all actors.
+
+  deactivateActor @26 (service :Text, key :Text) -> () $Troupe.timeout("90s") $Troupe.allow(.operators);
+  # Runs a virtual actor's deactivation hook and removes it from memory. Does nothing if it is not in memory.
+  #
+  # This method and the next three wait for the actor's current turn, and do not activate the actor. They fail with
+  # UNAVAILABLE unless this node is the owner that `locate` reports.
+
+  deleteActor @27 (service :Text, key :Text) -> () $Troupe.timeout("90s") $Troupe.allow(.operators);
+  # Deletes an actor's state, reminders and dead letters, even if its row is damaged. Fails with NOT_FOUND if the store
+  # holds nothing for the actor.
+
+  cancelPending @28 (service :Text, key :Text, reminder :Text, message :UInt64) -> ()
+      $Troupe.timeout("90s") $Troupe.allow(.operators);
+  # Removes the undelivered message with the id `message`, or the reminder named `reminder` if `message` is 0. Fails
+  # with NOT_FOUND if the actor has no such item.
+
+  retryPending @29 (service :Text, key :Text, reminder :Text, message :UInt64) -> ()
+      $Troupe.timeout("90s") $Troupe.allow(.operators);
+  # Starts the next attempt of a reminder or message now. A dead letter starts again with no attempts, and a dead
+  # message gets a new id. Fails like `cancelPending`, and with FAILED_PRECONDITION if the item has had no attempt.
 }
 
 struct Seed {
@@ -517,4 +547,33 @@ struct ActorLocation {
   # If `live` is true, the number of calls that are waiting for the actor.
   error @11 :Text;
   # The reason that this node currently cannot serve its shards, or empty if it can.
+  damage @12 :Text;
+  # The reason that the actor's row cannot be loaded, or empty if it can.
+}
+
+struct StoredActor {
+  key @0 :Text;
+  bytes @1 :UInt64;
+  savedAgoMicros @2 :UInt64;
+  reminders @3 :UInt32;
+  messages @4 :UInt32;
+  damage @5 :Text;
+  # As in `ActorLocation`.
+}
+
+struct PendingItem {
+  # A reminder or an undelivered message of a virtual actor.
+
+  key @0 :Text;
+  reminder @1 :Text;
+  # The name of the reminder, if `message` is 0.
+  message @2 :UInt64;
+  # The id of the message, or 0 for a reminder.
+  target @3 :Text;
+  # The method that a message calls, such as "bank.Account.credit".
+  dueInMicros @4 :UInt64;
+  # The time until the next attempt. It is 0 if that is due, and for a dead letter.
+  attempts @5 :UInt32;
+  dead @6 :Bool;
+  lastError @7 :Text;
 }

@@ -210,6 +210,16 @@ struct Request {
   # "user:SUBJECT", which a sender with a client or operator certificate never may.
   deduplication @22 :Deduplication;
   # Set in calls to virtual actors, unless the method is read-only.
+  waitingTurns @23 :List(WaitingTurn);
+  # The turns of virtual actors that are waiting for this call, outermost first. An actor rejects a call that would
+  # have to wait for one of them. The server ignores this field if the sender has a client or operator certificate.
+}
+
+struct WaitingTurn {
+  id @0 :UInt64;
+  # A hash that identifies one run of a handler or hook. It is never 0.
+  actor @1 :Text;
+  # The actor's name for error messages, such as "bank.Account 'ann'".
 }
 
 struct Deduplication {

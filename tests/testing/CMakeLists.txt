@@ -6,6 +6,7 @@ target_link_libraries(troupe_tested_shop PUBLIC troupe_static_testing)
 
 troupe_add_test(testing
   SOURCES
+    actor_turns_test.cpp
     cluster_test.cpp
     lifecycle_test.cpp
     planted_bugs_test.cpp

@@ -326,7 +326,7 @@ TEST_CASE("a hook of a virtual actor that hangs is logged and ended, and delays 
   check_simulation([](simulation& sim) {
     auto& plan = sim.make_fixture<script>();
     sim.add("node", 1, [&](troupe::node& node) {
-      node.host_virtual<scripted_actor>({.actors = {.hook_timeout = 5s}}, sim.store, &plan);
+      node.host_virtual<scripted_actor>({.actors = {.turn_timeout = 5s}}, sim.store, &plan);
     });
     const auto actors = sim.client<Keyed>();
     sim.check(actors.touch("timer").wait() && logged(sim, "activating timer"), "a hook can log");

@@ -7,7 +7,7 @@ set(commands
   "Local clusters" up ps logs restart scale down
   "Calling services" call describe gateway wait
   "Inspection" members rtt services stats top graph explain calls trace tap
-  "Virtual actors" actors locate inspect store
+  "Virtual actors" actors locate inspect actor store
   "Cluster management" join leave drain policy canary
   "Fault injection and simulation" kill pause resume fault chaos sim
   "Load testing" bench record replay
@@ -59,6 +59,7 @@ troupe_add_tool(troupe_command
     output.cpp
     parameters.cpp
     local_clusters.cpp
+    store_copy.cpp
     subprocess.cpp
     usage_error.cpp
     ${command_sources}

@@ -236,6 +236,7 @@ class [[nodiscard("a call is not sent until you use wait(), then() or co_await")
   template <std::invocable<Response> Callback>
   void then(Callback callback)&& {
     unsent().completion_queue = runtime::run_queue::current();
+    call_->envelope().set_waiting_turns({});  // no handler waits for this call, so it cannot deadlock
     call_->on_done = [callback = std::move(callback)](router::call_ptr finished) mutable {
       callback(Response(std::move(finished)));
     };

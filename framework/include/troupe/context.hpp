@@ -190,7 +190,7 @@ class context {
   /// Starts a background task on the service's actor. The task may outlive the handler, so it must not use
   /// this context. A graceful shutdown cancels it after the drain, and exceptions that it throws are logged.
   /// In a virtual actor, the task starts after the current handler has finished, or never if the actor is
-  /// deactivated first, and `hosting.actors.hook_timeout` limits it.
+  /// deactivated first, and `hosting.actors.turn_timeout` limits it.
   void spawn(task<> work) const;
   /// An overload for a `task_function`, which receives a context of its own.
   template <std::invocable<context&> Function>
@@ -250,6 +250,7 @@ struct internal::context_access {
   /// Registers an outgoing read-only call, so that it is cancelled if the request of `ctx` is cancelled.
   static void track_read(const context& ctx, const router::call_ptr& call,
                          const std::shared_ptr<router::channel>& channel);
+  static activation_context* activation_of(const context& ctx) { return ctx.activation_; }
   static void set_activation(context& ctx, activation_context* activation) { ctx.activation_ = activation; }
   /// Returns the request's result stream, creating it on first use. Call it only from the service's actor.
   static const std::shared_ptr<server::result_stream>& stream(context& ctx);

@@ -42,7 +42,7 @@ class activation;
 /// callback, may refer to it.
 class virtual_actor : public service {
  public:
-  // Each hook gets a context without a request, whose deadline is `hosting.actors.hook_timeout` away. A hook
+  // Each hook gets a context without a request, whose deadline is `hosting.actors.turn_timeout` away. A hook
   // that exceeds that limit is abandoned (see with_timeout.hpp) and logged, and counts as having thrown.
 
   /// Runs after the actor is constructed and before it handles its first call. If it throws, that call fails

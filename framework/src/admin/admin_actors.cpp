@@ -1,4 +1,4 @@
-// The methods of the admin service that inspect virtual actors.
+// The methods of the admin service that inspect and manage virtual actors.
 #include <algorithm>
 
 #include <troupe/offload.hpp>
@@ -6,6 +6,7 @@
 
 #include "admin/admin_service.hpp"
 #include "virtual_actors/activation_stats.hpp"
+#include "virtual_actors/operator_commands.hpp"
 #include "wire/text.hpp"
 
 namespace troupe {
@@ -13,6 +14,7 @@ namespace troupe {
 namespace {
 
 using virtual_actors::activation_manager;
+using virtual_actors::operator_command;
 
 template <class Result, class Callback>
 task<> deliver_result(task<Result> pending, Callback on_result) {
@@ -46,6 +48,60 @@ task<virtual_actors::actor_location> locate_actor(managed_node& node, capnp::Tex
   auto location = co_await query_activation_manager(node, service, query);
   if (!location) throw application_error(location.error().code, location.error().message);
   co_return std::move(*location);
+}
+
+/// Reads a page of actors from the store. Throws `application_error` if that fails.
+task<virtual_actors::actor_page> read_actor_page(managed_node& node, capnp::Text::Reader service,
+                                                 capnp::Data::Reader cursor,
+                                                 const std::optional<std::string>& only_key) {
+  const std::function query = [interface = node.interface_of(wire::view_of(service)),
+                               position = std::string(wire::bytes_of(cursor)),
+                               only_key](activation_manager& manager) {
+    return list_actors(manager.runtime(), *interface, position, only_key);
+  };
+  auto page = co_await query_activation_manager(node, service, query);
+  if (!page) throw application_error(page.error().code, page.error().message);
+  co_return std::move(*page);
+}
+
+/// Runs `action` on the actor that `params` name.
+template <class Params>
+task<> command_actor(managed_node& node, context& ctx, Params params, operator_command::kind action) {
+  operator_command command{.action = action, .key_text = wire::text_of(params.getKey())};
+  command.deadline = ctx.deadline();
+  if constexpr (requires { params.getReminder(); }) {
+    command.message = params.getMessage();
+    command.reminder = wire::text_of(params.getReminder());
+  }
+  const std::function query = [interface = node.interface_of(wire::view_of(params.getService())),
+                               command](activation_manager& manager) {
+    return run_operator_command(manager, *interface, command);
+  };
+  const auto outcome = co_await query_activation_manager(node, params.getService(), query);
+  if (!outcome) ctx.fail(outcome.error());
+}
+
+struct pending_item {
+  const std::string* key;
+  std::string reminder;
+  std::uint64_t message;
+  std::string target;
+  std::uint64_t due;
+  const virtual_actors::retry_state* retry;
+};
+
+std::vector<pending_item> pending_items_of(const virtual_actors::actor_page& page) {
+  std::vector<pending_item> items;
+  for (const auto& actor : page.actors) {
+    for (const auto& [name, timer] : actor.record.reminders.by_name)
+      items.push_back({&actor.key, name, 0, "", timer.due, &timer.retry});
+    for (const auto& message : actor.record.outbox.messages)
+      items.push_back(
+          {&actor.key, "", message.id,
+           wire::text_of(message.target().getService()) + "." + wire::text_of(message.target().getMethod()),
+           message.due, &message.retry});
+  }
+  return items;
 }
 
 void write_actors(capnp::List<admin::LiveActor>::Builder list,
@@ -106,16 +162,16 @@ task<> admin_service::locate(context&, LocateParams::Reader params, LocateResult
   builder.setBytes(location.bytes);
   builder.setSavedAgoMicros(age_of(location.record->saved_at));
   builder.setReminders(static_cast<std::uint32_t>(location.record->reminders.by_name.size()));
+  if (location.damage) builder.setDamage(location.damage->message);
 }
 
 task<> admin_service::inspect(context& ctx, InspectParams::Reader params, InspectResults::Builder results) {
   audit(ctx, "inspect");
   const auto location = co_await locate_actor(node_, params.getService(), params.getKey());
+  if (location.damage) co_return ctx.fail(*location.damage);
   if (!location.state_schema || !location.record->state)
     co_return ctx.fail(code::not_found, wire::text_of(params.getService()) + " '" +
                                             wire::text_of(params.getKey()) + "' has no saved state");
-  if (const auto type_check = location.record->check_type(*location.state_schema); !type_check)
-    co_return ctx.fail(type_check.error());
   // The state can be megabytes in size, so convert it on the thread pool instead of the event loop.
   const auto json = co_await on_pool(
       [](const virtual_actors::actor_location& actor) {
@@ -125,6 +181,73 @@ task<> admin_service::inspect(context& ctx, InspectParams::Reader params, Inspec
       location);
   if (!json) co_return ctx.fail(json.error());
   results.setJson(*json);
+}
+
+task<> admin_service::listActors(context& ctx, ListActorsParams::Reader params,
+                                 ListActorsResults::Builder results) {
+  audit(ctx, "listActors");
+  const std::optional<std::string> no_key;
+  const auto page = co_await read_actor_page(node_, params.getService(), params.getCursor(), no_key);
+  results.setCursor(wire::data_of(page.cursor));
+  auto list = results.initActors(static_cast<capnp::uint>(page.actors.size()));
+  for (capnp::uint i = 0; i < list.size(); ++i) {
+    const auto& [key, bytes, record, damage] = page.actors[i];
+    list[i].setKey(key);
+    list[i].setBytes(bytes);
+    if (record.saved_at != 0) list[i].setSavedAgoMicros(page.now - std::min(record.saved_at, page.now));
+    list[i].setReminders(static_cast<std::uint32_t>(record.reminders.by_name.size()));
+    list[i].setMessages(static_cast<std::uint32_t>(record.outbox.messages.size()));
+    if (damage) list[i].setDamage(damage->message);
+  }
+}
+
+task<> admin_service::listPending(context& ctx, ListPendingParams::Reader params,
+                                  ListPendingResults::Builder results) {
+  audit(ctx, "listPending");
+  const auto only_key = params.getAllKeys() ? std::nullopt : std::optional(wire::text_of(params.getKey()));
+  const auto page = co_await read_actor_page(node_, params.getService(), params.getCursor(), only_key);
+  if (only_key && !page.actors.empty() && page.actors[0].damage && page.actors[0].record.is_empty())
+    co_return ctx.fail(*page.actors[0].damage);
+  results.setCursor(wire::data_of(page.cursor));
+  auto items = pending_items_of(page);
+  if (params.getDeadOnly()) std::erase_if(items, [](const auto& item) { return !item.retry->is_dead; });
+  auto list = results.initItems(static_cast<capnp::uint>(items.size()));
+  for (capnp::uint i = 0; i < list.size(); ++i) {
+    const auto& item = items[i];
+    list[i].setKey(*item.key);
+    list[i].setReminder(item.reminder);
+    list[i].setMessage(item.message);
+    list[i].setTarget(item.target);
+    if (!item.retry->is_dead)
+      list[i].setDueInMicros(std::max({item.due, item.retry->not_before, page.now}) - page.now);
+    list[i].setAttempts(item.retry->attempts);
+    list[i].setDead(item.retry->is_dead);
+    list[i].setLastError(item.retry->last_error);
+  }
+}
+
+task<> admin_service::deactivateActor(context& ctx, DeactivateActorParams::Reader params,
+                                      DeactivateActorResults::Builder) {
+  audit(ctx, "deactivateActor");
+  return command_actor(node_, ctx, params, operator_command::kind::deactivate);
+}
+
+task<> admin_service::deleteActor(context& ctx, DeleteActorParams::Reader params,
+                                  DeleteActorResults::Builder) {
+  audit(ctx, "deleteActor");
+  return command_actor(node_, ctx, params, operator_command::kind::delete_actor);
+}
+
+task<> admin_service::cancelPending(context& ctx, CancelPendingParams::Reader params,
+                                    CancelPendingResults::Builder) {
+  audit(ctx, "cancelPending");
+  return command_actor(node_, ctx, params, operator_command::kind::cancel);
+}
+
+task<> admin_service::retryPending(context& ctx, RetryPendingParams::Reader params,
+                                   RetryPendingResults::Builder) {
+  audit(ctx, "retryPending");
+  return command_actor(node_, ctx, params, operator_command::kind::retry);
 }
 
 }  // namespace troupe

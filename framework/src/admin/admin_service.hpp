@@ -46,6 +46,18 @@ class admin_service final : public admin::AdminService {
   task<> actors(context& ctx, ActorsParams::Reader params, ActorsResults::Builder results) override;
   task<> locate(context& ctx, LocateParams::Reader params, LocateResults::Builder results) override;
   task<> inspect(context& ctx, InspectParams::Reader params, InspectResults::Builder results) override;
+  task<> listActors(context& ctx, ListActorsParams::Reader params,
+                    ListActorsResults::Builder results) override;
+  task<> listPending(context& ctx, ListPendingParams::Reader params,
+                     ListPendingResults::Builder results) override;
+  task<> deactivateActor(context& ctx, DeactivateActorParams::Reader params,
+                         DeactivateActorResults::Builder results) override;
+  task<> deleteActor(context& ctx, DeleteActorParams::Reader params,
+                     DeleteActorResults::Builder results) override;
+  task<> cancelPending(context& ctx, CancelPendingParams::Reader params,
+                       CancelPendingResults::Builder results) override;
+  task<> retryPending(context& ctx, RetryPendingParams::Reader params,
+                      RetryPendingResults::Builder results) override;
 
   // Canary releases (admin_canary.cpp).
   task<> canary(context& ctx, CanaryParams::Reader params, CanaryResults::Builder results) override;

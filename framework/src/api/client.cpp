@@ -6,6 +6,7 @@
 
 #include <troupe/client.hpp>
 
+#include "api/waiting_turns.hpp"
 #include "rpc/call_chain.hpp"
 #include "server/incoming_request.hpp"
 
@@ -70,6 +71,14 @@ void extend_call_chain(router::outgoing_call& outgoing, const server::incoming_r
     reject("call cycle rejected because the method declares $Troupe.onCallCycle(reject)");
 }
 
+/// Records in `outgoing` which turns of virtual actors will wait for it, including that of `ctx`.
+void add_waiting_turns(router::outgoing_call& outgoing, const context& ctx) {
+  auto turns = waiting_turns_of(ctx);
+  if (auto* const actor = internal::context_access::activation_of(ctx))
+    turns.push_back(actor->identify_turn());
+  if (!turns.empty()) outgoing.envelope().set_waiting_turns(turns);
+}
+
 /// Copies the metadata with the given `keys` from the request of `ctx`, unless the stub has set the same key.
 void inherit_metadata(router::metadata& entries, const context& ctx, const std::vector<std::string>& keys) {
   for (const auto& key : keys)
@@ -101,6 +110,7 @@ void client_base::prepare(const router::call_ptr& call, const interface_descript
       router::set_metadata(outgoing.metadata, rpc::trace_state_key, std::string(trace_state));
     if (internal::context_access::has_request(*ctx))
       extend_call_chain(outgoing, internal::context_access::request(*ctx));
+    add_waiting_turns(outgoing, *ctx);
     inherit_metadata(outgoing.metadata, *ctx, channel_->inherited_metadata);
     if (const auto* const user = ctx->user()) outgoing.envelope().set_user(*user);
     if (const auto origin = ctx->origin_identity(); !origin.empty())

@@ -100,10 +100,10 @@ constexpr std::array hosting_option_table = {
     option_of<&service_config::actors, &actor_options::max_queued_calls>(
         "actors.max_queued_calls", between(1, 1'000'000).with_unit("calls"),
         "The maximum number of calls that wait for one actor. Further calls fail without being executed."),
-    option_of<&service_config::actors, &actor_options::hook_timeout>(
-        "actors.hook_timeout", between(1ms, 24h),
-        "The time limit of one run of an actor's hook, such as on_reminder, or of a task that it has "
-        "spawned."),
+    option_of<&service_config::actors, &actor_options::turn_timeout>(
+        "actors.turn_timeout", between(1ms, 24h),
+        "The time limit of one run of an actor's handler, hook or spawned task. If a method declares a "
+        "longer timeout, that is the limit of its handler."),
     option_of<&service_config::actors, &actor_options::idempotency_window>(
         "actors.idempotency_window", between(1s, 7 * 24h),
         "How long an actor keeps the results of a call that has an idempotency key. Raising it makes the "

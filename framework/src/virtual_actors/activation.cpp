@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <troupe/base/hash.hpp>
+
 #include "api/background_tasks.hpp"
 #include "api/time_limit.hpp"
 #include "base/escape.hpp"
@@ -59,7 +61,7 @@ void activation::require_turn(const char* operation) const {
 // --- Hooks ---------------------------------------------------------------------------------------------
 
 task<> activation::run_hook(const char* subject, task_function hook) {
-  const auto limit = runtime_.options.hook_timeout;
+  const auto limit = runtime_.options.turn_timeout;
   background_state hook_state{.deadline = time_after(limit)};
   const auto ctx = runtime_.make_context(hook_state);
   internal::context_access::set_activation(*ctx, this);
@@ -68,7 +70,7 @@ task<> activation::run_hook(const char* subject, task_function hook) {
   // The hook does not inherit the cancellation of a call, because `on_activate` also serves the calls that
   // are queued behind the first one.
   co_await use_cancellation_of{ctx.get()};
-  auto run = run_within(limit, hook(*ctx), subject, "hosting.actors.hook_timeout");
+  auto run = run_within(limit, hook(*ctx), subject, "hosting.actors.turn_timeout");
   co_await std::move(run);
 }
 
@@ -163,15 +165,21 @@ capnp::AnyPointer::Builder activation::edit() {
 }
 
 void activation::delete_actor() {
-  auto& next = changes();
   edit().clear();
-  next.reminders = {};
-  next.expires_at = 0;
-  std::erase_if(next.outbox.messages, [](const auto& message) { return message.retry.is_dead; });
+  changes().delete_actor();
   transaction_->deletes_actor = true;
 }
 
 // --- Calls ---------------------------------------------------------------------------------------------
+
+wire::waiting_turn activation::identify_turn() {
+  auto actor_name = name();
+  if (turn_id_ == 0) {
+    const auto seed = mix(runtime_.self.value ^ runtime_.wall_micros()) + ++identified_turns_;
+    turn_id_ = hash_of(actor_name.data(), actor_name.size(), seed) | 1;
+  }
+  return {turn_id_, std::move(actor_name)};
+}
 
 result<const logged_call*> activation::find_earlier_attempt(const call_identity& identity) {
   auto earlier = record_.calls.check(identity, runtime_.reminder_time());
@@ -194,6 +202,7 @@ void activation::complete_call(capnp::AnyPointer::Reader results) {
 }
 
 void activation::roll_back() {
+  turn_id_ = 0;
   if (is_saving_)
     end("a handler or hook finished while its commit was still in progress; co_await the commit");
   transaction_.reset();
@@ -217,6 +226,7 @@ task<> activation::commit() {
 }
 
 task<> activation::commit_turn() {
+  turn_id_ = 0;  // the handler or hook no longer waits for its calls
   if (is_saving_) roll_back();
   if (!transaction_) co_return;
   if (transaction_->must_save && runtime_.actors.state)

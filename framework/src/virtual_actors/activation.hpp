@@ -101,6 +101,9 @@ class activation final : public activation_context {
   void delete_actor() override;
   void spawn(task<> work) override;
   void spawn(task_function work) override;
+  wire::waiting_turn identify_turn() override;
+  /// Returns the id that `identify_turn` has given to the running handler or hook, or 0 if there is none.
+  std::uint64_t turn_id() const { return turn_id_; }
 
   /// The state that `activation_table` and `activation_manager` keep in order to schedule this virtual
   /// actor's calls, timers and deactivation.
@@ -145,7 +148,7 @@ class activation final : public activation_context {
   void log_call(call_outcome outcome, flat_struct results = {});
   void set_record(actor_record committed);
   void require_turn(const char* operation) const;
-  /// Runs a hook or a spawned task with a context of its own, within `hosting.actors.hook_timeout`.
+  /// Runs a hook or a spawned task with a context of its own, within `hosting.actors.turn_timeout`.
   task<> run_hook(const char* subject, task_function hook);
   /// Saves `transaction_`, and then starts the deliveries that were committed with it.
   task<> save_transaction();
@@ -179,6 +182,8 @@ class activation final : public activation_context {
   // The current turn.
   std::unique_ptr<transaction> transaction_;
   const call_identity* call_ = nullptr;  // null unless the turn belongs to a call that is logged
+  std::uint64_t turn_id_ = 0;
+  std::uint32_t identified_turns_ = 0;  // distinguishes turns that start in the same microsecond
   bool is_read_only_ = false;
   bool has_saved_in_turn_ = false;
   bool has_committed_early_ = false;

@@ -8,6 +8,9 @@
 
 #include <troupe/affinity.hpp>
 #include <troupe/detail/api/exception_message.hpp>
+#include <troupe/detail/api/task_group.hpp>
+
+#include "virtual_actors/turn_limits.hpp"
 
 namespace troupe::virtual_actors {
 
@@ -67,7 +70,10 @@ task<turn_outcome> activation_manager::run_turn(const turn& request, time_point 
         co_return std::move(*redirect);
       }
     }
-    co_await request.work(*actor);
+    auto work = request.work(*actor);
+    co_await start_inline{work};
+    if (!work.done()) co_await finish_turn(runtime_, *actor, work, request.time_limit);
+    internal::take_value(work);
     if (actor->has_changes()) co_await actor->commit_turn();
   } catch (const restart_service& restart) {
     must_restart = true;
@@ -128,6 +134,7 @@ task<std::variant<activation_ptr, redirection>> activation_manager::acquire(cons
 task<bool> activation_manager::wait_for_turn(const activation_ptr& actor, const turn& request,
                                              time_point now) {
   constexpr duration stuck_turn_threshold = 10s;
+  if (request.call_context != nullptr) reject_call_cycle(*actor, *request.call_context);
   auto& queue = actor->scheduling.waiters;
   const auto overload_error = [&](const char* detail) {
     return framework_error(code::resource_exhausted, std::to_string(queue.size()) +

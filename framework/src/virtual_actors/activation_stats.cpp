@@ -30,7 +30,6 @@ capnp::Type key_type(const interface_descriptor& interface) {
   return wire::affinity_search().find_keys(params).front().path.back().getType();
 }
 
-using key_and_shard = std::pair<std::string, sharding::shard>;
 key_and_shard to_key_and_shard(auto value) {
   return {actor_key_of(value).text, sharding::shard_of(affinity_of(value))};
 }
@@ -64,6 +63,22 @@ result<key_and_shard> parse_key(const std::string& key_text, capnp::Type type) {
 
 }  // namespace
 
+result<key_and_shard> parse_actor_key(const interface_descriptor& interface, const std::string& key_text) {
+  return parse_key(key_text, key_type(interface));
+}
+
+std::string format_actor_key(const interface_descriptor& interface, const std::string& key) {
+  if (!key_type(interface).isData()) return key;
+  return kj::encodeBase64(kj::arrayPtr(key.data(), key.size()).asBytes()).cStr();
+}
+
+examined_row examine_row(const runtime_context& runtime, const storage::row& row) {
+  auto parsed = row.version != 0 ? actor_record::parse(row.bytes) : actor_record();
+  if (!parsed) return {{}, parsed.error()};
+  const auto type_check = runtime.actors.state ? parsed->check_type(*runtime.actors.state) : result<void>();
+  return {std::move(*parsed), type_check ? std::nullopt : std::optional(type_check.error())};
+}
+
 task<activation_stats> collect_activation_stats(const activation_manager& manager,
                                                 const interface_descriptor& interface, std::size_t limit) {
   activation_stats stats;
@@ -76,16 +91,14 @@ task<activation_stats> collect_activation_stats(const activation_manager& manage
     }
     if (manager.table().has_any(shard)) co_await await_callback<bool>([](auto resume) { resume(true); });
   }
-  if (key_type(interface).isData())
-    for (auto* const ranking : {&stats.busiest, &stats.largest})
-      for (auto& ranked : *ranking)
-        ranked.key = kj::encodeBase64(kj::arrayPtr(ranked.key.data(), ranked.key.size()).asBytes()).cStr();
+  for (auto* const ranking : {&stats.busiest, &stats.largest})
+    for (auto& ranked : *ranking) ranked.key = format_actor_key(interface, ranked.key);
   co_return stats;
 }
 
 task<result<actor_location>> locate(activation_manager& manager, const interface_descriptor& interface,
                                     std::string key_text) {
-  const auto parsed = parse_key(key_text, key_type(interface));
+  const auto parsed = parse_actor_key(interface, key_text);
   if (!parsed) co_return parsed.error();
   const auto& [key, shard] = *parsed;
   // If this replica does not serve the shard, `admit` refreshes the cached table of shard owners.
@@ -95,8 +108,7 @@ task<result<actor_location>> locate(activation_manager& manager, const interface
   if (!stored_row)
     co_return error{code::unavailable,
                     stored_row.error().message + ": " + manager.runtime().last_store_error};
-  auto parsed_record = stored_row->version != 0 ? actor_record::parse(stored_row->bytes) : actor_record();
-  if (!parsed_record) co_return parsed_record.error();
+  auto examined = examine_row(manager.runtime(), *stored_row);
   const auto& assignment = manager.leases().current_directory().shards[shard];
   const auto actor = manager.table().find(shard, key);
   co_return actor_location{.shard = shard,
@@ -110,8 +122,9 @@ task<result<actor_location>> locate(activation_manager& manager, const interface
                            .queued_calls = actor ? actor->scheduling.waiters.size() : 0,
                            .version = stored_row->version,
                            .bytes = stored_row->bytes.size(),
-                           .record = std::make_shared<actor_record>(std::move(*parsed_record)),
-                           .state_schema = manager.runtime().actors.state};
+                           .record = std::make_shared<actor_record>(std::move(examined.record)),
+                           .state_schema = manager.runtime().actors.state,
+                           .damage = examined.damage};
 }
 
 }  // namespace troupe::virtual_actors

@@ -4,12 +4,27 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "virtual_actors/activation_manager.hpp"
 
 namespace troupe::virtual_actors {
+
+using key_and_shard = std::pair<std::string, sharding::shard>;
+/// Returns the key as the store holds it. Fails with `invalid_argument` if it is not valid for `interface`.
+result<key_and_shard> parse_actor_key(const interface_descriptor& interface, const std::string& key_text);
+/// The inverse of `parse_actor_key`.
+std::string format_actor_key(const interface_descriptor& interface, const std::string& key);
+
+/// A stored row, as far as it can be read.
+struct examined_row {
+  actor_record record;          // empty if the row is corrupt or does not exist
+  std::optional<error> damage;  // set if the row is corrupt, or its state has the wrong type
+};
+examined_row examine_row(const runtime_context& runtime, const storage::row& row);
 
 struct activation_stats {
   struct entry {
@@ -36,10 +51,10 @@ struct actor_location {
   std::size_t bytes = 0;  // size of the stored row
   std::shared_ptr<const actor_record> record;
   std::optional<capnp::StructSchema> state_schema;  // the expected type of the state
+  std::optional<error> damage;                      // see `examined_row`
 };
 /// Looks up the owner and the state of the virtual actor with the key `key_text`. Fails with
-/// `invalid_argument` if that is not a valid key for `interface`, with `data_loss` if the actor's stored
-/// record is corrupt, or with the store's error.
+/// `invalid_argument` if that is not a valid key for `interface`, or with the store's error.
 task<result<actor_location>> locate(activation_manager& manager, const interface_descriptor& interface,
                                     std::string key_text);
 

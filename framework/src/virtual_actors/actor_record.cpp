@@ -189,6 +189,13 @@ result<void> actor_record::check_type(capnp::StructSchema expected) const {
                    to_hex(schema_id)};
 }
 
+void actor_record::delete_actor() {
+  state = {};
+  reminders = {};
+  expires_at = 0;
+  std::erase_if(outbox.messages, [](const auto& message) { return message.retry.is_dead; });
+}
+
 std::size_t actor_record::memory_bytes() const { return estimate_bytes(*this, counted_results::all); }
 
 std::uint64_t actor_record::next_due(message_outbox::attempts_in_flight treatment) const {

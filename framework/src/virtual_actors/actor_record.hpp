@@ -31,6 +31,8 @@ struct actor_record {
   bool is_empty() const {
     return !state && reminders.by_name.empty() && outbox.messages.empty() && expires_at == 0;
   }
+  /// Removes everything but the call log and the messages that can still be delivered.
+  void delete_actor();
   /// Returns the time at which the actor has work that no call triggers, or 0 if it has none. The work is to
   /// fire a reminder, deliver a message, expire, or delete an empty row. The default argument gives the value
   /// of `storage::row::due`.

@@ -176,7 +176,9 @@ task<> host::serve(context& ctx, const method_descriptor& method) {
       .is_awaited = [&ctx](time_point now) { return !ctx.cancelled() && now < ctx.deadline(); },
       .mean_duration = &mean_durations_[static_cast<std::size_t>(&method - interface_.methods.data())],
       .chain_started = request.chain().empty() ? never : request.chain_start(),
-      .needs_object = !identity};
+      .needs_object = !identity,
+      .call_context = &ctx,
+      .time_limit = std::max(manager_.runtime().options.turn_timeout, method.traits.timeout)};
   if (call.key.text.size() > actor_key::max_bytes)
     co_return ctx.fail(code::invalid_argument, "the actor key has " + std::to_string(call.key.text.size()) +
                                                    " bytes, but the limit is " +

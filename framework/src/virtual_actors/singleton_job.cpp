@@ -74,7 +74,7 @@ job_service make_job_service(const std::string& name, duration period, job_funct
                      {.name = "troupe.job." + name},
                      actor_class::of<job_actor>(std::make_shared<const job_definition>(
                          job_definition{name, timing, std::move(work)}))};
-  hosted.config.actors.hook_timeout =
+  hosted.config.actors.turn_timeout =
       options.timeout.value_or(std::min<duration>(default_run_timeout(period), 24h));
   // A job that keeps failing must recover without an operator, so it never becomes a dead letter.
   hosted.config.actors.max_attempts = 0;

@@ -132,6 +132,15 @@ void request_envelope::set_deduplication(const deduplication& fields) {
   builder.setExpiresAt(fields.expires_at);
 }
 
+void request_envelope::set_waiting_turns(std::span<const waiting_turn> turns) {
+  if (turns.empty() && !request_.hasWaitingTurns()) return;
+  auto list = request_.initWaitingTurns(static_cast<capnp::uint>(turns.size()));
+  for (capnp::uint i = 0; i < list.size(); ++i) {
+    list[i].setId(turns[i].id);
+    fill(list[i].initActor(size_of(turns[i].actor)), turns[i].actor);
+  }
+}
+
 void request_envelope::set_origin_identity(std::string_view origin_identity) {
   fill(request_.initOriginIdentity(size_of(origin_identity)), origin_identity);
 }
@@ -205,6 +214,17 @@ std::optional<deduplication> read_deduplication(const message& source) {
   const auto reader = request.getDeduplication();
   return deduplication{reader.getRouter(),       reader.getSequence(),         reader.getOldestOpen(),
                        reader.getLostAttempts(), bytes_of(reader.getSender()), reader.getExpiresAt()};
+}
+
+std::vector<waiting_turn> read_waiting_turns(const message& source) {
+  constexpr std::size_t max_turns = 64;  // more than a call chain can have
+  constexpr std::size_t max_name_bytes = 256;
+  std::vector<waiting_turn> turns;
+  for (const auto entry : source.root().getRequest().getWaitingTurns()) {
+    if (turns.size() == max_turns) break;
+    turns.push_back({entry.getId(), std::string(view_of(entry.getActor()).substr(0, max_name_bytes))});
+  }
+  return turns;
 }
 
 std::string_view read_metadata(const message& source, std::string_view key) {

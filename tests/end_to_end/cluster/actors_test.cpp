@@ -3,6 +3,7 @@
 
 #include "cli_fixture.hpp"
 #include "runtime/eventually.hpp"
+#include "virtual_actors/storage/postgres_fixture.hpp"
 
 TEST_CASE("a virtual actor survives the loss of its node and a restart of the cluster") {
   const cli_fixture cli;
@@ -36,4 +37,39 @@ TEST_CASE("a virtual actor survives the loss of its node and a restart of the cl
   cli.run_ok(up_command);
   cli.run_ok(transfer_command);
   CHECK(cli.run_ok("inspect bank.Account ann").as_json().at("balance").get<std::string>() == "260");
+}
+
+TEST_CASE("an operator deletes an actor, and restores it from a backup that was taken while nodes ran") {
+  const cli_fixture cli;
+  const auto up_command = "up --no-gateway " + required_env("TROUPE_SOURCE_DIR") + "/examples/bank";
+  cli.run_ok(up_command);
+  cli.run_ok(R"(call bank.Account.open '{"account": "ann", "cents": 500}')");
+  CHECK(contains(cli.run_ok("actor keys bank.Account").out, "ann"));
+  CHECK(cli.run_ok("actor pending bank.Account --dead -o json").as_json().empty());
+  CHECK(cli.run("actor cancel bank.Account ann --reminder interest").exit_code == 3);
+  CHECK(cli.run("actor retry bank.Account ann").exit_code == 2);
+  cli.run_ok("actor deactivate bank.Account ann");
+  CHECK(!cli.run_ok("locate bank.Account ann -o json").as_json().at("live").get<bool>());
+
+  CHECK(cli.run_ok("store backup bank.db 12:00.backup -o json").as_json().at("rows").get<int>() == 1);
+  using std::filesystem::perms;
+  CHECK(status(cli.directory().path() / "12:00.backup").permissions() ==
+        (perms::owner_read | perms::owner_write));
+  CHECK(contains(cli.run("store backup bank.db bank.db").err, "already exists"));
+  cli.run_ok("actor delete bank.Account ann");
+  CHECK(cli.run_ok("actor keys bank.Account -o json").as_json().empty());
+  CHECK(contains(cli.run("store restore 12:00.backup bank.db --overwrite").err, "running nodes"));
+  cli.run_ok("down");
+  CHECK(contains(cli.run("store restore 12:00.backup bank.db --force").err, "--overwrite"));
+  cli.run_ok("store restore 12:00.backup bank.db --overwrite");
+  cli.run_ok(up_command);
+  CHECK(cli.run_ok("inspect bank.Account ann").as_json().at("balance").get<std::string>() == "500");
+
+  if (troupe::test::postgres_fixture::bin_directory().empty()) return;
+  const troupe::test::postgres_fixture server;
+  const auto uri = "'" + server.uri() + "'";
+  cli.run_ok("store copy bank.db " + uri);
+  cli.run_ok("store restore 12:00.backup " + uri + " --overwrite");
+  cli.run_ok("store copy " + uri + " copy.db");
+  CHECK(cli.run_ok("store dump copy.db").out == cli.run_ok("store dump bank.db").out);
 }

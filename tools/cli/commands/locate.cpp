@@ -43,11 +43,15 @@ void locate_actor(const common_options& common, const actor_args& args) {
        or_dash(location.getPreviousOwner()),
        is_from_owner ? cell(location.getLive() ? "yes" : "no") : cell("no response", color::yellow),
        std::to_string(location.getVersion()), format_bytes(location.getBytes()),
-       location.getVersion() > 0 ? format_micros(location.getSavedAgoMicros()) + " ago" : "never",
+       location.getVersion() == 0        ? "never"
+       : location.getDamage().size() > 0 ? "-"
+                                         : format_micros(location.getSavedAgoMicros()) + " ago",
        std::to_string(location.getReminders())});
   output.print();
   if (is_from_owner && location.getError().size() > 0)
     print_line("the owner cannot serve this actor: " + wire::text_of(location.getError()));
+  if (location.getDamage().size() > 0)
+    print_line("the actor cannot be loaded: " + wire::text_of(location.getDamage()));
   if (location.getBusyMicros() > 0)
     print_line("the actor's current handler or hook started " + format_micros(location.getBusyMicros()) +
                " ago; queued calls: " + std::to_string(location.getQueuedCalls()));

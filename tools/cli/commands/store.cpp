@@ -1,5 +1,5 @@
-// `troupe store` checks or dumps a virtual actor store. It reads the database directly and does not need a
-// running cluster.
+// `troupe store` checks, dumps, backs up, restores or copies a virtual actor store. It reads the database
+// directly and does not need a running cluster.
 #include <algorithm>
 #include <map>
 #include <memory>
@@ -10,10 +10,12 @@
 #include <troupe/virtual_actors/storage/store.hpp>
 
 #include "../output.hpp"
+#include "../store_copy.hpp"
 #include "base/format_bytes.hpp"
 #include "node/ask_actor.hpp"
 #include "virtual_actors/actor_record.hpp"
 #include "virtual_actors/records.hpp"
+#include "wire/text.hpp"
 
 namespace troupe::command {
 
@@ -21,6 +23,8 @@ namespace {
 
 using json = nlohmann::ordered_json;
 using virtual_actors::actor_record;
+
+constexpr const char* store_argument_help = "path to an SQLite database, or postgresql://HOST/DATABASE";
 
 void for_each_row(const std::string& location, const std::function<void(const storage::row&)>& visit) {
   const auto store = value_or_throw(storage::open(location, storage::if_missing::fail));
@@ -96,6 +100,32 @@ std::string encode_state(const actor_record& actor) {
   return kj::encodeBase64(words.asBytes()).cStr();
 }
 
+json with_retry_state(json item, const virtual_actors::retry_state& retry) {
+  item.update(json::object({{"attempts", retry.attempts},
+                            {"notBefore", retry.not_before},
+                            {"dead", retry.is_dead},
+                            {"lastError", retry.last_error}}));
+  return item;
+}
+
+void dump_pending_work(json& line, const actor_record& actor) {
+  for (const auto& [name, reminder] : actor.reminders.by_name)
+    line["reminders"][name] = with_retry_state(
+        json::object({{"due", reminder.due},
+                      {"period", reminder.period},
+                      {"payload", kj::encodeBase64(wire::data_of(reminder.payload)).cStr()}}),
+        reminder.retry);
+  for (const auto& message : actor.outbox.messages)
+    line["messages"].push_back(
+        with_retry_state(json::object({{"id", message.id},
+                                       {"service", wire::text_of(message.target().getService())},
+                                       {"method", wire::text_of(message.target().getMethod())},
+                                       {"due", message.due},
+                                       {"sequence", message.sequence},
+                                       {"expiresAt", message.expires_at}}),
+                         message.retry));
+}
+
 void dump_row(const storage::row& row) {
   if (virtual_actors::is_internal_service(row.service)) return;
   json line = json::object({{"service", row.service}, {"key", row.key}, {"version", row.version}});
@@ -104,8 +134,8 @@ void dump_row(const storage::row& row) {
     line["keyBase64"] = kj::encodeBase64(kj::arrayPtr(row.key.data(), row.key.size()).asBytes()).cStr();
   if (const auto decoded = actor_record::parse(row.bytes)) {
     line["savedAt"] = decoded->saved_at;
-    for (const auto& [name, reminder] : decoded->reminders.by_name)
-      line["reminders"][name] = json::object({{"due", reminder.due}, {"period", reminder.period}});
+    if (decoded->expires_at != 0) line["expiresAt"] = decoded->expires_at;
+    dump_pending_work(line, *decoded);
     if (decoded->state) line["state"] = encode_state(*decoded);
   } else {
     line["error"] = decoded.error().message;
@@ -113,12 +143,45 @@ void dump_row(const storage::row& row) {
   std::puts(format_json(line, layout::one_line).c_str());
 }
 
+void add_copy_commands(command_line& cli) {
+  struct copy_args {
+    std::string from, to;
+    copy_options options;
+  };
+  const auto args = std::make_shared<copy_args>();
+  const auto report = [&common = cli.common](const copy_totals& totals) {
+    print_outcome(common, "copied " + std::to_string(totals.rows) + " rows, " + format_bytes(totals.bytes),
+                  json::object({{"rows", totals.rows}, {"bytes", totals.bytes}}));
+  };
+  auto* backup =
+      cli.add_command("backup", "Write a consistent snapshot to a file, even while nodes are running",
+                      "  troupe store backup postgresql://db/bank bank.backup\n",
+                      [args, report] { report(back_up_store(args->from, args->to)); });
+  backup->add_option("STORE", args->from, store_argument_help)->required();
+  backup->add_option("FILE", args->to, "the backup file, which must not exist")->required();
+  auto* restore =
+      cli.add_command("restore", "Replace the contents of a store with a backup",
+                      "  troupe store restore bank.backup postgresql://db/bank --overwrite\n",
+                      [args, report] { report(restore_store(args->from, args->to, args->options)); });
+  restore->add_option("FILE", args->from, "the backup file")->required();
+  restore->add_option("STORE", args->to, store_argument_help)->required();
+  auto* copy = cli.add_command("copy", "Copy all actors to another store",
+                               "  troupe store copy bank.db postgresql://db/bank\n",
+                               [args, report] { report(copy_store(args->from, args->to, args->options)); });
+  copy->add_option("FROM", args->from, store_argument_help)->required();
+  copy->add_option("TO", args->to, store_argument_help)->required();
+  for (auto* command : {restore, copy}) {
+    command->add_flag("--overwrite", args->options.overwrite, "delete the actors that the target contains");
+    command->add_flag("--force", args->options.force, "write the target even if running nodes are using it");
+  }
+}
+
 }  // namespace
 
 void add_store_command(command_line& cli) {
   const auto location = std::make_shared<std::string>();
-  auto* store = cli.app.add_subcommand(
-      "store", "Check or dump a virtual actor store, with or without a running cluster");
+  auto* store =
+      cli.app.add_subcommand("store", "Check, dump, back up, restore or copy a virtual actor store");
   store->require_subcommand(1);
   store->footer("Examples:\n  troupe store check bank.db\n  troupe store dump postgresql://db/bank\n");
   command_line store_cli{*store, cli.common, cli.action};
@@ -131,8 +194,8 @@ void add_store_command(command_line& cli) {
             "  troupe store dump bank.db | jq -r 'select(.key == \"ann\").state' | base64 -d |\n"
             "    capnp convert flat:json bank.capnp AccountState\n",
             [location] { for_each_row(*location, dump_row); })})
-    command->add_option("STORE", *location, "path to an SQLite database, or postgresql://HOST/DATABASE")
-        ->required();
+    command->add_option("STORE", *location, store_argument_help)->required();
+  add_copy_commands(store_cli);
 }
 
 }  // namespace troupe::command

@@ -28,6 +28,8 @@ nav:
       - guides/exactly-once.md
       - guides/durable-messages.md
       - guides/reminders.md
+      - guides/managing-actors.md
+      - guides/backup-and-restore.md
       - guides/store-in-production.md
       - guides/background-work.md
       - guides/singleton-job.md

@@ -9,6 +9,9 @@
 
 namespace troupe::storage {
 
+/// Opens one connection to the SQLite or PostgreSQL database at `location`. See `open` for the errors.
+result<std::unique_ptr<database>> connect_database(store_location location, if_missing on_missing);
+
 /// Opens an SQLite database in WAL mode (component troupe::sqlite). The processes of one machine can share
 /// the file but write one at a time, so a process that freezes during a commit delays all saves. The address
 /// is a path. See `open` for the errors.

@@ -34,6 +34,11 @@ time_point current_time();
 /// `locked` means that another transaction holds the row. Nothing was written, and the save can be retried.
 enum class write_outcome : std::uint8_t { ok, conflict, locked };
 
+enum class transaction_kind : bool {
+  snapshot,   // only reads, sees no later commit, and does not block writers
+  exclusive,  // blocks all other writers
+};
+
 /// A blocking connection to a database, used by one thread. The operations are batch versions of those of
 /// `store`: `load` and `save` return one result per row, in the same order. A connection must remain usable
 /// after an error.
@@ -45,6 +50,14 @@ class database {
   /// REQUIRES: no two rows have the same service and key.
   virtual result<std::vector<write_outcome>> save(std::span<const row_update> updates) = 0;
   virtual result<std::vector<row>> scan(const scan_range& range) = 0;
+
+  // Backups use the remaining functions.
+
+  /// Starts a transaction that includes all operations until `commit`. After an error, or to roll the
+  /// transaction back, destroy the connection.
+  virtual result<void> begin(transaction_kind kind) = 0;
+  virtual result<void> delete_all() = 0;
+  virtual result<void> commit() = 0;
 };
 
 /// Returns a store that batches concurrent saves into one transaction. It calls `connect` to open

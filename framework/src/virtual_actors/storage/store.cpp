@@ -16,15 +16,25 @@ error not_linked(const std::string& database, const std::string& component) {
                                    component + ")"};
 }
 
-result<std::shared_ptr<store>> open_database(store_location location, if_missing on_missing) {
+bool is_postgres(const store_location& location) {
+  return location.address.starts_with("postgresql://") || location.address.starts_with("postgres://");
+}
+
+result<std::shared_ptr<store>> open_database(const store_location& location, if_missing on_missing) {
+  if (location.address == "memory") return make_memory_store();
+  return with_group_commit([&] { return connect_database(location, on_missing); },
+                           is_postgres(location) ? location.options.pool_size : 2,
+                           location.options.request_timeout);
+}
+
+}  // namespace
+
+result<std::unique_ptr<database>> connect_database(store_location location, if_missing on_missing) {
   constexpr std::string_view sqlite_prefix = "sqlite:";
   auto& address = location.address;
-  const auto timeout = location.options.request_timeout;
-  if (address == "memory") return make_memory_store();
-  if (address.starts_with("postgresql://") || address.starts_with("postgres://")) {
+  if (is_postgres(location)) {
     if (open_postgres == nullptr) return not_linked("PostgreSQL", "postgres");
-    return with_group_commit([&] { return open_postgres(location, on_missing); }, location.options.pool_size,
-                             timeout);
+    return open_postgres(location, on_missing);
   }
   if (address.starts_with(sqlite_prefix)) address.erase(0, sqlite_prefix.size());
   // A mistyped connection string must not become a file name. The error does not quote it, because it may
@@ -38,10 +48,8 @@ result<std::shared_ptr<store>> open_database(store_location location, if_missing
     return error{code::invalid_argument,
                  "unknown store parameter; SQLite accepts durability, request_timeout and startup_timeout"};
   if (open_sqlite == nullptr) return not_linked("SQLite", "sqlite");
-  return with_group_commit([&] { return open_sqlite(location, on_missing); }, 2, timeout);
+  return open_sqlite(location, on_missing);
 }
-
-}  // namespace
 
 result<std::shared_ptr<store>> open(std::string_view location, if_missing on_missing) {
   const auto parsed = parse_location(location);

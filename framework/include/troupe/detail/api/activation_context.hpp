@@ -17,6 +17,9 @@ namespace troupe {
 namespace router {
 class outgoing_call;
 }
+namespace wire {
+struct waiting_turn;
+}
 
 /// The framework's implementation of a virtual actor's state, timers, reminders and background tasks. The
 /// classes `virtual_actor`, `state` and `context` forward to the functions of the same names here, and
@@ -35,6 +38,8 @@ class activation_context {
   virtual void delete_actor() = 0;
   virtual void spawn(task<> background_task) = 0;
   virtual void spawn(task_function background_task) = 0;
+  /// Identifies the running handler or hook in the calls that it makes, so that a call cycle is detected.
+  virtual wire::waiting_turn identify_turn() = 0;
 
  protected:
   ~activation_context() = default;

@@ -16,6 +16,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include <capnp/any.h>
 #include <capnp/message.h>
@@ -67,6 +68,12 @@ struct attempt_head {
   /// True if the target service is itself waiting for this call (A calls B, which calls A). The server then
   /// admits the request even at its concurrency limit, to avoid a deadlock.
   bool admit_cycle = false;
+};
+
+/// A virtual actor's handler or hook that is waiting for a call. See `WaitingTurn` in call.capnp.
+struct waiting_turn {
+  std::uint64_t id = 0;
+  std::string actor;
 };
 
 /// Identifies a call to a virtual actor across its attempts. `Deduplication` in call.capnp defines the
@@ -123,6 +130,8 @@ class request_envelope {
   /// Sets or replaces the fields by which a virtual actor recognizes a retry.
   void set_deduplication(const deduplication& fields);
   bool has_deduplication() const { return request_.asReader().hasDeduplication(); }
+  /// Sets or replaces the turns of virtual actors that are waiting for this call.
+  void set_waiting_turns(std::span<const waiting_turn> turns);
   /// Returns a hash that identifies the original caller of a nested or forwarded call, or 0 for any other
   /// call.
   std::uint64_t origin_hash() const;
@@ -159,6 +168,8 @@ result<end_user> read_user(const message& source);
 std::string_view read_origin_identity(const message& source);
 /// Returns the fields by which a virtual actor recognizes a retry, or nothing if the request has none.
 std::optional<deduplication> read_deduplication(const message& source);
+/// Returns the turns of virtual actors that are waiting for the request, as claimed by the sender.
+std::vector<waiting_turn> read_waiting_turns(const message& source);
 /// Returns the metadata value for `key`, or an empty string if there is none.
 std::string_view read_metadata(const message& source, std::string_view key);
 

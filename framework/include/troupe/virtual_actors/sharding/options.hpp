@@ -51,9 +51,10 @@ struct options {
   /// The limit on calls queued for one actor, from 1 to 1,000,000. Further calls fail with
   /// `resource_exhausted`, so that a hot key cannot use up the capacity of the whole service.
   std::uint32_t max_queued_calls = 256;
-  /// The time limit of one run of an actor's hook, such as `on_reminder`, or of a task that it has spawned.
-  /// From 1 ms to 24 h. The actor's calls wait during such a run.
-  duration hook_timeout = 1min;
+  /// The time limit of one run of an actor's handler, hook or spawned task, during which its other calls
+  /// wait. From 1 ms to 24 h. If a method declares a longer `$Troupe.timeout`, that is the limit of its
+  /// handler.
+  duration turn_timeout = 1min;
   /// How long an actor keeps the results of a call that has an idempotency key. From 1 s to 7 days.
   duration idempotency_window = 1h;
   /// The limit on attempts to fire a reminder or to deliver a message, which then becomes a dead letter. 0

@@ -196,7 +196,20 @@ class postgres_database final : public database {
     return to_rows(connection_.read(postgres_list, {after.service, after.key, postgres_number(limit)}));
   }
 
+  result<void> begin(transaction_kind kind) override {
+    if (kind == transaction_kind::snapshot) return connection_.begin("BEGIN ISOLATION LEVEL REPEATABLE READ");
+    if (auto status = connection_.begin("BEGIN ISOLATION LEVEL READ COMMITTED"); !status) return status;
+    return execute("LOCK TABLE troupe_rows IN EXCLUSIVE MODE");
+  }
+  result<void> delete_all() override { return execute("DELETE FROM troupe_rows"); }
+  result<void> commit() override { return connection_.commit(); }
+
  private:
+  result<void> execute(const char* statement) {
+    const auto outcome = connection_.write(statement);
+    return outcome ? result<void>() : outcome.error();
+  }
+
   /// Writes `updates` and sets their `outcomes`. If a lock blocks the whole statement, writes each half
   /// separately, until it has isolated the blocked updates or `deadline` has passed.
   result<void> write(std::span<const row_update> updates, std::span<write_outcome> outcomes,

@@ -168,6 +168,7 @@ void postgres_array::add(std::string_view element) {
 result<postgres_table> postgres_connection::run(const char* statement,
                                                 const std::vector<std::string>& parameters,
                                                 bool needs_fsync) {
+  if (has_begun_) return run_in_transaction(statement, parameters);
   // After a switchover, the old primary may keep this connection open. It writes nothing there, and what it
   // reads is stale, so the transaction is repeated once on a new connection.
   for (int attempt = 0; attempt < 2; ++attempt) {
@@ -193,6 +194,35 @@ result<postgres_table> postgres_connection::run(const char* statement,
     return std::move(results->at(2));
   }
   return postgres_error(code::unavailable, "the server is read-only; the URI must lead to the primary");
+}
+
+result<void> postgres_connection::begin(const char* begin_statement) {
+  if (auto status = connect(); !status) return status;
+  has_begun_ = true;
+  for (const auto* const statement :
+       {begin_statement, location_.options.is_durable ? durable_preamble : relaxed_preamble})
+    if (const auto outcome = run_in_transaction(statement, {}); !outcome) return outcome.error();
+  return {};
+}
+
+result<void> postgres_connection::commit() {
+  const auto outcome = run_in_transaction("COMMIT", {});
+  has_begun_ = false;
+  return outcome ? result<void>() : outcome.error();
+}
+
+result<postgres_table> postgres_connection::run_in_transaction(const char* statement,
+                                                               const std::vector<std::string>& parameters) {
+  if (!connection_) return postgres_error(code::unavailable, "the transaction was rolled back");
+  has_timed_out_ = is_unreplicated_ = false;
+  if (!send(statement, parameters)) return abandon(PQerrorMessage(connection_.get()));
+  auto results = receive();
+  if (!results) return results.error();
+  if (const auto status = check_commit(*results); !status) {
+    connection_.reset();
+    return status.error();
+  }
+  return std::move(results->at(0));
 }
 
 result<void> postgres_connection::check_commit(const std::vector<postgres_table>& results) {

@@ -1,8 +1,8 @@
 // A blocking libpq connection with timeouts and automatic reconnection. If the URI lists several hosts, it
 // connects to the one that currently accepts writes. Values are transferred in PostgreSQL's binary format.
 //
-// Each statement runs in its own transaction, which takes one round trip. Nothing outlives that transaction,
-// so the connection works through a pooler in transaction mode. See decision record 31.
+// Except in backups, each statement runs in its own transaction, which takes one round trip. Nothing outlives
+// that transaction, so the connection works through a pooler in transaction mode. See decision record 31.
 #pragma once
 
 #include <cstdint>
@@ -72,8 +72,14 @@ class postgres_connection {
   result<postgres_table> write(const char* statement, const std::vector<std::string>& parameters = {}) {
     return run(statement, parameters, location_.options.is_durable);
   }
+  /// Starts a transaction with `begin_statement`. It includes all statements until `commit`. If one of them
+  /// fails, so do the later ones.
+  result<void> begin(const char* begin_statement);
+  result<void> commit();
 
  private:
+  result<postgres_table> run_in_transaction(const char* statement,
+                                            const std::vector<std::string>& parameters);
   result<postgres_table> run(const char* statement, const std::vector<std::string>& parameters,
                              bool needs_fsync);
   result<void> connect();
@@ -94,6 +100,7 @@ class postgres_connection {
   /// The keys that cancel the transaction of the current connection, and of the last abandoned one.
   std::shared_ptr<PGcancel> cancel_key_, abandoned_cancel_key_;
   time_point next_connect_;
+  bool has_begun_ = false;  // between `begin` and `commit`
   // These two describe the current transaction.
   bool has_timed_out_ = false;
   bool is_unreplicated_ = false;

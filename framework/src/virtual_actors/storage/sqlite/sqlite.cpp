@@ -138,13 +138,14 @@ class sqlite_database final : public database {
   result<std::vector<write_outcome>> save(std::span<const row_update> updates) override {
     std::vector<write_outcome> outcomes;
     if (const auto status = check_file(); !status) return status.error();
-    if (!execute("BEGIN IMMEDIATE")) return roll_back_with_error();
+    const bool needs_transaction = sqlite3_get_autocommit(file_.get()) != 0;
+    if (needs_transaction && !execute("BEGIN IMMEDIATE")) return roll_back_with_error();
     for (const auto& update : updates) {
       const auto outcome = apply(update);
       if (!outcome) return roll_back_with_error();
       outcomes.push_back(*outcome);
     }
-    if (!execute("COMMIT")) return roll_back_with_error();
+    if (needs_transaction && !execute("COMMIT")) return roll_back_with_error();
     return outcomes;
   }
 
@@ -163,7 +164,17 @@ class sqlite_database final : public database {
     return page;
   }
 
+  result<void> begin(transaction_kind kind) override {
+    return execute_or_fail(kind == transaction_kind::snapshot ? "BEGIN" : "BEGIN IMMEDIATE");
+  }
+  result<void> delete_all() override { return execute_or_fail("DELETE FROM troupe_rows"); }
+  result<void> commit() override { return execute_or_fail("COMMIT"); }
+
  private:
+  result<void> execute_or_fail(const char* sql) {
+    return execute(sql) ? result<void>() : roll_back_with_error();
+  }
+
   /// Applies one update in the open transaction. Returns nothing if SQLite reports an error.
   std::optional<write_outcome> apply(const row_update& update) {
     const auto& [service, key, new_version, shard, due, bytes] = update.new_row;

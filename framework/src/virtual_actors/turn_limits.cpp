@@ -1,0 +1,55 @@
+#include "virtual_actors/turn_limits.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <troupe/with_timeout.hpp>
+
+#include "api/waiting_turns.hpp"
+
+namespace troupe::virtual_actors {
+
+namespace {
+
+/// Waits for a task that has been started and is suspended.
+struct join_task {
+  bool await_ready() const noexcept { return false; }
+  void await_suspend(std::coroutine_handle<> waiter) const noexcept {
+    internal::task_access::frame(*work).promise().set_continuation(waiter);
+  }
+  void await_resume() const noexcept {}
+
+  task<>* work;
+};
+
+}  // namespace
+
+task<> finish_turn(const runtime_context& runtime, activation& actor, task<>& work,
+                   std::optional<duration> limit) {
+  if (!limit) co_return co_await join_task{&work};
+  auto limited = with_timeout(*limit, join_task{&work});
+  const auto finished = co_await std::move(limited);
+  if (finished) co_return;
+  work = {};
+  const auto message = "a handler of " + actor.name() + " did not finish within " + format_duration(*limit) +
+                       " (hosting.actors.turn_timeout); its uncommitted changes were discarded";
+  runtime.log_error(message);
+  // If a commit is in flight, its outcome is unknown, and this ends the activation.
+  actor.roll_back();
+  co_await actor.commit_turn();
+  throw framework_error(code::deadline_exceeded, message);
+}
+
+void reject_call_cycle(const activation& actor, const context& ctx) {
+  if (actor.turn_id() == 0) return;
+  const auto turns = waiting_turns_of(ctx);
+  const auto first = std::ranges::find(turns, actor.turn_id(), &wire::waiting_turn::id);
+  if (first == turns.end()) return;
+  std::string cycle;
+  for (auto waiting = first; waiting != turns.end(); ++waiting) cycle += waiting->actor + " -> ";
+  throw framework_error(code::failed_precondition,
+                        "call cycle: " + cycle + actor.name() +
+                            "; an actor runs one call at a time, so use send_message to call back");
+}
+
+}  // namespace troupe::virtual_actors

@@ -1,0 +1,147 @@
+#include "store_copy.hpp"
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdlib>
+#include <cstring>
+#include <filesystem>
+#include <map>
+#include <thread>
+
+#include <fcntl.h>
+#include <kj/common.h>
+#include <unistd.h>
+
+#include "command.hpp"
+#include "virtual_actors/records.hpp"
+#include "virtual_actors/sharding/store_health.hpp"
+#include "virtual_actors/storage/backends.hpp"
+
+namespace troupe::command {
+
+namespace {
+
+using database_ptr = std::unique_ptr<storage::database>;
+
+constexpr std::uint32_t rows_per_batch = 32;  // bounds the memory, because a row can have 16 MiB
+
+database_ptr connect_store(const std::string& location, storage::if_missing on_missing) {
+  auto parsed = value_or_throw(storage::parse_location(location));
+  if (parsed.address == "memory")
+    throw command_error(exit_usage, "a store in memory cannot be copied; name an SQLite or PostgreSQL store");
+  // One statement deletes all rows of the target.
+  parsed.options.request_timeout = std::max<duration>(parsed.options.request_timeout, 1min);
+  return value_or_throw(storage::connect_database(std::move(parsed), on_missing));
+}
+
+/// Unlike a store location, `file` may contain any character, such as the colons of a timestamp.
+database_ptr open_backup(const std::string& file, storage::if_missing on_missing) {
+  return value_or_throw(storage::open_sqlite({std::filesystem::absolute(file)}, on_missing));
+}
+
+struct store_survey {
+  bool has_actors = false;
+  std::map<std::pair<std::string, std::string>, std::uint64_t> internal_versions;  // by service and key
+};
+
+/// Reads Troupe's own rows, but only the first row of each service's actors.
+store_survey survey_store(storage::database& store) {
+  store_survey survey;
+  for (storage::scan_range range{.limit = 1};;) {
+    const auto page = value_or_throw(store.scan(range));
+    if (page.empty()) return survey;
+    range.after = page.front();
+    if (virtual_actors::is_internal_service(range.after.service)) {
+      survey.internal_versions[{range.after.service, range.after.key}] = range.after.version;
+    } else {
+      survey.has_actors = true;
+      range.after = {range.after.service + '\1'};  // sorts after all keys of this service
+    }
+  }
+}
+
+void require_no_live_nodes(storage::database& store) {
+  const auto before = survey_store(store).internal_versions;
+  if (before.empty()) return;
+  constexpr duration poll_interval = 250ms;
+  for (duration waited{0}; waited < 3 * sharding::store_health::heartbeat_interval; waited += poll_interval) {
+    std::this_thread::sleep_for(poll_interval);
+    if (survey_store(store).internal_versions != before)
+      throw command_error(exit_failed,
+                          "running nodes are using the target store; stop them, or pass --force");
+  }
+}
+
+copy_totals copy_rows(storage::database& source, storage::database& target, const copy_options& options) {
+  if (!options.force) require_no_live_nodes(target);
+  value_or_throw(target.begin(storage::transaction_kind::exclusive));
+  if (!options.overwrite && survey_store(target).has_actors)
+    throw command_error(exit_failed, "the target store contains actors; pass --overwrite to replace them");
+  value_or_throw(target.delete_all());
+  value_or_throw(source.begin(storage::transaction_kind::snapshot));
+  copy_totals totals;
+  for (storage::scan_range range{.limit = rows_per_batch};;) {
+    auto page = value_or_throw(source.scan(range));
+    if (page.empty()) break;
+    range.after = {page.back().service, page.back().key};
+    std::vector<storage::row_update> insertions;
+    for (auto& row : page) {
+      if (virtual_actors::is_internal_service(row.service)) continue;
+      ++totals.rows;
+      totals.bytes += row.bytes.size();
+      insertions.push_back({std::move(row)});
+    }
+    if (insertions.empty()) continue;
+    for (const auto outcome : value_or_throw(target.save(insertions)))
+      if (outcome != storage::write_outcome::ok)
+        throw command_error(exit_failed, "the target store rejected a row, and was left unchanged");
+  }
+  value_or_throw(target.commit());
+  return totals;
+}
+
+[[noreturn]] void throw_write_error(const std::string& path) {
+  throw command_error(exit_failed, "cannot write " + path + ": " + std::strerror(errno));
+}
+
+void sync_to_disk(const std::string& path) {
+  const int descriptor = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  if (descriptor < 0) throw_write_error(path);
+  KJ_DEFER(::close(descriptor));
+  if (::fsync(descriptor) != 0) throw_write_error(path);
+}
+
+}  // namespace
+
+copy_totals back_up_store(const std::string& location, const std::string& file) {
+  // SQLite would apply a leftover write-ahead log to the new file.
+  for (const auto& path : {file, file + "-wal"})
+    if (std::filesystem::exists(path))
+      throw command_error(exit_failed, path + " already exists; remove it, or choose another name");
+  const auto source = connect_store(location, storage::if_missing::fail);
+  auto temporary = file + ".partial-XXXXXX";
+  const int descriptor = ::mkstemp(temporary.data());  // with mode 0600
+  if (descriptor < 0) throw_write_error(file);
+  ::close(descriptor);
+  KJ_DEFER(for (const auto* const suffix : {"", "-wal", "-shm"})::unlink((temporary + suffix).c_str()));
+  const auto totals = copy_rows(*source, *open_backup(temporary, storage::if_missing::create), {});
+  // Closing the database has moved its write-ahead log into the file, unless a write failed.
+  if (std::filesystem::exists(temporary + "-wal"))
+    throw command_error(exit_failed, "cannot complete " + file + "; check that the disk has enough space");
+  sync_to_disk(temporary);
+  if (::rename(temporary.c_str(), file.c_str()) != 0) throw_write_error(file);
+  sync_to_disk(std::filesystem::absolute(file).parent_path());
+  return totals;
+}
+
+copy_totals restore_store(const std::string& file, const std::string& location, const copy_options& options) {
+  const auto source = open_backup(file, storage::if_missing::fail);
+  return copy_rows(*source, *connect_store(location, storage::if_missing::create), options);
+}
+
+copy_totals copy_store(const std::string& from, const std::string& to, const copy_options& options) {
+  const auto source = connect_store(from, storage::if_missing::fail);
+  return copy_rows(*source, *connect_store(to, storage::if_missing::create), options);
+}
+
+}  // namespace troupe::command
