@@ -10,6 +10,10 @@ interface Counter $Troupe.service("docs.Counter") $Troupe.virtualActor $Troupe.t
   expire @2 (name :Text $Troupe.affinityKey, seconds :UInt32) -> ();
 }
 
+struct CounterState {
+  sum @0 :Int64;
+}
+
 interface Order $Troupe.service("docs.Order") $Troupe.virtualActor $Troupe.timeout("60s") {
   place @0 (order :Text $Troupe.affinityKey, counter :Text, delaySeconds :UInt32) -> ();
   charge @1 (order :Text $Troupe.affinityKey) -> ();
@@ -21,8 +25,4 @@ interface Order $Troupe.service("docs.Order") $Troupe.virtualActor $Troupe.timeo
 struct OrderState {
   timesPlaced @0 :UInt32;
   isCharging @1 :Bool;
-}
-
-struct CounterState {
-  sum @0 :Int64;
 }

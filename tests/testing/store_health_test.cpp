@@ -9,6 +9,7 @@
 
 #include <troupe/testing/simulate.hpp>
 
+#include "virtual_actors/actor_record.hpp"
 #include "virtual_actors/cell.hpp"
 #include "virtual_actors/records.hpp"
 
@@ -231,11 +232,9 @@ TEST_CASE("store health: nodes recover from a restore without internal rows and 
     auto backup = all_rows(sim);
     std::erase_if(backup, [](const auto& row) { return virtual_actors::is_internal_service(row.service); });
     for (auto& row : backup) {  // as if the backup came from a cluster whose clocks are an hour ahead
-      capnp::MallocMessageBuilder message;
-      message.setRoot(virtual_actors::actor_record::parse(row.bytes).value().get());
-      auto actor = message.getRoot<stored::Actor>();
-      actor.setTerm(actor.getTerm() + to_micros(1h));
-      row.bytes = virtual_actors::actor_record::from_builder(message).value().bytes();
+      auto record = virtual_actors::actor_record::parse(row.bytes).value();
+      record.term += to_micros(1h);
+      row.bytes = record.serialize().value();
     }
     set_cells(sim, cells, 2);
     restore_rows(sim, backup);

@@ -24,8 +24,8 @@
 #include "router/connection_pool.hpp"
 #include "router/core/router_core.hpp"
 #include "router/node_change.hpp"
+#include "router/open_actor_calls.hpp"
 #include "router/open_streams.hpp"
-#include "router/retry/open_actor_calls.hpp"
 #include "router/timer_queue.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/connection_stats.hpp"
@@ -160,7 +160,7 @@ class router_actor final : public runtime::pinned_actor,
   std::vector<node_id> unresponsive_nodes_;  // nodes whose streams have yet to be moved elsewhere
 
   std::vector<call_ptr> calls_;  // the calls in flight, indexed by `router_core::slot_of(id)`
-  retry::open_actor_calls open_actor_calls_;
+  open_actor_calls open_actor_calls_;
   /// See `wire::deduplication::router`.
   const std::uint64_t router_id_ = mix(node_context_.self.epoch().value) ^ runtime::wall_micros();
   router::actions actions_;

@@ -9,7 +9,7 @@
 
 namespace troupe::virtual_actors {
 
-/// Returns `unsent` as a `stored::MessageCall`. Fails with `invalid_argument` if the call cannot be a
+/// Returns `unsent` as a MessageCall of stored.capnp. Fails with `invalid_argument` if the call cannot be a
 /// message.
 result<flat_struct> to_message_call(router::outgoing_call& unsent);
 

@@ -21,7 +21,7 @@ namespace troupe::virtual_actors {
 
 struct durable_message {
   std::uint64_t id = 0;
-  flat_struct call;              // a `stored::MessageCall`
+  flat_struct call;              // a MessageCall of stored.capnp
   std::uint64_t due = 0;         // 0 if the message has no delay
   std::uint64_t sequence = 0;    // assigned by the first attempt
   std::uint64_t expires_at = 0;  // set by the first attempt

@@ -6,7 +6,7 @@
 #include <set>
 #include <utility>
 
-namespace troupe::retry {
+namespace troupe::router {
 
 /// `key` is the hash of an actor's key. Calls are tracked for each key, so that a slow call to one actor does
 /// not make other actors keep their results for longer. Not thread-safe.
@@ -23,4 +23,4 @@ class open_actor_calls {
   std::set<std::pair<std::uint64_t, std::uint64_t>> open_;  // key and sequence number
 };
 
-}  // namespace troupe::retry
+}  // namespace troupe::router
