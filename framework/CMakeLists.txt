@@ -51,7 +51,9 @@ function(troupe_add_builtin_stubs target schema)
 endfunction()
 troupe_add_builtin_stubs(troupe_admin admin)
 troupe_add_builtin_stubs(troupe_virtual_actors job)
-troupe_install(FILES "${generated_root}/troupe/admin.troupe.hpp" DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/troupe")
+troupe_add_builtin_stubs(troupe_virtual_actors topics)
+troupe_install(FILES "${generated_root}/troupe/admin.troupe.hpp" "${generated_root}/troupe/topics.troupe.hpp"
+  DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}/troupe")
 
 if(TARGET troupe_gateway)
   # The dashboard's static files are embedded, so that the library needs no data files at run time.

@@ -1,6 +1,6 @@
 # troupe_idl: the Cap'n Proto C++ code generated from idl/troupe. Include it as, for example, <troupe/call.capnp.h>.
 # To add a schema, add its name to this list.
-set(schemas annotations call gossip recording admin gateway stored job)
+set(schemas annotations call gossip recording admin gateway stored job topics)
 
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(generated_root "${CMAKE_CURRENT_BINARY_DIR}/generated")

@@ -22,8 +22,13 @@ annotation policy @0xb5d3e9a1c7f40862 (interface) :Text;
 
 annotation virtualActor @0xe3f7a9c15b2d8064 (interface) :Void;
 # Makes the service a virtual actor: there is one object per affinity key, it runs on the replica that owns the key,
-# and its state is persistent. Every method must have an affinity key of the same type, and no method may use streams
-# or hedging. This annotation replaces `policy`, and is not inherited. See framework/docs/guides/virtual-actors.md.
+# and its state is persistent. Every method must have an affinity key of the same type, and no method may take a stream
+# or use hedging. This annotation replaces `policy`, and is not inherited. See framework/docs/guides/virtual-actors.md.
+
+annotation interleave @0xa7d04be1953c6f28 (method) :Void;
+# Lets a `readOnly` method of a virtual actor run while another of the actor's handlers is suspended, instead of waiting
+# for it. The handler is a `const` member function, and reads snapshots of the committed state. Methods that return a
+# stream always run this way. See framework/docs/guides/actor-streams.md.
 
 annotation timeout @0xf4b1ac4fb6a3b2c1 (interface, method) :Text;
 # The timeout for the whole call, including retries, if the caller does not set one. The value is a number with a

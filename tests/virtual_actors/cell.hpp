@@ -34,7 +34,7 @@ class cell : public cells::CellService {
   }
   task<> on_reminder(context&, const reminder& fired) override { return write(std::stoull(fired.name)); }
 
-  std::uint64_t value() const { return state_->getValue(); }
+  std::uint64_t value() { return state_->getValue(); }
   task<> write(std::uint64_t value) {
     state_.edit().setValue(value);
     co_return;

@@ -2,6 +2,7 @@
 # not depend on CAF, because the module `node` is built from the generator's output.
 troupe_add_tool(capnpc-troupe
   SOURCES
+    actor_method.cpp
     capabilities.cpp
     emit.cpp
     error_type.cpp

@@ -118,6 +118,7 @@ std::vector<substitution> variables_for(const service_interface& service, std::s
                                      {"index", std::to_string(index)},
                                      {"params", method.params},
                                      {"item", method.result_item},
+                                     {"const", method.is_interleaved ? " const" : ""},
                                      {"results", method.results}});
   add_stream_variables(method, variables);
   return variables;
@@ -161,7 +162,7 @@ class $class$ : public ::troupe::$kind$ {
             format_duration(method.traits.timeout) + "\n";
     text +=
         expand(R"(  virtual ::troupe::task<> $method$(::troupe::context& ctx, $title$Params::Reader params,
-      $title$Results::Builder results$stream_arguments$);
+      $title$Results::Builder results$stream_arguments$)$const$;
 )",
                variables_for(service, i));
   }
@@ -227,6 +228,7 @@ $traits$       return traits;
   if (!method.position.empty()) text += expand(",\n     .resume = $base$_$title$_resume", variables);
   if (method.error_type != 0) text += ",\n     .error_type = " + hex(method.error_type);
   if (!method.result_item.empty() || !method.param_item.empty()) text += ",\n     .is_streaming = true";
+  if (method.is_interleaved) text += ",\n     .is_interleaved = true";
   if (!method.allow.empty()) text += ",\n     .allow = \"" + method.allow + "\"";
   return text + "},\n";
 }
@@ -299,7 +301,7 @@ std::string emit_service_source(const service_interface& service) {
   std::string text = emit_descriptor(service);
   for (std::size_t i = 0; i < service.methods.size(); ++i)
     text += expand(R"(::troupe::task<> $class$::$method$(::troupe::context& ctx, $title$Params::Reader,
-    $title$Results::Builder$streams$) {
+    $title$Results::Builder$streams$)$const$ {
   return ::troupe::unimplemented(ctx, "$service$.$name$");
 }
 

@@ -8,6 +8,7 @@
 
 #include <troupe/balancing/policy.hpp>
 
+#include "actor_method.hpp"
 #include "base/name_validation.hpp"
 #include "capabilities.hpp"
 #include "error_type.hpp"
@@ -164,22 +165,9 @@ class schema_reader {
     if (has(node.getAnnotations(), wire::policy_annotation.id))
       reject(decl.path, "calls are routed to the actor's owner; remove $Troupe.policy");
     if (service.methods.empty()) reject(decl.path, "the interface has no methods; declare at least one");
-    const method* first = nullptr;
-    for (const auto& entry : service.methods) {
-      const auto location = decl.path + "." + entry.name;
-      if (entry.affinity.empty())
-        reject(location, "the method has no actor key; mark a parameter with $Troupe.affinityKey");
-      else if (first == nullptr)
-        first = &entry;
-      else if (entry.key_type != first->key_type)
-        reject(location,
-               "the key type differs from that of method " + first->name + "; use one type for all");
-      if (!entry.result_item.empty() || !entry.param_item.empty())
-        reject(location,
-               "a stream would block all other calls to the actor; move the method to a regular service");
-      if (entry.traits.hedge == rpc::hedging::on)
-        reject(location, "calls to an actor cannot be hedged; set $Troupe.hedge(false)");
-    }
+    for (const auto& entry : service.methods)
+      for (const auto& problem : check_actor_method(service, entry))
+        reject(decl.path + "." + entry.name, problem);
   }
 
   // Reports an error if the generated class has the same name as another type in the file's namespace.
@@ -225,7 +213,8 @@ class schema_reader {
     const auto check = [&](wire::annotation_list annotations, const std::string& location) {
       for (const auto& trait : rpc::declared_traits())
         if (has(annotations, trait.annotation)) report_ignored(trait.name, location);
-      for (const auto annotation : {wire::allow_annotation, wire::expose_annotation})
+      for (const auto annotation :
+           {wire::allow_annotation, wire::expose_annotation, wire::interleave_annotation})
         if (has(annotations, annotation.id)) report_ignored(annotation.name, location);
     };
     check(node.getAnnotations(), decl.path);
@@ -281,6 +270,11 @@ class schema_reader {
     parsed.traits = declared.traits;
     if (parsed.result_item.empty() && has(proto.getAnnotations(), rpc::stream_idle_timeout_annotation))
       report(decl.file, decl.path, "$Troupe.streamIdleTimeout: the method does not return a stream");
+    parsed.is_interleaved = has(proto.getAnnotations(), wire::interleave_annotation.id);
+    if (parsed.is_interleaved && !service.is_virtual())
+      report(decl.file, decl.path,
+             "$Troupe.interleave: handlers always interleave outside virtual actors; remove the annotation");
+    if (service.is_virtual() && !parsed.result_item.empty()) parsed.is_interleaved = true;
     parsed.allow = read_allow(service.id, owner, proto, decl);
     service.methods.push_back(std::move(parsed));
   }

@@ -41,6 +41,7 @@ struct method {
   std::vector<std::vector<argument>> overloads;
   bool has_builder_overload = true;  // False if there are no parameters to set.
   rpc::method_traits traits;
+  bool is_interleaved = false;  // True if the handler runs outside a virtual actor's turns.
   /// The getter chain that reads the affinity key from the parameters, such as "getUser()". It is empty if
   /// the method has no key.
   std::string affinity;

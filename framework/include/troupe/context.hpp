@@ -190,7 +190,8 @@ class context {
   /// Starts a background task on the service's actor. The task may outlive the handler, so it must not use
   /// this context. A graceful shutdown cancels it after the drain, and exceptions that it throws are logged.
   /// In a virtual actor, the task starts after the current handler has finished, or never if the actor is
-  /// deactivated first, and `hosting.actors.turn_timeout` limits it.
+  /// deactivated first, and `hosting.actors.turn_timeout` limits it. Throws `application_error` in a
+  /// streaming or interleaved handler of a virtual actor.
   void spawn(task<> work) const;
   /// An overload for a `task_function`, which receives a context of its own.
   template <std::invocable<context&> Function>
@@ -212,7 +213,7 @@ class context {
   /// Requests in flight, timers and background tasks continue. Throws `application_error` in a virtual actor.
   void set_ready(bool is_ready, std::string_view reason = {}) const;
   /// Sets a reminder; see `virtual_actor::set_reminder`. Throws `application_error` if the service is not a
-  /// virtual actor.
+  /// virtual actor, or if the method is `readOnly`.
   void set_reminder(std::string_view name, const schedule& timing, std::string_view payload = {}) const;
 
  private:
@@ -222,6 +223,7 @@ class context {
   void fail_with_advice(const call_error& failure);
   capnp::AnyPointer::Builder results_builder();
   void skip_handler();
+  activation_context& activation_in_turn(const char* function) const;
   void spawn_function(task_function work) const;
   timer_handle start_timer(std::optional<duration> period, task_function work, timer_options options) const;
 
@@ -230,6 +232,7 @@ class context {
   const std::shared_ptr<router::channel>& channel_;
   handler_host& host_;
   activation_context* activation_ = nullptr;  // null unless a virtual actor handles the request
+  bool is_interleaved_ = false;               // the handler runs outside the turns of `activation_`
   std::shared_ptr<spdlog::logger> log_;       // created on first use
   std::shared_ptr<server::result_stream> stream_;
   /// The waits and calls that a cancellation ends. Owned by the request or by `background_`, and null until
@@ -250,8 +253,14 @@ struct internal::context_access {
   /// Registers an outgoing read-only call, so that it is cancelled if the request of `ctx` is cancelled.
   static void track_read(const context& ctx, const router::call_ptr& call,
                          const std::shared_ptr<router::channel>& channel);
-  static activation_context* activation_of(const context& ctx) { return ctx.activation_; }
-  static void set_activation(context& ctx, activation_context* activation) { ctx.activation_ = activation; }
+  /// Returns the virtual actor whose turn `ctx` belongs to, or null outside a turn.
+  static activation_context* activation_of(const context& ctx) {
+    return ctx.is_interleaved_ ? nullptr : ctx.activation_;
+  }
+  static void set_activation(context& ctx, activation_context* activation, bool is_interleaved = false) {
+    ctx.activation_ = activation;
+    ctx.is_interleaved_ = is_interleaved;
+  }
   /// Returns the request's result stream, creating it on first use. Call it only from the service's actor.
   static const std::shared_ptr<server::result_stream>& stream(context& ctx);
 };

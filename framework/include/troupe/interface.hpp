@@ -37,6 +37,9 @@ struct method_descriptor {
   /// The Cap'n Proto id of the struct that the method declares with `Troupe.Error`, or 0 if it declares none.
   std::uint64_t error_type = 0;
   bool is_streaming = false;  // true if the method takes or returns a stream
+  /// True if the method belongs to a virtual actor and runs outside its turns, because it returns a stream or
+  /// has `$Troupe.interleave`.
+  bool is_interleaved = false;
   /// The principals that may call the method, from `$Troupe.allow`; see framework/docs/guides/security.md.
   std::string_view allow;
 };

@@ -9,16 +9,47 @@
 // in one write before it responds. If it fails or throws, the changes are discarded.
 #pragma once
 
+#include <memory>
+#include <utility>
+
 #include <troupe/detail/api/activation_context.hpp>
 
 namespace troupe {
+
+template <class Struct>
+class state;
+
+/// An immutable view of a virtual actor's committed state. Copies share its memory, and later commits do not
+/// affect it.
+template <class Struct>
+class state_snapshot {
+ public:
+  using reader = typename Struct::Reader;
+
+  /// Returns a reader that is valid only as long as this object, so store the object in a variable first.
+  const reader& operator*() const& { return root_; }
+  const reader* operator->() const& { return &root_; }
+  const reader& operator*() const&& = delete;
+  const reader* operator->() const&& = delete;
+  /// Returns true if the actor had committed state. Otherwise all fields have their default values.
+  bool exists() const { return owner_ != nullptr; }
+
+ private:
+  friend class state<Struct>;
+
+  state_snapshot(std::shared_ptr<const void> owner, reader root) : owner_(std::move(owner)), root_(root) {}
+
+  std::shared_ptr<const void> owner_;
+  reader root_;
+};
 
 /// A handle to a virtual actor's state, which is loaded from the store and passed to the actor's constructor.
 /// The schema may evolve: stored fields that this program does not know are preserved, and fields that are
 /// missing from the stored data have their default values.
 ///
 /// `edit`, `clear` and `commit` throw `application_error` if they are called outside the actor's handlers and
-/// hooks, or by a `readOnly` method.
+/// hooks, or by a `readOnly` method. Streaming and interleaved handlers are `const`, so they can use only
+/// `snapshot`, `changed` and `exists`.
 template <class Struct>
 class state {
  public:
@@ -28,8 +59,8 @@ class state {
 
   /// Returns a reader for the committed state. It does not show uncommitted changes; read those through
   /// `edit`. The reader stays valid until the current handler or hook finishes.
-  reader operator*() const { return activation_->state().template getAs<Struct>(); }
-  auto operator->() const {
+  reader operator*() { return activation_->state().template getAs<Struct>(); }
+  auto operator->() {
     struct arrow_proxy {
       reader held;
       const reader* operator->() const { return &held; }
@@ -38,6 +69,16 @@ class state {
   }
   /// Returns true if the actor has committed state. Otherwise all fields have their default values.
   bool exists() const { return !activation_->state().isNull(); }
+
+  /// Returns the committed state without copying it. Use it in a `const` handler, because other handlers can
+  /// replace the state whenever such a handler is suspended.
+  state_snapshot<Struct> snapshot() const {
+    return {activation_->state_owner(), activation_->state().template getAs<Struct>()};
+  }
+  /// Waits until an edit has been committed since `seen` was taken, which may already be the case. Throws
+  /// `operation_cancelled` if the request is cancelled. Await it only in a `const` handler: any other handler
+  /// would block the change that it is waiting for.
+  task<> changed(const state_snapshot<Struct>& seen) const { return activation_->changed(seen.owner_); }
 
   /// Returns a writable copy of the state, which is committed if the current handler or hook succeeds.
   /// Further calls return the same copy, which stays valid until that handler or hook finishes. The call

@@ -38,6 +38,10 @@ class activation;
 /// are committed together if it succeeds, and are discarded otherwise. A call that cycles back to its own key
 /// therefore waits until its deadline.
 ///
+/// Methods that return a stream or have `$Troupe.interleave` are the exception. Their handlers are `const`,
+/// run alongside the turns, and are destroyed at their current `co_await` if the actor is deactivated. See
+/// framework/docs/guides/actor-streams.md.
+///
 /// The object may be destroyed between any two turns, so nothing that outlives a turn, such as a `call::then`
 /// callback, may refer to it.
 class virtual_actor : public service {

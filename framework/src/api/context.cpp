@@ -128,9 +128,17 @@ spdlog::logger& context::log() {
   return *log_;
 }
 
+activation_context& context::activation_in_turn(const char* function) const {
+  if (!is_interleaved_) return *activation_;
+  throw framework_error(code::failed_precondition,
+                        std::string("a streaming or interleaved method of a virtual actor cannot use ") +
+                            function +
+                            ", because it runs outside the actor's turns; call another method instead");
+}
+
 void context::spawn(task<> work) const {
   if (activation_ != nullptr)
-    activation_->spawn(std::move(work));
+    activation_in_turn("spawn()").spawn(std::move(work));
   else
     host_.background().start("a background task", std::move(work));
 }
@@ -140,7 +148,7 @@ void context::set_reminder(std::string_view name, const schedule& timing, std::s
     throw framework_error(
         code::failed_precondition,
         "set_reminder() requires a virtual actor; annotate the interface with $Troupe.virtualActor");
-  activation_->set_reminder(name, timing, payload);
+  activation_in_turn("set_reminder()").set_reminder(name, timing, payload);
 }
 
 void context::fail(code code, std::string_view message) {

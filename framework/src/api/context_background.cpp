@@ -86,7 +86,7 @@ timer_handle context::start_timer(std::optional<duration> period, task_function 
 
 void context::spawn_function(task_function work) const {
   if (activation_ != nullptr)
-    activation_->spawn(std::move(work));
+    activation_in_turn("spawn()").spawn(std::move(work));
   else
     host_.background().start("a background task", std::move(work));
 }

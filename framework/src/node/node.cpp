@@ -10,6 +10,7 @@
 #include "os/thread.hpp"
 #include "runtime/clock.hpp"
 #include "virtual_actors/singleton_job.hpp"
+#include "virtual_actors/topic_actor.hpp"
 
 namespace troupe {
 
@@ -110,6 +111,13 @@ void node::host_singleton_job(const std::string& name, const std::shared_ptr<sto
                               duration period, task_function work, const job_options& options) {
   const auto without_token = [work = std::move(work)](context& ctx, std::uint64_t) { return work(ctx); };
   host_singleton_job(name, store, period, without_token, options);
+}
+
+void node::host_topics(const std::shared_ptr<storage::store>& store, const topic_options& options,
+                       const service_config& config) {
+  auto topic_class = virtual_actors::make_topic_class(options);
+  if (!topic_class) throw start_error(topic_class.error());
+  host_actors(virtual_actors::topic_interface(), config, store, std::move(*topic_class));
 }
 
 std::shared_ptr<router::channel> node::channel() const { return impl_->port; }

@@ -165,6 +165,7 @@ void incoming_request::redirect_to_owner(node_id owner, std::string_view reason)
 
 void incoming_request::abandon(std::string_view reason) {
   reply_.fail({.code = code::unavailable, .status = wire::execution_status::abandoned, .message = reason});
+  if (has_stream()) return void(stream_ = stream::failed);
   outcome_ = outcome::failed;
   executed_ = executed::yes;
 }

@@ -45,6 +45,7 @@ std::string activation::name() const {
 void activation::end(std::string reason) {
   if (!end_reason_) end_reason_ = std::make_unique<std::string>(std::move(reason));
   if (cold_ && cold_->running_hook != nullptr) cold_->running_hook->cancel();
+  notify_update();
 }
 
 activation::cold_state& activation::cold_fields() {
@@ -86,6 +87,7 @@ task<> activation::activate() {
   co_await std::move(hook);
   co_await commit_turn();
   is_active_ = true;
+  notify_update();
 }
 
 task<> activation::deactivate() {
@@ -127,6 +129,7 @@ task<result<void>> activation::load() {
 }
 
 void activation::set_record(actor_record committed) {
+  if (committed.state.bytes().data() != record_.state.bytes().data()) notify_update();
   record_ = std::move(committed);
   record_bytes_ = record_.memory_bytes();
   record_due_ = record_.next_due(message_outbox::attempts_in_flight::ignore);
@@ -302,6 +305,7 @@ void activation::end_turn() {
   call_ = nullptr;
   roll_back();
   is_read_only_ = has_saved_in_turn_ = has_committed_early_ = false;
+  if (!is_active_) notify_update();
 }
 
 }  // namespace troupe::virtual_actors

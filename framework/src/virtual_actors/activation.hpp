@@ -12,6 +12,8 @@
 #include <string>
 #include <vector>
 
+#include <troupe/async_event.hpp>
+
 #include "virtual_actors/actor_record.hpp"
 #include "virtual_actors/runtime_context.hpp"
 #include "virtual_actors/sharding/directory.hpp"
@@ -90,7 +92,15 @@ class activation final : public activation_context {
   /// null if `end` has not been called.
   const std::string* end_reason() const { return end_reason_.get(); }
 
+  /// Returns true if the actor has been activated, and has been neither deleted nor deactivated since.
+  bool is_active() const { return is_active_ && scheduling.is_listed && !end_reason_; }
+  /// Returns an awaitable that completes when the committed state is replaced, the activation ends, or an
+  /// attempt to activate the actor finishes. Cancellation interrupts it.
+  internal::permit_awaiter wait_for_update();
+
   capnp::AnyPointer::Reader state() const override { return record_.state.get(); }
+  std::shared_ptr<const void> state_owner() const override { return record_.state.owner(); }
+  task<> changed(std::shared_ptr<const void> seen) override;
   capnp::AnyPointer::Builder edit() override;
   task<> commit() override;
   void set_timer(std::string_view name, std::optional<schedule> timing) override;
@@ -108,10 +118,11 @@ class activation final : public activation_context {
   /// The state that `activation_table` and `activation_manager` keep in order to schedule this virtual
   /// actor's calls, timers and deactivation.
   struct scheduling_state {
-    bool is_busy = false;    // a call, timer or hook is running
-    bool is_held = false;    // no new call may start, because the shard is being handed off
-    bool is_listed = true;   // is in the LRU list and is counted in `actor_totals::live`
-    bool is_firing = false;  // a timer, reminder or spawned task is queued or running
+    bool is_busy = false;                 // a call, timer or hook is running
+    bool is_held = false;                 // no new call may start, because the shard is being handed off
+    bool is_listed = true;                // is in the LRU list and is counted in `actor_totals::live`
+    bool is_firing = false;               // a timer, reminder or spawned task is queued or running
+    std::uint32_t interleaved_calls = 0;  // includes open streams
     wait_list waiters;
     std::list<activation*>::iterator lru_position;
     time_point last_used{};
@@ -131,6 +142,7 @@ class activation final : public activation_context {
     std::list<task<>> deliveries;
     std::vector<delivery_outcome> outcomes;    // of deliveries; the next commit applies them
     background_state* running_hook = nullptr;  // cancelled if the activation ends
+    std::optional<async_event> updated;        // see `wait_for_update`
   };
 
   /// The uncommitted changes of the current turn.
@@ -147,6 +159,7 @@ class activation final : public activation_context {
   transaction& current_transaction();
   void log_call(call_outcome outcome, flat_struct results = {});
   void set_record(actor_record committed);
+  void notify_update();
   void require_turn(const char* operation) const;
   /// Runs a hook or a spawned task with a context of its own, within `hosting.actors.turn_timeout`.
   task<> run_hook(const char* subject, task_function hook);

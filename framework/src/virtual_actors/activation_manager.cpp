@@ -197,6 +197,7 @@ void activation_manager::tick() {
   background_tasks_.remove_if([](const task<>& work) { return work.done(); });
   const bool is_handing_off = handoffs_.tick(now);
   coordinator_.tick(now);
+  check_stream_lease(now);
   for (int i = 0; i < background_batch_size && table_.next_alarm() <= now && has_capacity(); ++i)
     if (auto& due = table_.pop_alarm(); !std::exchange(due.scheduling.is_firing, true))
       start_background_task(fire_timer(due.key(), due.shard()));

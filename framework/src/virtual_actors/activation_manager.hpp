@@ -63,6 +63,10 @@ class activation_manager {
   /// propagates its exceptions. Throws
   /// `application_error` if the actor cannot be activated or is overloaded.
   task<turn_outcome> run_turn(const turn& request, time_point now);
+  /// Runs `request.work`, which may only read, alongside the actor's turns. The work is destroyed and
+  /// reported as `abandoned` if the actor's in-memory instance ends, or if it is a stream and this replica's
+  /// lease expires. Otherwise like `run_turn`.
+  task<turn_outcome> run_interleaved(const turn& request, bool is_stream);
   /// Hands off all actors to other replicas, and then calls `on_left`.
   void leave(std::function<void()> on_left);
   /// Starts `work` and keeps it alive until it completes. The task must not throw.
@@ -95,6 +99,15 @@ class activation_manager {
   /// Gives up exclusive access to the actor and passes it to the next queued call, if there is one.
   void release(const activation_ptr& actor);
 
+  /// Returns the actor once it is active, without waiting for a turn if it already is. Returns a
+  /// `redirection` as `acquire` does.
+  task<std::variant<activation_ptr, redirection>> find_active(const turn& request);
+  /// Completes when `actor` may no longer serve an interleaved call or a stream.
+  task<> wait_until_stale(activation& actor, bool is_stream);
+  bool may_stream(time_point now) const;
+  /// Ends the open streams if this replica's lease has expired.
+  void check_stream_lease(time_point now);
+
   void schedule_tick_by(time_point deadline);
   void tick();
   /// Returns true if fewer than `max_background_tasks` background tasks are running, so that another may
@@ -117,6 +130,7 @@ class activation_manager {
   activation_table table_;
   shard_coordinator coordinator_;
   handoff_manager handoffs_;
+  async_event lease_expired_;
   std::function<void()> on_left_;
   time_point next_tick_ = never;
   time_point next_resident_attempt_{};

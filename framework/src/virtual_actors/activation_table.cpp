@@ -99,13 +99,19 @@ activation_ptr activation_table::next_to_deactivate(time_point now) {
   // When the table is full, up to this many actors are spared eviction because they have been used since
   // their position in the LRU list was last updated.
   int second_chances = 64;
+  int skips_left = 1024;  // limits the work of one call if most actors have open streams
   for (auto position = lru_.begin(); position != lru_.end();) {
     auto& actor = **position++;
     if (!is_full && now - actor.scheduling.last_used < runtime_.options.idle_timeout) break;
-    if (is_full && actor.scheduling.last_used > actor.scheduling.lru_updated && second_chances-- > 0)
+    if (actor.scheduling.interleaved_calls > 0) {
+      if (skips_left-- == 0) break;
+      actor.scheduling.last_used = now;
       move_to_lru_back(actor);
-    else if (!actor.scheduling.is_busy)
+    } else if (is_full && actor.scheduling.last_used > actor.scheduling.lru_updated && second_chances-- > 0) {
+      move_to_lru_back(actor);
+    } else if (!actor.scheduling.is_busy) {
       return find(actor.shard(), actor.key().text);
+    }
   }
   return nullptr;
 }

@@ -49,7 +49,8 @@ class activation_table {
   void remove(const activation_ptr& actor);
 
   /// Returns the least recently used virtual actor that is not busy, provided that it has exceeded the idle
-  /// timeout or that the table is over its limits. Otherwise returns null.
+  /// timeout or that the table is over its limits. Otherwise returns null. An actor that has an open
+  /// stream or an interleaved call counts as used now.
   activation_ptr next_to_deactivate(time_point now);
   time_point next_alarm() const { return alarms_.empty() ? never : alarms_.begin()->first; }
   /// Removes the earliest scheduled wake-up (alarm), and returns the in-memory actor that it belongs to.

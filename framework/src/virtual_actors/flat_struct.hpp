@@ -31,6 +31,8 @@ class flat_struct {
   capnp::AnyPointer::Reader get() const {
     return words_ ? capnp::readMessageUnchecked<capnp::AnyPointer>(words()) : capnp::AnyPointer::Reader();
   }
+  /// Returns a pointer that keeps the buffer alive, or null if there is no struct.
+  std::shared_ptr<const void> owner() const { return {words_, words_.get()}; }
   /// Returns the struct as a single segment without framing.
   std::string_view bytes() const {
     return {reinterpret_cast<const char*>(words_.get()), size_ * sizeof(capnp::word)};

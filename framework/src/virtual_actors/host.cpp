@@ -86,7 +86,7 @@ task<> skip_handler() { co_return; }
 
 task<> run_handler(activation& actor, context& ctx, const method_descriptor& method) {
   auto& request = internal::context_access::request(ctx);
-  internal::context_access::set_activation(ctx, &actor);
+  internal::context_access::set_activation(ctx, &actor, method.is_interleaved);
   return actor.object()->dispatch(ctx, method.interface_id, method.ordinal, request.params(),
                                   request.results());
 }
@@ -166,7 +166,7 @@ task<> host::serve(context& ctx, const method_descriptor& method) {
     // An interceptor may have given up on the request while it waited for the actor.
     if (request.has_outcome()) return skip_handler();
     if (!is_read_only) return run_handler_once(actor, ctx, method, identity);
-    actor.begin_read_only_call();
+    if (!method.is_interleaved) actor.begin_read_only_call();
     return run_handler(actor, ctx, method);
   };
   const turn call{
@@ -186,7 +186,9 @@ task<> host::serve(context& ctx, const method_descriptor& method) {
   // On exit, clear the pointer from `ctx` to the actor's in-memory instance. Interceptors still use `ctx`
   // afterwards, when that instance may have been destroyed.
   KJ_DEFER(internal::context_access::set_activation(ctx, nullptr));
-  const auto outcome = co_await manager_.run_turn(call, request.execution_start());
+  auto run = method.is_interleaved ? manager_.run_interleaved(call, method.is_streaming)
+                                   : manager_.run_turn(call, request.execution_start());
+  const auto outcome = co_await std::move(run);
   if (const auto* const redirect = std::get_if<redirection>(&outcome))
     request.redirect_to_owner(redirect->owner, redirect->reason);
   else if (const auto* const abandonment = std::get_if<abandoned>(&outcome))

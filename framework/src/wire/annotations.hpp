@@ -28,6 +28,7 @@ struct known_annotation {
 inline constexpr known_annotation service_annotation{"service", 0xd9eb6aa6f10dbf6b};
 inline constexpr known_annotation policy_annotation{"policy", 0xb5d3e9a1c7f40862};
 inline constexpr known_annotation virtual_annotation{"virtualActor", 0xe3f7a9c15b2d8064};
+inline constexpr known_annotation interleave_annotation{"interleave", 0xa7d04be1953c6f28};
 inline constexpr known_annotation allow_annotation{"allow", 0xd1c8a57e3b9f2640};
 inline constexpr known_annotation expose_annotation{"expose", 0xc4a97e52d08b61f3};
 inline constexpr known_annotation affinity_annotation{"affinityKey", 0xc7e1f5a90b3d2846};

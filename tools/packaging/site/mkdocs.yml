@@ -27,6 +27,8 @@ nav:
       - guides/virtual-actors.md
       - guides/exactly-once.md
       - guides/durable-messages.md
+      - guides/actor-streams.md
+      - guides/topics.md
       - guides/reminders.md
       - guides/managing-actors.md
       - guides/backup-and-restore.md

@@ -34,6 +34,7 @@
 #include <troupe/server/service_config.hpp>
 #include <troupe/service.hpp>
 #include <troupe/singleton_job.hpp>
+#include <troupe/topic_options.hpp>
 #include <troupe/virtual_actor.hpp>
 #include <troupe/virtual_actors/storage/store.hpp>
 
@@ -139,6 +140,13 @@ class node {
   /// An overload for a job that needs no fencing token.
   void host_singleton_job(const std::string& name, const std::shared_ptr<storage::store>& store,
                           duration period, task_function work, const job_options& options = {});
+
+  /// Hosts the publish/subscribe service "troupe.Topic", whose topics are virtual actors in `store`. Call it
+  /// with the stub in <troupe/topics.troupe.hpp>. See framework/docs/guides/topics.md.
+  ///
+  /// Throws `start_error` as `host_virtual` does, or if an option is out of range.
+  void host_topics(const std::shared_ptr<storage::store>& store, const topic_options& options = {},
+                   const service_config& config = {});
 
   /// Returns a stub for `Interface`. Stubs are cheap to copy. After the node has stopped, their calls fail
   /// with UNAVAILABLE.

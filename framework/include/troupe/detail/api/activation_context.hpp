@@ -3,6 +3,7 @@
 // `IGrainContext` in Orleans.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string_view>
 
@@ -27,6 +28,10 @@ struct waiting_turn;
 class activation_context {
  public:
   virtual capnp::AnyPointer::Reader state() const = 0;
+  /// Returns the owner of the memory that `state` points into. Each commit of an edit has a new owner.
+  virtual std::shared_ptr<const void> state_owner() const = 0;
+  /// Waits until `state_owner` differs from `seen`.
+  virtual task<> changed(std::shared_ptr<const void> seen) = 0;
   virtual capnp::AnyPointer::Builder edit() = 0;
   virtual task<> commit() = 0;
   // An empty `timer_schedule` or `reminder_schedule` cancels the timer or reminder called `name`.

@@ -1,0 +1,113 @@
+#include "virtual_actors/topic_log.hpp"
+
+#include <string>
+
+#include "virtual_actors/call_log.hpp"
+
+namespace troupe::topic_log {
+
+namespace {
+
+constexpr std::uint64_t micros_per_second = 1'000'000;
+/// Separates empty cursors, which count seconds, from positions, which start at a count of microseconds.
+constexpr std::uint64_t min_position = std::uint64_t{1} << 36;
+
+std::size_t payload_bytes(const auto& message) { return message.getText().size() + message.getData().size(); }
+
+/// Returns the position that precedes the oldest retained message.
+std::uint64_t retention_start(reader log) { return log.getLastPosition() - log.getMessages().size(); }
+
+/// Copies the newest messages of `log` that fit into the limits, followed by `added` empty ones that will
+/// hold `added_bytes`.
+void copy_retained(reader log, builder next, std::uint32_t added, std::size_t added_bytes, std::uint64_t now,
+                   const topic_options& options) {
+  const auto messages = log.getMessages();
+  auto bytes = added_bytes;
+  for (const auto message : messages) bytes += payload_bytes(message);
+  std::uint32_t first = 0;
+  for (; first < messages.size(); bytes -= payload_bytes(messages[first++])) {
+    const bool is_expired = messages[first].getPublishedMicros() + to_micros(options.max_age) <= now;
+    if (!is_expired && bytes <= options.max_bytes && messages.size() - first + added <= options.max_messages)
+      break;
+  }
+  auto retained = next.initMessages(messages.size() - first + added);
+  for (auto i = first; i < messages.size(); ++i) retained.setWithCaveats(i - first, messages[i]);
+}
+
+error out_of_range_error(const std::string& cause) {
+  return {code::out_of_range, cause +
+                                  "; subscribe again without a position, and reload any state that you "
+                                  "derive from the messages"};
+}
+
+}  // namespace
+
+result<void> validate(const topic_options& options) {
+  const auto invalid = [](const std::string& rule, const std::string& value) {
+    return error{code::invalid_argument, "topic_options::" + rule + ", but is " + value};
+  };
+  if (options.max_messages < 1 || options.max_messages > 100'000)
+    return invalid("max_messages must be from 1 to 100000", std::to_string(options.max_messages));
+  if (options.max_bytes < 1 || options.max_bytes > 8u << 20)
+    return invalid("max_bytes must be from 1 to 8388608", std::to_string(options.max_bytes));
+  if (options.max_age < 1s) return invalid("max_age must be at least 1s", format_duration(options.max_age));
+  if (options.idle_expiry < 1h || options.idle_expiry < options.max_age || options.idle_expiry > 3653 * 24h)
+    return invalid("idle_expiry must be from 1h to 10 years, and at least max_age",
+                   format_duration(options.idle_expiry));
+  return {};
+}
+
+result<void> append(reader log, builder next, topics::Topic::PublishParams::Reader message, std::uint64_t now,
+                    const topic_options& options) {
+  const auto bytes = payload_bytes(message);
+  if (bytes > options.max_bytes)
+    return error{code::invalid_argument, "the message has " + std::to_string(bytes) +
+                                             " bytes, but the limit is " + std::to_string(options.max_bytes) +
+                                             " (topic_options::max_bytes)"};
+  const bool exists = log.getLastPosition() != 0;
+  next.setCreatedMicros(exists ? log.getCreatedMicros() : now);
+  next.setLastPosition((exists ? log.getLastPosition() : now) + 1);
+  copy_retained(log, next, 1, bytes, now, options);
+  auto added = next.getMessages()[next.getMessages().size() - 1];
+  added.setPosition(next.getLastPosition());
+  added.setPublishedMicros(now);
+  if (message.hasText()) added.setText(message.getText());
+  if (message.hasData()) added.setData(message.getData());
+  return {};
+}
+
+void drop_expired(reader log, builder next, std::uint64_t now, const topic_options& options) {
+  next.setCreatedMicros(log.getCreatedMicros());
+  next.setLastPosition(log.getLastPosition());
+  copy_retained(log, next, 0, 0, now, options);
+}
+
+std::uint64_t start_cursor(reader log, bool from_oldest, std::uint64_t now) {
+  if (log.getLastPosition() == 0) return now / micros_per_second;
+  return from_oldest ? retention_start(log) : log.getLastPosition();
+}
+
+result<std::optional<topics::Message::Reader>> next_message(reader log, std::uint64_t cursor,
+                                                            std::uint64_t now, const topic_options& options) {
+  using next = std::optional<topics::Message::Reader>;
+  const bool exists = log.getLastPosition() != 0;
+  if (cursor < min_position) {
+    // A topic lives for at least `idle_expiry`, so within that time it cannot have been created and deleted.
+    const auto empty_until = exists ? log.getCreatedMicros() : now;
+    if (empty_until >
+        cursor * micros_per_second + to_micros(options.idle_expiry - virtual_actors::max_clock_skew))
+      return out_of_range_error("position " + std::to_string(cursor) + " has expired");
+    if (!exists) return next();
+    cursor = log.getCreatedMicros();
+  }
+  if (cursor > log.getLastPosition() || cursor < log.getCreatedMicros())
+    return out_of_range_error("the topic has no position " + std::to_string(cursor) +
+                              ", and may have been deleted since");
+  if (cursor < retention_start(log))
+    return out_of_range_error("the subscriber has missed " + std::to_string(retention_start(log) - cursor) +
+                              " messages that are no longer retained");
+  if (cursor == log.getLastPosition()) return next();
+  return next(log.getMessages()[static_cast<std::uint32_t>(cursor - retention_start(log))]);
+}
+
+}  // namespace troupe::topic_log

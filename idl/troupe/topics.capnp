@@ -1,0 +1,41 @@
+@0xe58c2b7a41d96f03;
+# Publish and subscribe. Each topic is a virtual actor whose state is the list of its retained messages. Nodes host the
+# service with `node::host_topics`. See framework/docs/guides/topics.md.
+
+using Cxx = import "/capnp/c++.capnp";
+using Troupe = import "/troupe/annotations.capnp";
+$Cxx.namespace("troupe::topics");
+
+interface Topic $Troupe.service("troupe.Topic") $Troupe.virtualActor $Troupe.timeout("15s") $Troupe.allow("node:*") {
+  publish @0 (topic :Text $Troupe.affinityKey, text :Text, data :Data = "") -> (position :UInt64);
+  # Appends a message, which may have text, binary data or both. Fails with INVALID_ARGUMENT if the message alone
+  # exceeds the topic's size limit.
+
+  subscribe @1 (topic :Text $Troupe.affinityKey, after :UInt64 = 0 $Troupe.resumeAfter, fromOldest :Bool = false)
+      -> (messages :Troupe.Stream(Message)) $Troupe.idempotency(readOnly);
+  # Streams the messages that follow the position `after`. Fails with OUT_OF_RANGE as soon as the next message is no
+  # longer retained.
+  #
+  # If `after` is 0, the first item is a start marker. It is followed by the messages that are published from then on,
+  # or, if `fromOldest` is set, by all retained messages too.
+}
+
+struct Message {
+  position @0 :UInt64 $Troupe.position;
+  # Each message's position is one more than that of the previous message. A new topic starts at the current time in
+  # microseconds, so a topic that is deleted and used again does not repeat a position.
+  text @1 :Text;
+  data @2 :Data;
+  publishedMicros @3 :UInt64;
+  # When the message was published, in microseconds since the Unix epoch.
+  isStart @4 :Bool;
+  # True for the start marker, which is not a published message. It only has a position from which to resume.
+}
+
+struct TopicState {
+  createdMicros @0 :UInt64;
+  # When the topic was created. The first message has the position `createdMicros + 1`.
+  lastPosition @1 :UInt64;
+  messages @2 :List(Message);
+  # The retained messages, oldest first.
+}

@@ -1,0 +1,127 @@
+// The virtual actor of the tests for streams and topics.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include <troupe/testing/simulate.hpp>
+#include <troupe/topics.troupe.hpp>
+#include <troupe/troupe.hpp>
+
+#include "push.troupe.hpp"
+
+namespace push {
+
+using namespace std::chrono_literals;
+using troupe::testing::simulation;
+
+/// What a test can observe about the objects of one actor.
+struct match_probe {
+  int activations = 0;
+  int live_objects = 0;
+  std::string last_host;
+};
+
+class match_actor final : public MatchService {
+ public:
+  using State = Score;
+
+  match_actor(const troupe::actor_key&, troupe::state<State> state, match_probe* probe,
+              const std::string& host)
+      : state_(state), probe_(probe) {
+    ++probe_->activations;
+    ++probe_->live_objects;
+    probe_->last_host = host;
+  }
+  ~match_actor() override { --probe_->live_objects; }
+
+  troupe::task<> score(troupe::context&, ScoreParams::Reader, ScoreResults::Builder) override {
+    state_.edit().setGoals(state_->getGoals() + 1);
+    co_return;
+  }
+
+  troupe::task<> watch(troupe::context&, WatchParams::Reader params, WatchResults::Builder,
+                       troupe::sink<Score> scores) const override {
+    co_await scores.open();
+    for (auto sent = params.getAfter();;) {
+      const auto current = state_.snapshot();
+      if (current->getGoals() > sent) {
+        sent = current->getGoals();
+        co_await scores.send(*current);
+      }
+      co_await state_.changed(current);
+    }
+  }
+
+  troupe::task<> peek(troupe::context&, PeekParams::Reader, PeekResults::Builder results) const override {
+    const auto current = state_.snapshot();
+    results.setGoals(current->getGoals());
+    co_return;
+  }
+
+  troupe::task<> review(troupe::context& ctx, ReviewParams::Reader, ReviewResults::Builder) override {
+    state_.edit().setGoals(1000);
+    co_await ctx.sleep(5s);
+    ctx.fail(troupe::code::aborted, "no goal");
+  }
+
+  troupe::task<> erase(troupe::context&, EraseParams::Reader, EraseResults::Builder) override {
+    delete_actor();
+    co_return;
+  }
+
+  troupe::task<> misuse(troupe::context& ctx, MisuseParams::Reader params,
+                        MisuseResults::Builder) const override {
+    if (params.getSpawn())
+      ctx.spawn([](troupe::context&) -> troupe::task<> { co_return; });
+    else
+      ctx.set_reminder("never", {.delay = 1s});
+    co_return;
+  }
+
+  troupe::task<> announce(troupe::context& ctx, AnnounceParams::Reader params,
+                          AnnounceResults::Builder) override {
+    send_message(ctx.client<troupe::topics::Topic>().publish(params.getMatch(), "full time"));
+    co_return;
+  }
+
+  troupe::task<> peekAtSelf(troupe::context& ctx, PeekAtSelfParams::Reader params,
+                            PeekAtSelfResults::Builder) override {
+    const auto reply = co_await ctx.client<Match>().peek(ctx, params.getMatch());
+    if (!reply) ctx.fail(reply.error());
+  }
+
+  troupe::task<> relay(troupe::context& ctx, RelayParams::Reader params,
+                       RelayResults::Builder) const override {
+    const auto reply = co_await ctx.client<Match>().peekAtSelf(ctx, params.getMatch());
+    if (!reply) ctx.fail(reply.error());
+  }
+
+ private:
+  troupe::state<State> state_;
+  match_probe* probe_;
+};
+
+/// Adds three nodes that host matches and topics.
+inline match_probe& host_matches(simulation& sim, const troupe::service_config& config = {}) {
+  auto& probe = sim.make_fixture<match_probe>();
+  sim.add("host", 3, [store = sim.store, &probe, config](troupe::node& node) {
+    node.host_virtual<match_actor>(config, store, &probe, node.name());
+    node.host_topics(store);
+  });
+  return probe;
+}
+
+/// Returns the code of the error that ends `stream`, after skipping its items.
+inline std::optional<troupe::code> final_code(auto& stream) {
+  if (!stream) return stream.error().code;
+  try {
+    while (stream.next().wait()) continue;
+  } catch (const troupe::call_failed& failure) {
+    return failure.error().code;
+  }
+  return std::nullopt;
+}
+
+}  // namespace push
