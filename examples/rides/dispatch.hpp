@@ -32,31 +32,21 @@ class dispatch_service final : public DispatchService {
 
   troupe::task<> watch(troupe::context& ctx, WatchParams::Reader params, WatchResults::Builder,
                        troupe::sink<Event> events) override {
-    for (auto status = params.getAfter(); status < Status::FINISHED;) {
-      // An open stream has no deadline, so without a timeout an abandoned ride would be polled forever.
-      const auto change = co_await troupe::with_timeout(1h, wait_for_change(ctx, params.getRide(), status));
+    // The ride pushes its changes. If it moves to another node, this stream resumes there.
+    auto changes = co_await rides_.watch(ctx, params.getRide(), params.getAfter());
+    if (!changes) co_return ctx.fail(changes.error());
+    co_await events.open();
+    for (;;) {
+      // An open stream has no deadline, so without a timeout an abandoned ride would stay in memory.
+      const auto change = co_await troupe::with_timeout(1h, changes.next());
       if (!change) co_return ctx.fail(troupe::code::aborted, "the ride has not changed for an hour");
-      const auto state = change->value().getState();
-      status = state.getStatus();
-      co_await events.send([&](Event::Builder event) {
-        event.setStatus(status);
-        event.setDriver(state.getDriver());
-      });
+      const auto& event = *change;
+      if (!event) co_return;
+      co_await events.send(*event);
     }
   }
 
  private:
-  /// Polls the ride until its status is later than `status`. Throws `call_failed` if a call fails, and
-  /// `operation_cancelled` if the stream is cancelled. Either exception ends the stream.
-  troupe::task<troupe::response<Ride::GetResults>> wait_for_change(troupe::context& ctx,
-                                                                   capnp::Text::Reader ride, Status status) {
-    for (;;) {
-      auto reply = co_await rides_.get(ctx, ride);
-      if (reply.value().getState().getStatus() > status) co_return reply;
-      co_await troupe::sleep(250ms);
-    }
-  }
-
   troupe::client<Ride> rides_;
 };
 

@@ -38,11 +38,25 @@ class ride_actor final : public RideService {
     next.setDriver(user_id(ctx));
   }
 
-  troupe::task<> get(troupe::context& ctx, GetParams::Reader, GetResults::Builder results) override {
+  /// A streaming handler is `const`. It runs alongside the other calls, and sees only committed state.
+  troupe::task<> watch(troupe::context& ctx, WatchParams::Reader params, WatchResults::Builder,
+                       troupe::sink<Event> events) const override {
+    auto ride = state_.snapshot();
     // $Troupe.allow cannot express "only the owner", so the handler checks that.
-    if (state_->getRider() != user_id(ctx))
+    if (ride->getRider() != user_id(ctx))
       co_return ctx.fail(troupe::code::not_found, "you have no such ride");
-    results.setState(*state_);
+    co_await events.open();
+    for (auto sent = params.getAfter(); sent < Status::FINISHED; ride = state_.snapshot()) {
+      if (ride->getStatus() > sent) {
+        sent = ride->getStatus();
+        co_await events.send([&](Event::Builder event) {
+          event.setStatus(sent);
+          event.setDriver(ride->getDriver());
+        });
+      } else {
+        co_await state_.changed(ride);
+      }
+    }
   }
 
  private:

@@ -24,7 +24,8 @@ interface Ride $Troupe.service("rides.Ride") $Troupe.virtualActor $Troupe.timeou
   book @0 (ride :Text $Troupe.affinityKey, city :Text, km :UInt16)
       -> (cents :UInt64, error :Troupe.Error(UnknownCity)) $Troupe.idempotency(idempotent);
   advance @1 (ride :Text $Troupe.affinityKey, status :Status) -> () $Troupe.idempotency(idempotent);
-  get @2 (ride :Text $Troupe.affinityKey) -> (state :RideState) $Troupe.idempotency(readOnly);
+  watch @2 (ride :Text $Troupe.affinityKey, after :Status $Troupe.resumeAfter)
+      -> (events :Troupe.Stream(Event)) $Troupe.idempotency(readOnly);
 }
 
 interface Pricing $Troupe.service("rides.Pricing") $Troupe.timeout("5s") $Troupe.allow("user:*") {

@@ -43,7 +43,9 @@ TEST_CASE("rides: a rider's stream survives the crash of any node") {
     sim.kill(sim.random.below(3));
     for (const auto status : {Status::ACCEPTED, Status::FINISHED}) {
       sim.check(dispatch.advance("r1", status).as_user(make_driver("bob")).wait(), "bob advances the ride");
+      const auto advanced = sim.now();
       sim.check(next_status() == status, "ann sees the new status");
+      if (status == Status::FINISHED) sim.check(sim.now() - advanced < 50ms, "the ride pushes it at once");
     }
     sim.check(next_status() == Status::NONE, "the stream ends");
   });
