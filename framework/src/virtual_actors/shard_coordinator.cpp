@@ -91,10 +91,16 @@ void shard_coordinator::refresh_directory() {
 task<> shard_coordinator::refresh_while_needed() {
   while (std::exchange(needs_refresh_, false)) {
     const auto status = co_await read_directory();
-    if (status)
-      monitor_.start_due_work(runtime_.now());
-    else
+    // A replica whose reads outlast its lease cannot respond to calls. It therefore writes no heartbeats, so
+    // that it becomes unready and loses its shards.
+    if (!status)
       monitor_.record_failure(status.error().message);
+    else if (leases_.may_respond(sharding::access_mode::save, runtime_.now()))
+      monitor_.start_due_work(runtime_.now());
+    else if (monitor_.has_lost_store(runtime_.now()))
+      runtime_.log_error("reading from the actor store takes longer than hosting.actors.lease (" +
+                         format_duration(runtime_.options.lease) +
+                         "); speed up the store, or raise that option");
     // `runtime_context` has already logged the failures of the store itself.
     if (!status && status.error().code != code::unavailable) runtime_.log_error(status.error().message);
     // Do not await the write. Reading the shard directory renews this replica's lease on its shards, so the
