@@ -1,6 +1,8 @@
 // Parses the parameters that Troupe accepts at the end of a store location. See `storage::open`.
 #pragma once
 
+#include <atomic>
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -14,11 +16,16 @@ struct store_options {
   unsigned pool_size = 4;
   duration request_timeout = 5s;
   duration startup_timeout = 60s;
+  /// False for a backup file, which must be readable on a read-only file system. Not a parameter of a
+  /// location.
+  bool uses_write_ahead_log = true;
 };
 
 struct store_location {
   std::string address;  // the location without Troupe's parameters; it keeps all others
   store_options options;
+  /// Counts the connections to this location that have stopped responding. Copies of this object share it.
+  std::shared_ptr<std::atomic<unsigned>> dead_connections = std::make_shared<std::atomic<unsigned>>();
 };
 
 /// Fails with `invalid_argument` if one of Troupe's parameters has an invalid value. The error quotes nothing

@@ -248,6 +248,10 @@ result<void> postgres_connection::connect() {
   // Detect a connection that the server closed while it was idle, so that the next save does not fail on it.
   while (connection_ && wait_until_ready(connection_.get(), POLLIN, 0s))
     if (PQconsumeInput(connection_.get()) == 0) connection_.reset();
+  // If another connection has stopped responding, this one probably has too, and finding out would take the
+  // whole timeout again.
+  const auto dead_connections = location_.dead_connections->load();
+  if (std::exchange(dead_connections_at_connect_, dead_connections) != dead_connections) connection_.reset();
   if (connection_) return {};
   std::this_thread::sleep_for(next_connect_ - current_time());
   next_connect_ = current_time() + min_connect_interval;
@@ -308,6 +312,7 @@ result<void> postgres_connection::wait_for_server() {
                        has_timed_out_ ? cancel_timeout : timeout)) {
     if (PQconsumeInput(connection) == 0) return abandon(PQerrorMessage(connection));
   } else if (std::exchange(has_timed_out_, true)) {
+    ++*location_.dead_connections;
     return abandon(std::string(PQhost(connection)) + " has not responded for " + format_duration(timeout));
   } else {
     // Closing the connection would not help. A server process that waits for a lock or for the standby does

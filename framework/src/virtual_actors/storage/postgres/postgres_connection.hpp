@@ -100,6 +100,7 @@ class postgres_connection {
   /// The keys that cancel the transaction of the current connection, and of the last abandoned one.
   std::shared_ptr<PGcancel> cancel_key_, abandoned_cancel_key_;
   time_point next_connect_;
+  unsigned dead_connections_at_connect_ = 0;
   bool has_begun_ = false;  // between `begin` and `commit`
   // These two describe the current transaction.
   bool has_timed_out_ = false;

@@ -108,7 +108,9 @@ class sqlite_database final : public database {
       return roll_back_with_error();
     // Without a limit, the write-ahead log never shrinks from its peak size.
     if (!execute("PRAGMA journal_size_limit = 67108864")) return roll_back_with_error();
-    if (on_missing == if_missing::create && version() < schema_version && !create_tables())
+    if (on_missing == if_missing::create && location.options.uses_write_ahead_log && !use_write_ahead_log())
+      return roll_back_with_error();
+    if (on_missing == if_missing::create && version() < schema_version && !execute(sqlite_tables))
       return roll_back_with_error();
     if (version() == 0)
       return error{code::not_found, name_ + " does not contain Troupe's tables; check the path"};
@@ -201,7 +203,10 @@ class sqlite_database final : public database {
     int has_moved = 0;
     sqlite3_file_control(file_.get(), nullptr, SQLITE_FCNTL_HAS_MOVED, &has_moved);
     if (has_moved == 0) return {};
-    return error{code::unavailable, name_ + " was deleted or replaced; restart this node to reopen it"};
+    return error{code::unavailable,
+                 name_ +
+                     " was deleted or replaced; stop all nodes, delete its old -wal and -shm files, "
+                     "and then start the nodes"};
   }
 
   bool execute(const char* sql) {
@@ -223,13 +228,13 @@ class sqlite_database final : public database {
     return query.prepare(file_.get(), "SELECT version FROM troupe_schema") ? query.query_number() : 0;
   }
 
-  bool create_tables() {
+  bool use_write_ahead_log() {
     // If several processes switch to WAL mode at once, SQLite returns SQLITE_BUSY without calling the busy
     // handler.
     for (int attempts = 0; !execute("PRAGMA journal_mode = WAL"); ++attempts)
       if (sqlite3_errcode(file_.get()) != SQLITE_BUSY || wait_for_lock(&timeout_, attempts) == 0)
         return false;
-    return execute(sqlite_tables);
+    return true;
   }
 
   std::string name_;
