@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdio>
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
@@ -13,6 +14,7 @@
 #include <unistd.h>
 
 #include "command.hpp"
+#include "virtual_actors/actor_record.hpp"
 #include "virtual_actors/records.hpp"
 #include "virtual_actors/sharding/store_health.hpp"
 #include "virtual_actors/storage/backends.hpp"
@@ -25,18 +27,25 @@ using database_ptr = std::unique_ptr<storage::database>;
 
 constexpr std::uint32_t rows_per_batch = 32;  // bounds the memory, because a row can have 16 MiB
 
-database_ptr connect_store(const std::string& location, storage::if_missing on_missing) {
+result<database_ptr> connect_store(const std::string& location, storage::if_missing on_missing) {
   auto parsed = value_or_throw(storage::parse_location(location));
   if (parsed.address == "memory")
     throw command_error(exit_usage, "a store in memory cannot be copied; name an SQLite or PostgreSQL store");
   // One statement deletes all rows of the target.
   parsed.options.request_timeout = std::max<duration>(parsed.options.request_timeout, 1min);
-  return value_or_throw(storage::connect_database(std::move(parsed), on_missing));
+  return storage::connect_database(std::move(parsed), on_missing);
+}
+
+/// Rejects a URI in place of a file name. The error does not quote it, because it may contain a password.
+void require_file_name(const std::string& file) {
+  if (file.find("://") != std::string::npos)
+    throw command_error(exit_usage, "the backup must be a file, not a URI; check the order of the arguments");
 }
 
 /// Unlike a store location, `file` may contain any character, such as the colons of a timestamp.
 database_ptr open_backup(const std::string& file, storage::if_missing on_missing) {
-  return value_or_throw(storage::open_sqlite({std::filesystem::absolute(file)}, on_missing));
+  return value_or_throw(
+      storage::open_sqlite({std::filesystem::absolute(file), {.uses_write_ahead_log = false}}, on_missing));
 }
 
 struct store_survey {
@@ -72,14 +81,38 @@ void require_no_live_nodes(storage::database& store) {
   }
 }
 
-copy_totals copy_rows(storage::database& source, storage::database& target, const copy_options& options) {
-  if (!options.force) require_no_live_nodes(target);
-  value_or_throw(target.begin(storage::transaction_kind::exclusive));
+void require_may_overwrite(storage::database& target, const copy_options& options) {
   if (!options.overwrite && survey_store(target).has_actors)
     throw command_error(exit_failed, "the target store contains actors; pass --overwrite to replace them");
+}
+
+/// Checks an existing target before opening it for writing, which upgrades the tables of an older release.
+database_ptr connect_target(const std::string& location, const copy_options& options) {
+  if (const auto existing = connect_store(location, storage::if_missing::fail)) {
+    if (!options.force) require_no_live_nodes(**existing);
+    require_may_overwrite(**existing, options);
+  } else if (existing.error().code != code::not_found) {
+    value_or_throw(result<void>(existing.error()));
+  }
+  return value_or_throw(connect_store(location, storage::if_missing::create));
+}
+
+void report_damaged_rows(std::uint64_t count, const copy_options& options) {
+  if (count == 0) return;
+  const auto problem =
+      "the source has " + std::to_string(count) + " damaged rows, which 'troupe store check' lists";
+  if (!options.force)
+    throw command_error(exit_failed, problem + "; nothing was copied, pass --force to copy them too");
+  std::fprintf(stderr, "troupe: warning: %s\n", problem.c_str());
+}
+
+copy_totals copy_rows(storage::database& source, storage::database& target, const copy_options& options) {
+  value_or_throw(target.begin(storage::transaction_kind::exclusive));
+  require_may_overwrite(target, options);
   value_or_throw(target.delete_all());
   value_or_throw(source.begin(storage::transaction_kind::snapshot));
   copy_totals totals;
+  std::uint64_t damaged_rows = 0;
   for (storage::scan_range range{.limit = rows_per_batch};;) {
     auto page = value_or_throw(source.scan(range));
     if (page.empty()) break;
@@ -87,6 +120,7 @@ copy_totals copy_rows(storage::database& source, storage::database& target, cons
     std::vector<storage::row_update> insertions;
     for (auto& row : page) {
       if (virtual_actors::is_internal_service(row.service)) continue;
+      damaged_rows += !virtual_actors::actor_record::parse(row.bytes);
       ++totals.rows;
       totals.bytes += row.bytes.size();
       insertions.push_back({std::move(row)});
@@ -96,6 +130,7 @@ copy_totals copy_rows(storage::database& source, storage::database& target, cons
       if (outcome != storage::write_outcome::ok)
         throw command_error(exit_failed, "the target store rejected a row, and was left unchanged");
   }
+  report_damaged_rows(damaged_rows, options);
   value_or_throw(target.commit());
   return totals;
 }
@@ -114,34 +149,38 @@ void sync_to_disk(const std::string& path) {
 }  // namespace
 
 copy_totals back_up_store(const std::string& location, const std::string& file) {
-  // SQLite would apply a leftover write-ahead log to the new file.
-  for (const auto& path : {file, file + "-wal"})
-    if (std::filesystem::exists(path))
-      throw command_error(exit_failed, path + " already exists; remove it, or choose another name");
-  const auto source = connect_store(location, storage::if_missing::fail);
+  require_file_name(file);
+  const auto require_unused_name = [&] {
+    // SQLite would apply a leftover write-ahead log to the new file.
+    for (const auto& path : {file, file + "-wal"})
+      if (std::filesystem::exists(path))
+        throw command_error(exit_failed, path + " already exists; remove it, or choose another name");
+  };
+  require_unused_name();
+  const auto source = value_or_throw(connect_store(location, storage::if_missing::fail));
   auto temporary = file + ".partial-XXXXXX";
   const int descriptor = ::mkstemp(temporary.data());  // with mode 0600
   if (descriptor < 0) throw_write_error(file);
   ::close(descriptor);
-  KJ_DEFER(for (const auto* const suffix : {"", "-wal", "-shm"})::unlink((temporary + suffix).c_str()));
-  const auto totals = copy_rows(*source, *open_backup(temporary, storage::if_missing::create), {});
-  // Closing the database has moved its write-ahead log into the file, unless a write failed.
-  if (std::filesystem::exists(temporary + "-wal"))
-    throw command_error(exit_failed, "cannot complete " + file + "; check that the disk has enough space");
+  KJ_DEFER(for (const auto* const suffix : {"", "-journal"})::unlink((temporary + suffix).c_str()));
+  const auto totals =
+      copy_rows(*source, *open_backup(temporary, storage::if_missing::create), {.force = true});
   sync_to_disk(temporary);
+  require_unused_name();
   if (::rename(temporary.c_str(), file.c_str()) != 0) throw_write_error(file);
   sync_to_disk(std::filesystem::absolute(file).parent_path());
   return totals;
 }
 
 copy_totals restore_store(const std::string& file, const std::string& location, const copy_options& options) {
+  require_file_name(file);
   const auto source = open_backup(file, storage::if_missing::fail);
-  return copy_rows(*source, *connect_store(location, storage::if_missing::create), options);
+  return copy_rows(*source, *connect_target(location, options), options);
 }
 
 copy_totals copy_store(const std::string& from, const std::string& to, const copy_options& options) {
-  const auto source = connect_store(from, storage::if_missing::fail);
-  return copy_rows(*source, *connect_store(to, storage::if_missing::create), options);
+  const auto source = value_or_throw(connect_store(from, storage::if_missing::fail));
+  return copy_rows(*source, *connect_target(to, options), options);
 }
 
 }  // namespace troupe::command

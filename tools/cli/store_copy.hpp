@@ -10,7 +10,7 @@ namespace troupe::command {
 
 struct copy_options {
   bool overwrite = false;  // replace the target's actors
-  bool force = false;      // even if nodes are using the target
+  bool force = false;      // even if nodes are using the target, or the source has damaged rows
 };
 
 struct copy_totals {
