@@ -148,7 +148,8 @@ actor_record& activation::changes() {
   if (is_read_only_)
     throw framework_error(code::failed_precondition,
                           "a readOnly method of " + name() +
-                              " tried to change its state, reminders or messages; remove the annotation");
+                              " tried to change its state, reminders or messages; remove "
+                              "$Troupe.idempotency(readOnly) from the method");
   if (!runtime_.actors.state)
     throw framework_error(code::failed_precondition,
                           "reminders, messages and the expiry are stored with the actor's state, but " +
@@ -250,7 +251,7 @@ task<> activation::save_transaction() {
   // If this node was paused for that long, the call may have run elsewhere, and the actor may have been
   // deleted since. The compare-and-set cannot tell that from an actor that never had a row.
   if (version_ == 0 && call_ != nullptr && now > call_->keep_until)
-    end("the call's deadline passed long ago");
+    end("the call's deadline passed over 5 minutes ago, so another node may have executed it");
   if (end_reason_) throw framework_error(code::unavailable, *end_reason_);
   next.saved_at = std::max(next.saved_at, now);
   next.calls.drop_expired(now);

@@ -48,7 +48,7 @@ struct actor_totals {
   std::uint64_t handoffs = 0;  // actors unloaded because they moved to another replica
   /// Calls returned unexecuted because this replica did not serve the actor's shard.
   std::uint64_t redirected = 0;
-  std::uint64_t dead_letters = 0;          // reminders and messages that have used up their attempts
+  std::uint64_t dead_letters = 0;          // reminders and messages that have become dead letters
   std::uint64_t duplicate_calls = 0;       // retries that received the stored result of an earlier attempt
   std::uint64_t messages_sent = 0;         // durable messages delivered to other actors
   std::uint64_t store_rollbacks = 0;       // times that the store was found to have lost data

@@ -42,16 +42,18 @@ result<const logged_call*> call_log::check(const call_identity& attempt, std::ui
       earlier = entry.get();
     if (is_expired || is_superseded(logged, attempt)) continue;
     ++needed_entries;
-    needed_by_client += attempt.client != 0 && attempt.client == logged.client;
+    needed_by_client += attempt.client != 0 && attempt.client == logged.client &&
+                        attempt.idempotency_key.empty() == logged.idempotency_key.empty();
   }
   if (earlier != nullptr && earlier->outcome == call_outcome::partial)
     return error{code::aborted,
                  "an earlier attempt of this call committed changes but did not succeed, so the call is not "
                  "executed again; check the actor's state before you repeat it"};
   if (earlier == nullptr && (needed_entries >= max_entries || needed_by_client >= max_entries_per_client))
-    return error{code::resource_exhausted,
-                 "the actor already remembers " + std::to_string(needed_entries) +
-                     " calls in order to recognize their retries; try again later, or use more actors"};
+    return error{code::resource_exhausted, "the actor already remembers " + std::to_string(needed_entries) +
+                                               " calls in order to recognize their retries; try again later, "
+                                               "or lower hosting.actors.idempotency_window "
+                                               "or the senders' message_timeout"};
   return earlier;
 }
 

@@ -51,7 +51,8 @@ struct logged_call {
 
 struct call_log {
   static constexpr std::size_t max_entries = 10'000;
-  /// Keeps a single client or end user from filling the log, which would lock out all others.
+  /// Keeps a single client or end user from filling the log, which would lock out all others. It applies
+  /// separately to calls with and without an idempotency key.
   static constexpr std::size_t max_entries_per_client = 1000;
 
   /// Decides what to do with an attempt. Returns null if it may run, or else the entry whose results answer

@@ -47,7 +47,8 @@ result<void> message_outbox::add(flat_struct call, std::uint64_t due, std::uint6
   if (messages.size() >= max_messages)
     return error{code::resource_exhausted,
                  "cannot send a message, because " + std::to_string(max_messages) +
-                     " earlier messages are undelivered; check their receivers, and remove dead letters"};
+                     " earlier messages are undelivered; list them with 'troupe actor pending', "
+                     "and cancel the dead letters"};
   messages.push_back({next_number(now), std::move(call), due});
   return {};
 }

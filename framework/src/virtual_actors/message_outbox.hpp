@@ -1,7 +1,7 @@
 // The transactional outbox of one virtual actor: the messages that it has committed and that their receivers
 // have not acknowledged yet. This class decides which attempts start; message_delivery.hpp makes the calls.
 //
-// Only one message for each receiver is under way at a time. That keeps the messages in order, and lets the
+// Only one message for each receiver is in flight at a time. That keeps the messages in order, and lets the
 // receiver remember a single sequence number for each sender. Times are in Unix microseconds.
 #pragma once
 
