@@ -113,6 +113,17 @@ TEST_CASE("store health: a replica that is cut off from the store gives up its s
   });
 }
 
+TEST_CASE("store health: a replica whose store is slower than its lease gives up its shards") {
+  simulate_cells(1, [](testing::simulation& sim, const cell_client& cells) {
+    set_cells(sim, cells, 1);
+    sim.impair_store(0, {.delay = 1100ms});
+    sim.wait(10s);
+    set_cells(sim, cells, 2);
+    sim.check(read_cells(sim, cells, 2) == std::set<std::string>{"cell-2", "cell-3"}, "the others take over");
+    sim.check(sim.log().find("takes longer than hosting.actors.lease") != std::string::npos, "it says why");
+  });
+}
+
 TEST_CASE("store health: a new replica that can only read is never ready and gets no shards") {
   simulate_cells(1, [](testing::simulation& sim, const cell_client& cells) {
     struct read_only_store final : storage::store {

@@ -61,6 +61,7 @@ TEST_CASE("an operator deletes an actor, and restores it from a backup that was 
   CHECK(contains(cli.run("store restore 12:00.backup bank.db --overwrite").err, "running nodes"));
   cli.run_ok("down");
   CHECK(contains(cli.run("store restore 12:00.backup bank.db --force").err, "--overwrite"));
+  CHECK(!contains(cli.run("store restore postgresql://ann:secret@db/bank bank.db").err, "secret"));
   cli.run_ok("store restore 12:00.backup bank.db --overwrite");
   cli.run_ok(up_command);
   CHECK(cli.run_ok("inspect bank.Account ann").as_json().at("balance").get<std::string>() == "500");

@@ -172,7 +172,8 @@ void add_copy_commands(command_line& cli) {
   copy->add_option("TO", args->to, store_argument_help)->required();
   for (auto* command : {restore, copy}) {
     command->add_flag("--overwrite", args->options.overwrite, "delete the actors that the target contains");
-    command->add_flag("--force", args->options.force, "write the target even if running nodes are using it");
+    command->add_flag("--force", args->options.force,
+                      "write the target even if running nodes are using it, or the source has damaged rows");
   }
 }
 
