@@ -22,8 +22,8 @@ interface Topic $Troupe.service("troupe.Topic") $Troupe.virtualActor $Troupe.tim
 
 struct Message {
   position @0 :UInt64 $Troupe.position;
-  # Each message's position is one more than that of the previous message. A new topic starts at the current time in
-  # microseconds, so a topic that is deleted and used again does not repeat a position.
+  # Positions increase, but are not consecutive. They follow the clock in microseconds, so a topic does not repeat a
+  # position after it has been deleted or its store has lost data.
   text @1 :Text;
   data @2 :Data;
   publishedMicros @3 :UInt64;
@@ -34,8 +34,10 @@ struct Message {
 
 struct TopicState {
   createdMicros @0 :UInt64;
-  # When the topic was created. The first message has the position `createdMicros + 1`.
+  # When the topic was created. All positions are higher.
   lastPosition @1 :UInt64;
   messages @2 :List(Message);
   # The retained messages, oldest first.
+  droppedPosition @3 :UInt64;
+  # The position of the last message that is no longer retained, or `createdMicros` if there is none.
 }

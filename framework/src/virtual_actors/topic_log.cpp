@@ -1,5 +1,6 @@
 #include "virtual_actors/topic_log.hpp"
 
+#include <algorithm>
 #include <string>
 
 #include "virtual_actors/call_log.hpp"
@@ -14,9 +15,6 @@ constexpr std::uint64_t min_position = std::uint64_t{1} << 36;
 
 std::size_t payload_bytes(const auto& message) { return message.getText().size() + message.getData().size(); }
 
-/// Returns the position that precedes the oldest retained message.
-std::uint64_t retention_start(reader log) { return log.getLastPosition() - log.getMessages().size(); }
-
 /// Copies the newest messages of `log` that fit into the limits, followed by `added` empty ones that will
 /// hold `added_bytes`.
 void copy_retained(reader log, builder next, std::uint32_t added, std::size_t added_bytes, std::uint64_t now,
@@ -30,6 +28,7 @@ void copy_retained(reader log, builder next, std::uint32_t added, std::size_t ad
     if (!is_expired && bytes <= options.max_bytes && messages.size() - first + added <= options.max_messages)
       break;
   }
+  if (first > 0) next.setDroppedPosition(messages[first - 1].getPosition());
   auto retained = next.initMessages(messages.size() - first + added);
   for (auto i = first; i < messages.size(); ++i) retained.setWithCaveats(i - first, messages[i]);
 }
@@ -66,7 +65,8 @@ result<void> append(reader log, builder next, topics::Topic::PublishParams::Read
                                              " (topic_options::max_bytes)"};
   const bool exists = log.getLastPosition() != 0;
   next.setCreatedMicros(exists ? log.getCreatedMicros() : now);
-  next.setLastPosition((exists ? log.getLastPosition() : now) + 1);
+  next.setDroppedPosition(exists ? log.getDroppedPosition() : now);
+  next.setLastPosition(std::max(log.getLastPosition(), now) + 1);
   copy_retained(log, next, 1, bytes, now, options);
   auto added = next.getMessages()[next.getMessages().size() - 1];
   added.setPosition(next.getLastPosition());
@@ -78,13 +78,14 @@ result<void> append(reader log, builder next, topics::Topic::PublishParams::Read
 
 void drop_expired(reader log, builder next, std::uint64_t now, const topic_options& options) {
   next.setCreatedMicros(log.getCreatedMicros());
+  next.setDroppedPosition(log.getDroppedPosition());
   next.setLastPosition(log.getLastPosition());
   copy_retained(log, next, 0, 0, now, options);
 }
 
 std::uint64_t start_cursor(reader log, bool from_oldest, std::uint64_t now) {
   if (log.getLastPosition() == 0) return now / micros_per_second;
-  return from_oldest ? retention_start(log) : log.getLastPosition();
+  return from_oldest ? log.getDroppedPosition() : log.getLastPosition();
 }
 
 result<std::optional<topics::Message::Reader>> next_message(reader log, std::uint64_t cursor,
@@ -100,14 +101,19 @@ result<std::optional<topics::Message::Reader>> next_message(reader log, std::uin
     if (!exists) return next();
     cursor = log.getCreatedMicros();
   }
-  if (cursor > log.getLastPosition() || cursor < log.getCreatedMicros())
+  if (cursor >= log.getCreatedMicros() && cursor < log.getDroppedPosition())
+    return out_of_range_error("the subscriber has missed messages that are no longer retained");
+  const auto messages = log.getMessages();
+  unsigned following = 0;  // the index of the first message after `cursor`, found by binary search
+  for (auto end = messages.size(); following < end;)
+    if (const auto middle = following + (end - following) / 2; messages[middle].getPosition() <= cursor)
+      following = middle + 1;
+    else
+      end = middle;
+  if (cursor != (following > 0 ? messages[following - 1].getPosition() : log.getDroppedPosition()))
     return out_of_range_error("the topic has no position " + std::to_string(cursor) +
-                              ", and may have been deleted since");
-  if (cursor < retention_start(log))
-    return out_of_range_error("the subscriber has missed " + std::to_string(retention_start(log) - cursor) +
-                              " messages that are no longer retained");
-  if (cursor == log.getLastPosition()) return next();
-  return next(log.getMessages()[static_cast<std::uint32_t>(cursor - retention_start(log))]);
+                              "; it may have been deleted, or its store may have lost data");
+  return following < messages.size() ? next(messages[following]) : next();
 }
 
 }  // namespace troupe::topic_log

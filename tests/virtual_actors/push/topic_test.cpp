@@ -133,7 +133,8 @@ TEST_CASE("a subscriber starts from now, from the oldest message or after a posi
       sim.check(next_text(history) == text, "fromOldest replays the retained messages");
     auto resumed = topics.subscribe("news", first.value().getPosition()).wait();
     sim.check(next_text(resumed) == "world", "a position selects the next message");
-    sim.check(is_out_of_range(topics, first->getPosition() + 2), "a future position is rejected");
+    sim.check(is_out_of_range(topics, first->getPosition() + troupe::to_micros(1h)),
+              "a future position is rejected");
   });
 }
 
@@ -144,17 +145,17 @@ TEST_CASE("retention is limited by count, size and age") {
     const auto first = publish(topics, "a");
     for (const auto* text : {"b", "c"}) publish(topics, text);
     sim.check(!is_out_of_range(topics, empty), "three messages are retained");
-    publish(topics, "d");
+    const auto fourth = publish(topics, "d");
     sim.check(is_out_of_range(topics, empty) && !is_out_of_range(topics, first),
               "the fourth drops the first");
     const auto last = publish(topics, "0123456789");
-    sim.check(is_out_of_range(topics, last - 2), "a large message drops all others");
+    sim.check(is_out_of_range(topics, first), "a large message drops all others");
     const auto oversized = topics.publish("news", "01234567890").wait();
     sim.check(!oversized && oversized.error().code == troupe::code::invalid_argument, "its size is limited");
     sim.wait(9s);
-    sim.check(!is_out_of_range(topics, last - 1), "a message is retained until max_age");
+    sim.check(!is_out_of_range(topics, fourth), "a message is retained until max_age");
     sim.wait(3s);
-    sim.check(is_out_of_range(topics, last - 1), "an old message is dropped without another publish");
+    sim.check(is_out_of_range(topics, fourth), "an old message is dropped without another publish");
     sim.check(!is_out_of_range(topics, last), "a subscriber that has missed nothing can still resume");
   });
 }
@@ -170,6 +171,24 @@ TEST_CASE("an idle topic is deleted, and its positions are neither accepted nor 
     sim.check(publish(topics, "new") > old_position + 1, "the new topic has higher positions");
     sim.check(is_out_of_range(topics, old_position) && is_out_of_range(topics, empty),
               "positions from before the deletion are rejected");
+  });
+}
+
+TEST_CASE("a subscriber whose last message was lost by the store gets an error instead of a gap") {
+  simulate_topics(1, [](simulation& sim) {
+    const auto topics = host_topics(sim, {});
+    const auto kept = publish(topics, "kept");
+    troupe::storage::row backup, current;
+    sim.store->load({"troupe.Topic", "news"}, [&](const auto& loaded) { backup = loaded.value(); });
+    const auto lost = publish(topics, "lost");
+    sim.drain(0);
+    sim.store->load({"troupe.Topic", "news"}, [&](const auto& loaded) { current = loaded.value(); });
+    backup.version = current.version + 1;
+    sim.store->save({backup, current.version}, [](const auto&) {});
+    sim.restart(0);
+    for (const auto* text : {"a", "b"}) publish(topics, text);
+    sim.check(is_out_of_range(topics, lost) && !is_out_of_range(topics, kept),
+              "only the lost position fails");
   });
 }
 
