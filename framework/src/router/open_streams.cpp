@@ -163,6 +163,7 @@ bool open_streams::on_final_response(node_id node, const wire::reply& response, 
     if (!response.results.isNull()) entry.call->response_stream->add(response.attempt, std::move(message));
     entry.call->response_stream->end();
   } else if (response.failed->status == wire::execution_status::abandoned) {
+    if (entry.call->policy == rpc::owner_policy) entry.policy.on_actor_deactivated();
     resume_or_fail(response.attempt, std::move(entry), response.failed->code,
                    std::string(response.failed->message), now);
   } else {

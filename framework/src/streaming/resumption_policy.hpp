@@ -43,6 +43,9 @@ class resumption_policy {
     received_since_check_ = true;
     backoff_.on_progress();
   }
+  /// Records that a live replica has ended the stream because its virtual actor was deactivated. The stream
+  /// is not the cause, so this does not count as one of the losses after which it fails.
+  void on_actor_deactivated() { backoff_.on_progress(); }
   /// The number of items received, over all attempts.
   std::uint64_t items() const { return items_; }
 

@@ -7,6 +7,7 @@
 #include <troupe/with_timeout.hpp>
 
 #include "virtual_actors/activation_manager.hpp"
+#include "virtual_actors/turn_limits.hpp"
 
 namespace troupe::virtual_actors {
 
@@ -60,26 +61,30 @@ task<> activation_manager::wait_until_stale(activation& actor, bool is_stream) {
 }
 
 task<std::variant<activation_ptr, redirection>> activation_manager::find_active(const turn& request) {
-  const auto find = [&] {
-    return coordinator_.serves(request.shard, runtime_.now()) ? table_.find(request.shard, request.key.text)
-                                                              : nullptr;
-  };
-  auto actor = find();
-  // If another turn is activating the actor, wait for the activation, but not for the rest of that turn.
-  for (; actor && actor->scheduling.is_busy && !actor->is_active() && !actor->end_reason(); actor = find())
-    co_await actor->wait_for_update();
-  if (actor && actor->is_active()) {
-    table_.record_call(*actor, runtime_.now());
-    co_return actor;
+  for (bool has_activated = false;;) {
+    if (!coordinator_.serves(request.shard, runtime_.now())) {
+      auto redirect = co_await coordinator_.admit(request.shard);
+      if (redirect) co_return std::move(*redirect);
+    }
+    auto actor = table_.find(request.shard, request.key.text);
+    if (actor && actor->is_active()) {
+      table_.record_call(*actor, runtime_.now());
+      co_return actor;
+    }
+    if (has_activated) co_return coordinator_.redirect(request.shard, runtime_.now());
+    // If another turn is activating the actor, wait for the activation, but not for the rest of that turn.
+    if (actor && actor->scheduling.is_busy && !actor->end_reason()) {
+      if (request.call_context != nullptr) reject_call_cycle(*actor, *request.call_context);
+      co_await actor->wait_for_update();
+      continue;
+    }
+    auto activating_turn = request;
+    activating_turn.work = [](activation&) -> task<> { co_return; };
+    activating_turn.mean_duration = nullptr;
+    auto outcome = co_await run_turn(activating_turn, runtime_.now());
+    if (auto* const redirect = std::get_if<redirection>(&outcome)) co_return std::move(*redirect);
+    has_activated = true;
   }
-  auto activating_turn = request;
-  activating_turn.work = [](activation&) -> task<> { co_return; };
-  activating_turn.mean_duration = nullptr;
-  auto outcome = co_await run_turn(activating_turn, runtime_.now());
-  if (auto* const redirect = std::get_if<redirection>(&outcome)) co_return std::move(*redirect);
-  actor = find();
-  if (actor && actor->is_active()) co_return actor;
-  co_return coordinator_.redirect(request.shard, runtime_.now());
 }
 
 task<turn_outcome> activation_manager::run_interleaved(const turn& request, bool is_stream) {

@@ -121,6 +121,17 @@ TEST_CASE("a stream leaves an owner that has lost the store, and survives a stor
     });
 }
 
+TEST_CASE("a stream survives any number of deactivations without an item") {
+  simulate_streams(1, [](simulation& sim) {
+    host_matches(sim);
+    const auto matches = sim.client<Match>();
+    sim.wait(10s);
+    auto scores = matches.watch("m", 0).wait();
+    for (int i = 0; i < 8; ++i, sim.wait(1s)) sim.check(matches.erase("m").wait(), "the actor is deleted");
+    sim.check(matches.score("m").wait() && next_goals(scores) == 1, "the stream is still open");
+  });
+}
+
 TEST_CASE("a stream resumes on a new object after the actor is deleted") {
   simulate_streams(1, [](simulation& sim) {
     const auto& probe = host_matches(sim);
