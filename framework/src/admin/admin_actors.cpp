@@ -5,6 +5,7 @@
 #include <troupe/reflection/json.hpp>
 
 #include "admin/admin_service.hpp"
+#include "base/escape.hpp"
 #include "virtual_actors/activation_stats.hpp"
 #include "virtual_actors/operator_commands.hpp"
 #include "wire/text.hpp"
@@ -102,6 +103,12 @@ std::vector<pending_item> pending_items_of(const virtual_actors::actor_page& pag
            message.due, &message.retry});
   }
   return items;
+}
+
+/// Names the actor of a command, for the audit log.
+std::string describe_target(const auto& params) {
+  return escape_control_characters(wire::text_of(params.getService()) + " '" +
+                                   wire::text_of(params.getKey()) + "'");
 }
 
 void write_actors(capnp::List<admin::LiveActor>::Builder list,
@@ -228,25 +235,25 @@ task<> admin_service::listPending(context& ctx, ListPendingParams::Reader params
 
 task<> admin_service::deactivateActor(context& ctx, DeactivateActorParams::Reader params,
                                       DeactivateActorResults::Builder) {
-  audit(ctx, "deactivateActor");
+  audit(ctx, "deactivateActor", describe_target(params));
   return command_actor(node_, ctx, params, operator_command::kind::deactivate);
 }
 
 task<> admin_service::deleteActor(context& ctx, DeleteActorParams::Reader params,
                                   DeleteActorResults::Builder) {
-  audit(ctx, "deleteActor");
+  audit(ctx, "deleteActor", describe_target(params));
   return command_actor(node_, ctx, params, operator_command::kind::delete_actor);
 }
 
 task<> admin_service::cancelPending(context& ctx, CancelPendingParams::Reader params,
                                     CancelPendingResults::Builder) {
-  audit(ctx, "cancelPending");
+  audit(ctx, "cancelPending", describe_target(params));
   return command_actor(node_, ctx, params, operator_command::kind::cancel);
 }
 
 task<> admin_service::retryPending(context& ctx, RetryPendingParams::Reader params,
                                    RetryPendingResults::Builder) {
-  audit(ctx, "retryPending");
+  audit(ctx, "retryPending", describe_target(params));
   return command_actor(node_, ctx, params, operator_command::kind::retry);
 }
 

@@ -32,7 +32,7 @@ duration fault_delay(std::uint64_t micros) {
 
 }  // namespace
 
-void admin_service::audit(context& ctx, std::string_view method) const {
+void admin_service::audit(context& ctx, std::string_view method, const std::string& target) const {
   // Accessing the connection is safe because this service runs on the event loop.
   const auto* const session = internal::context_access::request(ctx).dispatch.session;
   const auto* const connection = session != nullptr ? session->connection : nullptr;
@@ -40,8 +40,9 @@ void admin_service::audit(context& ctx, std::string_view method) const {
   // Use a copy of the logger, so that a log level above info does not suppress audit lines.
   const auto log = node_.shared->log->clone(node_.shared->log->name());
   if (log->level() != spdlog::level::off) log->set_level(spdlog::level::info);
-  log->info("audit: {} called troupe.Admin.{}{} from {}",
+  log->info("audit: {} called troupe.Admin.{}{}{} from {}",
             peer_identity != nullptr ? to_string(*peer_identity) : ctx.caller(), method,
+            target.empty() ? "" : " for " + target,
             ctx.forwarded_by().empty() ? "" : " through gateway " + ctx.forwarded_by(),
             connection != nullptr ? to_string(connection->peer()) : "this node");
 }

@@ -74,8 +74,9 @@ class admin_service final : public admin::AdminService {
   void write_actor_totals(admin::ServiceInfo::Builder service_info) const;
   void write_calls(capnp::List<admin::RecentCall>::Builder list,
                    const std::vector<router::recent_call>& recent) const;
-  /// Writes an audit log line that records who called `method` and from which address.
-  void audit(context& ctx, std::string_view method) const;
+  /// Writes an audit log line that records who called `method` and from which address. `target` names what
+  /// the call changes, if the method alone does not.
+  void audit(context& ctx, std::string_view method, const std::string& target = {}) const;
 
   managed_node& node_;
   /// Counts the open `watch` streams of each caller, keyed by the caller's name. Every stream holds a

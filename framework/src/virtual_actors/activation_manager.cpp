@@ -144,7 +144,7 @@ task<bool> activation_manager::wait_for_turn(const activation_ptr& actor, const 
   if (const auto turn_elapsed = now - actor->scheduling.turn_started; turn_elapsed >= stuck_turn_threshold)
     runtime_.log_error("calls are queued for actor '" + actor->key().text +
                        "', whose current handler or hook started " + format_duration(turn_elapsed) + " ago");
-  if (request.is_awaited && queue.size() >= runtime_.options.max_queued_calls)
+  if (request.is_awaited && !request.is_operator_command && queue.size() >= runtime_.options.max_queued_calls)
     throw overload_error(" (hosting.actors.max_queued_calls)");
   co_await queue.wait();
   if (actor->end_reason()) co_return false;

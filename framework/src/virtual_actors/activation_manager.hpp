@@ -37,6 +37,8 @@ struct turn {
   time_point chain_started = never;
   /// If false, the work runs without activating the actor, so `activation::object` may be null.
   bool needs_object = true;
+  /// If true, the work is queued even beyond `hosting.actors.max_queued_calls`.
+  bool is_operator_command = false;
   /// The context of the call, or null for other work.
   const context* call_context = nullptr;
   /// The time limit of `work`. Hooks need none here, because `activation` limits each of them.

@@ -143,13 +143,20 @@ task<result<void>> run_operator_command(activation_manager& manager, const inter
   const auto target = parse_actor_key(interface, command.key_text);
   if (!target) co_return target.error();
   const auto& runtime = manager.runtime();
+  if (runtime.actors.resident_key && (command.action == operator_command::kind::cancel ||
+                                      command.action == operator_command::kind::delete_actor))
+    co_return error{code::failed_precondition,
+                    runtime.service +
+                        " is a singleton job, whose schedule and fencing token must be kept; to "
+                        "stop the job, stop hosting it"};
   bool has_deactivated = false;
   const turn request{
       .key = {target->first},
       .shard = target->second,
       .work = [&](activation& actor) { return apply_command(runtime, actor, command, has_deactivated); },
       .is_awaited = [&](time_point now) { return now < command.deadline; },
-      .needs_object = false};
+      .needs_object = false,
+      .is_operator_command = true};
   error failure;
   try {
     const auto outcome = co_await manager.run_turn(request, runtime.now());
