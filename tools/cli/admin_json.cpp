@@ -5,6 +5,8 @@
 
 #include <troupe/base/ids.hpp>
 
+#include "wire/text.hpp"
+
 namespace troupe::command {
 
 namespace {
@@ -21,7 +23,7 @@ nlohmann::ordered_json value_to_json(const std::string& name, const capnp::Dynam
     case capnp::DynamicValue::FLOAT:
       return value.as<double>();
     case capnp::DynamicValue::TEXT:
-      return std::string(value.as<capnp::Text>().cStr());
+      return std::string(wire::text_of(value.as<capnp::Text>()));
     case capnp::DynamicValue::STRUCT:
       return to_json(value.as<capnp::DynamicStruct>());
     case capnp::DynamicValue::LIST: {
