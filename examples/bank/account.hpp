@@ -27,13 +27,15 @@ class account final : public bank::AccountService {
     if (params.getTo().size() == 0 || params.getTo().size() > troupe::actor_key::max_bytes)
       co_return ctx.fail(troupe::code::invalid_argument, "'to' is not a valid account name");
     if (state_->getBalance() < params.getCents()) co_return results.setPaid(false);
-    state_.edit().setBalance(state_->getBalance() - params.getCents());
+    auto next = state_.edit();
+    next.setBalance(next.getBalance() - params.getCents());
     send_message(ctx.client<bank::Account>().credit(params.getTo(), params.getCents()));
     results.setPaid(true);
   }
 
   troupe::task<> credit(troupe::context&, CreditParams::Reader params, CreditResults::Builder) override {
-    state_.edit().setBalance(state_->getBalance() + params.getCents());
+    auto next = state_.edit();
+    next.setBalance(next.getBalance() + params.getCents());
     co_return;
   }
 

@@ -26,7 +26,8 @@ class city_actor final : public CityService {
 
   troupe::task<> countBooking(troupe::context&, CountBookingParams::Reader,
                               CountBookingResults::Builder) override {
-    state_.edit().setBookings(state_->getBookings() + 1);
+    auto next = state_.edit();
+    next.setBookings(next.getBookings() + 1);
     co_return;
   }
 

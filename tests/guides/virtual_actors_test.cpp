@@ -58,7 +58,8 @@ class order final : public OrderService {
 
   troupe::task<> place(troupe::context& ctx, PlaceParams::Reader params, PlaceResults::Builder) override {
     const auto counters = ctx.client<Counter>();
-    state_.edit().setTimesPlaced(state_->getTimesPlaced() + 1);
+    auto next = state_.edit();
+    next.setTimesPlaced(next.getTimesPlaced() + 1);
     send_message(counters.add(params.getCounter(), 1), std::chrono::seconds(params.getDelaySeconds()));
     co_return;
   }
