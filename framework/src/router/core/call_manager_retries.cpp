@@ -87,8 +87,11 @@ void call_manager::on_response(attempt_id attempt, const attempt_response& respo
     ++call->unknown_outcomes;
     // A virtual actor's owner abandons an attempt if the store fails or the actor moves. The call is not the
     // cause, so it is retried until its deadline.
-    if (call->has_owner && retry::may_overlap(call->spec.traits.idempotency))
-      return follow_owner(*call, index, record.node, now, out);
+    if (call->has_owner && retry::may_overlap(call->spec.traits.idempotency)) {
+      const auto* const owner = peers_.find(record.node);
+      const bool is_gone = owner == nullptr || owner->status == node_status::gone;
+      return follow_owner(*call, index, is_gone ? node_id{} : record.node, now, out);
+    }
   }
   if (call->spec.pinned_node && response.owner && response.owner != record.node)
     return finish_call(*call, {}, {code::failed_precondition, record.note}, now, out);
