@@ -208,7 +208,7 @@ void run_schedules(std::uint64_t default_count, const std::shared_ptr<storage::s
 }
 
 bool some_schedule_fails(schedule_plan plan) {
-  for (plan.seed = 1; plan.seed <= 100; ++plan.seed)
+  for (plan.seed = 1; plan.seed <= 1000; ++plan.seed)
     if (!random_schedule(plan).run().empty()) return true;
   return false;
 }
