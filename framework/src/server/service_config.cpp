@@ -105,7 +105,7 @@ constexpr std::array hosting_option_table = {
         "The time limit of one run of an actor's handler, hook or spawned task. If a method declares a "
         "longer timeout, that is the limit of its handler."),
     option_of<&service_config::actors, &actor_options::idempotency_window>(
-        "actors.idempotency_window", between(1s, 7 * 24h),
+        "actors.idempotency_window", between(1s, 24h),
         "How long an actor keeps the results of a call that has an idempotency key. Raising it makes the "
         "rows "
         "of busy actors larger."),
@@ -120,7 +120,7 @@ constexpr std::array hosting_option_table = {
         "by "
         "a factor of 4."),
     option_of<&service_config::actors, &actor_options::message_timeout>(
-        "actors.message_timeout", between(1s, 7 * 24h),
+        "actors.message_timeout", between(1s, 24h),
         "How long after its first attempt an undelivered message becomes a dead letter. Raising it makes "
         "receivers remember their senders for longer."),
 };

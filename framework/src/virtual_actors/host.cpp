@@ -66,7 +66,7 @@ std::optional<call_identity> identify_call(const context& ctx, const runtime_con
     return call_identity{.caller = join_unambiguously({fields->sender}),
                          .sequence = fields->sequence,
                          .oldest_open = fields->sequence,
-                         .keep_until = std::min(fields->expires_at, now + to_micros(8 * 24h)) + 2 * skew};
+                         .keep_until = std::min(fields->expires_at, now + to_micros(24h) + skew) + 2 * skew};
   }
   // The authenticated identity is included, because a caller can claim any node id and router id.
   const std::array ids{request.caller().node.value, fields->router};

@@ -55,7 +55,7 @@ struct options {
   /// wait. From 1 ms to 24 h. If a method declares a longer `$Troupe.timeout`, that is the limit of its
   /// handler.
   duration turn_timeout = 1min;
-  /// How long an actor keeps the results of a call that has an idempotency key. From 1 s to 7 days.
+  /// How long an actor keeps the results of a call that has an idempotency key. From 1 s to 24 h.
   duration idempotency_window = 1h;
   /// The limit on attempts to fire a reminder or to deliver a message, which then becomes a dead letter. 0
   /// means no limit.
@@ -64,8 +64,8 @@ struct options {
   /// to 24 h.
   duration max_backoff = 24h;
   /// How long after its first attempt an undelivered message becomes a dead letter. The receiver remembers
-  /// the sender for this long. From 1 s to 7 days.
-  duration message_timeout = 48h;
+  /// the sender for this long. From 1 s to 24 h.
+  duration message_timeout = 24h;
 };
 
 }  // namespace troupe::sharding
