@@ -537,7 +537,7 @@ struct ActorLocation {
   live @4 :Bool;
   # True if the actor is active on the responding node.
   version @5 :UInt64;
-  # The number of times that the actor has been saved.
+  # The version of the actor's row, which grows with each save. 0 if it has no row.
   bytes @6 :UInt64;
   savedAgoMicros @7 :UInt64;
   reminders @8 :UInt32;

@@ -101,8 +101,8 @@ enum CallCycle {
 
 annotation onCallCycle @0xe90ad4131df3ef30 (interface, method) :CallCycle;
 # Selects how cyclic calls are treated. The default is `admit`. With any value, a call chain is limited to 32 handlers.
-# For virtual actors, the annotation applies to the service as a whole; a call that returns to the same key always
-# waits for that actor.
+# For virtual actors, the annotation applies to the service as a whole; an awaited call that returns to the same key
+# always fails with FAILED_PRECONDITION.
 
 annotation allow @0xd1c8a57e3b9f2640 (interface, method) :Text;
 # The principals that may call the method, separated by spaces, for example

@@ -81,8 +81,8 @@ class state {
   task<> changed(const state_snapshot<Struct>& seen) const { return activation_->changed(seen.owner_); }
 
   /// Returns a writable copy of the state, which is committed if the current handler or hook succeeds.
-  /// Further calls return the same copy, which stays valid until that handler or hook finishes. The call
-  /// fails with RESOURCE_EXHAUSTED if the state then exceeds 16 MiB.
+  /// Further calls return the same copy, which stays valid until that handler or hook finishes. The commit
+  /// fails with RESOURCE_EXHAUSTED if the actor's row would exceed 16 MiB.
   typename Struct::Builder edit() { return activation_->edit().template getAs<Struct>(); }
   /// Deletes the state when the current handler or hook commits. Builders that `edit` has returned must no
   /// longer be used. The actor's reminders are kept; see also `virtual_actor::delete_actor`.

@@ -35,8 +35,8 @@ class activation;
 /// The base class of generated virtual actor services. Virtual actors are not reentrant: a handler or hook
 /// runs to completion, including everything that it awaits, before the next one for the same key starts. Such
 /// a run is called a turn. A turn is a transaction: its changes to the state, its reminders and its messages
-/// are committed together if it succeeds, and are discarded otherwise. A call that cycles back to its own key
-/// therefore waits until its deadline.
+/// are committed together if it succeeds, and are discarded otherwise. An awaited call that cycles back to
+/// its own key fails with FAILED_PRECONDITION.
 ///
 /// Methods that return a stream or have `$Troupe.interleave` are the exception. Their handlers are `const`,
 /// run alongside the turns, and are destroyed at their current `co_await` if the actor is deactivated. See

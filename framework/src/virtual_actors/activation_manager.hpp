@@ -62,8 +62,7 @@ class activation_manager {
 
   /// Runs `request.work` with exclusive access to the virtual actor, first loading (activating) the actor if
   /// it is not in memory. `request` must outlive the task. Commits the work's changes unless it throws, and
-  /// propagates its exceptions. Throws
-  /// `application_error` if the actor cannot be activated or is overloaded.
+  /// propagates its exceptions. Throws `application_error` if the actor cannot be activated or is overloaded.
   task<turn_outcome> run_turn(const turn& request, time_point now);
   /// Runs `request.work`, which may only read, alongside the actor's turns. The work is destroyed and
   /// reported as `abandoned` if the actor's in-memory instance ends, or if it is a stream and this replica's

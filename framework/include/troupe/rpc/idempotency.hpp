@@ -10,7 +10,7 @@ namespace troupe::rpc {
 /// Whether a method may safely execute more than once (`$Troupe.idempotency`). The default is `none`. The
 /// numbers are part of the wire format.
 enum class idempotency : std::uint8_t {
-  none = 0,        // non-idempotent, so a call is never executed twice
+  none = 0,        // non-idempotent, so a regular service never executes a call twice
   idempotent = 1,  // executing a call twice has the same effect as executing it once
   read_only = 2,   // has no side effects
   /// The server recognizes retries. It cannot be declared: the router sets it for the calls to virtual actors

@@ -87,11 +87,10 @@ enum class if_missing : bool { fail, create };
 ///   postgresql://ann@one,two/bank   A libpq URI. Of several hosts, the one that accepts writes is used.
 ///
 /// Parameters can follow, as in "bank.db?durability=relaxed&request_timeout=2s". These are the defaults:
-///
-///   durability=full       An acknowledged save survives a power failure. `relaxed` does not wait for the
-///   disk. pool_size=4           The number of PostgreSQL connections, from 2 to 64. request_timeout=5s How
-///   long a request may wait in the queue, and then for the database. 10ms to 1h. startup_timeout=60s   How
-///   long `open_when_available` waits. 0s to 24h.
+/// - `durability=full`: an acknowledged save survives a power failure. `relaxed` does not wait for the disk.
+/// - `pool_size=4`: the number of PostgreSQL connections, from 2 to 64.
+/// - `request_timeout=5s`: the limit on waiting in the queue, and then for the database. 10 ms to 1 h.
+/// - `startup_timeout=60s`: how long `open_when_available` waits. 0 s to 24 h.
 ///
 /// Errors, which never contain the password:
 /// - `invalid_argument` if `location` has none of these forms.
@@ -99,9 +98,8 @@ enum class if_missing : bool { fail, create };
 /// - `permission_denied` if PostgreSQL rejects the login.
 /// - `not_found` if the PostgreSQL database or role does not exist, or if the file or the tables do not exist
 ///   and `on_missing` is `fail`.
-/// - `failed_precondition` if the tables belong to a newer release, a privilege is missing, the SQLite file
-/// is
-///   unusable, or PostgreSQL runs with fsync=off.
+/// - `failed_precondition` if the tables belong to a newer release, a privilege is missing, the SQLite
+///   file is unusable, or PostgreSQL runs with fsync=off.
 /// - `unimplemented` if the program does not link troupe::sqlite or troupe::postgres, as required.
 result<std::shared_ptr<store>> open(std::string_view location, if_missing on_missing = if_missing::create);
 
