@@ -5,8 +5,7 @@
 // - Clients read and write registers (actors that hold one integer). The history of operations on each
 //   register must be linearizable.
 // - Customers transfer money between the accounts of examples/bank. The final balances must match the
-// transfers
-//   that were confirmed to the customers.
+//   transfers that were confirmed to the customers.
 #include <array>
 #include <atomic>
 #include <cstdio>
