@@ -19,6 +19,12 @@ using namespace troupe;
 using namespace troupe::test;
 using sharding::member_state;
 
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+constexpr bool is_sanitized = true;
+#else
+constexpr bool is_sanitized = false;
+#endif
+
 struct schedule_plan {
   std::uint64_t seed = 0;
   consistency mode = consistency::lease;
@@ -216,11 +222,7 @@ bool some_schedule_fails(schedule_plan plan) {
 }  // namespace
 
 TEST_CASE("random faults keep writes and leased reads linearizable and all keys recover") {
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-  run_schedules(50);
-#else
-  run_schedules(1000);
-#endif
+  run_schedules(is_sanitized ? 50 : 1000);
 }
 
 TEST_CASE("random faults keep histories linearizable on SQLite") {
@@ -234,7 +236,9 @@ TEST_CASE("random faults keep histories linearizable on PostgreSQL" *
   run_schedules(4, *storage::open(server.uri() + "&durability=relaxed"));
 }
 
-TEST_CASE("random schedules detect stale reads without leases and two owners under extreme clock drift") {
+// This case tests the checker, and needs hundreds of schedules, which take minutes with a sanitizer.
+TEST_CASE("random schedules detect stale reads without leases and two owners under extreme clock drift" *
+          doctest::skip(is_sanitized)) {
   CHECK(some_schedule_fails({.mode = consistency::fence, .checks_reads = true}));
   CHECK(some_schedule_fails({.max_clock_rate = 3}));
 }
