@@ -12,26 +12,10 @@
 #include <troupe/sleep.hpp>
 #include <troupe/when_any.hpp>
 
+#include "api/start_task.hpp"
 #include "runtime/clock.hpp"
 
 namespace troupe {
-
-namespace {
-
-/// Awaiting this starts `work`, which is interrupted whenever the awaiting task would be. It does not
-/// suspend.
-struct start_with_same_cancellation {
-  bool await_ready() const noexcept { return false; }
-  bool await_suspend(internal::awaiting_coroutine starter) const {
-    work.start(nullptr, nullptr, starter.cancellation);
-    return false;
-  }
-  void await_resume() const noexcept {}
-
-  task<>& work;
-};
-
-}  // namespace
 
 /// Waits for a task that is already running. The task continues if the waiting coroutine is destroyed.
 class interceptor_chain::running_task_awaiter {

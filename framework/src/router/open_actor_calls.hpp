@@ -1,5 +1,5 @@
-// Numbers a router's calls to virtual actors, and tracks which of them are unfinished. Each attempt tells the
-// actor the oldest unfinished number, so that the actor can forget the results of all earlier calls.
+// Numbers a router's calls to virtual actors, and tracks which of them are unfinished. Each attempt carries
+// the oldest unfinished number, so that the actor can forget the results of all earlier calls.
 #pragma once
 
 #include <cstdint>

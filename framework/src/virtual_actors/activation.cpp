@@ -196,7 +196,7 @@ void activation::log_call(call_outcome outcome, flat_struct results) {
 }
 
 // Even a call that changes nothing is saved if an earlier attempt may still commit. The save makes that
-// attempt's compare-and-set fail, so the call cannot take effect after the caller was told that it had none.
+// attempt's compare-and-set fail, so that attempt cannot take effect after this one has responded.
 
 void activation::complete_call(capnp::AnyPointer::Reader results) {
   auto& current = current_transaction();
@@ -249,7 +249,7 @@ task<> activation::save_transaction() {
   next.term = term_;
   const auto now = runtime_.reminder_time();
   // If this node was paused for that long, the call may have run elsewhere, and the actor may have been
-  // deleted since. The compare-and-set cannot tell that from an actor that never had a row.
+  // deleted since. The compare-and-set cannot distinguish that from an actor that never had a row.
   if (version_ == 0 && call_ != nullptr && now > call_->keep_until)
     end("the call's deadline passed over 5 minutes ago, so another node may have executed it");
   if (end_reason_) throw framework_error(code::unavailable, *end_reason_);

@@ -10,6 +10,7 @@
 #include <troupe/detail/api/exception_message.hpp>
 #include <troupe/detail/api/task_group.hpp>
 
+#include "api/start_task.hpp"
 #include "virtual_actors/turn_limits.hpp"
 
 namespace troupe::virtual_actors {
@@ -71,7 +72,7 @@ task<turn_outcome> activation_manager::run_turn(const turn& request, time_point 
       }
     }
     auto work = request.work(*actor);
-    co_await start_inline{work};
+    co_await start_with_same_cancellation{work};
     if (!work.done()) co_await finish_turn(runtime_, *actor, work, request.time_limit);
     internal::take_value(work);
     if (actor->has_changes()) co_await actor->commit_turn();

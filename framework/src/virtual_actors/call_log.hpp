@@ -55,8 +55,8 @@ struct call_log {
   /// separately to calls with and without an idempotency key.
   static constexpr std::size_t max_entries_per_client = 1000;
 
-  /// Decides what to do with an attempt. Returns null if it may run, or else the entry whose results answer
-  /// it. Fails with:
+  /// Decides what to do with an attempt. Returns null if it may run, or else the entry that has its results.
+  /// Fails with:
   /// - `aborted` if an earlier attempt stopped after a commit, or if the caller no longer waits for this one;
   /// - `failed_precondition` if its idempotency key was used for another request;
   /// - `resource_exhausted` if the log is full.

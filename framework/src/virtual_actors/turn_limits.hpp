@@ -6,19 +6,6 @@
 
 namespace troupe::virtual_actors {
 
-/// Awaiting this runs `work` until it finishes or first suspends. The awaiting task does not suspend, and its
-/// cancellation also applies to `work`.
-struct start_inline {
-  bool await_ready() const noexcept { return false; }
-  bool await_suspend(internal::awaiting_coroutine caller) const {
-    work.start(nullptr, nullptr, caller.cancellation);
-    return false;
-  }
-  void await_resume() const noexcept {}
-
-  task<>& work;
-};
-
 /// Waits until `work`, a suspended turn of `actor`, has finished. If that takes longer than `limit`, destroys
 /// `work`, rolls the turn back, logs it and throws `application_error`.
 task<> finish_turn(const runtime_context& runtime, activation& actor, task<>& work,
