@@ -30,6 +30,10 @@ find_package(tsl-robin-map REQUIRED)
 # Dependencies of the optional components.
 find_package(prometheus-cpp QUIET)
 find_package(cjose QUIET)
+find_package(Boost 1.81 CONFIG QUIET)
+find_package(nghttp2 QUIET)
+find_package(Protobuf 3.21 QUIET)
+find_package(ZLIB QUIET)
 find_package(SQLite3 3.35 QUIET)
 find_package(PostgreSQL QUIET)
 

@@ -23,7 +23,7 @@ if(CMAKE_UNITY_BUILD)
     HEADERS <caf/event_based_actor.hpp> <caf/actor_system.hpp> <capnp/capability.h> <capnp/dynamic.h> <capnp/message.h>
       <spdlog/logger.h> <deque> <future> <map> <optional> <ranges> <set> <span> <variant>
     LINKS CAF::core CapnProto::capnp spdlog::spdlog)
-  set(precompiled_modules runtime router server api virtual_actors reflection gateway testing)
+  set(precompiled_modules runtime router server api virtual_actors reflection protobuf gateway testing)
   # GCC 13 and later reject a header that was precompiled at another optimization level.
   if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU" OR CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
     list(APPEND precompiled_modules admin config membership node telemetry_exporters telemetry_logging)
@@ -70,8 +70,9 @@ if(TARGET troupe_gateway)
   troupe_optimize_lightly(troupe_telemetry_exporters)
 endif()
 
-troupe_add_component(gateway MODULES gateway telemetry_exporters
-  LINKS CAF::core CapnProto::kj-http CapnProto::kj-tls prometheus-cpp::core cjose::cjose OpenSSL::SSL)
+troupe_add_component(gateway MODULES gateway http http_codec protobuf telemetry_exporters
+  LINKS CAF::core CAF::io CapnProto::kj-http CapnProto::kj-tls prometheus-cpp::core cjose::cjose OpenSSL::SSL
+    Boost::headers nghttp2::nghttp2 protobuf::libprotobuf ZLIB::ZLIB)
 troupe_add_component(sqlite MODULES virtual_actors_storage_sqlite LINKS SQLite::SQLite3)
 troupe_add_component(postgres MODULES virtual_actors_storage_postgres LINKS PostgreSQL::PostgreSQL)
 troupe_add_component(testing MODULES testing LINKS CAF::core CAF::io)

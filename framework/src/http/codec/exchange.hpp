@@ -1,0 +1,81 @@
+// The interface between an HTTP session and the application, for one request and its response. It is the same
+// for HTTP/1.1 and HTTP/2. Not thread-safe.
+//
+// No function of `exchange` invokes or destroys a handler before it returns. Handlers may therefore call them
+// at any time, including from their constructors.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "http/codec/message.hpp"
+
+namespace troupe::http {
+
+class exchange {
+ public:
+  virtual const request_head& request() const = 0;
+
+  // --- The request body --------------------------------------------------------------------------------
+
+  /// Returns the bytes of the body that have arrived and have not been consumed. The view is valid until the
+  /// next call of `consume`, or until the handler returns to the session. The session buffers a bounded
+  /// amount, and then applies backpressure to the client. The first call sends "100 Continue" if the client
+  /// waits for that.
+  virtual std::string_view peek_body() = 0;
+  /// REQUIRES: `size` is at most the size of `peek_body()`.
+  virtual void consume(std::size_t size) = 0;
+  /// Returns true if `peek_body` includes the end of the body.
+  virtual bool is_body_complete() const = 0;
+
+  // --- The response ------------------------------------------------------------------------------------
+  //
+  // The session adds the headers that frame the body or manage the connection, and omits the body for HEAD.
+  // It replaces any CR, LF or NUL in a header value with a space. A response may end before the request does.
+
+  /// Sends a complete response with a Content-Length header.
+  virtual void respond(unsigned status, header_list headers, std::string body) = 0;
+  /// Starts a response of unknown length.
+  virtual void start_response(unsigned status, header_list headers) = 0;
+  /// Queues a part of the body, of any size. REQUIRES: `start_response` has been called.
+  virtual void write(std::string data) = 0;
+  /// Ends the response after the queued data. Only HTTP/2 sends `trailers`. If nothing has been sent or
+  /// written yet and there are no trailers, HTTP/2 ends the stream in the HEADERS frame.
+  virtual void finish(header_list trailers) = 0;
+  /// Sends the queued data, and then ends the response so that the client sees it as incomplete. HTTP/1.1
+  /// closes the connection without the last chunk, and HTTP/2 resets the stream.
+  virtual void abort() = 0;
+  /// Returns the size of the queued part of the body, which the session has not yet passed on to the socket.
+  virtual std::size_t unsent_bytes() const = 0;
+
+ protected:
+  ~exchange() = default;
+};
+
+/// The application's state for one exchange. The session destroys it once the response has been passed on to
+/// the socket, or as soon as the client has cancelled the request or the connection has failed. The
+/// destructor must not use the exchange.
+class exchange_handler {
+ public:
+  virtual ~exchange_handler() = default;
+  /// Called when more of the request body has arrived, or the body has ended.
+  virtual void on_readable() = 0;
+  /// Called when `exchange::unsent_bytes` has dropped to 0.
+  virtual void on_writable() = 0;
+};
+
+/// The application's state for one connection. It outlives the connection's exchange handlers.
+class session_handler {
+ public:
+  virtual ~session_handler() = default;
+  /// Called for each request, after the session has parsed all input that has arrived. `new_exchange`
+  /// outlives the returned handler, which must not be null.
+  virtual std::unique_ptr<exchange_handler> on_request(exchange& new_exchange) = 0;
+  /// Returns the JSON body for a response with which the session itself rejects a request, such as a
+  /// malformed one. `reason` names the cause and the remedy.
+  virtual std::string describe_rejection(unsigned status, std::string_view reason) = 0;
+};
+
+}  // namespace troupe::http

@@ -1,0 +1,22 @@
+// The gzip content coding (RFC 9110, section 8.4.1.3). The functions are thread-safe.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+
+#include <troupe/base/result.hpp>
+
+namespace troupe::http {
+
+/// Returns true if the value of an Accept-Encoding header, or of its gRPC or Connect equivalent, allows gzip.
+bool accepts_gzip(std::string_view accept_encoding);
+
+/// Compresses `data` at the fastest level.
+std::string gzip(std::string_view data);
+
+/// Decompresses `data`. Errors: `resource_exhausted` as soon as the output exceeds `max_bytes`;
+/// `invalid_argument` if `data` is not complete and valid gzip.
+result<std::string> gunzip(std::string_view data, std::size_t max_bytes);
+
+}  // namespace troupe::http

@@ -1,0 +1,60 @@
+// The parts of HTTP requests and responses that are the same in HTTP/1.1 and HTTP/2 (RFC 9110).
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace troupe::http {
+
+enum class version : std::uint8_t { http_1_0, http_1_1, http_2 };
+
+/// Returns "HTTP/1.0", "HTTP/1.1" or "HTTP/2".
+std::string_view to_string(version value);
+
+struct header {
+  std::string name;  // in lowercase
+  std::string value;
+};
+
+/// Headers or trailers, in the order in which they appear. A name may occur several times.
+class header_list {
+ public:
+  /// REQUIRES: `name` is a lowercase token.
+  void add(std::string name, std::string value) { entries_.push_back({std::move(name), std::move(value)}); }
+  /// Returns the value of the first header with this lowercase name, or an empty string if there is none.
+  std::string_view get(std::string_view name) const;
+  /// Returns the values of all headers with this lowercase name, separated by ", ".
+  std::string get_combined(std::string_view name) const;
+  std::size_t count(std::string_view name) const;
+
+  void reserve(std::size_t size) { entries_.reserve(size); }
+  bool empty() const { return entries_.empty(); }
+  auto begin() const { return entries_.begin(); }
+  auto end() const { return entries_.end(); }
+
+ private:
+  std::vector<header> entries_;
+};
+
+/// A request without its body.
+struct request_head {
+  http::version version = version::http_1_1;
+  std::string method;  // such as "POST"
+  std::string target;  // the path and query as the client sent them; starts with "/", or is "*"
+  /// The Host header or the `:authority` pseudo-header. It is empty only in HTTP/1.0.
+  std::string authority;
+  /// Excludes pseudo-headers. The Cookie headers of an HTTP/2 request are joined into one.
+  header_list headers;
+  /// The size of the body, if it is known in advance. It is 0 for a request without a body.
+  std::optional<std::uint64_t> content_length;
+};
+
+/// Returns `text` with its ASCII letters in lowercase.
+std::string to_lower(std::string_view text);
+
+}  // namespace troupe::http

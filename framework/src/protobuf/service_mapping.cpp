@@ -1,0 +1,1 @@
+#include "protobuf/service_mapping.hpp"
