@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstring>
 
 #include <openssl/bio.h>
 #include <openssl/err.h>
@@ -20,6 +21,16 @@ std::string fingerprint_of(const X509& certificate) {
   return {digest.begin(), digest.begin() + size};
 }
 
+int select_protocol(SSL* session, const unsigned char** selected, unsigned char* selected_size,
+                    const unsigned char* offered, unsigned offered_size, void*) {
+  const auto* const supported = static_cast<const char*>(SSL_get_app_data(session));
+  if (supported == nullptr) return SSL_TLSEXT_ERR_NOACK;
+  const auto outcome = SSL_select_next_proto(
+      const_cast<unsigned char**>(selected), selected_size, reinterpret_cast<const unsigned char*>(supported),
+      static_cast<unsigned>(std::strlen(supported)), offered, offered_size);
+  return outcome == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_ALERT_FATAL;
+}
+
 }  // namespace
 
 result<tls_server_config> tls_server_config::read(const security::certificate_files& files,
@@ -36,6 +47,7 @@ result<tls_server_config> tls_server_config::read(const security::certificate_fi
   SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION);
   SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
+  SSL_CTX_set_alpn_select_cb(context, select_protocol, nullptr);
   if (const auto loaded = present_certificate(*context, *key_pair); !loaded)
     return error{loaded.error().code,
                  "cannot use the certificate " + files.certificate + ": " + loaded.error().message};
@@ -60,6 +72,17 @@ tls_server_session::tls_server_session(const tls_server_config& config)
   TROUPE_INVARIANT(session_ != nullptr && input != nullptr && output != nullptr);
   SSL_set_bio(session_.get(), input, output);
   SSL_set_accept_state(session_.get());
+}
+
+void tls_server_session::enable_alpn(const char* protocols) {
+  TROUPE_INVARIANT(SSL_set_app_data(session_.get(), const_cast<char*>(protocols)) == 1);
+}
+
+std::string_view tls_server_session::protocol() const {
+  const unsigned char* name = nullptr;
+  unsigned size = 0;
+  SSL_get0_alpn_selected(session_.get(), &name, &size);
+  return {reinterpret_cast<const char*>(name), size};
 }
 
 void tls_server_session::receive(std::span<const std::byte> encrypted) {
@@ -115,6 +138,8 @@ io_result tls_server_session::read(std::span<std::byte> plaintext) {
 }
 
 bool tls_server_session::write(std::span<const std::byte> plaintext) {
+  const auto records = plaintext.size() / SSL3_RT_MAX_PLAIN_LENGTH + 1;
+  output_.reserve(output_.size() + plaintext.size() + records * SSL3_RT_SEND_MAX_ENCRYPTED_OVERHEAD);
   // Encrypt one TLS record at a time to keep OpenSSL's memory buffer small, because that buffer never
   // shrinks.
   while (!plaintext.empty()) {

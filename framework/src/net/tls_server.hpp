@@ -10,6 +10,7 @@
 #include <set>
 #include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -43,6 +44,10 @@ class tls_server_session {
   /// `config` need not outlive the session.
   explicit tls_server_session(const tls_server_config& config);
 
+  /// Enables ALPN (RFC 7301). `protocols` lists the names in order of preference, each preceded by its length
+  /// in one byte, and must outlive the session. The handshake fails if a client offers only other protocols.
+  void enable_alpn(const char* protocols);
+
   /// Adds bytes received from the client. Call it only after `handshake` or `read` has requested more input.
   void receive(std::span<const std::byte> encrypted);
   /// Removes and returns the bytes to send to the client.
@@ -52,6 +57,8 @@ class tls_server_session {
   /// `unauthenticated` if the client's certificate is not acceptable, and with `unavailable` for any other
   /// reason.
   result<bool> handshake();
+  /// The protocol that ALPN selected during the handshake. Empty if either side did not use ALPN.
+  std::string_view protocol() const;
   /// The client's identity after the handshake. Empty only if the server does not require client
   /// certificates.
   const std::optional<certified_peer>& peer() const { return peer_; }
