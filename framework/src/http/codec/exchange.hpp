@@ -16,13 +16,15 @@ namespace troupe::http {
 
 class exchange {
  public:
+  /// Once the response has ended and the handler has returned to the session, the session frees the request's
+  /// `headers` and discards its body.
   virtual const request_head& request() const = 0;
 
   // --- The request body --------------------------------------------------------------------------------
 
   /// Returns the bytes of the body that have arrived and have not been consumed. The view is valid until the
-  /// next call of `consume`, or until the handler returns to the session. The session buffers a bounded
-  /// amount, and then applies backpressure to the client. The first call sends "100 Continue" if the client
+  /// next call of `consume`, or until the handler returns to the session. The session buffers at least
+  /// 32 KiB, and then applies backpressure to the client. The first call sends "100 Continue" if the client
   /// waits for that.
   virtual std::string_view peek_body() = 0;
   /// REQUIRES: `size` is at most the size of `peek_body()`.
@@ -33,7 +35,8 @@ class exchange {
   // --- The response ------------------------------------------------------------------------------------
   //
   // The session adds the headers that frame the body or manage the connection, and omits the body for HEAD.
-  // It replaces any CR, LF or NUL in a header value with a space. A response may end before the request does.
+  // It replaces control characters in header values with spaces. A response may end before the request does.
+  // After the response has ended, these functions do nothing, and the session only destroys the handler.
 
   /// Sends a complete response with a Content-Length header.
   virtual void respond(unsigned status, header_list headers, std::string body) = 0;
@@ -60,7 +63,8 @@ class exchange {
 class exchange_handler {
  public:
   virtual ~exchange_handler() = default;
-  /// Called when more of the request body has arrived, or the body has ended.
+  /// Called when more of the request body has arrived, or the body has ended. Also called directly after
+  /// `on_request` if that is the case by then, unless `peek_body` was called during `on_request`.
   virtual void on_readable() = 0;
   /// Called when `exchange::unsent_bytes` has dropped to 0.
   virtual void on_writable() = 0;

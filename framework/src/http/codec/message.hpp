@@ -33,6 +33,7 @@ class header_list {
   std::size_t count(std::string_view name) const;
 
   void reserve(std::size_t size) { entries_.reserve(size); }
+  std::size_t size() const { return entries_.size(); }
   bool empty() const { return entries_.empty(); }
   auto begin() const { return entries_.begin(); }
   auto end() const { return entries_.end(); }

@@ -21,6 +21,7 @@ result<std::string> normalize_path(std::string_view target);
 
 using query_parameters = std::vector<std::pair<std::string, std::string>>;
 /// Returns the decoded query parameters of a request target, or `invalid_argument` for a malformed escape.
+/// As in HTML forms, '+' stands for a space.
 result<query_parameters> parse_query(std::string_view target);
 
 }  // namespace troupe::http
