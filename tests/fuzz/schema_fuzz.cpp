@@ -1,6 +1,6 @@
 // Fuzzes schema loading. The input is loaded as a peer's response to `Admin.describe`, and the schema is then
 // used as the gateway and the CLI use it. A schema that loads must never cause an exception, invalid JSON or
-// unprintable text afterwards.
+// unprintable text afterwards, and the JSON decoder must accept what the encoder writes.
 //
 // The seed corpus consists of the `Admin.describe` responses for the interfaces in
 // tests/reflection/desk.capnp.
@@ -33,6 +33,17 @@ void expect_printable(const std::string& text) {
   fuzz::expect(escape_control_characters(text) == text, "text is printable");
 }
 
+void expect_accepted(const reflection::method_view& method, const std::string& json) {
+  capnp::MallocMessageBuilder message;
+  const auto filled =
+      reflection::fill_params(method, json, message.initRoot<capnp::DynamicStruct>(method.params));
+  const auto mentions = [&](const char* text) {
+    return filled.error().message.find(text) != std::string::npos;
+  };
+  fuzz::expect(filled || mentions("nested deeper than") || mentions("would make the message larger"),
+               "encoded JSON is accepted unless it exceeds a limit");
+}
+
 void use_method(const reflection::method_view& method) {
   expect_printable(method.signature() + reflection::affinity_name(method));
   for (const auto& line : reflection::types_text({method.params, method.results})) expect_printable(line);
@@ -44,7 +55,10 @@ void use_method(const reflection::method_view& method) {
     const auto params = message.initRoot<capnp::DynamicStruct>(method.params);
     if (!reflection::fill_params(method, json, params)) continue;
     (void)reflection::affinity_key(method, params.asReader());
-    if (const auto text = reflection::to_json_text(params.asReader())) expect_printable(*text);
+    if (const auto text = reflection::to_json_text(params.asReader())) {
+      expect_printable(*text);
+      expect_accepted(method, *text);
+    }
     capnp::MallocMessageBuilder copy;
     (void)reflection::copy_without_secrets(message.getRoot<capnp::AnyPointer>().asReader(), method.params,
                                            copy.getRoot<capnp::AnyPointer>(), 1u << 20);

@@ -15,8 +15,9 @@ troupe_add_test(reflection
     interface_view_test.cpp
     json_test.cpp
     json_encoder_test.cpp
+    json_mapping_test.cpp
     schema_validation_test.cpp
     redaction_test.cpp
-  LINKS troupe_static_troupe CapnProto::capnp-json
+  LINKS troupe_static_troupe troupe_test_random_schema CapnProto::capnp-json
   SECONDS 120)
-troupe_add_idl(troupe_test_reflection desk.capnp vault.capnp ../api/lab.capnp)
+troupe_add_idl(troupe_test_reflection catalog.capnp desk.capnp vault.capnp ../api/lab.capnp)

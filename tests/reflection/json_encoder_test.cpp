@@ -1,5 +1,5 @@
 // Tests for the JSON encoder. Its output must be identical to that of Cap'n Proto's encoder whenever the
-// latter is valid JSON.
+// latter is valid JSON and no pointer field has a default.
 #include <array>
 #include <cstdint>
 #include <limits>

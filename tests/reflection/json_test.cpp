@@ -1,5 +1,6 @@
 // Tests for converting JSON to method parameters and back.
 #include <cstdint>
+#include <limits>
 #include <string>
 #include <vector>
 
@@ -144,6 +145,9 @@ TEST_CASE("a Data field accepts base64 or an array of bytes") {
     return std::string(data.asChars().begin(), data.size());
   };
   CHECK(parse_bytes(R"({"bytes": "aGVsbG8="})") == "hello");
+  CHECK(parse_bytes(R"({"bytes": "aGVsbG8"})") == "hello");
+  for (const std::string base64 : {"+/+/+w==", "-_-_-w==", "-_-_-w"})
+    CHECK(parse_bytes(R"({"bytes": ")" + base64 + R"("})") == "\xfb\xff\xbf\xfb");
   CHECK(parse_bytes(R"({"bytes": [104, 105]})") == "hi");
   CHECK(parse_bytes(R"({"bytes": ""})").empty());
   CHECK(parse_bytes(R"({"bytes": []})").empty());
@@ -175,6 +179,10 @@ TEST_CASE("a number beyond the range of Float32 is rejected instead of becoming 
   const auto view = described::desk_service();
   CHECK_FALSE(described::params(*view.find("put"), R"({"sheet": {"ink": 1e300}})").outcome);
   CHECK(described::params(*view.find("put"), R"({"sheet": {"ink": 1e38}})").outcome);
+  CHECK_FALSE(described::params(*view.find("put"), R"({"sheet": {"ink": 3.4028236e38}})").outcome);
+  parsed_box extremes(R"({"sheets": [{"ink": 3.4028235e38}, {"ink": -3.4028235e38}]})");
+  CHECK((*extremes).getSheets()[0].getInk() == std::numeric_limits<float>::max());
+  CHECK((*extremes).getSheets()[1].getInk() == std::numeric_limits<float>::lowest());
 }
 
 TEST_CASE("an integer field accepts only whole numbers within its range in any notation") {
@@ -186,7 +194,7 @@ TEST_CASE("an integer field accepts only whole numbers within its range in any n
   CHECK(box_error(R"({"count": 1.5})") == "box.count is not an integer in the range of UInt32");
   CHECK(box_error(R"({"count": 1e300})") == "box.count is not an integer in the range of UInt32");
   CHECK(box_error(R"({"count": "12 or so"})") == "box.count must be a number (UInt32), but is a string");
-  CHECK(box_error(R"({"count": null})") == "box.count must be a number (UInt32), but is null");
+  CHECK(box_error(R"({"grid": [[null]]})") == "box.grid[0][0] must be a number (UInt16), but is null");
 }
 
 TEST_CASE("a float field accepts strings including NaN and Infinity") {
@@ -251,13 +259,13 @@ TEST_CASE("AnyPointer fields and JSON that is nested too deeply are rejected") {
 TEST_CASE("deeply nested JSON is rejected before the parser reaches its end") {
   for (const std::string opening : {"[", R"({"":)"}) {
     std::string json;
-    for (int i = 0; i < 64; ++i) json += opening;
-    CHECK(box_error(json) == "the JSON is nested deeper than 64 levels");
+    for (int i = 0; i < 256; ++i) json += opening;
+    CHECK(box_error(json) == "the JSON is nested deeper than 256 levels");
     capnp::MallocMessageBuilder message;
     const auto item = reflection::fill_item(json + opening, capnp::schema::Type::TEXT,
                                             message.getRoot<capnp::AnyPointer>());
     REQUIRE_FALSE(item);
-    CHECK(item.error().message == "invalid stream item: the JSON is nested deeper than 64 levels");
+    CHECK(item.error().message == "invalid stream item: the JSON is nested deeper than 256 levels");
   }
 }
 

@@ -176,7 +176,7 @@ class value_comparer {
     return expected == actual ? "" : path + ": expected " + expected + ", found " + actual;
   }
 
-  /// Returns a text that is different for different values.
+  /// Returns a string that is different for different values.
   static std::string describe_leaf(const value_reader& value) {
     if (value.getType() != capnp::DynamicValue::FLOAT) return kj::str(value).cStr();
     const auto number = value.as<double>();

@@ -2,13 +2,15 @@
 #include <charconv>
 #include <cmath>
 #include <limits>
+#include <map>
 #include <optional>
 #include <string>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
 #include <capnp/schema.capnp.h>
-#include <kj/encoding.h>
+#include <kj/debug.h>
 #include <kj/exception.h>
 
 #include <troupe/detail/wire/kj_errors.hpp>
@@ -16,6 +18,7 @@
 
 #include "base/did_you_mean.hpp"
 #include "reflection/json_document.hpp"
+#include "reflection/json_mapping.hpp"
 #include "reflection/schema_text.hpp"
 
 namespace troupe::reflection {
@@ -30,11 +33,21 @@ using json_kind = json_document::kind;
 // parsed into a `json_document`, and the `fill_*` functions copy its values into the message. Each of them
 // returns an error message that names the field, or an empty string on success.
 
+/// The limit on nested structs and lists. It equals Cap'n Proto's default nesting limit, and likewise does
+/// not count groups.
+constexpr std::size_t max_message_depth = 64;
+
 /// The location of a value, such as "box.sheets[1].at". It is formatted only if an error occurs.
 struct value_path {
   const value_path* parent = nullptr;
   std::string_view name;               // The field name; empty for the root.
   std::optional<std::size_t> index{};  // Set instead of `name` for a list element.
+  std::size_t depth = 1;               // The nesting level in the message. A group has that of its parent.
+
+  value_path of_field(std::string_view key, bool is_group = false) const {
+    return {this, key, {}, is_group ? depth : depth + 1};
+  }
+  value_path of_element(std::size_t position) const { return {this, {}, position, depth + 1}; }
 
   std::string text() const {
     const auto prefix = parent != nullptr ? parent->text() : std::string();
@@ -151,11 +164,10 @@ std::optional<Integer> integer_of(json_value value) {
 
 template <class Integer, class Target>
 std::string fill_integer(const value_path& path, json_value value, Target target) {
+  if (value.is_number() || value.is_string())
+    if (const auto integer = integer_of<Integer>(value)) return target.set(*integer), "";
   if (!is_number(value)) return type_mismatch(path, value, "a number (" + type_name(target.type()) + ")");
-  const auto integer = integer_of<Integer>(value);
-  if (!integer) return path.text() + " is not an integer in the range of " + type_name(target.type());
-  target.set(*integer);
-  return {};
+  return path.text() + " is not an integer in the range of " + type_name(target.type());
 }
 
 /// Stores a JSON number in a floating-point field. Also accepts a string, because "NaN" and "Infinity" cannot
@@ -164,11 +176,14 @@ template <class Target>
 std::string fill_float(const value_path& path, json_value value, Target target) {
   if (!is_number(value)) return type_mismatch(path, value, "a number (" + type_name(target.type()) + ")");
   const double number = value.is_string() ? *parse_number<double>(value.string()) : value.real();
-  if (target.type().isFloat32() && std::isfinite(number) &&
-      std::abs(number) > std::numeric_limits<float>::max())
+  if (!target.type().isFloat32() || !std::isfinite(number)) return target.set(number), "";
+  // The largest Float32 is usually printed as 3.4028235e38, which is slightly larger. Accept every number
+  // that rounds to it.
+  constexpr double largest = std::numeric_limits<float>::max();
+  constexpr double half_of_last_place = 0x1p103;
+  if (std::abs(number) >= largest + half_of_last_place)
     return path.text() + " is out of range for " + type_name(target.type());
-  target.set(number);
-  return {};
+  return target.set(std::clamp(number, -largest, largest)), "";
 }
 
 // --- Strings, data, enums, lists and structs -----------------------------------------------------------
@@ -180,6 +195,34 @@ std::string fill_text(const value_path& path, json_value value, Target target) {
   target.set(capnp::Text::Reader(text.data(), text.size()));
   return {};
 }
+
+/// Finds fields and enumerants by their JSON name, or else by their name in the schema.
+class member_finder {
+ public:
+  kj::Maybe<capnp::StructSchema::Field> find(capnp::StructSchema type, std::string_view name) {
+    return find(type, type.getFields(), name, type.findFieldByName({name.data(), name.size()}));
+  }
+  kj::Maybe<capnp::EnumSchema::Enumerant> find(capnp::EnumSchema type, std::string_view name) {
+    return find(type, type.getEnumerants(), name, type.findEnumerantByName({name.data(), name.size()}));
+  }
+
+ private:
+  template <class Members, class Member>
+  kj::Maybe<Member> find(capnp::Schema type, Members members, std::string_view name,
+                         kj::Maybe<Member> by_schema_name) {
+    KJ_IF_MAYBE (member, by_schema_name) {
+      if (json_name(member->getProto()) == name) return *member;
+    }
+    auto& indexes = indexes_by_type_[type.getProto().getId()];
+    if (indexes.empty())
+      for (const auto member : members) indexes.emplace(json_name(member.getProto()), member.getIndex());
+    if (const auto found = indexes.find(name); found != indexes.end()) return members[found->second];
+    return by_schema_name;
+  }
+
+  // Cap'n Proto indexes only the names in the schema. A type is added here when that index is not enough.
+  std::map<std::uint64_t, std::unordered_map<std::string_view, capnp::uint>> indexes_by_type_;
+};
 
 /// The state of one conversion from JSON to Cap'n Proto. It limits how large the message can grow.
 class fill_context {
@@ -199,6 +242,7 @@ class fill_context {
   }
 
   const file_reader& files;
+  member_finder members;
 
  private:
   // The structs of a message may take `base_bytes`, plus `max_growth_factor` bytes per byte of JSON. Only
@@ -222,9 +266,9 @@ std::string fill_data(const value_path& path, json_value value, Target target, f
       target.set(capnp::Data::Reader(reinterpret_cast<const kj::byte*>(bytes->data()), bytes->size()));
       return {};
     }
-    const auto bytes = kj::decodeBase64(kj::ArrayPtr<const char>(text.data(), text.size()));
-    if (bytes.hadErrors) return path.text() + " is not valid base64; it must be " + expected;
-    target.set(capnp::Data::Reader(bytes.begin(), bytes.size()));
+    const auto bytes = decode_base64(text);
+    if (!bytes) return path.text() + " is not valid base64; it must be " + expected;
+    target.set(capnp::Data::Reader(*bytes));
     return {};
   }
   if (!value.is_array()) return type_mismatch(path, value, expected);
@@ -242,7 +286,7 @@ std::string fill_data(const value_path& path, json_value value, Target target, f
 /// Stores an enum value given by name or by number. Numbers are accepted because the JSON encoder writes them
 /// for values that its schema does not define.
 template <class Target>
-std::string fill_enum(const value_path& path, json_value value, Target target) {
+std::string fill_enum(const value_path& path, json_value value, Target target, fill_context& context) {
   const auto type = target.type().asEnum();
   if (value.is_number()) {
     const auto number = integer_of<std::uint16_t>(value);
@@ -251,19 +295,26 @@ std::string fill_enum(const value_path& path, json_value value, Target target) {
     return {};
   }
   if (value.is_string()) {
-    KJ_IF_MAYBE (enumerant, type.findEnumerantByName({value.string().data(), value.string().size()}))
+    KJ_IF_MAYBE (enumerant, context.members.find(type, value.string()))
       return target.set(capnp::DynamicEnum(*enumerant)), "";
   }
   std::string names;
   for (const auto enumerant : type.getEnumerants())
-    names.append(names.empty() ? "" : ", ").append(enumerant.getProto().getName().cStr());
+    names.append(names.empty() ? "" : ", ").append(json_name(enumerant.getProto()));
   return type_mismatch(path, value, "one of " + names);
 }
 
-std::string suggest_field(std::string_view name, capnp::StructSchema type) {
+std::string unknown_field(const value_path& path, std::string_view name, capnp::StructSchema type) {
   std::vector<std::string_view> names;
-  for (const auto field : type.getFields()) names.emplace_back(field.getProto().getName().cStr());
-  return did_you_mean(name, names);
+  for (const auto field : type.getFields()) names.push_back(json_name(field.getProto()));
+  return "unknown field '" + path.of_field(name).text() + "'" + did_you_mean(name, names) +
+         (path.text().empty() ? "" : "\n" + path.text() + ": " + fields_text(type));
+}
+
+std::string union_conflict(const value_path& path, std::string_view first, std::string_view second) {
+  return path.of_field(std::min(first, second)).text() + " and " +
+         path.of_field(std::max(first, second)).text() +
+         " are members of the same union; set only one of them";
 }
 
 std::string fill_struct(const value_path& path, json_value value, capnp::DynamicStruct::Builder builder,
@@ -281,7 +332,7 @@ std::string fill_list(const value_path& path, json_value value, Target target, f
   const auto list = target.init_list(value.size());
   auto element = value.first_child();
   for (capnp::uint i = 0; i < value.size(); ++i, element = element.next_sibling())
-    if (auto failure = fill_value({&path, {}, i}, element, element_target{list, i}, context);
+    if (auto failure = fill_value(path.of_element(i), element, element_target{list, i}, context);
         !failure.empty())
       return failure;
   return {};
@@ -290,6 +341,8 @@ std::string fill_list(const value_path& path, json_value value, Target target, f
 template <class Target>
 std::string fill_value(const value_path& path, json_value value, Target target, fill_context& context) {
   const auto type = target.type();
+  if (path.depth > max_message_depth && (type.isStruct() || type.isList()))
+    return path.text() + " is nested deeper than " + std::to_string(max_message_depth) + " levels";
   switch (type.which()) {
     case schema::Type::VOID:
       if (value.type() != json_kind::null) return type_mismatch(path, value, "null");
@@ -321,7 +374,7 @@ std::string fill_value(const value_path& path, json_value value, Target target, 
     case schema::Type::DATA:
       return fill_data(path, value, target, context);
     case schema::Type::ENUM:
-      return fill_enum(path, value, target);
+      return fill_enum(path, value, target, context);
     case schema::Type::STRUCT:
       if (!value.is_object()) return type_mismatch(path, value, "an object");
       // Charge the struct to the size limit, unless it is a list element, which `fill_list` has already
@@ -340,26 +393,33 @@ std::string fill_value(const value_path& path, json_value value, Target target, 
 
 std::string fill_struct(const value_path& path, json_value value, capnp::DynamicStruct::Builder builder,
                         fill_context& context) {
-  std::string_view union_member;  // The member of the union that has been set, if any.
+  std::optional<capnp::StructSchema::Field> member_with_value;  // Of the struct's union.
+  std::optional<capnp::StructSchema::Field> null_member;
+  std::size_t member_count = 0;
   auto key = value.first_child();
   for (std::uint32_t i = 0; i < value.size(); i += 2, key = key.next_sibling().next_sibling()) {
-    const auto name = key.string();
-    const value_path field_path{&path, name};
-    KJ_IF_MAYBE (field, builder.getSchema().findFieldByName({name.data(), name.size()})) {
-      if (field->getProto().getDiscriminantValue() != schema::Field::NO_DISCRIMINANT) {
-        if (!union_member.empty() && union_member != name)
-          return value_path{&path, std::min(union_member, name)}.text() + " and " +
-                 value_path{&path, std::max(union_member, name)}.text() +
-                 " are members of the same union; set only one of them";
-        union_member = name;
-      }
-      auto failure = fill_value(field_path, key.next_sibling(), field_target{builder, *field}, context);
-      if (!failure.empty()) return failure;
-    } else {
-      return "unknown field '" + field_path.text() + "'" + suggest_field(name, builder.getSchema()) +
-             (path.text().empty() ? "" : "\n" + path.text() + ": " + fields_text(builder.getSchema()));
+    const auto found = context.members.find(builder.getSchema(), key.string());
+    if (found == nullptr) return unknown_field(path, key.string(), builder.getSchema());
+    const auto field = KJ_ASSERT_NONNULL(found);
+    const bool is_member = is_union_member(field.getProto());
+    if (is_member) ++member_count;
+    if (key.next_sibling().type() == json_kind::null) {
+      if (is_member)
+        null_member = field;
+      else
+        builder.clear(field);
+      continue;
     }
+    if (is_member && member_with_value && *member_with_value != field)
+      return union_conflict(path, json_name(member_with_value->getProto()), json_name(field.getProto()));
+    if (is_member) member_with_value = field;
+    auto failure = fill_value(path.of_field(key.string(), field.getProto().isGroup()), key.next_sibling(),
+                              field_target{builder, field}, context);
+    if (!failure.empty()) return failure;
   }
+  // Many clients send null for every member that they did not set, so null selects a member only if it is
+  // alone.
+  if (member_count == 1 && null_member && is_nullable_member(*null_member)) builder.clear(*null_member);
   return {};
 }
 
@@ -395,6 +455,7 @@ result<void> fill_item(std::string_view text, capnp::Type type, capnp::AnyPointe
   const auto document = json_document::parse(text);
   if (!document) return invalid_item(document.error().message);
   const auto value = document->root();
+  if (is_opaque(type) && value.type() == json_kind::null) return {};
   try {
     fill_context context(text.size(), files);
     const auto failure =

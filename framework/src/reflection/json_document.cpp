@@ -11,6 +11,8 @@ namespace troupe::reflection {
 
 namespace {
 
+bool is_tab_or_line_break(char byte) { return byte == '\n' || byte == '\r' || byte == '\t'; }
+
 /// Replaces tabs and line breaks between tokens with spaces, to limit the memory that invalid input can use.
 /// To report a syntax error, nlohmann's parser copies the recent input several times, and expands each
 /// control character to eight bytes.
@@ -23,7 +25,7 @@ std::string normalize_whitespace(std::string_view text) {
       in_string = !in_string;
     else if (in_string && byte == '\\')
       ++i;
-    else if (!in_string && (byte == '\n' || byte == '\r' || byte == '\t'))
+    else if (!in_string && is_tab_or_line_break(byte))
       byte = ' ';
   }
   return normalized;
@@ -110,13 +112,15 @@ result<json_document> json_document::parse(std::string_view text) {
                  "the JSON has " + std::to_string(text.size()) + " bytes; it must be smaller than 4 GiB"};
   json_document document;
   builder handler(document, text);
-  if (!nlohmann::json::sax_parse(normalize_whitespace(text), &handler))
+  const bool needs_normalizing = std::ranges::any_of(text, is_tab_or_line_break);
+  const auto normalized = needs_normalizing ? normalize_whitespace(text) : std::string();
+  if (!nlohmann::json::sax_parse(needs_normalizing ? std::string_view(normalized) : text, &handler))
     return error{code::invalid_argument, handler.error_message()};
   return document;
 }
 
 double json_document::value::real() const {
-  if (type() == kind::negative) return static_cast<double>(negative());
+  if (type() == kind::negative) return negative() == 0 ? -0.0 : static_cast<double>(negative());
   if (type() == kind::natural) return static_cast<double>(natural());
   return std::bit_cast<double>(entry().payload);
 }

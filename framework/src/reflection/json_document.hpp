@@ -15,8 +15,9 @@
 
 namespace troupe::reflection {
 
-/// The limit on nested arrays and objects. It equals Cap'n Proto's default nesting limit.
-inline constexpr std::size_t max_json_depth = 64;
+/// The limit on nested arrays and objects. It is higher than Cap'n Proto's default nesting limit of 64,
+/// because groups and named unions add levels to the JSON but not to the message.
+inline constexpr std::size_t max_json_depth = 256;
 
 /// Immutable after parsing, so it can be read from any thread.
 class json_document {

@@ -1,7 +1,8 @@
 // A single-pass JSON encoder for Cap'n Proto values, which implements the output functions of json.hpp.
 //
-// Cap'n Proto's own encoder builds two intermediate trees and copies invalid UTF-8 to its output. For all
-// other input, the tests check that both encoders produce the same text.
+// Cap'n Proto's own encoder builds two intermediate trees and copies invalid UTF-8 to its output. It also
+// omits the defaults of pointer fields, and fails on an AnyPointer. For other input, the tests check that
+// both encoders produce the same text.
 #include <algorithm>
 #include <cmath>
 #include <cstddef>
@@ -21,8 +22,10 @@
 #include <troupe/reflection/json.hpp>
 
 #include "base/json_writer.hpp"
+#include "reflection/json_mapping.hpp"
 #include "reflection/schema_text.hpp"
 #include "wire/annotations.hpp"
+#include "wire/text.hpp"
 
 namespace troupe::reflection {
 
@@ -41,10 +44,14 @@ class json_encoder {
     if (max_bytes) max_bytes_ = std::max(*max_bytes, input_bytes / 2 * 3);
     // Reserve enough for one large string or base64 value, so that the output is not copied as it grows.
     reserve(initial_capacity + input_bytes / 5 * 7);
+    fields_.reserve(initial_field_capacity);
   }
 
-  /// Returns `value` as JSON text. Throws `kj::Exception` if the value is malformed, has no JSON form, or
-  /// exceeds a size limit.
+  /// Makes the encoder treat null pointer fields that have a default like those that have none.
+  void omit_pointer_defaults() { writes_pointer_defaults_ = false; }
+
+  /// Returns `value` as JSON text. Throws `kj::Exception` if the value is malformed or exceeds a size limit.
+  /// REQUIRES: `type` is not opaque.
   std::string encode(const value_reader& value, capnp::Type type) && {
     write(value, type, {});
     ensure_capacity(0);
@@ -53,6 +60,7 @@ class json_encoder {
 
  private:
   static constexpr std::size_t initial_capacity = 256;
+  static constexpr std::size_t initial_field_capacity = 8;
   /// Large values are encoded in chunks of this size. It is a multiple of 3, so that base64 chunks need no
   /// padding.
   static constexpr std::size_t chunk_bytes = 48u << 10;
@@ -94,6 +102,9 @@ class json_encoder {
     bool follows_name = false;
   };
 
+  /// What to write for a field.
+  enum class field_output : std::uint8_t { nothing, value, default_value, null };
+
   void write(const value_reader& value, capnp::Type type, position pos) {
     if (text_.size() + fields_visited_ > max_expanded_size_)
       kj::throwFatalException(
@@ -111,7 +122,7 @@ class json_encoder {
       case capnp::DynamicValue::FLOAT:
         return write_float(value.as<double>());
       case capnp::DynamicValue::TEXT:
-        return write_text(value.as<capnp::Text>());
+        return write_text(wire::view_of(value.as<capnp::Text>()));
       case capnp::DynamicValue::DATA:  // Base64 is much smaller than an array of numbers.
         return write_base64(value.as<capnp::Data>());
       case capnp::DynamicValue::ENUM:
@@ -123,9 +134,8 @@ class json_encoder {
       case capnp::DynamicValue::CAPABILITY:
       case capnp::DynamicValue::ANY_POINTER:
       case capnp::DynamicValue::UNKNOWN:
-        break;
+        return append("null");
     }
-    KJ_FAIL_REQUIRE("an AnyPointer or a capability cannot be represented in JSON");
   }
 
   void append(std::string_view text) { text_ += text; }
@@ -158,10 +168,10 @@ class json_encoder {
     return chunk_bytes;
   }
 
-  void write_text(kj::StringPtr text) {
+  void write_text(std::string_view text) {
     const auto is_plain = [](char byte) { return byte >= ' ' && byte <= '~' && byte != '"' && byte != '\\'; };
     text_ += '"';
-    for (std::string_view rest(text.begin(), text.size()); !rest.empty();) {
+    for (auto rest = text; !rest.empty();) {
       ensure_capacity(rest.size());
       const auto chunk = rest.substr(0, first_chunk_size(rest));
       rest.remove_prefix(chunk.size());
@@ -177,7 +187,7 @@ class json_encoder {
 
   /// Writes the enumerant's name, or its number if the schema does not define it.
   void write_enum(capnp::DynamicEnum value) {
-    KJ_IF_MAYBE (enumerant, value.getEnumerant()) return write_text(enumerant->getProto().getName());
+    KJ_IF_MAYBE (enumerant, value.getEnumerant()) return write_text(json_name(enumerant->getProto()));
     write_number(value.getRaw());
   }
 
@@ -196,28 +206,42 @@ class json_encoder {
     });
   }
 
-  /// Writes a struct as a JSON object. Omits null pointer fields, unless the field is needed to show which
-  /// union member is set.
   void write_struct(capnp::DynamicStruct::Reader reader, position pos) {
     const auto first = fields_.size();
-    fields_visited_ += reader.getSchema().getFields().size();
-    for (const auto field : reader.getSchema().getFields())
-      if (reader.has(field) || is_non_default_union_member(reader, field)) fields_.push_back(field);
+    const auto declared = reader.getSchema().getFields();
+    fields_visited_ += declared.size();
+    for (const auto field : declared)
+      if (const auto output = choose_output(reader, field); output != field_output::nothing)
+        fields_.emplace_back(field, output);
     write_members("{}", fields_.size() - first, false, pos, [&](std::size_t index, std::size_t indent) {
-      const auto field = fields_[first + index];
-      write_text(field.getProto().getName());
+      const auto [field, output] = fields_[first + index];
+      write_text(json_name(field.getProto()));
       append(style_ == layout::single_line ? ":" : ": ");
-      if (!reader.has(field)) return append("null");
+      if (output == field_output::null) return append("null");
+      if (output == field_output::default_value) open_defaults_.push_back(innermost_type(field.getType()));
       write(reader.get(field), field.getType(), {indent, true});
+      if (output == field_output::default_value) open_defaults_.pop_back();
     });
     fields_.erase(fields_.begin() + static_cast<std::ptrdiff_t>(first), fields_.end());
   }
 
-  /// Returns true if `field` is the active member of the union and is not its first (default) member.
-  static bool is_non_default_union_member(capnp::DynamicStruct::Reader reader,
-                                          capnp::StructSchema::Field field) {
-    if (field.getProto().getDiscriminantValue() == 0) return false;
-    KJ_IF_MAYBE (active, reader.which()) return *active == field;
+  field_output choose_output(capnp::DynamicStruct::Reader reader, capnp::StructSchema::Field field) const {
+    const auto proto = field.getProto();
+    const bool is_member = is_union_member(proto);
+    if (is_member && !is_active_member(reader, field)) return field_output::nothing;
+    if (const auto type = field.getType(); !is_opaque(type)) {
+      if (reader.has(field)) return field_output::value;
+      // The defaults of a recursive type describe an infinite value, so stop where a type would repeat.
+      if (writes_pointer_defaults_ && has_explicit_default(proto) &&
+          std::ranges::find(open_defaults_, innermost_type(type)) == open_defaults_.end())
+        return field_output::default_value;
+    }
+    // The key shows which member of a union is set. The first member is set if there is no key.
+    return is_member && proto.getDiscriminantValue() != 0 ? field_output::null : field_output::nothing;
+  }
+
+  static bool is_active_member(capnp::DynamicStruct::Reader reader, capnp::StructSchema::Field member) {
+    KJ_IF_MAYBE (active, reader.which()) return *active == member;
     return false;
   }
 
@@ -264,6 +288,9 @@ class json_encoder {
   }
 
   layout style_;
+  bool writes_pointer_defaults_ = true;
+  std::vector<capnp::Type>
+      open_defaults_;  // The types of the defaults that are being written, without lists.
   std::size_t max_expanded_size_;
   std::optional<std::size_t> max_bytes_;
   // The number of fields visited so far. It counts toward `max_expanded_size_`, because unset fields take
@@ -272,17 +299,14 @@ class json_encoder {
   std::string text_;
   // `fields_` and `member_starts_` are stacks. They hold the entries of all structs and lists that are still
   // being encoded, with those of the innermost one last.
-  std::vector<capnp::StructSchema::Field> fields_;
+  std::vector<std::pair<capnp::StructSchema::Field, field_output>> fields_;
   std::deque<std::size_t> member_starts_;  // The offset of each member in `text_`.
   std::size_t multiline_count_ = 0;        // The number of structs and lists split into lines so far.
 };
 
-/// Encodes the value returned by `read` as JSON, and converts exceptions to errors. `measure` returns the
-/// value's size in the Cap'n Proto message. Both callbacks may throw `kj::Exception`.
-result<std::string> encode_json(json_encoder::layout style, capnp::Type type,
-                                std::optional<std::size_t> max_bytes, const auto& measure, const auto& read) {
+result<std::string> catch_encoding_errors(const auto& encode) {
   try {
-    return json_encoder(style, measure(), max_bytes).encode(read(), type);
+    return encode();
   } catch (const kj::Exception& failure) {
     return error{code::data_loss, "cannot encode the results as JSON: " + wire::describe_exception(failure)};
   }
@@ -291,19 +315,30 @@ result<std::string> encode_json(json_encoder::layout style, capnp::Type type,
 }  // namespace
 
 result<std::string> to_json_text(capnp::DynamicStruct::Reader results, std::optional<std::size_t> max_bytes) {
-  const auto measure = [&] { return results.totalSize(); };
-  return encode_json(json_encoder::layout::pretty, results.getSchema(), max_bytes, measure,
-                     [&] { return results; });
+  return catch_encoding_errors([&] {
+    return json_encoder(json_encoder::layout::pretty, results.totalSize(), max_bytes)
+        .encode(results, results.getSchema());
+  });
 }
 
 result<std::string> to_json_line(capnp::AnyPointer::Reader item, capnp::Type type,
                                  std::optional<std::size_t> max_bytes) {
-  const auto measure = [&] { return item.targetSize(); };
-  return encode_json(json_encoder::layout::single_line, type, max_bytes, measure, [&] {
-    return type.isStruct() ? value_reader(item.getAs<capnp::DynamicStruct>(type.asStruct()))
-           : type.isList() ? value_reader(item.getAs<capnp::DynamicList>(type.asList()))
-           : type.isText() ? value_reader(item.getAs<capnp::Text>())
-                           : value_reader(item.getAs<capnp::Data>());
+  if (is_opaque(type)) return std::string("null");
+  return catch_encoding_errors([&] {
+    const auto value = type.isStruct() ? value_reader(item.getAs<capnp::DynamicStruct>(type.asStruct()))
+                       : type.isList() ? value_reader(item.getAs<capnp::DynamicList>(type.asList()))
+                       : type.isText() ? value_reader(item.getAs<capnp::Text>())
+                                       : value_reader(item.getAs<capnp::Data>());
+    return json_encoder(json_encoder::layout::single_line, item.targetSize(), max_bytes).encode(value, type);
+  });
+}
+
+result<std::string> default_to_json(capnp::StructSchema::Field field) {
+  return catch_encoding_errors([&] {
+    const auto unset = capnp::AnyStruct::Reader().as<capnp::DynamicStruct>(field.getContainingStruct());
+    json_encoder encoder(json_encoder::layout::single_line, field.getProto().totalSize(), std::nullopt);
+    encoder.omit_pointer_defaults();
+    return std::move(encoder).encode(unset.get(field), field.getType());
   });
 }
 

@@ -9,6 +9,7 @@
 #include <kj/encoding.h>
 
 #include "base/escape.hpp"
+#include "reflection/json_mapping.hpp"
 #include "reflection/schema_validation.hpp"
 #include "wire/annotations.hpp"
 #include "wire/text.hpp"
@@ -115,6 +116,21 @@ void check_members(node_reader node, Members members) {
   }
 }
 
+/// Checks the names that the fields of a struct or the enumerants of an enum have in JSON.
+template <class Members>
+void check_json_names(node_reader node, Members members) {
+  std::set<std::string_view> names;
+  for (const auto member : members) {
+    const auto name = json_name(member);
+    if (name.empty() || name.size() > max_identifier_bytes || !is_printable_line(name))
+      reject(node, "the $Json.name of " + wire::text_of(member.getName()) +
+                       " is not printable text of 1 to " + std::to_string(max_identifier_bytes) + " bytes");
+    if (!names.insert(name).second)
+      reject(node,
+             "two members have the JSON name " + quoted_excerpt(name) + "; change the $Json.name of one");
+  }
+}
+
 // --- Types ---------------------------------------------------------------------------------------------
 
 void check_type(node_reader node, schema::Type::Reader type);
@@ -143,13 +159,10 @@ void check_type(node_reader node, schema::Type::Reader type) {
     reject(node, "unknown kind of type");
 }
 
-bool is_union_member(schema::Field::Reader field) {
-  return field.getDiscriminantValue() != schema::Field::NO_DISCRIMINANT;
-}
-
 void check_struct(node_reader node) {
   const auto fields = node.getStruct().getFields();
   check_members(node, fields);
+  check_json_names(node, fields);
   std::size_t union_members = 0;
   for (const auto field : fields) {
     if (is_union_member(field)) ++union_members;
@@ -162,6 +175,11 @@ void check_struct(node_reader node) {
   if (union_members != node.getStruct().getDiscriminantCount())
     reject(node, "the union has " + std::to_string(union_members) + " members but declares " +
                      std::to_string(node.getStruct().getDiscriminantCount()));
+}
+
+void check_enum(node_reader node) {
+  check_members(node, node.getEnum().getEnumerants());
+  check_json_names(node, node.getEnum().getEnumerants());
 }
 
 void check_interface(node_reader node) {
@@ -315,7 +333,7 @@ void node_validator::add(node_reader node) {
   check_annotations(node, node.getAnnotations());
   if (node.isStruct()) return check_struct(node);
   if (node.isInterface()) return check_interface(node);
-  if (node.isEnum()) return check_members(node, node.getEnum().getEnumerants());
+  if (node.isEnum()) return check_enum(node);
   reject(node, "the schema node is not a struct, an enum or an interface");
 }
 

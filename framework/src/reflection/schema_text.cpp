@@ -10,6 +10,7 @@
 #include <capnp/schema.capnp.h>
 
 #include "base/json_writer.hpp"
+#include "reflection/json_mapping.hpp"
 #include "wire/annotations.hpp"
 #include "wire/text.hpp"
 
@@ -94,12 +95,6 @@ std::string fields_text(capnp::StructSchema type) {
 
 namespace {
 
-/// Strips all list levels from a type, so that `List(List(T))` becomes `T`.
-capnp::Type innermost_type(capnp::Type type) {
-  while (type.isList()) type = type.asList().getElementType();
-  return type;
-}
-
 class type_lister {
  public:
   void add_fields(capnp::StructSchema type) {
@@ -151,7 +146,7 @@ std::string quoted_for_shell(std::string_view text) {
 std::string enumerant_json(capnp::EnumSchema type, std::uint16_t number) {
   const auto enumerants = type.getEnumerants();
   if (number >= enumerants.size()) return std::to_string(number);
-  return "\"" + wire::text_of(enumerants[number].getProto().getName()) + "\"";
+  return quoted_for_shell(json_name(enumerants[number].getProto()));
 }
 
 /// Returns the field's explicit default as JSON, or nullopt if it has none or is not a scalar or a string.
@@ -191,11 +186,9 @@ class example_writer {
     for (const auto field : type.getFields()) {
       ++fields_visited_;
       const auto proto = field.getProto();
-      if (proto.getDiscriminantValue() != schema::Field::NO_DISCRIMINANT &&
-          std::exchange(has_union_member, true))
-        continue;
-      if (field.getType().isAnyPointer() || field.getType().isInterface()) continue;
-      text_.append(std::exchange(separator, ", ")).append("\"").append(proto.getName().cStr()).append("\": ");
+      if (is_union_member(proto) && std::exchange(has_union_member, true)) continue;
+      if (is_opaque(field.getType())) continue;
+      text_.append(std::exchange(separator, ", ")).append(quoted_for_shell(json_name(proto))).append(": ");
       if (const auto value = default_value_json(field))
         text_ += *value;
       else

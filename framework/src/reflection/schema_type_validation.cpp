@@ -7,6 +7,7 @@
 
 #include <troupe/detail/wire/kj_errors.hpp>
 
+#include "reflection/json_mapping.hpp"
 #include "reflection/schema_text.hpp"
 #include "reflection/schema_validation.hpp"
 #include "wire/annotations.hpp"
@@ -99,7 +100,7 @@ class type_validator {
       if (!part.isEnum()) continue;
       visit_named(part.asEnum(), parts);
       for (const auto enumerant : part.asEnum().getEnumerants())
-        charge(bytes_per_enumerant + enumerant.getProto().getName().size());
+        charge(bytes_per_enumerant + json_name(enumerant.getProto()).size());
     }
   }
 
@@ -137,10 +138,14 @@ class type_validator {
     charge(bytes_per_value);
     if (value.getType() == capnp::DynamicValue::LIST)
       for (const auto element : value.as<capnp::DynamicList>()) read_all(element);
+    if (value.getType() == capnp::DynamicValue::ENUM) {
+      KJ_IF_MAYBE (enumerant, value.as<capnp::DynamicEnum>().getEnumerant())
+        charge(json_name(enumerant->getProto()).size());
+    }
     if (value.getType() != capnp::DynamicValue::STRUCT) return;
     const auto fields = value.as<capnp::DynamicStruct>();
     for (const auto field : fields.getSchema().getFields()) {
-      charge(bytes_per_value);
+      charge(bytes_per_value + json_name(field.getProto()).size());
       if (fields.has(field)) read_all(fields.get(field));
     }
   }

@@ -73,6 +73,7 @@ nav:
       - reference/cli.md
       - reference/cluster-file.md
       - reference/http.md
+      - reference/json-mapping.md
       - reference/benchmarks.md
       - reference/comparison.md
       - reference/glossary.md

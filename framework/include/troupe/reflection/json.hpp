@@ -1,4 +1,7 @@
-// Schema-driven conversion between JSON and the parameters, results and stream items of a method.
+// Schema-driven conversion between JSON and the parameters, results and stream items of a method. The mapping
+// is specified in framework/docs/reference/json-mapping.md.
+//
+// All functions may be called from several threads at once with the same `interface_view`.
 #pragma once
 
 #include <cstddef>
@@ -19,16 +22,11 @@ namespace troupe::reflection {
 /// such as the user's own command line.
 using file_reader = std::function<result<std::string>(const std::string& path)>;
 
-/// Parses the JSON in `text` into `params`, following Cap'n Proto's JSON mapping:
-/// - An integer may be a number or a string, because many JSON libraries cannot represent 64 bits. Both forms
-///   are read exactly.
-/// - Data is an array of bytes, a base64 string or, if `files` is set, "@PATH".
-/// - An enum is a name or a number.
-/// - A union is given as one of its members.
+/// Parses the JSON in `text` into `params`. If `files` is set, a Data value may also be "@PATH".
 ///
 /// On failure, returns `invalid_argument` with the offending field and the method's parameter list, and
-/// leaves `params` partly filled. `text` may be untrusted: it is rejected if it is nested deeper than 64
-/// levels, or if its structs would take more than 8 MiB plus 16 times its size.
+/// leaves `params` partly filled. `text` may be untrusted: it is rejected if its structs and lists are nested
+/// deeper than 64 levels, or if its structs would take more than 8 MiB plus 16 times its size.
 result<void> fill_params(const method_view& method, std::string_view text,
                          capnp::DynamicStruct::Builder params, const file_reader& files = {});
 
@@ -36,15 +34,15 @@ result<void> fill_params(const method_view& method, std::string_view text,
 result<void> fill_item(std::string_view text, capnp::Type type, capnp::AnyPointer::Builder item,
                        const file_reader& files = {});
 
-/// Converts `results` to JSON, using the mapping described at `fill_params`. Returns `data_loss` if a value
-/// cannot be represented in JSON, or if the output would exceed 32 MiB plus 32 times the size of the message.
+/// Converts `results` to JSON that `fill_params` accepts. AnyPointers and capabilities are omitted. Returns
+/// `data_loss` if the message is malformed, or if the output would exceed 32 MiB plus 32 times its size.
 ///
 /// If `max_bytes` is set, also returns `data_loss` if the conversion needs more memory than that. The memory
 /// counted is the output, plus 8 bytes per element of each list that may span several lines. A limit below
 /// 1.5 times the size of the message is raised to that value, so that plain Text and Data always fit.
 result<std::string> to_json_text(capnp::DynamicStruct::Reader results,
                                  std::optional<std::size_t> max_bytes = std::nullopt);
-/// Like `to_json_text`, but converts one stream item to a single line.
+/// Like `to_json_text`, but converts a stream item, or any other value of `type`, to a single line.
 result<std::string> to_json_line(capnp::AnyPointer::Reader item, capnp::Type type,
                                  std::optional<std::size_t> max_bytes = std::nullopt);
 

@@ -1,0 +1,48 @@
+// The rules of the JSON mapping that the encoder, the decoder and the descriptions of a schema share. The
+// mapping is specified in framework/docs/reference/json-mapping.md.
+//
+// All functions are thread-safe. A returned view points into the schema.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include <capnp/schema.capnp.h>
+#include <capnp/schema.h>
+#include <kj/array.h>
+
+#include <troupe/base/result.hpp>
+
+namespace troupe::reflection {
+
+/// Returns the name of a field, group, union or enumerant in JSON: its `$Json.name`, or else its name in the
+/// schema. The names in an `interface_view` are printable UTF-8, and unique within their struct or enum.
+std::string_view json_name(capnp::schema::Field::Reader field);
+std::string_view json_name(capnp::schema::Enumerant::Reader enumerant);
+
+/// Strips all list levels from a type, so that `List(List(T))` becomes `T`.
+capnp::Type innermost_type(capnp::Type type);
+
+/// Returns true for an AnyPointer, a capability, and a list of these. JSON cannot represent their values.
+bool is_opaque(capnp::Type type);
+
+bool is_union_member(capnp::schema::Field::Reader field);
+
+/// Returns true if `null` is one of the JSON values of a union member of this type, and therefore selects it.
+/// That is the case for Void and for pointers.
+bool is_nullable_member(capnp::StructSchema::Field member);
+
+/// Returns true if the schema gives the field a default value other than a null pointer.
+bool has_explicit_default(capnp::schema::Field::Reader field);
+
+/// Returns a field's default value as JSON, as the schema spells it out: the defaults of nested pointer
+/// fields are not added. Fails as `to_json_line` does. REQUIRES: the field is neither opaque nor a member of
+/// a union.
+result<std::string> default_to_json(capnp::StructSchema::Field field);
+
+/// Decodes base64 in the standard or the URL-safe alphabet, with or without padding (RFC 4648). Returns
+/// nullopt if `text` is invalid.
+std::optional<kj::Array<kj::byte>> decode_base64(std::string_view text);
+
+}  // namespace troupe::reflection
