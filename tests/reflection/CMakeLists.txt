@@ -18,6 +18,7 @@ troupe_add_test(reflection
     json_mapping_test.cpp
     schema_validation_test.cpp
     redaction_test.cpp
+    stream_position_test.cpp
   LINKS troupe_static_troupe troupe_test_random_schema CapnProto::capnp-json
   SECONDS 120)
 troupe_add_idl(troupe_test_reflection catalog.capnp desk.capnp vault.capnp ../api/lab.capnp)
