@@ -32,7 +32,7 @@ target_compile_definitions(fuzz_recording PRIVATE TROUPE_RECORDING_HEAD="${CMAKE
 target_include_directories(fuzz_recording PRIVATE "${PROJECT_SOURCE_DIR}/tools/lib")
 target_sources(fuzz_recording PRIVATE "${PROJECT_SOURCE_DIR}/tools/lib/traffic/recording.cpp")
 troupe_add_fuzzer(schema nlohmann_json::nlohmann_json spdlog::spdlog)
-foreach(part exposed_service http/openapi)
+foreach(part exposed_service http/openapi http/openapi_schemas)
   target_sources(fuzz_schema PRIVATE "${PROJECT_SOURCE_DIR}/framework/src/gateway/${part}.cpp")
 endforeach()
 foreach(part json json_document json_encoder)

@@ -87,6 +87,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
   for (const auto& method : view->methods()) use_method(method);
   (void)reflection::schema_nodes(view->schema());
   const std::vector<std::string> all_methods = {"*"};
-  (void)gateway::generate_openapi({std::make_shared<gateway::exposed_service>(view, all_methods)});
+  (void)gateway::generate_openapi({std::make_shared<gateway::exposed_service>(view, all_methods)}, {});
   return 0;
 }

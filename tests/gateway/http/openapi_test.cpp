@@ -1,4 +1,4 @@
-// Tests for the OpenAPI document that the gateway generates.
+// Tests that a gateway serves its OpenAPI document. The content is tested in tests/gateway/openapi.
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
@@ -38,7 +38,6 @@ TEST_CASE("/openapi.json lists every method that can be called over HTTP with it
   CHECK(!paths.at("/lab.Bench/charge").contains("get"));
   CHECK(!paths.contains("/troupe.Admin/node"));
   const auto& types = document.at("components").at("schemas");
-  CHECK(types.at("Facts").at("properties").at("remainingMicros").at("format") == "int64");
   CHECK(types.at("Tree").at("properties").at("child").at("$ref") == "#/components/schemas/Tree");
   check_references(document, document);
 }

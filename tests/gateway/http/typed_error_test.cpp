@@ -1,4 +1,4 @@
-// Tests for typed errors (`Troupe.Error`) in the gateway's JSON errors and in its OpenAPI document.
+// Tests for typed errors (`Troupe.Error`) in the gateway's JSON errors.
 #include <nlohmann/json.hpp>
 #include <string>
 
@@ -48,22 +48,6 @@ TEST_CASE_FIXTURE(booking_gateway, "a typed error ends a stream and does not giv
   CHECK(response.status == 200);
   CHECK(response.body.starts_with("7\r\n\"here\"\n"));
   CHECK(response.body.find(typed_detail) != std::string::npos);
-}
-
-TEST_CASE_FIXTURE(booking_gateway, "/openapi.json describes the typed error of a method") {
-  const auto document = nlohmann::json::parse(http::get(*server.gateway_address(), "/openapi.json").body);
-  const auto schema_of = [&](const std::string& method) {
-    const auto& responses = document.at("paths").at("/booking.Desk/" + method).at("post").at("responses");
-    return responses.at("default").at("content").at("application/json").at("schema");
-  };
-  CHECK(schema_of("relayUntyped").at("$ref") == "#/components/schemas/Error");
-  const auto entry = schema_of("book").at(
-      nlohmann::json::json_pointer("/allOf/1/properties/details/items/anyOf/0/properties"));
-  CHECK(entry.at("type").at("const") == "Error");
-  CHECK(entry.at("debug").at("$ref") == "#/components/schemas/Error_2");
-  const auto& types = document.at("components").at("schemas");
-  CHECK(types.at("Error_2").at("properties").contains("waitSeconds"));
-  CHECK(types.at("Error").at("properties").contains("code"));
 }
 
 TEST_CASE("a JSON error omits details that are undeclared or do not match their schema") {

@@ -135,7 +135,7 @@ kj::Promise<void> http_service::serve_authenticated(kj::HttpMethod verb, kj::Str
     return kj::mv(*handled);
   if (path_of(url) == "/openapi.json")
     return deps_.schemas.find_all().then([output](const std::vector<service_ptr>& services) {
-      return output.send({200, generate_openapi(services)});
+      return output.send({200, generate_openapi(services, {})});
     });
   auto parsed = parse_request(verb, url, headers, names_);
   if (const auto* const rejection = std::get_if<reply>(&parsed)) return output.send(*rejection);

@@ -1,181 +1,199 @@
 #include "gateway/http/openapi.hpp"
 
-#include <cstdint>
-#include <deque>
-#include <map>
-#include <nlohmann/json.hpp>
-
-#include <capnp/schema.h>
+#include <utility>
 
 #include <troupe/rpc/idempotency.hpp>
 
+#include "gateway/http/openapi_schemas.hpp"
 #include "reflection/schema_text.hpp"
 
 namespace troupe::gateway {
 
 namespace {
 
-using json = nlohmann::ordered_json;
-
-/// Converts Cap'n Proto types to JSON Schemas that match the gateway's JSON encoding. A struct becomes a
-/// reference to a named component.
-class schema_builder {
+/// Builds one OpenAPI document.
+class openapi_writer {
  public:
-  json schema_of(capnp::Type type) {
-    switch (type.which()) {
-      case capnp::schema::Type::VOID:
-        return {{"type", "null"}};
-      case capnp::schema::Type::BOOL:
-        return {{"type", "boolean"}};
-      case capnp::schema::Type::INT8:
-      case capnp::schema::Type::INT16:
-      case capnp::schema::Type::INT32:
-        return {{"type", "integer"}, {"format", "int32"}};
-      case capnp::schema::Type::UINT8:
-      case capnp::schema::Type::UINT16:
-      case capnp::schema::Type::UINT32:
-        return {{"type", "integer"}, {"minimum", 0}};
-      case capnp::schema::Type::INT64:
-      case capnp::schema::Type::UINT64:  // a JSON string in responses; a string or a number in requests
-        return {{"type", {"string", "integer"}}, {"format", "int64"}};
-      case capnp::schema::Type::FLOAT32:
-      case capnp::schema::Type::FLOAT64:
-        return {{"type", "number"}};
-      case capnp::schema::Type::TEXT:
-        return {{"type", "string"}};
-      case capnp::schema::Type::DATA:
-        return {{"type", "string"}, {"contentEncoding", "base64"}};
-      case capnp::schema::Type::LIST:
-        return {{"type", "array"}, {"items", schema_of(type.asList().getElementType())}};
-      case capnp::schema::Type::ENUM:
-        return enum_schema(type.asEnum());
-      case capnp::schema::Type::STRUCT:
-        return schema_of(type.asStruct());
-      default:
-        return json::object();
-    }
+  using json = openapi_schemas::json;
+
+  void add_method(const reflection::method_view& method) {
+    if (method.param_item_type && method.result_item_type) return;
+    const auto id = method.info.service + "." + method.info.name;
+    const auto tags = json::array({method.info.service});
+    const auto params = content_of("application/json", schemas_.schema_of(method.params));
+    const auto query = json::array({json{{"name", "message"}, {"in", "query"}, {"content", params}}});
+    const auto responses = describe_responses(method);
+
+    json post = {{"operationId", id}, {"tags", tags}};
+    post["x-ordinal"] = method.info.ordinal;  // `troupe.Admin` identifies methods by ordinal
+    post["x-interface-id"] = std::to_string(method.info.interface_id);
+    if (method.param_item_type) post["parameters"] = query;
+    post["requestBody"] = method.param_item_type ? describe_upload(*method.param_item_type)
+                                                 : json{{"required", true}, {"content", params}};
+    post["responses"] = responses;
+
+    auto& operations = paths_["/" + method.info.service + "/" + method.info.name];
+    operations["post"] = std::move(post);
+    if (method.info.traits.idempotency == rpc::idempotency::read_only && !method.param_item_type)
+      operations["get"] = {
+          {"operationId", id + "_get"}, {"tags", tags}, {"parameters", query}, {"responses", responses}};
   }
-  json schema_of(capnp::StructSchema type) {
-    const auto id = type.getProto().getId();
-    auto entry = names_.find(id);
-    if (entry == names_.end()) {
-      entry = names_.emplace(id, unique_name(type)).first;
-      pending_.push_back(type);
-    }
-    return {{"$ref", "#/components/schemas/" + entry->second}};
-  }
-  /// Returns the schemas of all referenced structs. Uses a queue instead of recursion, because a peer's
-  /// schema may nest structs deeply enough to overflow the stack.
-  json build_components() && {
-    json components = json::object();
-    for (; !pending_.empty(); pending_.pop_front())
-      components[names_.at(pending_.front().getProto().getId())] = struct_schema(pending_.front());
-    return components;
+
+  json finish(const openapi_options& options) && {
+    json document = {{"openapi", "3.1.0"},
+                     {"info", {{"title", "Services of this cluster"}, {"version", "1"}}}};
+    if (!options.path_prefix.empty()) document["servers"] = json::array({json{{"url", options.path_prefix}}});
+    document["paths"] = std::move(paths_);
+    document["components"]["schemas"] = std::move(schemas_).build_components();
+    add_security(options, document);
+    return document;
   }
 
  private:
-  static json enum_schema(capnp::EnumSchema type) {
-    json names = json::array();
-    for (const auto enumerant : type.getEnumerants()) names.push_back(enumerant.getProto().getName().cStr());
-    return {{"type", "string"}, {"enum", std::move(names)}};
-  }
-  json struct_schema(capnp::StructSchema type) {
-    json fields = json::object();
-    for (const auto field : type.getFields())
-      if (!field.getType().isInterface() && !field.getType().isAnyPointer())
-        fields[field.getProto().getName().cStr()] = schema_of(field.getType());
-    return {{"type", "object"}, {"properties", std::move(fields)}};
-  }
-  /// Returns a unique component name. For example, "shop.capnp:Item" becomes "Item", or "Item_2" if that name
-  /// is taken.
-  std::string unique_name(capnp::StructSchema type) {
-    std::string name = reflection::path_of(type);
-    for (auto& character : name)
-      if (character == '$') character = '.';
-    const auto base_name = name;
-    while (!last_suffix_.emplace(name, 1).second)
-      name = base_name + "_" + std::to_string(++last_suffix_[base_name]);
-    return name;
+  static json content_of(const char* media_type, json schema) {
+    json content;
+    content[media_type]["schema"] = std::move(schema);
+    return content;
   }
 
-  std::map<std::uint64_t, std::string> names_;
-  // For each component name in use, the last numeric suffix given to a duplicate, as in "Item_2". "Error" is
-  // reserved for the gateway's error format.
-  std::map<std::string, int> last_suffix_{{"Error", 1}};
-  std::deque<capnp::StructSchema> pending_;  // structs whose JSON Schema is not built yet
+  static json with_description(json schema, const char* description) {
+    schema["description"] = description;
+    return schema;
+  }
+
+  // --- Requests and responses ----------------------------------------------------------------------------
+
+  json describe_upload(capnp::Type item_type) {
+    if (item_type.isData())
+      return {{"description", "The bytes of the stream"},
+              {"content", {{"application/octet-stream", json::object()}}}};
+    return {{"description", "The items of the stream, one per line. The schema describes one line."},
+            {"content", content_of("application/x-ndjson", schemas_.schema_of(item_type))}};
+  }
+
+  json describe_responses(const reflection::method_view& method) {
+    json responses;
+    if (method.result_item_type)
+      responses["200"] = describe_stream(method);
+    else
+      responses["200"] = {{"description", "The results of the method"},
+                          {"content", content_of("application/json", schemas_.schema_of(method.results))}};
+    responses["default"] = {{"description", "The call failed"},
+                            {"content", content_of("application/json", error_schema(method))}};
+    return responses;
+  }
+
+  /// OpenAPI 3.1 has no notation for a sequence of values, so each schema describes one of them.
+  json describe_stream(const reflection::method_view& method) {
+    auto lines = json::array({with_description(schemas_.schema_of(*method.result_item_type), "An item")});
+    if (method.has_result_values())
+      lines.push_back(with_description(schemas_.schema_of(method.results),
+                                       "The other results, which come first. The event is named head."));
+    auto events = lines;
+    json error_line = {{"description", "The last line of a stream that fails"},
+                       {"type", "object"},
+                       {"required", json::array({"error"})}};
+    error_line["properties"]["error"] = error_schema(method);
+    lines.push_back(std::move(error_line));
+    events.push_back(
+        with_description(error_schema(method), "The event error, which ends a stream that fails"));
+    events.push_back(
+        {{"description", "The event end, which ends a complete stream"}, {"const", json::object()}});
+
+    auto content = content_of("application/x-ndjson", {{"anyOf", std::move(lines)}});
+    content.update(content_of("text/event-stream", {{"anyOf", std::move(events)}}));
+    std::string description =
+        "A stream. The schema describes one line that is not empty, or the data of one event.";
+    if (method.resume_fields)
+      description += " To resume it, send the last event's id in the header Last-Event-ID.";
+    return {{"description", description}, {"content", std::move(content)}};
+  }
+
+  // --- Errors --------------------------------------------------------------------------------------------
+
+  /// Returns the schema of an entry in an error's `details`.
+  static json detail_schema(const std::string& type_name, json debug) {
+    json schema = {{"type", "object"}, {"required", json::array({"type", "value", "debug"})}};
+    schema["properties"]["type"] = {{"type", "string"}, {"const", type_name}};
+    schema["properties"]["value"] = {{"type", "string"}};
+    schema["properties"]["debug"] = std::move(debug);
+    return schema;
+  }
+
+  /// Returns the schema of an error whose `details` match `detail`.
+  json error_with_details(json detail) {
+    static constexpr const char* codes[] = {
+        "canceled",       "unknown",           "invalid_argument",   "deadline_exceeded",   "not_found",
+        "already_exists", "permission_denied", "resource_exhausted", "failed_precondition", "aborted",
+        "out_of_range",   "unimplemented",     "internal",           "unavailable",         "data_loss",
+        "unauthenticated"};
+    json schema = {{"type", "object"}, {"required", json::array({"code", "message"})}};
+    schema["properties"]["code"] = schemas_.add_builtin("ErrorCode", {{"type", "string"}, {"enum", codes}});
+    schema["properties"]["message"] = {{"type", "string"}};
+    schema["properties"]["details"] = {{"type", "array"}, {"items", std::move(detail)}};
+    return schema;
+  }
+
+  json attempts_detail() {
+    const json text = {{"type", "string"}};
+    json attempt = {{"type", "object"}};
+    attempt["properties"] = {{"node", text}, {"elapsedMicros", {{"type", "integer"}}}, {"outcome", text}};
+    json debug = {{"type", "object"}};
+    debug["properties"] = {{"call", text},
+                           {"target", text},
+                           {"attempts", {{"type", "array"}, {"items", std::move(attempt)}}},
+                           {"mayHaveExecuted", {{"type", "boolean"}}},
+                           {"hint", text}};
+    return schemas_.add_builtin("Attempts", detail_schema("troupe.Attempts", std::move(debug)));
+  }
+
+  json error_schema(const reflection::method_view& method) {
+    if (!method.error_type) return schemas_.add_builtin("Error", error_with_details(attempts_detail()));
+    auto typed_detail =
+        detail_schema(reflection::path_of(*method.error_type), schemas_.schema_of(*method.error_type));
+    return error_with_details({{"oneOf", json::array({attempts_detail(), std::move(typed_detail)})}});
+  }
+
+  // --- Authentication ------------------------------------------------------------------------------------
+
+  static void add_security(const openapi_options& options, json& document) {
+    auto schemes = json::object();
+    auto common = json::object();  // A request must satisfy all schemes of one of the `alternatives`.
+    auto alternatives = json::array();
+    if (options.requires_client_certificate) {
+      schemes["clientCertificate"] = {{"type", "mutualTLS"}};
+      common["clientCertificate"] = json::array();
+    }
+    const auto add_alternative = [&](const char* name, json scheme) {
+      schemes[name] = std::move(scheme);
+      alternatives.push_back(common);
+      alternatives.back()[name] = json::array();
+    };
+    if (options.accepts_bearer_token)
+      add_alternative("bearerToken", {{"type", "http"}, {"scheme", "bearer"}});
+    if (!options.cookie.empty())
+      add_alternative("cookie", {{"type", "apiKey"}, {"in", "cookie"}, {"name", options.cookie}});
+    if (schemes.empty()) return;
+    // A certificate identifies the client even without a token.
+    if (options.allows_anonymous || options.requires_client_certificate) alternatives.push_back(common);
+    document["components"]["securitySchemes"] = std::move(schemes);
+    document["security"] = std::move(alternatives);
+  }
+
+  openapi_schemas schemas_;
+  json paths_ = json::object();
 };
-
-json make_content(const char* media_type, json schema) {
-  return {{media_type, {{"schema", std::move(schema)}}}};
-}
-
-/// Returns the schema of a method's error responses. A typed error is one of the entries of `details`.
-json error_schema(const reflection::method_view& method, schema_builder& builder) {
-  json common = {{"$ref", "#/components/schemas/Error"}};
-  if (!method.error_type) return common;
-  json typed_entry = {{"type", "object"}, {"required", json::array({"type", "debug"})}};
-  typed_entry["properties"]["type"] = {{"const", reflection::path_of(*method.error_type)}};
-  typed_entry["properties"]["debug"] = builder.schema_of(*method.error_type);
-  const json other_entry = {{"type", "object"}};
-  json extension = {{"type", "object"}};
-  extension["properties"]["details"] = {{"type", "array"}};
-  extension["properties"]["details"]["items"]["anyOf"] = json::array({std::move(typed_entry), other_entry});
-  return {{"allOf", json::array({std::move(common), std::move(extension)})}};
-}
-
-json describe_responses(const reflection::method_view& method, schema_builder& builder) {
-  json success = {{"description", "The results of the method"}};
-  if (method.result_item_type) {
-    success["description"] = "A stream of result items";
-    success["content"] = make_content("application/x-ndjson", builder.schema_of(*method.result_item_type));
-    success["content"].update(make_content("text/event-stream", builder.schema_of(*method.result_item_type)));
-  } else {
-    success["content"] = make_content("application/json", builder.schema_of(method.results));
-  }
-  json failure = {{"description", "The call failed"}};
-  failure["content"] = make_content("application/json", error_schema(method, builder));
-  return {{"200", std::move(success)}, {"default", std::move(failure)}};
-}
-
-json describe_operations(const reflection::method_view& method, schema_builder& builder) {
-  const auto id = method.info.service + "." + method.info.name;
-  json tags = json::array({method.info.service});
-  json post = {{"operationId", id}, {"tags", tags}};
-  post["x-ordinal"] = method.info.ordinal;  // `troupe.Admin` identifies methods by ordinal
-  post["x-interface-id"] = std::to_string(method.info.interface_id);
-  post["requestBody"] = {{"required", true},
-                         {"content", make_content("application/json", builder.schema_of(method.params))}};
-  post["responses"] = describe_responses(method, builder);
-  json operations = {{"post", std::move(post)}};
-  if (method.info.traits.idempotency != rpc::idempotency::read_only) return operations;
-  json message = {{"name", "message"}, {"in", "query"}};
-  message["content"] = make_content("application/json", builder.schema_of(method.params));
-  operations["get"] = {{"operationId", id + ".get"},
-                       {"tags", std::move(tags)},
-                       {"parameters", json::array({std::move(message)})}};
-  operations["get"]["responses"] = operations["post"]["responses"];
-  return operations;
-}
 
 }  // namespace
 
-std::string generate_openapi(const std::vector<service_ptr>& services) {
-  schema_builder builder;
-  json paths = json::object();
+std::string generate_openapi(const std::vector<service_ptr>& services, const openapi_options& options) {
+  openapi_writer writer;
   for (const auto& service : services)
     for (const auto& method : service->methods())
-      if (!method.param_item_type)
-        paths["/" + service->service() + "/" + method.info.name] = describe_operations(method, builder);
-  json types = std::move(builder).build_components();
-  types["Error"] = {{"type", "object"},
-                    {"properties",
-                     {{"code", {{"type", "string"}}},
-                      {"message", {{"type", "string"}}},
-                      {"details", {{"type", "array"}}}}}};
-  json document = {{"openapi", "3.1.0"}, {"info", {{"title", "Services of this cluster"}, {"version", "1"}}}};
-  document["paths"] = std::move(paths);
-  document["components"] = {{"schemas", std::move(types)}};
-  return document.dump(2);
+      // If a method has the name of an inherited one, a request reaches only one of the two.
+      if (service->find(method.info.name) == &method) writer.add_method(method);
+  constexpr int indent = 2;
+  return std::move(writer).finish(options).dump(indent, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
 }  // namespace troupe::gateway

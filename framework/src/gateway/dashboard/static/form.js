@@ -16,21 +16,26 @@ let preselection = []; // The service and method named in the URL.
 
 const selectedPath = () => `/${serviceSelect.value}/${methodSelect.value}`;
 
-/// Returns an example value with every property of `schema`, for the user to edit.
+/// Returns an example value for the user to edit. It has every property of `schema`, but only a union's first member.
 function exampleValue(schema, depth = 0) {
+  if ("default" in schema) return schema.default;
   if (schema.$ref) schema = openApi.components.schemas[schema.$ref.split("/").at(-1)] ?? {};
+  if (schema.anyOf) return exampleValue(schema.anyOf[0], depth);
   if (schema.enum) return schema.enum[0];
   const type = [schema.type].flat()[0];
-  if (type === "object")
-    return depth > 4
-      ? {}
-      : Object.fromEntries(
-          Object.entries(schema.properties ?? {}).map(([name, property]) => [name, exampleValue(property, depth + 1)]),
-        );
+  if (type === "object") {
+    const otherMembers = (schema.oneOf ?? []).slice(1).flatMap(member => member.required ?? []);
+    const properties = Object.entries(depth > 4 ? {} : schema.properties).filter(([name]) => !otherMembers.includes(name));
+    return Object.fromEntries(properties.map(([name, property]) => [name, exampleValue(property, depth + 1)]));
+  }
   if (type === "array") return depth > 4 ? [] : [exampleValue(schema.items, depth + 1)];
-  if (schema.format === "int64") return "0";
+  if (schema.format?.endsWith("int64") && type === "string") return "0";
   return {string: "", integer: 0, number: 0, boolean: false}[type] ?? null;
 }
+
+/// Returns the paths of the methods that the form can call, which excludes uploads.
+const callablePaths = () =>
+  Object.keys(openApi.paths).filter(path => "application/json" in openApi.paths[path].post.requestBody.content);
 
 function renderMethod() {
   const operation = openApi.paths[selectedPath()];
@@ -50,7 +55,7 @@ function renderMethod() {
 }
 
 function renderMethodOptions() {
-  const names = Object.keys(openApi.paths)
+  const names = callablePaths()
     .filter(path => path.startsWith(`/${serviceSelect.value}/`))
     .map(path => path.split("/").at(-1));
   setOptions(
@@ -62,7 +67,7 @@ function renderMethodOptions() {
 
 async function loadOpenApi() {
   openApi = await get("/openapi.json");
-  const services = [...new Set(Object.keys(openApi.paths).map(path => path.split("/")[1]))].sort();
+  const services = [...new Set(callablePaths().map(path => path.split("/")[1]))].sort();
   setOptions(
     serviceSelect,
     services.map(name => [name, name]),

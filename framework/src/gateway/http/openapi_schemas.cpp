@@ -1,0 +1,273 @@
+#include "gateway/http/openapi_schemas.hpp"
+
+#include <algorithm>
+#include <cstdint>
+#include <limits>
+#include <string_view>
+#include <unordered_set>
+#include <utility>
+
+#include <capnp/any.h>
+
+#include "base/name_validation.hpp"
+#include "reflection/json_mapping.hpp"
+#include "reflection/schema_text.hpp"
+
+namespace troupe::gateway {
+
+namespace {
+
+using json_schema = openapi_schemas::json;
+using capnp_type = capnp::schema::Type;
+
+constexpr std::string_view builtin_component_prefix = "troupe.";
+
+json_schema component_reference(const std::string& name) {
+  return {{"$ref", "#/components/schemas/" + name}};
+}
+
+// --- Primitive types and enums -------------------------------------------------------------------------
+
+template <class Integer>
+json_schema integer_schema() {
+  using limits = std::numeric_limits<Integer>;
+  return {{"type", "integer"},
+          {"format", std::in_range<std::int32_t>(limits::max()) ? "int32" : "int64"},
+          {"minimum", limits::min()},
+          {"maximum", limits::max()}};
+}
+
+/// Returns a regular expression for the decimal numbers from 0 to `maximum`, without leading zeros.
+/// REQUIRES: `maximum` has at least two digits.
+std::string decimal_range_pattern(std::uint64_t maximum) {
+  const auto digits = std::to_string(maximum);
+  auto pattern = "0|[1-9][0-9]{0," + std::to_string(digits.size() - 2) + "}|" + digits;
+  // A smaller number of the same length shares a prefix with the maximum, and then has a lower digit.
+  for (std::size_t i = 0; i < digits.size(); ++i) {
+    const char lowest = i == 0 ? '1' : '0';
+    if (digits[i] == lowest) continue;
+    pattern += "|" + digits.substr(0, i) + '[' + lowest + '-' + static_cast<char>(digits[i] - 1) + "][0-9]{" +
+               std::to_string(digits.size() - i - 1) + "}";
+  }
+  return pattern;
+}
+
+template <class Integer>
+json_schema integer_string_schema() {
+  using limits = std::numeric_limits<Integer>;
+  const auto lowest = std::to_string(limits::min());
+  auto pattern = decimal_range_pattern(limits::max());
+  if (limits::is_signed) pattern = "-?(" + pattern + ")|" + lowest;
+  return {{"description", "An integer from " + lowest + " to " + std::to_string(limits::max())},
+          {"type", "string"},
+          {"format", limits::is_signed ? "int64" : "uint64"},
+          {"pattern", "^(" + pattern + ")$"}};
+}
+
+json_schema float_schema(const char* format, double largest) {
+  return {{"type", json_schema::array({"number", "string"})},
+          {"format", format},
+          {"minimum", -largest},
+          {"maximum", largest},
+          {"pattern", "^(NaN|-?Infinity)$"}};
+}
+
+json_schema base64_schema() {
+  return {{"type", "string"},
+          {"contentEncoding", "base64"},
+          {"pattern", "^([A-Za-z0-9+/]{4})*([A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$"}};
+}
+
+json_schema enum_schema(capnp::EnumSchema type) {
+  json_schema named = {{"type", "string"}, {"enum", json_schema::array()}};
+  for (const auto enumerant : type.getEnumerants())
+    named["enum"].push_back(std::string(reflection::json_name(enumerant.getProto())));
+  auto numbered = integer_schema<std::uint16_t>();
+  numbered["description"] =
+      "The number of a value, which responses use if the value has no name in the schema";
+  return {{"anyOf", json_schema::array({std::move(named), std::move(numbered)})}};
+}
+
+/// Returns the alternatives of a `oneOf` that allows at most one member of the union. An object without any
+/// member stands for the first one.
+json_schema union_alternatives(capnp::StructSchema type) {
+  auto alternatives = json_schema::array();
+  for (const auto member : type.getUnionFields()) {
+    const std::string name(reflection::json_name(member.getProto()));
+    alternatives.push_back({{"required", json_schema::array({name})}});
+  }
+  json_schema no_member;
+  no_member["not"]["anyOf"] = alternatives;
+  alternatives.push_back(std::move(no_member));
+  return alternatives;
+}
+
+// --- Component names -----------------------------------------------------------------------------------
+
+void append_type_name(capnp::Type type, std::string& name);
+
+/// Appends the name of a struct or an enum, followed by its generic arguments, as in "Pair_Text_List_Item".
+void append_declared_name(capnp::Schema type, std::string& name) {
+  constexpr std::size_t max_name_bytes = 200;  // Nested arguments can make a name exponentially long.
+  name += reflection::path_of(type);
+  const auto node = type.getProto();
+  if (!node.getIsGeneric()) return;
+  for (const auto scope_id : {node.getScopeId(), node.getId()})
+    for (const auto argument : type.getBrandArgumentsAtScope(scope_id))
+      if (name.size() < max_name_bytes) append_type_name(argument, name += '_');
+}
+
+void append_type_name(capnp::Type type, std::string& name) {
+  for (; type.isList(); type = type.asList().getElementType()) name += "List_";
+  if (type.isStruct()) return append_declared_name(type.asStruct(), name);
+  if (type.isEnum()) return append_declared_name(type.asEnum(), name);
+  name += type.isInterface() ? "Capability" : reflection::type_name(type);
+}
+
+/// Returns a valid component name. It contains no '-', which is reserved for the suffix of a namesake.
+std::string component_name(capnp::Schema type) {
+  std::string name;
+  append_declared_name(type, name);
+  std::ranges::replace(name, '$', '.');  // As in "Cart.get$Params".
+  std::ranges::replace_if(
+      name, [](char byte) { return byte == '-' || !is_name_character(byte); }, '_');
+  return name.empty() || name.starts_with(builtin_component_prefix) ? "_" + name : name;
+}
+
+// --- Type equivalence ----------------------------------------------------------------------------------
+
+bool have_same_members(capnp::schema::Node::Reader left, capnp::schema::Node::Reader right) {
+  const auto members = [](capnp::schema::Node::Reader node) {
+    return node.isEnum() ? capnp::AnyList::Reader(node.getEnum().getEnumerants())
+                         : capnp::AnyList::Reader(node.getStruct().getFields());
+  };
+  return left.getId() == right.getId() && left.which() == right.which() &&
+         members(left).equals(members(right)) == capnp::Equality::EQUAL;
+}
+
+/// Returns true if two structs or enums, and all types that they refer to, have the same definition. An equal
+/// id does not prove that, because two services may be built from different versions of a file.
+bool are_equivalent_types(capnp::Schema first, capnp::Schema second) {
+  using schema_pair = std::pair<capnp::Schema, capnp::Schema>;
+  const auto hash = [](const schema_pair& types) -> std::size_t { return types.first.hashCode(); };
+  std::unordered_set<schema_pair, decltype(hash)> seen;
+  for (std::vector<schema_pair> pending{{first, second}}; !pending.empty();) {
+    const auto [left, right] = pending.back();
+    pending.pop_back();
+    if (left == right || !seen.emplace(left, right).second) continue;
+    if (!have_same_members(left.getProto(), right.getProto())) return false;
+    if (left.getProto().isEnum()) continue;
+    // The types of equal fields can still differ, in their generic arguments or in their own members.
+    for (const auto field : left.asStruct().getFields()) {
+      auto left_type = field.getType();
+      auto right_type = right.asStruct().getFields()[field.getIndex()].getType();
+      while (left_type.isList() && right_type.isList()) {
+        left_type = left_type.asList().getElementType();
+        right_type = right_type.asList().getElementType();
+      }
+      if (left_type.which() != right_type.which()) return false;
+      if (left_type.isStruct()) pending.emplace_back(left_type.asStruct(), right_type.asStruct());
+      if (left_type.isEnum()) pending.emplace_back(left_type.asEnum(), right_type.asEnum());
+    }
+  }
+  return true;
+}
+
+}  // namespace
+
+json_schema openapi_schemas::schema_of(capnp::Type type) {
+  switch (reflection::is_opaque(type) ? capnp_type::ANY_POINTER : type.which()) {
+    case capnp_type::BOOL:
+      return {{"type", "boolean"}};
+    case capnp_type::INT8:
+      return integer_schema<std::int8_t>();
+    case capnp_type::INT16:
+      return integer_schema<std::int16_t>();
+    case capnp_type::INT32:
+      return integer_schema<std::int32_t>();
+    case capnp_type::INT64:
+      return add_builtin("Int64", integer_string_schema<std::int64_t>());
+    case capnp_type::UINT8:
+      return integer_schema<std::uint8_t>();
+    case capnp_type::UINT16:
+      return integer_schema<std::uint16_t>();
+    case capnp_type::UINT32:
+      return integer_schema<std::uint32_t>();
+    case capnp_type::UINT64:
+      return add_builtin("UInt64", integer_string_schema<std::uint64_t>());
+    case capnp_type::FLOAT32:
+      return float_schema("float", 3.4028235e38);  // The shortest notation of the largest Float32.
+    case capnp_type::FLOAT64:
+      return float_schema("double", std::numeric_limits<double>::max());
+    case capnp_type::TEXT:
+      return {{"type", "string"}};
+    case capnp_type::DATA:
+      return base64_schema();
+    case capnp_type::LIST:
+      return {{"type", "array"}, {"items", schema_of(type.asList().getElementType())}};
+    case capnp_type::ENUM:
+      return component_reference(find_or_add_component(type.asEnum()));
+    case capnp_type::STRUCT:
+      if (type.asStruct().getProto().getStruct().getIsGroup()) return object_schema(type.asStruct());
+      return component_reference(find_or_add_component(type.asStruct()));
+    case capnp_type::VOID:
+    case capnp_type::INTERFACE:
+    case capnp_type::ANY_POINTER:
+      break;
+  }
+  return {{"type", "null"}};
+}
+
+json_schema openapi_schemas::add_builtin(const std::string& name, json schema) {
+  const auto full_name = std::string(builtin_component_prefix) + name;
+  components_[full_name] = std::move(schema);
+  return component_reference(full_name);
+}
+
+json_schema openapi_schemas::build_components() && {
+  for (; !pending_.empty(); pending_.pop_front()) {
+    const auto type = pending_.front();
+    auto schema = type.getProto().isEnum() ? enum_schema(type.asEnum()) : object_schema(type.asStruct());
+    components_[names_.at(type)] = std::move(schema);
+  }
+  return std::move(components_);
+}
+
+std::string openapi_schemas::find_or_add_component(capnp::Schema type) {
+  if (const auto known = names_.find(type); known != names_.end()) return known->second;
+  auto name = component_name(type);
+  auto& namesakes = namesakes_[name];
+  const auto equivalent =
+      std::ranges::find_if(namesakes, [&](capnp::Schema other) { return are_equivalent_types(type, other); });
+  if (const auto index = equivalent - namesakes.begin(); index > 0) name += "-" + std::to_string(index + 1);
+  if (equivalent == namesakes.end()) {
+    namesakes.push_back(type);
+    pending_.push_back(type);
+  }
+  return names_[type] = name;
+}
+
+json_schema openapi_schemas::object_schema(capnp::StructSchema type) {
+  auto properties = json::object();
+  for (const auto field : type.getFields())
+    if (!reflection::is_opaque(field.getType()) || reflection::is_union_member(field.getProto()))
+      properties[std::string(reflection::json_name(field.getProto()))] = field_schema(field);
+  json schema = {{"type", "object"}, {"properties", std::move(properties)}, {"additionalProperties", false}};
+  if (type.getUnionFields().size() > 0) schema["oneOf"] = union_alternatives(type);
+  return schema;
+}
+
+json_schema openapi_schemas::field_schema(capnp::StructSchema::Field field) {
+  auto schema = schema_of(field.getType());
+  if (reflection::is_union_member(field.getProto())) {
+    // A member gets no `default`, because tools that insert defaults would then set several members.
+    const auto null_schema = schema_of(capnp_type::VOID);
+    if (!reflection::is_nullable_member(field) || schema == null_schema) return schema;
+    return {{"anyOf", json::array({std::move(schema), null_schema})}};
+  }
+  if (reflection::has_explicit_default(field.getProto()))
+    if (const auto text = reflection::default_to_json(field)) schema["default"] = json::parse(*text);
+  return schema;
+}
+
+}  // namespace troupe::gateway
