@@ -2,8 +2,7 @@
 // sessions in http/codec, and runs their timers. Its owner accepts the connections.
 //
 // With TLS, ALPN selects the version. Without TLS, a connection that starts with the HTTP/2 preface uses
-// HTTP/2
-// ("prior knowledge").
+// HTTP/2 ("prior knowledge").
 #pragma once
 
 #include <cstdint>
@@ -37,6 +36,8 @@ class server {
   server(net::event_loop& loop, const limits& config);
   /// Closes all connections, and destroys their handlers.
   ~server();
+  server(const server&) = delete;
+  server& operator=(const server&) = delete;
 
   /// Serves an accepted, non-blocking socket. `id` must be unique. If `tls` is null, the connection is
   /// cleartext. `tls` need not outlive the call.
@@ -51,6 +52,10 @@ class server {
   void drain();
   /// Returns true if any response has bytes that have not yet been written to a socket.
   bool has_unsent_output() const;
+
+ private:
+  class connection_set;
+  std::shared_ptr<connection_set> connections_;  // Jobs on the loop hold weak references.
 };
 
 }  // namespace troupe::http

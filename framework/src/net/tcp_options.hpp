@@ -1,4 +1,5 @@
-// Setters for the options of a connected TCP socket. Each returns false and sets `errno` on failure.
+// Functions that configure or shut down a connected TCP socket. Each returns false and sets `errno` on
+// failure.
 #pragma once
 
 #include <netinet/in.h>
@@ -21,5 +22,14 @@ inline bool set_write_timeout(int socket, duration timeout) {
   const auto millis = static_cast<int>(to_micros(timeout) / 1000);
   return ::setsockopt(socket, IPPROTO_TCP, TCP_USER_TIMEOUT, &millis, sizeof millis) == 0;
 }
+
+/// Makes closing the socket discard its unsent output and reset the connection.
+inline bool set_reset_on_close(int socket) {
+  const linger immediately{.l_onoff = 1, .l_linger = 0};
+  return ::setsockopt(socket, SOL_SOCKET, SO_LINGER, &immediately, sizeof immediately) == 0;
+}
+
+/// Sends the end of the stream after the pending output. The socket can still receive.
+inline bool shut_down_output(int socket) { return ::shutdown(socket, SHUT_WR) == 0; }
 
 }  // namespace troupe::net

@@ -1,0 +1,127 @@
+// One connection of the HTTP server. It moves bytes between a socket, TLS and a session.
+//
+// A connection reads and runs handlers when its socket is readable, but it writes later, in `run`, which its
+// owner calls after the current batch of events. All responses of a batch thus leave in one write.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "http/codec/buffers.hpp"
+#include "http/codec/session.hpp"
+#include "http/server.hpp"
+#include "net/watched_fd.hpp"
+
+namespace troupe::http {
+
+/// The state that all connections of a server share. The buffers are used only within one call.
+struct shared_state {
+  /// The most that a connection reads per event, so that a busy connection cannot starve the others.
+  static constexpr std::size_t max_read_bytes = 64u << 10;
+
+  shared_state(net::event_loop& server_loop, const limits& server_limits)
+      : loop(server_loop), config(server_limits) {}
+
+  net::event_loop& loop;
+  const limits config;
+  bool is_draining = false;
+  std::array<std::byte, max_read_bytes> input{};
+  /// Has room for all of `input`, and for a TLS record of up to 16 KiB that began in an earlier read.
+  std::array<std::byte, max_read_bytes + (32u << 10)> decrypted{};
+  std::string output;
+};
+
+class connection final : public net::watched_fd {
+ public:
+  class owner {
+   public:
+    /// Must arrange for one call of `run` after the current batch of events.
+    virtual void run_soon(connection& conn) = 0;
+    /// Must arrange for a call of `on_timer` at `deadline`, instead of at `previous`. Either may be `never`.
+    virtual void move_timer(connection_id id, time_point previous, time_point deadline) = 0;
+    /// Returns false if a step of a TLS handshake must wait for a later iteration of the loop.
+    virtual bool admit_handshake_step() = 0;
+    /// Must dispose of the connection through the event loop, and must not call `run` again.
+    virtual void on_closed(connection& conn) = 0;
+
+   protected:
+    ~owner() = default;
+  };
+
+  /// `parent` and `shared` must exist until the connection has closed. See `server::add_connection`.
+  connection(owner& parent, shared_state& shared, connection_id number, net::owned_fd socket,
+             const net::tls_server_config* tls, std::unique_ptr<connection_handler> handler);
+
+  connection_id id() const { return id_; }
+  void open() { settle(); }
+  /// Enforces the timeouts, runs the handlers, and writes one batch of output.
+  void run(time_point now);
+  void on_timer();
+  void drain();
+  /// Closes the connection immediately, and destroys its handlers.
+  void close();
+  bool has_unsent_output() const;
+
+  void handle_event(caf::io::network::operation event) override;
+
+ private:
+  enum class phase : std::uint8_t {
+    handshake,  // TLS only
+    detecting,  // cleartext only: waiting for enough bytes to tell the HTTP version
+    serving,
+    closing,    // writing the last output
+    lingering,  // discarding input, because closing with unread input would reset the connection
+    broken,     // to be closed at the end of the current call
+    closed,
+  };
+
+  void read(time_point now);
+  void decrypt(std::span<const std::byte> encrypted, time_point now);
+  void continue_handshake(time_point now);
+  void deliver(std::string_view plaintext, time_point now);
+  void start_session(bool is_http2);
+  void end_input();
+
+  void serve(time_point now);
+  /// Writes `bytes` after the backlog. What the socket does not accept is added to the backlog.
+  void send(std::string_view bytes, time_point now);
+  void send_tls_output(time_point now);
+  void write_backlog(time_point now);
+  /// Returns the number of bytes that the socket accepted.
+  std::size_t write(std::string_view bytes);
+
+  void start_closing(time_point now);
+  void start_lingering(time_point now);
+  void schedule();
+  bool has_work() const;
+  /// Ends each call from the loop. Arranges for the events, the timer and the `run` that are needed next.
+  void settle();
+
+  owner& owner_;
+  shared_state& shared_;
+  connection_id id_;
+  std::unique_ptr<net::transport_socket> transport_;
+  std::optional<net::tls_server_session> tls_;
+  std::unique_ptr<connection_handler> handler_;
+  std::unique_ptr<session> session_;
+  flat_buffer first_bytes_;  // while detecting
+  flat_buffer backlog_;      // output that the socket has not accepted
+
+  phase phase_;
+  bool has_input_ended_ = false;
+  bool is_scheduled_ = false;
+  bool is_running_ = false;            // The current call ends with `settle`.
+  time_point phase_deadline_;          // for the phases that have no session
+  time_point linger_limit_ = never;    // the latest `phase_deadline_` while lingering
+  time_point write_deadline_ = never;  // set while there is a backlog
+  /// When the owner calls `on_timer`. It is never postponed, so a request does not touch the owner's timers.
+  time_point timer_ = never;
+};
+
+}  // namespace troupe::http
