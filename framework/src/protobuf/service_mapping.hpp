@@ -7,6 +7,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -22,6 +24,10 @@
 #include <troupe/wire/error_details.hpp>
 
 namespace troupe::protobuf {
+
+class descriptor_set;
+struct proto_file;
+struct proto_method;
 
 /// The wire format of Protocol Buffers, or its canonical JSON mapping.
 enum class encoding : std::uint8_t { binary, json };
@@ -56,6 +62,15 @@ class method_mapping {
   /// Returns nullopt if `details` is empty, does not have the type that the method declares, or cannot be
   /// encoded.
   std::optional<error_message> encode_error(const error_details& details) const;
+
+ private:
+  friend class service_mapping;
+  method_mapping(const proto_file& file, const proto_method& mapped, const descriptor_set& descriptors)
+      : file_(&file), method_(&mapped), descriptors_(&descriptors) {}
+
+  const proto_file* file_;
+  const proto_method* method_;
+  const descriptor_set* descriptors_;
 };
 
 /// A method or field that has no equivalent in Protocol Buffers, and is left out.
@@ -64,12 +79,18 @@ struct unmapped_element {
   std::string reason;
 };
 
+/// Returns the doc comment of the Cap'n Proto declaration with the id `node_id`, or of its field, enumerant
+/// or method with the index `member`. Returns an empty string if there is none.
+using comment_source = std::function<std::string(std::uint64_t node_id, std::optional<std::size_t> member)>;
+
 class service_mapping {
  public:
   /// Maps `methods`, which must outlive the result. Types that only other methods use do not appear in it.
-  /// Returns `invalid_argument` if the name `service` is not valid in a .proto file.
+  /// Returns `invalid_argument` if the name `service` is not valid in a .proto file, or if the file would
+  /// be too large.
   static result<std::shared_ptr<const service_mapping>> create(
       const std::string& service, std::span<const reflection::method_view> methods);
+  ~service_mapping();
 
   /// Looks up a method by its gRPC name, which is its name in the schema with the first letter in uppercase.
   /// Returns null if the method does not exist or cannot be mapped.
@@ -83,7 +104,14 @@ class service_mapping {
   /// Returns true if the file defines `symbol`, the fully qualified name of a service, method or type.
   bool defines(std::string_view symbol) const;
   /// Returns the text of the .proto file.
-  std::string proto_text() const;
+  std::string proto_text(const comment_source& comments = {}) const;
+
+ private:
+  service_mapping(std::unique_ptr<const proto_file> file, std::unique_ptr<const descriptor_set> descriptors);
+
+  std::unique_ptr<const proto_file> file_;
+  std::unique_ptr<const descriptor_set> descriptors_;
+  std::map<std::string_view, method_mapping> methods_;  // by gRPC name
 };
 
 }  // namespace troupe::protobuf

@@ -1,0 +1,332 @@
+// A protobuf field can occur many times and in any order, but a Cap'n Proto list must be allocated at its
+// final size, and an overwritten value stays in the message as garbage. The decoder therefore first indexes
+// the records of a message without descending into them, and then sets each field once.
+#include "protobuf/decoder.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <limits>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <google/protobuf/io/coded_stream.h>
+
+#include "protobuf/conversion.hpp"
+#include "reflection/schema_text.hpp"
+
+namespace troupe::protobuf {
+
+namespace {
+
+using coded_input = google::protobuf::io::CodedInputStream;
+
+/// One occurrence of a field in a message. The payload is the encoded value without its tag and length, or
+/// several values if they are packed. A record takes at least 2 bytes of input, and 12 bytes here.
+struct field_record {
+  std::uint32_t field;   // an index into `proto_type::fields`
+  std::uint32_t offset;  // of the payload in the input
+  std::uint32_t size;
+
+  friend auto operator<=>(const field_record&, const field_record&) = default;
+};
+using record_span = std::span<const field_record>;
+
+// --- Targets: adapters that give fields, list elements and stream items one interface -------------------
+
+struct field_target {
+  capnp::DynamicStruct::Builder parent;
+  const proto_field& field;
+
+  capnp::Type type() const { return field.type.source; }
+  void set(const capnp::DynamicValue::Reader& value) { parent.set(field.source, value); }
+  capnp::DynamicValue::Builder init(capnp::uint size) { return parent.init(field.source, size); }
+  capnp::DynamicValue::Builder init_struct() { return parent.init(field.source); }
+};
+
+struct element_target {
+  capnp::DynamicList::Builder list;
+  capnp::uint index;
+
+  capnp::Type type() const { return list.getSchema().getElementType(); }
+  void set(const capnp::DynamicValue::Reader& value) { list.set(index, value); }
+  capnp::DynamicValue::Builder init(capnp::uint size) { return list.init(index, size); }
+  capnp::DynamicValue::Builder init_struct() { return list[index]; }
+};
+
+struct item_target {
+  capnp::AnyPointer::Builder pointer;
+  capnp::Type item_type;
+
+  capnp::DynamicValue::Builder init(capnp::uint size) {
+    if (item_type.isText()) return pointer.initAs<capnp::Text>(size);
+    if (item_type.isData()) return pointer.initAs<capnp::Data>(size);
+    return pointer.initAs<capnp::DynamicList>(item_type.asList(), size);
+  }
+  capnp::DynamicValue::Builder init_struct() {
+    return pointer.initAs<capnp::DynamicStruct>(item_type.asStruct());
+  }
+};
+
+// --- Scalars -------------------------------------------------------------------------------------------
+
+[[noreturn]] void fail_malformed(const value_path& path) {
+  path.fail("is truncated or is not in protobuf's wire format");
+}
+
+std::uint64_t read_bits(coded_input& input, wire_format::WireType wire_type, const value_path& path) {
+  std::uint64_t bits = 0;
+  std::uint32_t low_bits = 0;
+  const bool is_complete = wire_type == wire_format::WIRETYPE_VARINT    ? input.ReadVarint64(&bits)
+                           : wire_type == wire_format::WIRETYPE_FIXED64 ? input.ReadLittleEndian64(&bits)
+                                                                        : input.ReadLittleEndian32(&low_bits);
+  if (!is_complete) fail_malformed(path);
+  return bits | low_bits;
+}
+
+template <class Narrow>
+Narrow narrow_integer(std::int64_t number, capnp::Type type, const value_path& path) {
+  using limits = std::numeric_limits<Narrow>;
+  if (!std::in_range<Narrow>(number))
+    path.fail("is " + std::to_string(number) + ", but " + reflection::type_name(type) + " holds only " +
+              std::to_string(limits::min()) + " to " + std::to_string(limits::max()));
+  return static_cast<Narrow>(number);
+}
+
+capnp::DynamicValue::Reader to_scalar(std::uint64_t bits, capnp::Type type, const value_path& path) {
+  // Protobuf truncates a varint to the width of its field.
+  const auto as_int32 = static_cast<std::int32_t>(bits);
+  const auto as_uint32 = static_cast<std::uint32_t>(bits);
+  switch (type.which()) {
+    case capnp::schema::Type::BOOL:
+      return bits != 0;
+    case capnp::schema::Type::INT8:
+      return narrow_integer<std::int8_t>(as_int32, type, path);
+    case capnp::schema::Type::INT16:
+      return narrow_integer<std::int16_t>(as_int32, type, path);
+    case capnp::schema::Type::INT32:
+      return as_int32;
+    case capnp::schema::Type::INT64:
+      return static_cast<std::int64_t>(bits);
+    case capnp::schema::Type::UINT8:
+      return narrow_integer<std::uint8_t>(as_uint32, type, path);
+    case capnp::schema::Type::UINT16:
+      return narrow_integer<std::uint16_t>(as_uint32, type, path);
+    case capnp::schema::Type::UINT32:
+      return as_uint32;
+    case capnp::schema::Type::FLOAT32:
+      return wire_format::DecodeFloat(as_uint32);
+    case capnp::schema::Type::FLOAT64:
+      return wire_format::DecodeDouble(bits);
+    case capnp::schema::Type::ENUM:
+      return capnp::DynamicEnum(type.asEnum(), narrow_integer<std::uint16_t>(as_int32, type, path));
+    default:
+      return bits;
+  }
+}
+
+// --- Messages ------------------------------------------------------------------------------------------
+
+/// Reads one message. Its functions throw `conversion_failure` or `kj::Exception`.
+class message_decoder {
+ public:
+  explicit message_decoder(std::string_view input)
+      : input_(input), max_struct_bytes_(base_bytes + max_growth_factor * input.size()) {
+    if (!std::in_range<int>(input.size())) throw conversion_failure{"the message has 2 GiB or more"};
+    whole_input_.size = static_cast<std::uint32_t>(input.size());
+  }
+
+  void read_root(const proto_type& type, capnp::DynamicStruct::Builder output) {
+    read_struct(type, {&whole_input_, 1}, output, {});
+  }
+
+  bool read_item(const proto_type& type, const proto_field& stream, capnp::AnyPointer::Builder item) {
+    const nesting_guard guard(depth_);
+    auto records = index_records(type, {&whole_input_, 1}, {});
+    std::erase_if(records, [&](const field_record& record) { return &type.fields[record.field] != &stream; });
+    if (records.empty()) return false;
+    read_pointer(stream.type, records, item_target{item, stream.type.source}, {nullptr, stream.name});
+    return true;
+  }
+
+ private:
+  // The structs of a message may take `base_bytes`, plus `max_growth_factor` bytes per byte of input. Only
+  // structs need a limit, because two bytes allocate a whole struct of any size. Every other value takes at
+  // most 8 times the size of its encoding.
+  static constexpr std::size_t base_bytes = 8u << 20;
+  static constexpr std::size_t max_growth_factor = 16;
+
+  std::string_view payload_of(const field_record& record) const {
+    return input_.substr(record.offset, record.size);
+  }
+
+  coded_input open(const field_record& record) const {
+    return coded_input(reinterpret_cast<const std::uint8_t*>(input_.data()) + record.offset,
+                       static_cast<int>(record.size));
+  }
+
+  static bool is_at_end(const coded_input& input, const field_record& record) {
+    return input.CurrentPosition() == static_cast<int>(record.size);
+  }
+
+  /// Returns the records of the known fields in a message, sorted by field and then by position. The message
+  /// is the concatenation of `parts`, because protobuf merges the occurrences of a singular message field.
+  std::vector<field_record> index_records(const proto_type& type, record_span parts,
+                                          const value_path& path) const {
+    std::vector<field_record> records;
+    for (const auto& part : parts) index_part(type, part, records, path);
+    if (!type.oneof_name.empty()) remove_replaced_members(type, records);
+    if (!std::ranges::is_sorted(records)) std::ranges::sort(records);
+    return records;
+  }
+
+  void index_part(const proto_type& type, const field_record& part, std::vector<field_record>& records,
+                  const value_path& path) const {
+    constexpr std::size_t typical_record_count = 8;
+    if (part.size > 0) records.reserve(typical_record_count);
+    auto input = open(part);
+    while (!is_at_end(input, part)) {
+      const auto tag = input.ReadTagNoLastTag();
+      const auto number = static_cast<std::uint32_t>(wire_format::GetTagFieldNumber(tag));
+      const auto wire_type = wire_format::GetTagWireType(tag);
+      if (number == 0) fail_malformed(path);
+      const bool is_delimited = wire_type == wire_format::WIRETYPE_LENGTH_DELIMITED;
+      const auto length = is_delimited ? read_bits(input, wire_format::WIRETYPE_VARINT, path) : 0;
+      const auto start = static_cast<std::uint32_t>(input.CurrentPosition());
+      const bool is_complete = is_delimited
+                                   ? length <= part.size - start && input.Skip(static_cast<int>(length))
+                                   : wire_format::SkipField(&input, tag);
+      if (!is_complete) fail_malformed(path);
+      // Protobuf treats a field with the wrong wire type like an unknown field.
+      const auto* field = type.find_field(number);
+      if (field == nullptr) continue;
+      if (wire_type == wire_type_of(field->type) || (is_delimited && field->label == field_label::repeated))
+        records.push_back({static_cast<std::uint32_t>(field - type.fields.data()), part.offset + start,
+                           static_cast<std::uint32_t>(input.CurrentPosition()) - start});
+    }
+  }
+
+  /// Removes the records of oneof members that a later record of another member replaces.
+  static void remove_replaced_members(const proto_type& type, std::vector<field_record>& records) {
+    const auto in_oneof = [&](const field_record& record) {
+      return type.fields[record.field].label == field_label::oneof_member;
+    };
+    const field_record* first_kept = nullptr;
+    for (const auto& record : records)
+      if (in_oneof(record) && (first_kept == nullptr || first_kept->field != record.field))
+        first_kept = &record;
+    if (first_kept == nullptr) return;
+    std::erase_if(records, [&, start = first_kept->offset](const field_record& record) {
+      return in_oneof(record) && record.offset < start;
+    });
+  }
+
+  void read_struct(const proto_type& type, record_span parts, capnp::DynamicStruct::Builder output,
+                   const value_path& path) {
+    const nesting_guard guard(depth_);
+    const auto records = index_records(type, parts, path);
+    for (auto first = records.begin(); first != records.end();) {
+      const auto end = std::find_if(first, records.end(),
+                                    [&](const field_record& record) { return record.field != first->field; });
+      const auto& field = type.fields[first->field];
+      if (!field.is_stream) read_field(field, {first, end}, output, {&path, field.name});
+      first = end;
+    }
+  }
+
+  void read_field(const proto_field& field, record_span records, capnp::DynamicStruct::Builder parent,
+                  const value_path& path) {
+    field_target target{parent, field};
+    if (field.label == field_label::repeated) return read_list(field.type, records, target, path);
+    if (const auto wire_type = wire_type_of(field.type);
+        wire_type != wire_format::WIRETYPE_LENGTH_DELIMITED) {
+      auto input = open(records.back());
+      return target.set(to_scalar(read_bits(input, wire_type, path), target.type(), path));
+    }
+    if (field.type.source.isVoid()) target.set(capnp::VOID);
+    read_pointer(field.type, records, target, path);
+  }
+
+  /// Reads a string, bytes or a message.
+  template <class Target>
+  void read_pointer(const value_type& type, record_span records, Target target, const value_path& path) {
+    if (type.source.isStruct()) {
+      if (!path.index) reserve_structs(*type.named, 1, path);  // `read_list` has counted its elements.
+      return read_struct(*type.named, records, target.init_struct().template as<capnp::DynamicStruct>(),
+                         path);
+    }
+    if (type.named != nullptr) {  // a list wrapper or Void
+      const nesting_guard guard(depth_);
+      const auto elements = index_records(*type.named, records, path);
+      if (type.source.isList()) read_list(type.named->fields.front().type, elements, target, path);
+      return;
+    }
+    const auto bytes = payload_of(records.back());
+    if (type.source.isText()) path.require_utf8(bytes);
+    auto blob = target.init(records.back().size);
+    if (type.source.isText())
+      std::ranges::copy(bytes, blob.template as<capnp::Text>().begin());
+    else
+      std::ranges::copy(bytes, blob.template as<capnp::Data>().asChars().begin());
+  }
+
+  template <class Target>
+  void read_list(const value_type& element, record_span records, Target target, const value_path& path) {
+    const auto wire_type = wire_type_of(element);
+    std::size_t count = 0;
+    for (const auto& record : records) count += count_values(record, wire_type);
+    if (element.source.isStruct()) reserve_structs(*element.named, count, path);
+    element_target next{target.init(static_cast<capnp::uint>(count)).template as<capnp::DynamicList>(), 0};
+    for (const auto& record : records) {
+      if (wire_type == wire_format::WIRETYPE_LENGTH_DELIMITED) {
+        read_pointer(element, {&record, 1}, next, {&path, {}, next.index});
+        ++next.index;
+        continue;
+      }
+      for (auto input = open(record); !is_at_end(input, record); ++next.index) {
+        const value_path element_path{&path, {}, next.index};
+        next.set(to_scalar(read_bits(input, wire_type, element_path), next.type(), element_path));
+      }
+    }
+  }
+
+  /// Returns the number of complete values in a record of a repeated field.
+  std::size_t count_values(const field_record& record, wire_format::WireType wire_type) const {
+    if (wire_type == wire_format::WIRETYPE_LENGTH_DELIMITED) return 1;
+    if (wire_type == wire_format::WIRETYPE_FIXED32) return record.size / sizeof(std::uint32_t);
+    if (wire_type == wire_format::WIRETYPE_FIXED64) return record.size / sizeof(std::uint64_t);
+    const auto ends_varint = [](char byte) { return static_cast<unsigned char>(byte) < 0x80; };
+    return static_cast<std::size_t>(std::ranges::count_if(payload_of(record), ends_varint));
+  }
+
+  /// Counts `count` structs toward the limit. Call this before allocating them.
+  void reserve_structs(const proto_type& type, std::size_t count, const value_path& path) {
+    struct_bytes_ += count * type.struct_bytes;
+    if (struct_bytes_ > max_struct_bytes_)
+      path.fail("would make the message larger than " + std::to_string(max_struct_bytes_) +
+                " bytes, the limit for input of this length; send fewer elements in one request");
+  }
+
+  std::string_view input_;
+  field_record whole_input_{};
+  std::size_t max_struct_bytes_;
+  std::size_t struct_bytes_ = 0;
+  std::size_t depth_ = 0;
+};
+
+}  // namespace
+
+result<void> decode_struct(const proto_type& type, std::string_view message,
+                           capnp::DynamicStruct::Builder output) {
+  return catch_failures(code::invalid_argument, [&] { message_decoder(message).read_root(type, output); });
+}
+
+result<bool> decode_stream_item(const proto_type& type, const proto_field& stream, std::string_view message,
+                                capnp::AnyPointer::Builder item) {
+  return catch_failures(code::invalid_argument,
+                        [&] { return message_decoder(message).read_item(type, stream, item); });
+}
+
+}  // namespace troupe::protobuf

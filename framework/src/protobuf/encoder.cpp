@@ -1,0 +1,228 @@
+#include "protobuf/encoder.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <limits>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <capnp/dynamic.h>
+#include <google/protobuf/io/coded_stream.h>
+
+#include "protobuf/conversion.hpp"
+#include "wire/text.hpp"
+
+namespace troupe::protobuf {
+
+namespace {
+
+using coded_output = google::protobuf::io::CodedOutputStream;
+using dynamic_value = capnp::DynamicValue::Reader;
+
+/// Returns the bits that represent a number, a Bool or an enum on the wire.
+std::uint64_t scalar_bits(const value_type& type, const dynamic_value& value) {
+  switch (value.getType()) {
+    case capnp::DynamicValue::BOOL:
+      return value.as<bool>() ? 1 : 0;
+    case capnp::DynamicValue::INT:
+      return static_cast<std::uint64_t>(value.as<std::int64_t>());
+    case capnp::DynamicValue::ENUM:
+      return value.as<capnp::DynamicEnum>().getRaw();
+    case capnp::DynamicValue::FLOAT:
+      return type.source.isFloat32() ? wire_format::EncodeFloat(value.as<float>())
+                                     : wire_format::EncodeDouble(value.as<double>());
+    default:
+      return value.as<std::uint64_t>();
+  }
+}
+
+/// Writes one message. Its functions throw `conversion_failure` or `kj::Exception`.
+class message_encoder {
+ public:
+  explicit message_encoder(std::size_t max_bytes)
+      : max_bytes_(std::min<std::size_t>(max_bytes, std::numeric_limits<int>::max())),
+        remaining_visits_(base_visits + visits_per_byte * max_bytes_) {}
+
+  std::string take() { return std::move(output_); }
+
+  void write_struct(const proto_type& type, capnp::DynamicStruct::Reader reader, const value_path& path) {
+    const nesting_guard guard(depth_);
+    if (type.fields.size() > remaining_visits_)
+      throw conversion_failure{"the message has too many structs; request less data at once"};
+    remaining_visits_ -= type.fields.size();
+    for (const auto& field : type.fields)
+      if (!field.is_stream) write_field(field, reader, {&path, field.name});
+  }
+
+  void write_item(const proto_field& stream, const dynamic_value& item) {
+    const nesting_guard guard(depth_);
+    write_value(stream, item, {nullptr, stream.name});
+  }
+
+ private:
+  // Unset fields take time but produce no output, and empty structs take no space in a Cap'n Proto message.
+  // The number of fields visited therefore needs a limit of its own.
+  static constexpr std::size_t base_visits = 8u << 20;
+  static constexpr std::size_t visits_per_byte = 4;
+  static constexpr std::size_t max_varint_bytes = 10;
+
+  void write_field(const proto_field& field, capnp::DynamicStruct::Reader parent, const value_path& path) {
+    if (field.label == field_label::repeated)
+      return write_repeated(field, parent.get(field.source).as<capnp::DynamicList>(), path);
+    const bool in_oneof = field.label == field_label::oneof_member;
+    if (in_oneof && !is_active(field, parent)) return;
+    if (!in_oneof && field.type.source.isVoid()) return;
+    if (!parent.has(field.source)) {  // a null pointer
+      if (in_oneof || field.has_default) write_default(field, parent, path);
+      return;
+    }
+    const auto value = parent.get(field.source);
+    const bool is_implicit_zero = field.label == field_label::none &&
+                                  wire_type_of(field.type) != wire_format::WIRETYPE_LENGTH_DELIMITED &&
+                                  scalar_bits(field.type, value) == 0;
+    if (!is_implicit_zero) write_value(field, value, path);
+  }
+
+  static bool is_active(const proto_field& field, capnp::DynamicStruct::Reader parent) {
+    KJ_IF_MAYBE (active, parent.which()) return active->getIndex() == field.source.getIndex();
+    return false;
+  }
+
+  /// Writes the value that a null pointer reads as. That value is infinite if it contains the same field
+  /// again, so such a repetition is written as an empty message.
+  void write_default(const proto_field& field, capnp::DynamicStruct::Reader parent, const value_path& path) {
+    if (std::ranges::find(open_defaults_, &field) != open_defaults_.end()) {
+      const nesting_guard guard(depth_);
+      write_tag(field, wire_format::WIRETYPE_LENGTH_DELIMITED);
+      return write_bytes({});
+    }
+    open_defaults_.push_back(&field);
+    write_value(field, parent.get(field.source), path);
+    open_defaults_.pop_back();
+  }
+
+  /// Writes a singular field, or one element of a repeated field that is not packed.
+  void write_value(const proto_field& field, const dynamic_value& value, const value_path& path) {
+    const auto wire_type = wire_type_of(field.type);
+    write_tag(field, wire_type);
+    if (wire_type != wire_format::WIRETYPE_LENGTH_DELIMITED)
+      return write_scalar(wire_type, scalar_bits(field.type, value));
+    if (field.type.source.isData()) return write_bytes(wire::bytes_of(value.as<capnp::Data>()));
+    if (field.type.source.isText()) {
+      const auto text = wire::view_of(value.as<capnp::Text>());
+      write_bytes(text);
+      return path.require_utf8(text);
+    }
+    write_delimited([&] {
+      if (field.type.source.isStruct())
+        return write_struct(*field.type.named, value.as<capnp::DynamicStruct>(), path);
+      const nesting_guard guard(depth_);
+      if (field.type.source.isList())
+        write_repeated(field.type.named->fields.front(), value.as<capnp::DynamicList>(), path);
+    });
+  }
+
+  void write_repeated(const proto_field& field, capnp::DynamicList::Reader list, const value_path& path) {
+    if (list.size() == 0) return;
+    require_space(list.size());  // Each element takes at least one byte.
+    const auto wire_type = wire_type_of(field.type);
+    if (wire_type == wire_format::WIRETYPE_LENGTH_DELIMITED) {
+      for (capnp::uint i = 0; i < list.size(); ++i) write_value(field, list[i], {&path, {}, i});
+      return;
+    }
+    write_tag(field, wire_format::WIRETYPE_LENGTH_DELIMITED);
+    write_delimited([&] {
+      for (const auto element : list) write_scalar(wire_type, scalar_bits(field.type, element));
+    });
+  }
+
+  /// Calls `write_content`, and puts the length of its output before that output.
+  void write_delimited(const auto& write_content) {
+    write_varint(0);  // Most lengths fit into this one byte, and then the content does not have to move.
+    const auto start = output_.size();
+    write_content();
+    std::array<std::uint8_t, max_varint_bytes> buffer{};
+    const auto length =
+        view_until(buffer, coded_output::WriteVarint64ToArray(output_.size() - start, buffer.data()));
+    require_space(length.size() - 1);
+    output_.replace(start - 1, 1, length);
+  }
+
+  void write_tag(const proto_field& field, wire_format::WireType wire_type) {
+    write_varint(wire_format::MakeTag(static_cast<int>(field.number), wire_type));
+  }
+
+  void write_varint(std::uint64_t number) { write_scalar(wire_format::WIRETYPE_VARINT, number); }
+
+  void write_scalar(wire_format::WireType wire_type, std::uint64_t bits) {
+    std::array<std::uint8_t, max_varint_bytes> buffer{};
+    if (wire_type == wire_format::WIRETYPE_VARINT)
+      append(view_until(buffer, coded_output::WriteVarint64ToArray(bits, buffer.data())));
+    else if (wire_type == wire_format::WIRETYPE_FIXED64)
+      append(view_until(buffer, coded_output::WriteLittleEndian64ToArray(bits, buffer.data())));
+    else
+      append(view_until(
+          buffer, coded_output::WriteLittleEndian32ToArray(static_cast<std::uint32_t>(bits), buffer.data())));
+  }
+
+  void write_bytes(std::string_view bytes) {
+    write_varint(bytes.size());
+    append(bytes);
+  }
+
+  static std::string_view view_until(const std::array<std::uint8_t, max_varint_bytes>& buffer,
+                                     const std::uint8_t* end) {
+    return {reinterpret_cast<const char*>(buffer.data()), static_cast<std::size_t>(end - buffer.data())};
+  }
+
+  void append(std::string_view bytes) {
+    require_space(bytes.size());
+    output_ += bytes;
+  }
+
+  void require_space(std::size_t bytes) const {
+    if (bytes > max_bytes_ - output_.size()) throw conversion_failure{too_large_reason(max_bytes_)};
+  }
+
+  std::size_t max_bytes_;
+  std::size_t remaining_visits_;
+  std::size_t depth_ = 0;
+  std::string output_;
+  std::vector<const proto_field*> open_defaults_;  // the fields whose defaults are being written
+};
+
+dynamic_value read_stream_item(capnp::AnyPointer::Reader item, capnp::Type type) {
+  if (type.isStruct()) return item.getAs<capnp::DynamicStruct>(type.asStruct());
+  if (type.isList()) return item.getAs<capnp::DynamicList>(type.asList());
+  if (type.isText()) return item.getAs<capnp::Text>();
+  return item.getAs<capnp::Data>();
+}
+
+}  // namespace
+
+result<std::string> encode_struct(const proto_type& type, capnp::AnyPointer::Reader value,
+                                  std::size_t max_bytes) {
+  return catch_failures(code::data_loss, [&] {
+    message_encoder encoder(max_bytes);
+    encoder.write_struct(type, value.getAs<capnp::DynamicStruct>(type.source.asStruct()), {});
+    return encoder.take();
+  });
+}
+
+result<std::string> encode_stream_item(const proto_field& stream, capnp::AnyPointer::Reader item,
+                                       std::size_t max_bytes) {
+  return catch_failures(code::data_loss, [&] {
+    message_encoder encoder(max_bytes);
+    encoder.write_item(stream, read_stream_item(item, stream.type.source));
+    return encoder.take();
+  });
+}
+
+std::string too_large_reason(std::size_t max_bytes) {
+  return "the message would take more than " + std::to_string(max_bytes) +
+         " bytes; request less data at once, or use a stream";
+}
+
+}  // namespace troupe::protobuf
