@@ -123,6 +123,24 @@ result<void> require_json_object(std::string_view json) {
   return {};
 }
 
+/// Replaces the number -0 in valid JSON with -0.0. libprotobuf writes negative zero as -0, but reads that as
+/// the integer 0.
+std::string spell_out_negative_zeros(std::string_view json) {
+  std::string text;
+  std::size_t copied = 0;
+  bool in_string = false;
+  for (std::size_t i = 1; i + 2 < json.size(); ++i) {
+    if (json[i] == '"') in_string = !in_string;
+    if (json[i] == '\\') ++i;
+    if (in_string || json[i] != '-' || json[i + 1] != '0') continue;
+    const bool is_exponent = json[i - 1] == 'e' || json[i - 1] == 'E';
+    if (is_exponent || json[i + 2] == '.' || json[i + 2] == 'e' || json[i + 2] == 'E') continue;
+    text.append(json.substr(copied, i + 2 - copied)).append(".0");
+    copied = i + 2;
+  }
+  return text.append(json.substr(copied));
+}
+
 /// Collects output in a string, and discards all of it that follows the first `max_bytes`.
 struct bounded_output : pb::io::CopyingOutputStream {
   explicit bounded_output(std::size_t limit) : max_bytes(limit) {}
@@ -164,7 +182,7 @@ result<std::string> descriptor_set::json_to_binary(const proto_type& type, std::
   options.ignore_unknown_fields = true;
   std::string binary;
   const auto status = pb::util::JsonToBinaryString(resolver_.get(), url_prefix_ + type.name,
-                                                   {json.data(), json.size()}, &binary, options);
+                                                   spell_out_negative_zeros(json), &binary, options);
   if (!status.ok()) return error{code::invalid_argument, printable_message(status)};
   return binary;
 }

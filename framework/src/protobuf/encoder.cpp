@@ -91,16 +91,18 @@ class message_encoder {
   }
 
   /// Writes the value that a null pointer reads as. That value is infinite if it contains the same field
-  /// again, so such a repetition is written as an empty message.
+  /// again. Such a repetition is left unset, or is an empty message if it must select a member of a union.
   void write_default(const proto_field& field, capnp::DynamicStruct::Reader parent, const value_path& path) {
-    if (std::ranges::find(open_defaults_, &field) != open_defaults_.end()) {
+    if (std::ranges::find(open_defaults_, &field) == open_defaults_.end()) {
+      open_defaults_.push_back(&field);
+      write_value(field, parent.get(field.source), path);
+      open_defaults_.pop_back();
+    } else if (field.label == field_label::oneof_member &&
+               field.source.getProto().getDiscriminantValue() != 0) {
       const nesting_guard guard(depth_);
       write_tag(field, wire_format::WIRETYPE_LENGTH_DELIMITED);
-      return write_bytes({});
+      write_bytes({});
     }
-    open_defaults_.push_back(&field);
-    write_value(field, parent.get(field.source), path);
-    open_defaults_.pop_back();
   }
 
   /// Writes a singular field, or one element of a repeated field that is not packed.

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include <capnp/any.h>
 #include <capnp/dynamic.h>
 
 #include "base/utf8.hpp"
@@ -29,7 +30,7 @@ std::string string_literal(std::string_view text) {
 std::string default_text(const proto_field& field) {
   constexpr std::size_t max_bytes = 80;
   const auto no_fields =
-      capnp::AnyPointer::Reader().getAs<capnp::DynamicStruct>(field.source.getContainingStruct());
+      capnp::AnyStruct::Reader().as<capnp::DynamicStruct>(field.source.getContainingStruct());
   const auto value = no_fields.get(field.source);
   if (field.type.source.isEnum()) {
     const auto number = value.as<capnp::DynamicEnum>().getRaw();
