@@ -251,7 +251,15 @@ class [[nodiscard]] upload : public outgoing_stream<Sent> {
   /// `then()`. Throws `std::logic_error` if called twice.
   auto finish() {
     this->require_open();
-    this->end_items();
+    close_send();
+    return receive_response();
+  }
+  /// The first half of `finish`: tells the service that no more items follow.
+  void close_send() { this->end_items(); }
+  /// The second half of `finish`. Await it while another task sends, to notice at once if the service
+  /// responds early or the call fails. Call it at most once, and not together with `finish`.
+  auto receive_response() {
+    if (!response_stream_) internal::throw_moved_from("a stream");
     return internal::response_awaiter<Results>(response_stream_, call_);
   }
 

@@ -28,8 +28,10 @@ upload_call<capnp::AnyPointer, capnp::AnyPointer> dynamic_client::start_upload(
 }
 
 bidi_call<capnp::AnyPointer, capnp::AnyPointer, capnp::AnyPointer> dynamic_client::start_bidi(
-    const method_view& method, capnp::DynamicStruct::Reader params) const {
-  return {prepare_streams(method, params), channel_};
+    const method_view& method, capnp::DynamicStruct::Reader params, router::item_admission admit) const {
+  auto prepared = prepare_streams(method, params);
+  prepared->response_stream->limit_memory(std::move(admit));
+  return {std::move(prepared), channel_};
 }
 
 router::call_ptr dynamic_client::prepare_streams(const method_view& method,

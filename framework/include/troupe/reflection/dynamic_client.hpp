@@ -61,9 +61,10 @@ class dynamic_client {
   /// Creates a call to a client-streaming method.
   upload_call<capnp::AnyPointer, capnp::AnyPointer> start_upload(const method_view& method,
                                                                  capnp::DynamicStruct::Reader params) const;
-  /// Creates a call to a bidirectional streaming method.
+  /// Creates a call to a bidirectional streaming method. `admit` is as for `start_stream`.
   bidi_call<capnp::AnyPointer, capnp::AnyPointer, capnp::AnyPointer> start_bidi(
-      const method_view& method, capnp::DynamicStruct::Reader params) const;
+      const method_view& method, capnp::DynamicStruct::Reader params,
+      router::item_admission admit = {}) const;
 
   /// Creates a unary call without a schema. `build` fills in the parameters, and `affinity` is the hash of
   /// the affinity key, if there is one.
