@@ -23,6 +23,16 @@ inline bool set_write_timeout(int socket, duration timeout) {
   return ::setsockopt(socket, IPPROTO_TCP, TCP_USER_TIMEOUT, &millis, sizeof millis) == 0;
 }
 
+/// Makes the kernel probe the peer after the connection has been silent for `interval`, which must be between
+/// 1 s and 9 hours, and again at that interval. See TCP_KEEPIDLE in tcp(7).
+inline bool set_tcp_keepalive(int socket, duration interval) {
+  const int enabled = 1;
+  const auto seconds = static_cast<int>(interval / std::chrono::seconds(1));
+  return ::setsockopt(socket, SOL_SOCKET, SO_KEEPALIVE, &enabled, sizeof enabled) == 0 &&
+         ::setsockopt(socket, IPPROTO_TCP, TCP_KEEPIDLE, &seconds, sizeof seconds) == 0 &&
+         ::setsockopt(socket, IPPROTO_TCP, TCP_KEEPINTVL, &seconds, sizeof seconds) == 0;
+}
+
 /// Makes closing the socket discard its unsent output and reset the connection.
 inline bool set_reset_on_close(int socket) {
   const linger immediately{.l_onoff = 1, .l_linger = 0};
