@@ -5,6 +5,7 @@ troupe_add_test(gateway
     custom_spans_test.cpp
     end_user_test.cpp
     gateway_test.cpp
+    grpc/grpc_test.cpp
     health_test.cpp
     hostile_test.cpp
     https_test.cpp
@@ -14,15 +15,16 @@ troupe_add_test(gateway
     http/openapi_test.cpp
     dashboard_test.cpp
     partial_messages_test.cpp
+    proxy_test.cpp
     public_api_test.cpp
     http/reply_test.cpp
-    http/request_test.cpp
+    http/request_headers_test.cpp
     http/typed_error_test.cpp
     rpc_test.cpp
     streams_test.cpp
     trace_export_test.cpp
     traces_test.cpp
-  LINKS troupe_static_gateway nlohmann_json::nlohmann_json cjose::cjose OpenSSL::SSL
+  LINKS troupe_static_gateway nlohmann_json::nlohmann_json cjose::cjose OpenSSL::SSL nghttp2::nghttp2
   SECONDS 120)
 troupe_add_idl(troupe_test_gateway ../reflection/desk.capnp ../api/booking.capnp ../api/lab.capnp ../api/store.capnp
   ../guides/authentication.capnp ../guides/custom_metrics.capnp public_api.capnp)

@@ -43,11 +43,12 @@ struct token_gateway_fixture {
     config.allow_faults = true;
     return config;
   }
-  http::response echo(std::initializer_list<std::string> headers) const {
-    return http::post(*server.gateway_address(), "/lab.Bench/echo", R"({"text": "x"})", headers);
+  raw_http::response echo(std::initializer_list<std::string> headers) const {
+    return raw_http::post(*server.gateway_address(), "/lab.Bench/echo", R"({"text": "x"})", headers);
   }
-  http::response post_command(const std::string& command, std::initializer_list<std::string> headers) const {
-    return http::post(*server.gateway_address(), "/api/" + command, "", headers);
+  raw_http::response post_command(const std::string& command,
+                                  std::initializer_list<std::string> headers) const {
+    return raw_http::post(*server.gateway_address(), "/api/" + command, "", headers);
   }
 
   scratch_directory scratch;
@@ -97,13 +98,13 @@ TEST_CASE("a node fails to start with an invalid tokens file or certificate") {
 TEST_CASE_FIXTURE(token_gateway_fixture, "configured tokens are required even on loopback") {
   CHECK(echo({}).status == 401);
   CHECK(echo({"Authorization: "}).status == 401);
-  CHECK(http::get(*server.gateway_address(), "/api/members").status == 401);
-  CHECK(http::get(*server.gateway_address(), "/live").status == 200);
+  CHECK(raw_http::get(*server.gateway_address(), "/api/members").status == 401);
+  CHECK(raw_http::get(*server.gateway_address(), "/live").status == 200);
   CHECK(echo({"Authorization: bearer 0123456789abcdef-web"}).status == 200);
   CHECK(echo({web_authorization}).status == 200);
   const auto unknown_token = echo({"Authorization: Bearer 0123456789abcdef-eve"});
   CHECK(unknown_token.status == 401);
-  CHECK(contains_text(unknown_token.head, "WWW-Authenticate: Bearer"));
+  CHECK(contains_text(unknown_token.head, "www-authenticate: Bearer"));
   CHECK(echo({"Authorization: Basic YTpi"}).status == 401);
 }
 
@@ -111,7 +112,7 @@ TEST_CASE_FIXTURE(token_gateway_fixture, "admin commands require an operator tok
   const std::string fault = "fault?message=%7B%22service%22:%22lab.Bench%22,%22failPercent%22:100%7D";
   CHECK(post_command(fault, {}).status == 401);
   CHECK(post_command(fault, {web_authorization}).status == 403);
-  CHECK(http::get(*server.gateway_address(), "/api/" + fault, {ann_authorization}).status == 404);
+  CHECK(raw_http::get(*server.gateway_address(), "/api/" + fault, {ann_authorization}).status == 404);
   CHECK(echo({web_authorization}).status == 200);
   const auto response = post_command(fault, {ann_authorization});
   CHECK_MESSAGE(response.status == 200, response.body);
@@ -126,24 +127,24 @@ TEST_CASE("an Authorization header is ignored and the caller is anonymous if no 
   lab::host_bench(server, std::make_shared<lab::bench_state>());
   server.mark_ready();
   for (const auto* header : {"Authorization: Basic YTpi", "Authorization: Bearer from-a-proxy"})
-    CHECK(contains_text(http::post(*server.gateway_address(), "/lab.Bench/about", "{}", {header}).body,
+    CHECK(contains_text(raw_http::post(*server.gateway_address(), "/lab.Bench/about", "{}", {header}).body,
                         R"("caller": "anonymous")"));
-  CHECK(http::post(*server.gateway_address(), "/api/drain", "").status == 403);
+  CHECK(raw_http::post(*server.gateway_address(), "/api/drain", "").status == 403);
 }
 
 TEST_CASE_FIXTURE(token_gateway_fixture, "a path that a proxy could interpret differently is rejected") {
   for (const std::string path :
        {"/api/../lab.Bench/members", "/lab.Bench/echo/..%2f..%2fx.Public%2fz/..",
         "/api/members/..%2f..%2fx.Public%2fz/..", "/lab.Bench%00x/echo", "/x/../lab.Bench/echo"})
-    CHECK_MESSAGE(http::get(*server.gateway_address(), path, {web_authorization}).status == 404, path);
-  CHECK(http::get(*server.gateway_address(), "/lab.Bench/echo?message=%7B%7D", {web_authorization}).status ==
-        200);
+    CHECK_MESSAGE(raw_http::get(*server.gateway_address(), path, {web_authorization}).status == 404, path);
+  CHECK(raw_http::get(*server.gateway_address(), "/lab.Bench/echo?message=%7B%7D", {web_authorization})
+            .status == 200);
 }
 
 TEST_CASE_FIXTURE(
     token_gateway_fixture,
     "revoking a token rejects its calls and closes its streams even if another line of the file is invalid") {
-  http::connection stream(*server.gateway_address());
+  raw_http::connection stream(*server.gateway_address());
   stream.send("GET /api/watch HTTP/1.1\r\nHost: localhost\r\n" + web_authorization + "\r\n\r\n");
   REQUIRE(contains_text(stream.read_until("\r\n\r\n"), "200 OK"));
   capnp::EzRpcClient client(to_string(*server.rpc_address()));
@@ -173,7 +174,7 @@ TEST_CASE_FIXTURE(
 
 TEST_CASE_FIXTURE(token_gateway_fixture,
                   "a stream is closed when its token is reassigned to another principal") {
-  http::connection stream(*server.gateway_address());
+  raw_http::connection stream(*server.gateway_address());
   stream.send("GET /api/watch HTTP/1.1\r\nHost: localhost\r\n" + ann_authorization + "\r\n\r\n");
   REQUIRE(contains_text(stream.read_until("\r\n\r\n"), "200 OK"));
   scratch.write("tokens", "client:ann 0123456789abcdef-ann");
@@ -243,7 +244,7 @@ TEST_CASE("a gateway on a non-loopback address requires TLS and authentication")
   CHECK(fixture.curl("/api/members", "").ends_with("401"));
   CHECK(fixture.curl("/metrics", "").ends_with("401"));
   CHECK(fixture.curl("/live", "").ends_with("200"));
-  CHECK(http::get(*fixture.server->gateway_address(), "/live").status == 0);
+  CHECK(raw_http::get(*fixture.server->gateway_address(), "/live").status == 0);
 }
 
 TEST_CASE("a client certificate from the configured CA authenticates the caller") {

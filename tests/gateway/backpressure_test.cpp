@@ -43,16 +43,16 @@ const std::string large_download =
 TEST_CASE_FIXTURE(small_budget_fixture,
                   "concurrent large HTTP calls from one address wait for memory and all succeed") {
   const auto upload = R"({"data": ")" + std::string(400'000, 'A') + "\"}";
-  std::vector<std::future<http::response>> responses;
+  std::vector<std::future<raw_http::response>> responses;
   for (int i = 0; i < 12; ++i)
     responses.push_back(std::async(std::launch::async, [&, i] {
-      return http::post(address(), "/lab.Bench/bulk", i % 2 == 0 ? upload : R"({"bytes": 300000})");
+      return raw_http::post(address(), "/lab.Bench/bulk", i % 2 == 0 ? upload : R"({"bytes": 300000})");
     }));
   for (auto& response : responses) CHECK(response.get().status == 200);
-  const auto chunked = http::send_raw(address(),
-                                      "POST /lab.Bench/echo HTTP/1.1\r\nHost: localhost\r\nContent-Type: "
-                                      "application/json\r\nTransfer-Encoding: chunked\r\n\r\n20002\r\n{" +
-                                          std::string(0x20000, ' ') + "}\r\n0\r\n\r\n");
+  const auto chunked = raw_http::send_raw(address(),
+                                          "POST /lab.Bench/echo HTTP/1.1\r\nHost: localhost\r\nContent-Type: "
+                                          "application/json\r\nTransfer-Encoding: chunked\r\n\r\n20002\r\n{" +
+                                              std::string(0x20000, ' ') + "}\r\n0\r\n\r\n");
   CHECK(chunked.status == 200);
 }
 
@@ -77,25 +77,25 @@ TEST_CASE_FIXTURE(small_budget_fixture, "pipelined large RPC calls wait for memo
 
 TEST_CASE_FIXTURE(small_budget_fixture,
                   "a client that does not read delays only large calls from its own address") {
-  http::connection stalled(address());
+  raw_http::connection stalled(address());
   stalled.send(large_download);
-  REQUIRE(http::parse_response(stalled.read_until("\r\n\r\n")).status == 200);
-  CHECK(http::post(address(), "/lab.Bench/echo", "{}").status == 200);
-  http::connection other(address(), "127.0.0.2");
+  REQUIRE(raw_http::parse_response(stalled.read_until("\r\n\r\n")).status == 200);
+  CHECK(raw_http::post(address(), "/lab.Bench/echo", "{}").status == 200);
+  raw_http::connection other(address(), "127.0.0.2");
   other.send("GET /lab.Bench/bulk?message=%7B%22bytes%22:300000%7D HTTP/1.1\r\nHost: localhost\r\n\r\n");
-  CHECK(http::parse_response(other.read_until("\r\n\r\n")).status == 200);
+  CHECK(raw_http::parse_response(other.read_until("\r\n\r\n")).status == 200);
   const auto delayed =
-      http::post(address(), "/lab.Bench/bulk", R"({"bytes": 300000})", {"Connect-Timeout-Ms: 1000"});
+      raw_http::post(address(), "/lab.Bench/bulk", R"({"bytes": 300000})", {"Connect-Timeout-Ms: 1000"});
   CHECK(delayed.status == 429);
   CHECK(delayed.body.find("gateway.max_buffer_bytes_per_address") != std::string::npos);
 }
 
 TEST_CASE("the write timeout closes a connection whose client does not read and frees its memory") {
   const small_budget_fixture fixture(500ms);
-  http::connection stalled(fixture.address());
+  raw_http::connection stalled(fixture.address());
   stalled.send(large_download);
-  REQUIRE(http::parse_response(stalled.read_until("\r\n\r\n")).status == 200);
-  CHECK(http::get(fixture.address(), "/lab.Bench/bulk?message=%7B%22bytes%22:300000%7D").status == 200);
+  REQUIRE(raw_http::parse_response(stalled.read_until("\r\n\r\n")).status == 200);
+  CHECK(raw_http::get(fixture.address(), "/lab.Bench/bulk?message=%7B%22bytes%22:300000%7D").status == 200);
   CHECK(stalled.read_all().size() < 8'000'000);
 }
 
@@ -118,25 +118,25 @@ TEST_CASE("an RPC connection is closed if it accumulates capabilities but not if
 }
 
 TEST_CASE_FIXTURE(small_budget_fixture, "a body that is declared but not sent reserves no memory") {
-  http::connection headers_only(address());
+  raw_http::connection headers_only(address());
   headers_only.send(
       "POST /lab.Bench/bulk HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
       "Expect: 100-continue\r\nContent-Length: 4000000\r\n\r\n");
-  REQUIRE(http::parse_response(headers_only.read_until("\r\n\r\n")).status == 100);
-  CHECK(http::post(address(), "/lab.Bench/echo", "{" + std::string(40'000, ' ') + "}").status == 200);
+  REQUIRE(raw_http::parse_response(headers_only.read_until("\r\n\r\n")).status == 100);
+  CHECK(raw_http::post(address(), "/lab.Bench/echo", "{" + std::string(40'000, ' ') + "}").status == 200);
 }
 
 TEST_CASE_FIXTURE(small_budget_fixture,
                   "a large body that waits for memory is read once the memory is free") {
-  auto stalled = std::make_unique<http::connection>(address());
+  auto stalled = std::make_unique<raw_http::connection>(address());
   stalled->send(large_download);
-  REQUIRE(http::parse_response(stalled->read_until("\r\n\r\n")).status == 200);
-  http::connection waiting(address());
+  REQUIRE(raw_http::parse_response(stalled->read_until("\r\n\r\n")).status == 200);
+  raw_http::connection waiting(address());
   waiting.send(
       "POST /lab.Bench/echo HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n"
       "Content-Length: 40002\r\n\r\n{" +
       std::string(40'000, ' ') + "}");
-  CHECK(http::post(address(), "/lab.Bench/echo", "{}").status == 200);
+  CHECK(raw_http::post(address(), "/lab.Bench/echo", "{}").status == 200);
   stalled = nullptr;
-  CHECK(http::parse_response(waiting.read_until("\r\n\r\n")).status == 200);
+  CHECK(raw_http::parse_response(waiting.read_until("\r\n\r\n")).status == 200);
 }

@@ -18,7 +18,9 @@ struct dashboard_fixture {
     lab::host_bench(server, handler_state);
     server.mark_ready();
   }
-  http::response get(const std::string& url) const { return http::get(*server.gateway_address(), url); }
+  raw_http::response get(const std::string& url) const {
+    return raw_http::get(*server.gateway_address(), url);
+  }
 
   static node_options options() {
     auto config = lab::options_of("shown");
@@ -38,21 +40,21 @@ bool has_substring(const std::string& text, const std::string& part) {
 TEST_CASE_FIXTURE(dashboard_fixture, "the dashboard is self-contained and forbids third-party scripts") {
   const auto page = get("/");
   CHECK(page.status == 200);
-  CHECK(has_substring(page.head, "Content-Type: text/html; charset=utf-8"));
-  CHECK(has_substring(page.head, "Content-Security-Policy: default-src 'self'"));
+  CHECK(has_substring(page.head, "content-type: text/html; charset=utf-8"));
+  CHECK(has_substring(page.head, "content-security-policy: default-src 'self'"));
   CHECK(has_substring(page.head, "frame-ancestors 'none'"));
   // Every file that the page references must exist.
   int files = 0;
-  for (auto offset = page.body.find("\"/page/"); offset != std::string::npos;
-       offset = page.body.find("\"/page/", offset + 1)) {
+  for (auto offset = page.body.find("\"page/"); offset != std::string::npos;
+       offset = page.body.find("\"page/", offset + 1)) {
     const auto url = page.body.substr(offset + 1, page.body.find('"', offset + 1) - offset - 1);
     CAPTURE(url);
-    CHECK(get(url).status == 200);
+    CHECK(get("/" + url).status == 200);
     ++files;
   }
   CHECK(files >= 2);
   CHECK(get("/page/../server.cpp").status == 404);
-  http::connection head(*server.gateway_address());
+  raw_http::connection head(*server.gateway_address());
   head.send("HEAD / HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
   const auto response = head.read_all();
   CHECK(response.starts_with("HTTP/1.1 200 OK"));
@@ -70,7 +72,7 @@ TEST_CASE_FIXTURE(dashboard_fixture, "the admin API returns JSON for one node or
 }
 
 TEST_CASE_FIXTURE(dashboard_fixture, "the admin API streams membership events as they happen") {
-  http::connection stream(*server.gateway_address());
+  raw_http::connection stream(*server.gateway_address());
   stream.send("GET /api/watch HTTP/1.1\r\nHost: localhost\r\nAccept: text/event-stream\r\n\r\n");
   CHECK(has_substring(stream.read_until(R"("mode":"ready")"), R"(data: {"number":"1")"));
   const auto joiner = node::join(to_string(server.address()), lab::options_of("guest"));
@@ -99,5 +101,5 @@ TEST_CASE_FIXTURE(
   const auto mistyped = get("/api/calls?message=%7B%22limt%22:1%7D");
   CHECK(mistyped.status == 400);
   CHECK(has_substring(mistyped.body, "did you mean 'limit'"));
-  CHECK(http::post(*server.gateway_address(), "/api/members", "{}").status == 403);
+  CHECK(raw_http::post(*server.gateway_address(), "/api/members", "{}").status == 403);
 }

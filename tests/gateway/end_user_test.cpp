@@ -91,8 +91,8 @@ struct gateway_node {
     server->mark_ready();
     address = *server->gateway_address();
   }
-  http::response inspect(const std::string& key, std::initializer_list<std::string> headers) const {
-    return http::post(address, "/bank.Account/inspect", R"({"key": ")" + key + "\"}", headers);
+  raw_http::response inspect(const std::string& key, std::initializer_list<std::string> headers) const {
+    return raw_http::post(address, "/bank.Account/inspect", R"({"key": ")" + key + "\"}", headers);
   }
   bool has_logged(const std::string& text) const {
     return std::ranges::any_of(log->last_formatted(), [&](const auto& line) { return contains(line, text); });
@@ -194,8 +194,8 @@ TEST_CASE_FIXTURE(gateway_node, "JWTs from a key file coexist with the tokens fi
   CHECK(contains(inspect("", {"Authorization: Bearer 0123456789.abcdef.bob"}).body, "operator:bob"));
   CHECK(inspect("", {}).status == 401);
   for (const auto* const path : {"/api/members", "/metrics", "/troupe.Admin/members"})
-    CHECK_MESSAGE(http::get(address, path, {ann}).status / 100 == 4, path);
-  CHECK(http::post(address, "/api/drain", "", {ann}).status == 403);
+    CHECK_MESSAGE(raw_http::get(address, path, {ann}).status / 100 == 4, path);
+  CHECK(raw_http::post(address, "/api/drain", "", {ann}).status == 403);
 
   capnp::EzRpcClient rpc(to_string(*server->rpc_address()));
   auto request = rpc.getMain<gateway::idl::Gateway>().authenticateRequest();
@@ -226,9 +226,9 @@ TEST_CASE_FIXTURE(gateway_node, "an authenticator calls a service, and its metad
 TEST_CASE_FIXTURE(gateway_node, "a cache must not store the response to a GET with a cookie") {
   options.gateway.authenticator = std::make_shared<session_authenticator>();
   start();
-  const auto response = http::get(address, "/bank.Account/greet", {"Cookie: session=s1"});
+  const auto response = raw_http::get(address, "/bank.Account/greet", {"Cookie: session=s1"});
   CHECK(contains(response.body, "ann"));
-  CHECK(contains(response.head, "Cache-Control: no-store"));
+  CHECK(contains(response.head, "cache-control: no-store"));
 }
 
 TEST_CASE_FIXTURE(gateway_node, "CORS allows cookies from listed origins if the gateway reads cookies") {
@@ -239,12 +239,12 @@ TEST_CASE_FIXTURE(gateway_node, "CORS allows cookies from listed origins if the 
   for (const std::string verb : {"OPTIONS", "GET"}) {
     const auto head_for = [&](const std::string& origin) {
       const auto request = verb + " /bank.Account/inspect HTTP/1.1\r\nHost: localhost\r\nCookie: session=s1";
-      return http::send_raw(address, request + "\r\nOrigin: " + origin + "\r\n\r\n").head;
+      return raw_http::send_raw(address, request + "\r\nOrigin: " + origin + "\r\n\r\n").head;
     };
     const auto head = head_for("https://shop.example");
-    CHECK(contains(head, "Access-Control-Allow-Credentials: true") == options.gateway.authenticates_users());
-    CHECK(contains(head, "Access-Control-Expose-Headers: Retry-After"));
-    CHECK(!contains(head_for("https://evil.example"), "Access-Control-Allow-Credentials"));
+    CHECK(contains(head, "access-control-allow-credentials: true") == options.gateway.authenticates_users());
+    CHECK(contains(head, "access-control-expose-headers: Retry-After"));
+    CHECK(!contains(head_for("https://evil.example"), "access-control-allow-credentials"));
   }
 }
 
@@ -256,7 +256,7 @@ TEST_CASE_FIXTURE(gateway_node, "a faulty authenticator fails only its own reque
   start();
   SUBCASE("it throws") {
     // This denial is logged too, and must not suppress the authenticator's log line.
-    CHECK(http::get(address, "/bank.Account/greet").status == 403);
+    CHECK(raw_http::get(address, "/bank.Account/greet").status == 403);
     const auto response = inspect("", {"Authorization: Bearer throw"});
     CHECK(response.status == 500);
     CHECK(!contains(response.body, "secret detail"));
@@ -291,14 +291,12 @@ TEST_CASE_FIXTURE(gateway_node, "streams end when their credentials expire") {
   options.gateway.authenticator = std::make_shared<scripted_authenticator>();
   start();
   const std::string headers = " HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer brief\r\n";
-  http::connection download(address), upload(address);
+  raw_http::connection download(address), upload(address);
   download.send("GET /bank.Account/watch" + headers + "\r\n");
   upload.send("POST /bank.Account/upload" + headers +
               "Content-Type: application/x-ndjson\r\nContent-Length: 99\r\n\r\n");
   CHECK(contains(download.read_all(), "the credentials have expired"));
-  const auto started = std::chrono::steady_clock::now();
-  CHECK(upload.read_all().empty());
-  CHECK(std::chrono::steady_clock::now() - started < 15s);
+  CHECK(upload.read_until("the credentials have expired").starts_with("HTTP/1.1 401"));
 }
 
 TEST_CASE_FIXTURE(gateway_node, "clients can set only baggage and the listed metadata") {

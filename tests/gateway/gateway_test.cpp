@@ -30,9 +30,9 @@ struct gateway_fixture {
     lab::host_bench(server, handler_state);
     server.mark_ready();
   }
-  http::response post(const std::string& method, const std::string& json,
-                      std::initializer_list<std::string> headers = {}) const {
-    return http::post(*server.gateway_address(), "/lab.Bench/" + method, json, headers);
+  raw_http::response post(const std::string& method, const std::string& json,
+                          std::initializer_list<std::string> headers = {}) const {
+    return raw_http::post(*server.gateway_address(), "/lab.Bench/" + method, json, headers);
   }
 
   std::shared_ptr<lab::bench_state> handler_state = std::make_shared<lab::bench_state>();
@@ -44,7 +44,7 @@ struct gateway_fixture {
 TEST_CASE_FIXTURE(gateway_fixture, "a POST with JSON parameters calls a method and returns JSON results") {
   const auto response = post("echo", R"({"text": "h\u00e9llo \u20ac"})");
   CHECK(response.status == 200);
-  CHECK(response.head.find("Content-Type: application/json") != std::string::npos);
+  CHECK(response.head.find("content-type: application/json") != std::string::npos);
   CHECK(response.body == R"({"text": "héllo €", "node": "counter"})");
   CHECK(post("echo", "").body == R"({"text": "", "node": "counter"})");
 }
@@ -66,9 +66,9 @@ TEST_CASE_FIXTURE(gateway_fixture, "the documented curl command calls a method")
 
 TEST_CASE_FIXTURE(gateway_fixture, "GET can call only read-only methods") {
   const auto& address = *server.gateway_address();
-  CHECK(http::get(address, "/lab.Bench/echo?message=%7B%22text%22:%22x%22%7D").body ==
+  CHECK(raw_http::get(address, "/lab.Bench/echo?message=%7B%22text%22:%22x%22%7D").body ==
         R"({"text": "x", "node": "counter"})");
-  CHECK(http::get(address, "/lab.Bench/charge").status == 405);
+  CHECK(raw_http::get(address, "/lab.Bench/charge").status == 405);
   CHECK(handler_state->executed == 1);
 }
 
@@ -76,13 +76,14 @@ TEST_CASE_FIXTURE(
     gateway_fixture,
     "a method call with an unexpected query parameter is rejected but other paths ignore the query") {
   const auto& address = *server.gateway_address();
-  CHECK(http::get(address, "/lab.Bench/echo?text=x").status == 400);
+  CHECK(raw_http::get(address, "/lab.Bench/echo?text=x").status == 400);
   CHECK(post("echo?message=%7B%7D", "").status == 400);
   CHECK(handler_state->executed == 0);
-  CHECK(http::get(address, "/lab.Bench/echo?connect=v1&encoding=json&base64=1&message=eyJ0ZXh0IjoiPz8_In0")
-            .body.starts_with(R"({"text": "???")"));
+  CHECK(
+      raw_http::get(address, "/lab.Bench/echo?connect=v1&encoding=json&base64=1&message=eyJ0ZXh0IjoiPz8_In0")
+          .body.starts_with(R"({"text": "???")"));
   for (const std::string path : {"/", "/live", "/metrics", "/openapi.json", "/live/lab.Bench"})
-    CHECK_MESSAGE(http::get(address, path + "?v=1").status == 200, path);
+    CHECK_MESSAGE(raw_http::get(address, path + "?v=1").status == 200, path);
 }
 
 TEST_CASE_FIXTURE(gateway_fixture,
@@ -92,32 +93,32 @@ TEST_CASE_FIXTURE(gateway_fixture,
            "100-Continue\r\nContent-Length: " +
            length + "\r\n\r\n";
   };
-  http::connection connection(*server.gateway_address());
+  raw_http::connection connection(*server.gateway_address());
   connection.send(make_head("2"));
   CHECK(connection.read_until("\r\n\r\n") == "HTTP/1.1 100 Continue\r\n\r\n");
   connection.send("{}");
   CHECK(connection.read_until("counter").find("200 OK") != std::string::npos);
-  CHECK(http::send_raw(*server.gateway_address(), make_head("99999999")).status == 413);
+  CHECK(raw_http::send_raw(*server.gateway_address(), make_head("99999999")).status == 413);
 }
 
 TEST_CASE(
     "a service is unavailable as soon as its last replica leaves and a new replica's schema is then loaded") {
   node gateway_node(gateway_node_options("door"));
   const auto& address = *gateway_node.gateway_address();
-  const auto is_ready = [&] { return http::get(address, "/ready/lab.Bench").status == 200; };
+  const auto is_ready = [&] { return raw_http::get(address, "/ready/lab.Bench").status == 200; };
   {
     node replica(lab::options_of("replica", {to_string(gateway_node.address())}));
     lab::host_bench(replica, std::make_shared<lab::bench_state>());
     replica.mark_ready();
-    REQUIRE(lab::eventually([&] { return http::get(address, "/lab.Bench/echo").status == 200; }));
+    REQUIRE(lab::eventually([&] { return raw_http::get(address, "/lab.Bench/echo").status == 200; }));
   }
   REQUIRE(lab::eventually([&] { return !is_ready(); }));
   for (int i = 0; i < 2; ++i)
-    CHECK(http::get(address, "/lab.Bench/echo", {"Connect-Timeout-Ms: 200"}).status == 503);
+    CHECK(raw_http::get(address, "/lab.Bench/echo", {"Connect-Timeout-Ms: 200"}).status == 503);
   struct successor final : lab::AideService {};
   gateway_node.host<successor>({.name = "lab.Bench"});
   gateway_node.mark_ready();
-  CHECK(lab::eventually([&] { return http::get(address, "/lab.Bench/urgent").status == 501; }));
+  CHECK(lab::eventually([&] { return raw_http::get(address, "/lab.Bench/urgent").status == 501; }));
 }
 
 TEST_CASE_FIXTURE(gateway_fixture,
@@ -144,30 +145,30 @@ TEST_CASE("tracestate propagates to the calls that a handler makes") {
   };
   gateway_fixture fixture;
   fixture.server.host<relay>({.name = "lab.Relay"}, fixture.server.client<lab::Bench>());
-  const auto response =
-      http::get(*fixture.server.gateway_address(), "/lab.Relay/urgent",
-                {"traceparent: 00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01", "tracestate: a=1"});
+  const auto response = raw_http::get(
+      *fixture.server.gateway_address(), "/lab.Relay/urgent",
+      {"traceparent: 00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01", "tracestate: a=1"});
   CHECK_MESSAGE(response.body.find(R"("metadata": "a=1")") != std::string::npos, response.body);
 }
 
 TEST_CASE_FIXTURE(gateway_fixture, "error responses have an actionable message and a Connect protocol code") {
   const auto& address = *server.gateway_address();
   struct error_case {
-    http::response response;
+    raw_http::response response;
     int status;
     std::string expected_text;
   };
   for (const auto& test_case : std::initializer_list<error_case>{
            {post("ecko", "{}"), 404, "did you mean 'echo'?"},
-           {http::post(address, "/lab.Bnech/echo", "{}"), 404,
+           {raw_http::post(address, "/lab.Bnech/echo", "{}"), 404,
             "unknown service 'lab.Bnech'; did you mean 'lab.Bench'?"},
-           {http::post(address, "/x/y", "{}"), 404, "the known services are lab.Bench"},
+           {raw_http::post(address, "/x/y", "{}"), 404, "the known services are lab.Bench"},
            {post("echo", R"({"txet": 1})"), 400, "txet"},
            {post("echo", R"({"text": )"), 400, "invalid_argument"},
            {post("fail", R"({"how": "application"})"), 404, "no such cart"},
            {post("fail", R"({"how": "exception"})"), 500, R"("code":"internal")"},
            {post("hold", "{}", {"Connect-Timeout-Ms: 50"}), 504, R"("code":"deadline_exceeded")"},
-           {http::post(address, "/troupe.Admin/drain", "{}"), 403, "permission_denied"}}) {
+           {raw_http::post(address, "/troupe.Admin/drain", "{}"), 403, "permission_denied"}}) {
     CHECK_MESSAGE(test_case.response.status == test_case.status, test_case.response.body);
     CHECK_MESSAGE(test_case.response.body.find(test_case.expected_text) != std::string::npos,
                   test_case.response.body);
@@ -180,22 +181,22 @@ TEST_CASE_FIXTURE(gateway_fixture,
   const std::string form =
       "POST /lab.Bench/charge HTTP/1.1\r\nHost: localhost\r\nContent-Type: text/plain\r\nContent-Length: "
       "2\r\n\r\n{}";
-  CHECK(http::send_raw(address, form).status == 415);
+  CHECK(raw_http::send_raw(address, form).status == 415);
   const auto foreign_host =
-      http::send_raw(address, "GET /lab.Bench/echo HTTP/1.1\r\nHost: evil.example\r\n\r\n");
+      raw_http::send_raw(address, "GET /lab.Bench/echo HTTP/1.1\r\nHost: evil.example\r\n\r\n");
   CHECK(foreign_host.status == 421);
   CHECK(handler_state->executed == 0);
   const auto is_origin_allowed = [&](const std::string& origin) {
-    return http::send_raw(address, "OPTIONS /lab.Bench/echo HTTP/1.1\r\nHost: localhost\r\nOrigin: " +
-                                       origin + "\r\nAccess-Control-Request-Method: POST\r\n\r\n")
-               .head.find("Access-Control-Allow-Origin: " + origin) != std::string::npos;
+    return raw_http::send_raw(address, "OPTIONS /lab.Bench/echo HTTP/1.1\r\nHost: localhost\r\nOrigin: " +
+                                           origin + "\r\nAccess-Control-Request-Method: POST\r\n\r\n")
+               .head.find("access-control-allow-origin: " + origin) != std::string::npos;
   };
   CHECK(is_origin_allowed("https://shop.example"));
   CHECK(!is_origin_allowed("https://evil.example"));
 }
 
 TEST_CASE_FIXTURE(gateway_fixture, "a page of an allowed origin may send Last-Event-ID to resume a stream") {
-  const auto preflight = http::send_raw(
+  const auto preflight = raw_http::send_raw(
       *server.gateway_address(),
       "OPTIONS /lab.Bench/echo HTTP/1.1\r\nHost: localhost\r\nOrigin: https://shop.example\r\n\r\n");
   CHECK(preflight.head.find("Last-Event-ID") != std::string::npos);
@@ -204,21 +205,21 @@ TEST_CASE_FIXTURE(gateway_fixture, "a page of an allowed origin may send Last-Ev
 TEST_CASE_FIXTURE(gateway_fixture,
                   "the gateway reports node liveness and the readiness of the node and of each service") {
   const auto& address = *server.gateway_address();
-  CHECK(http::get(address, "/live").status == 200);
-  CHECK(lab::eventually([&] { return http::get(address, "/ready").status == 200; }));
-  CHECK(http::get(address, "/ready/lab.Bench").status == 200);
-  CHECK(http::get(address, "/ready/lab.Other").status == 503);
+  CHECK(raw_http::get(address, "/live").status == 200);
+  CHECK(lab::eventually([&] { return raw_http::get(address, "/ready").status == 200; }));
+  CHECK(raw_http::get(address, "/ready/lab.Bench").status == 200);
+  CHECK(raw_http::get(address, "/ready/lab.Other").status == 503);
 }
 
 TEST_CASE_FIXTURE(gateway_fixture, "an HTTP call in flight completes before the node stops") {
-  http::connection connection(*server.gateway_address());
+  raw_http::connection connection(*server.gateway_address());
   connection.send(
       "POST /lab.Bench/hold HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: "
       "2\r\n\r\n{}");
   REQUIRE(lab::eventually([&] { return handler_state->executed == 1; }));
   std::thread stop_thread([this] { server.stop(); });
   handler_state->release = true;
-  CHECK(http::parse_response(connection.read_all()).status == 200);
+  CHECK(raw_http::parse_response(connection.read_all()).status == 200);
   stop_thread.join();
 }
 

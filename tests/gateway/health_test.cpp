@@ -34,7 +34,9 @@ struct probed_node {
     config.server.stuck_timeout = stuck_timeout;
     return config;
   }
-  http::response get(const std::string& path) const { return http::get(*server.metrics_address(), path); }
+  raw_http::response get(const std::string& path) const {
+    return raw_http::get(*server.metrics_address(), path);
+  }
   bool is_ready() const { return get("/ready").status == 200 && get("/ready/lab.Bench").status == 200; }
   bool is_reported_stuck() const {
     for (const auto* path : {"/ready", "/ready/lab.Bench"})

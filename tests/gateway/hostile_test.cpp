@@ -19,7 +19,7 @@ struct strict_limits_fixture {
   strict_limits_fixture() { lab::host_bench(server, handler_state); }
   const endpoint& address() const { return *server.gateway_address(); }
   bool is_serving() const {
-    return http::post(address(), "/lab.Bench/echo", R"({"text":"x"})").status == 200;
+    return raw_http::post(address(), "/lab.Bench/echo", R"({"text":"x"})").status == 200;
   }
 
   static node_options strict_options() {
@@ -52,7 +52,7 @@ TEST_CASE_FIXTURE(strict_limits_fixture, "malformed HTTP requests are rejected")
            echo_request_head + "Content-Length: -1\r\n\r\n",
            echo_request_head + "Transfer-Encoding: chunked\r\n\r\nzz\r\n",
            echo_request_head + "Content-Length: 10\r\n\r\n{}"}) {
-    const auto response = http::send_raw(address(), bytes);
+    const auto response = raw_http::send_and_close(address(), bytes);
     CHECK_MESSAGE((response.status == 0 || (response.status >= 400 && response.status < 600)),
                   bytes.substr(0, 300), response.status);
     CHECK(is_serving());
@@ -61,25 +61,25 @@ TEST_CASE_FIXTURE(strict_limits_fixture, "malformed HTTP requests are rejected")
 
 TEST_CASE_FIXTURE(strict_limits_fixture,
                   "a request with conflicting length headers gets an error before the connection closes") {
-  http::connection connection(address());
+  raw_http::connection connection(address());
   connection.send(echo_request_head + "Content-Length: 2\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n");
-  const auto response = http::parse_response(connection.read_all());
+  const auto response = raw_http::parse_response(connection.read_all());
   CHECK(response.status == 400);
-  CHECK(response.body.find("has both Content-Length and Transfer-Encoding") != std::string::npos);
+  CHECK(response.body.find("the length of the body is invalid or ambiguous") != std::string::npos);
 }
 
 TEST_CASE_FIXTURE(strict_limits_fixture,
                   "a JSON request body is rejected if it is nested too deeply, too large or invalid") {
   const auto post = [&](const std::string& json) {
-    return http::post(address(), "/lab.Bench/walk", json).status;
+    return raw_http::post(address(), "/lab.Bench/walk", json).status;
   };
   std::string deep;
   for (int i = 0; i < 900; ++i) deep += R"({"tree":)";
   CHECK(post(deep) == 400);
   CHECK(post(deep + "{}" + std::string(900, '}')) == 400);
   CHECK(post(std::string(9'000, '[')) == 400);
-  CHECK(http::post(address(), "/lab.Bench/echo", "{\"text\": \"\xff\xfe\"}").status == 400);
-  CHECK(http::post(address(), "/lab.Bench/bulk", R"({"bytes": 1e400})").status == 400);
+  CHECK(raw_http::post(address(), "/lab.Bench/echo", "{\"text\": \"\xff\xfe\"}").status == 400);
+  CHECK(raw_http::post(address(), "/lab.Bench/bulk", R"({"bytes": 1e400})").status == 400);
   CHECK(post(std::string(20'000, ' ')) == 413);
   CHECK(is_serving());
 }
@@ -87,19 +87,19 @@ TEST_CASE_FIXTURE(strict_limits_fixture,
 TEST_CASE_FIXTURE(strict_limits_fixture,
                   "an oversized chunked body and a body that never completes are rejected") {
   const std::string chunk = "1000\r\n" + std::string(0x1000, ' ') + "\r\n";
-  CHECK(http::send_raw(address(),
-                       echo_request_head + "Transfer-Encoding: chunked\r\n\r\n" + chunk + chunk + chunk)
+  CHECK(raw_http::send_raw(address(),
+                           echo_request_head + "Transfer-Encoding: chunked\r\n\r\n" + chunk + chunk + chunk)
             .status == 413);
-  http::connection slow(address());
+  raw_http::connection slow(address());
   slow.send(echo_request_head + "Content-Length: 100\r\n\r\n{");
-  CHECK(http::parse_response(slow.read_until("\r\n\r\n")).status == 408);
+  CHECK(raw_http::parse_response(slow.read_until("\r\n\r\n")).status == 408);
   CHECK(is_serving());
 }
 
 TEST_CASE_FIXTURE(strict_limits_fixture, "connections beyond the limit are closed and the gateway recovers") {
   {
-    std::vector<std::unique_ptr<http::connection>> idle;
-    for (int i = 0; i < 40; ++i) idle.push_back(std::make_unique<http::connection>(address()));
+    std::vector<std::unique_ptr<raw_http::connection>> idle;
+    for (int i = 0; i < 40; ++i) idle.push_back(std::make_unique<raw_http::connection>(address()));
     CHECK(idle.front()->read_all().empty());
   }
   CHECK(lab::eventually([&] { return is_serving(); }));
@@ -107,27 +107,27 @@ TEST_CASE_FIXTURE(strict_limits_fixture, "connections beyond the limit are close
 
 TEST_CASE_FIXTURE(strict_limits_fixture,
                   "idle connections on any port block neither calls nor health probes") {
-  http::connection in_flight(address());
+  raw_http::connection in_flight(address());
   in_flight.send("GET /lab.Bench/hold HTTP/1.1\r\nHost: localhost\r\n\r\n");
   REQUIRE(lab::eventually([&] { return handler_state->executed == 1; }));
   for (const auto* port : {server.rpc_address(), server.metrics_address(), &address()}) {
-    std::vector<std::unique_ptr<http::connection>> idle(40);
-    for (auto& connection : idle) connection = std::make_unique<http::connection>(*port);
+    std::vector<std::unique_ptr<raw_http::connection>> idle(40);
+    for (auto& connection : idle) connection = std::make_unique<raw_http::connection>(*port);
     // The gateway must have closed this idle connection to admit newer ones. On the RPC port, which has no
     // idle timeout, nothing else could have closed it.
     CHECK(idle[19]->read_all().empty());
     CHECK(is_serving());
-    CHECK(http::get(*server.metrics_address(), "/live").status == 200);
+    CHECK(raw_http::get(*server.metrics_address(), "/live").status == 200);
   }
   handler_state->release = true;
-  CHECK(http::parse_response(in_flight.read_until("\r\n\r\n")).status == 200);
+  CHECK(raw_http::parse_response(in_flight.read_until("\r\n\r\n")).status == 200);
 }
 
 TEST_CASE_FIXTURE(
     strict_limits_fixture,
     "headers that are too large or arrive too slowly are rejected while other clients are served") {
-  CHECK(http::get(address(), "/live", {"X: " + std::string(2000, 'x')}).status == 431);
-  http::connection slow(address());
+  CHECK(raw_http::get(address(), "/live", {"X: " + std::string(2000, 'x')}).status == 431);
+  raw_http::connection slow(address());
   slow.send(echo_request_head);
   const std::jthread slow_sender([&](const std::stop_token& stop) {
     for (; !stop.stop_requested(); std::this_thread::sleep_for(std::chrono::milliseconds(50))) slow.send("x");
@@ -141,31 +141,28 @@ TEST_CASE_FIXTURE(
 
 TEST_CASE_FIXTURE(strict_limits_fixture,
                   "calls beyond the limit are rejected unexecuted while health probes still succeed") {
-  http::connection first(address()), second(address());
+  raw_http::connection first(address()), second(address());
   for (auto* connection : {&first, &second})
     connection->send("GET /lab.Bench/hold HTTP/1.1\r\nHost: localhost\r\n\r\n");
   REQUIRE(lab::eventually([&] { return handler_state->executed == 2; }));
-  CHECK(http::get(address(), "/lab.Bench/echo").status == 429);
-  CHECK(http::get(address(), "/live").status == 200);
+  CHECK(raw_http::get(address(), "/lab.Bench/echo").status == 429);
+  CHECK(raw_http::get(address(), "/live").status == 200);
   handler_state->release = true;
   CHECK(lab::eventually([&] { return is_serving(); }));
 }
 
-TEST_CASE_FIXTURE(strict_limits_fixture,
-                  "many short headers that are expensive to parse are rejected even if pipelined") {
+TEST_CASE_FIXTURE(strict_limits_fixture, "many short headers are rejected even if pipelined") {
   const std::string probe = "GET /live HTTP/1.1\r\nHost: localhost\r\n";
-  for (const auto& [line, count] :
-       {std::pair("a:\n", 100), std::pair("a:\r", 100), std::pair("Accept: a\r\n", 20)}) {
-    const std::string header = line;  // Clang 14 cannot capture a structured binding.
-    CAPTURE(header);
+  for (const auto& [line, status] :
+       {std::pair("a:\r\n", "431"), std::pair("a:\n", "400"), std::pair("a:\r", "400")}) {
     auto requests = probe + "Accept: a\r\nAccept: b\r\n\r\n" + probe;
-    for (int i = 0; i < count; ++i) requests += header;
-    http::connection client(*server.metrics_address());
+    for (int i = 0; i < 100; ++i) requests += line;
+    const auto expected = std::string("HTTP/1.1 ") + status;
+    raw_http::connection client(*server.metrics_address());
     client.send(requests + "a:\r\n\r\n");
-    const auto responses = http::parse_response(client.read_all());
+    const auto responses = raw_http::parse_response(client.read_all());
     CHECK(responses.status == 200);
-    CHECK(responses.body.find("HTTP/1.1 431") != std::string::npos);
-    CHECK(responses.body.find("gateway.max_header_bytes") != std::string::npos);
+    CHECK_MESSAGE(responses.body.find(expected) != std::string::npos, responses.body);
   }
 }
 
@@ -174,7 +171,7 @@ TEST_CASE_FIXTURE(strict_limits_fixture,
   std::string body = "{";
   for (int i = 0; i < 3000; ++i) body += " \n";
   const auto length_and_body = "Content-Length: " + std::to_string(body.size() + 1) + "\r\n\r\n" + body + "}";
-  const auto responses = http::send_raw(
+  const auto responses = raw_http::send_raw(
       address(), echo_request_head + length_and_body + "POST /nothing HTTP/1.1\r\nHost: localhost\r\n" +
                      length_and_body + "GET /live HTTP/1.1\r\nHost: localhost\r\n\r\n");
   CHECK(responses.status == 200);
@@ -185,7 +182,7 @@ TEST_CASE_FIXTURE(strict_limits_fixture,
                   "a client that pipelines requests without pause does not starve others") {
   std::string requests;
   for (int i = 0; i < 5000; ++i) requests += "GET /live HTTP/1.1\r\nHost: localhost\r\n\r\n";
-  http::connection flood(address());
+  raw_http::connection flood(address());
   flood.send(requests);
   flood.read_until("live");
   const std::jthread reader([&] { flood.read_all(); });

@@ -7,6 +7,7 @@
 #include <initializer_list>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include <doctest/doctest.h>
 #include <sys/socket.h>
@@ -15,8 +16,9 @@
 #include <troupe/base/endpoint.hpp>
 
 #include "net/socket.hpp"
+#include "net/tcp_options.hpp"
 
-namespace http {
+namespace raw_http {
 
 class connection {
  public:
@@ -31,6 +33,7 @@ class connection {
     }
     const auto address = troupe::net::to_socket_address(server);
     REQUIRE(::connect(fd_.get(), address.get(), address.size) == 0);
+    troupe::net::set_no_delay(fd_.get());
     const timeval read_timeout{.tv_sec = 20, .tv_usec = 0};
     ::setsockopt(fd_.get(), SOL_SOCKET, SO_RCVTIMEO, &read_timeout, sizeof read_timeout);
   }
@@ -54,6 +57,11 @@ class connection {
   std::string read_all() {
     while (read_some()) continue;
     return received_;
+  }
+  /// Reads once, and removes and returns what has been received. The result is empty at the end.
+  std::string take_some() {
+    read_some();
+    return std::exchange(received_, {});
   }
 
  private:
@@ -79,8 +87,19 @@ inline response parse_response(const std::string& bytes) {
   return {std::atoi(bytes.c_str() + 9), bytes.substr(0, head_end), bytes.substr(head_end + 4)};
 }
 
-/// Sends `bytes` on a new connection, half-closes it, and returns the response.
-inline response send_raw(const troupe::endpoint& server, std::string_view bytes) {
+/// Sends one or more requests on a new connection, and returns the first response. Everything that follows it
+/// is in `body`. The last request gets the header "Connection: close".
+inline response send_raw(const troupe::endpoint& server, std::string bytes) {
+  constexpr std::string_view version = " HTTP/1.1\r\n";
+  if (const auto position = bytes.rfind(version); position != std::string::npos)
+    bytes.insert(position + version.size(), "Connection: close\r\n");
+  connection client(server);
+  client.send(bytes);
+  return parse_response(client.read_all());
+}
+
+/// Sends `bytes` on a new connection, half-closes it, and returns the response, if any.
+inline response send_and_close(const troupe::endpoint& server, std::string_view bytes) {
   connection client(server);
   client.send(bytes);
   client.close_write();
@@ -103,4 +122,4 @@ inline response post(const troupe::endpoint& server, const std::string& path, co
   return send_raw(server, bytes + "\r\n" + json);
 }
 
-}  // namespace http
+}  // namespace raw_http

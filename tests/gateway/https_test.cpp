@@ -59,7 +59,7 @@ class https_client {
     std::string head;
     for (char next = 0; !head.ends_with("\r\n\r\n"); head += next)
       if (SSL_read(session_.get(), &next, 1) != 1) return 0;
-    response.resize(std::stoul(head.substr(head.find("Content-Length: ") + 16)));
+    response.resize(std::stoul(head.substr(head.find("content-length: ") + 16)));
     for (std::size_t filled = 0, size = 0; filled < response.size(); filled += size)
       if (SSL_read_ex(session_.get(), &response[filled], response.size() - filled, &size) != 1) return 0;
     return std::stoi(head.substr(9));

@@ -6,8 +6,8 @@
 
 #include <doctest/doctest.h>
 
+#include "gateway/call_limits.hpp"
 #include "gateway/connection_table.hpp"
-#include "gateway/inflight_tracker.hpp"
 #include "gateway/memory_budget.hpp"
 #include "gateway/stream_memory.hpp"
 
@@ -162,15 +162,19 @@ TEST_CASE_FIXTURE(memory_budget_fixture,
 }
 
 TEST_CASE("one address may use at most 90% of the limit on calls in flight") {
-  inflight_tracker calls(20, 0);
-  std::vector<decltype(calls.track_call(address_of_host(1)))> in_flight;
+  gateway::options config;
+  config.max_calls = 20;
+  call_limits limits(config);
+  std::vector<permit> in_flight;
   const auto fill = [&](int host) {
-    while (!calls.check_call(address_of_host(host)))
-      in_flight.push_back(calls.track_call(address_of_host(host)));
+    while (auto admitted = limits.admit_call(address_of_host(host)))
+      in_flight.push_back(*std::move(admitted));
     return in_flight.size();
   };
   CHECK(fill(1) == 18);
   CHECK(fill(2) == 20);
+  CHECK(limits.admit_stream(address_of_host(1)));
   in_flight.clear();
+  CHECK(limits.is_idle());
   CHECK(fill(1) == 18);
 }

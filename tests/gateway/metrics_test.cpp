@@ -23,7 +23,7 @@ struct metrics_fixture {
     options.gateway.metrics_listen = "127.0.0.1:0";
     return options;
   }
-  std::string scrape() const { return http::get(*server.metrics_address(), "/metrics").body; }
+  std::string scrape() const { return raw_http::get(*server.metrics_address(), "/metrics").body; }
 
   node server{metrics_options()};
 };
@@ -64,10 +64,11 @@ TEST_CASE_FIXTURE(metrics_fixture,
                   "the metrics port accepts any host name but serves only metrics and health probes") {
   const auto& address = *server.metrics_address();
   CHECK(server.gateway_address() == nullptr);
-  CHECK(http::send_raw(address, "GET /metrics HTTP/1.1\r\nHost: node-7.example:9100\r\n\r\n").status == 200);
-  CHECK(http::get(address, "/ready").status == 200);
-  CHECK(http::get(address, "/ready/lab.Nothing").status == 503);
-  CHECK(http::post(address, "/lab.Bench/echo", "{}").status == 404);
+  CHECK(raw_http::send_raw(address, "GET /metrics HTTP/1.1\r\nHost: node-7.example:9100\r\n\r\n").status ==
+        200);
+  CHECK(raw_http::get(address, "/ready").status == 200);
+  CHECK(raw_http::get(address, "/ready/lab.Nothing").status == 503);
+  CHECK(raw_http::post(address, "/lab.Bench/echo", "{}").status == 404);
 }
 
 TEST_CASE_FIXTURE(metrics_fixture, "promtool reports no problems with the metrics") {

@@ -58,10 +58,10 @@ struct remote_replica {
   /// Sends a POST to the gateway from the client IP address `source`, and returns the raw response.
   std::string post(const std::string& source, const std::string& path, const std::string& type,
                    const std::string& body) const {
-    http::connection client(*proxy.gateway_address(), source);
-    client.send("POST " + path + " HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/" + type +
+    raw_http::connection client(*proxy.gateway_address(), source);
+    client.send("POST " + path +
+                " HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Type: application/" + type +
                 "\r\nContent-Length: " + std::to_string(body.size()) + "\r\n\r\n" + body);
-    client.close_write();
     return client.read_all();
   }
   std::uint64_t received_bytes() const {
@@ -94,19 +94,19 @@ TEST_CASE_FIXTURE(remote_replica,
   const auto is_dropped = [](const std::string& response) {
     return response.find("raise gateway.max_buffer_bytes_per_address") != std::string::npos;
   };
-  http::connection stalled(*proxy.gateway_address(), "127.0.0.2");
+  raw_http::connection stalled(*proxy.gateway_address(), "127.0.0.2");
   stalled.send("GET /lab.Bench/bulk?message=%7B%22bytes%22:8000000%7D HTTP/1.1\r\nHost: localhost\r\n\r\n");
-  REQUIRE(http::parse_response(stalled.read_until("\r\n\r\n")).status == 200);
+  REQUIRE(raw_http::parse_response(stalled.read_until("\r\n\r\n")).status == 200);
   const auto before = received_bytes();
 
-  http::connection waiting(*proxy.gateway_address(), "127.0.0.2");
+  raw_http::connection waiting(*proxy.gateway_address(), "127.0.0.2");
   waiting.send("GET /lab.Bench/bulk?message=%7B%22bytes%22:" + std::to_string(huge_bytes) +
                "%7D HTTP/1.1\r\nHost: localhost\r\nConnect-Timeout-Ms: 2000\r\n\r\n");
   // The status is normally 429, but on a slow machine the call may time out first (504).
-  CHECK(http::parse_response(waiting.read_until("\r\n\r\n")).status >= 429);
+  CHECK(raw_http::parse_response(waiting.read_until("\r\n\r\n")).status >= 429);
   CHECK(is_dropped(stream("127.0.0.2", huge_bytes)));
   CHECK(is_dropped(upload("127.0.0.2", huge_bytes)));
-  CHECK(http::parse_response(bulk("127.0.0.2", 10)).status == 200);
+  CHECK(raw_http::parse_response(bulk("127.0.0.2", 10)).status == 200);
   CHECK(received_bytes() - before < huge_bytes);
 
   // Exceeding one client's memory budget does not affect clients with other IP addresses. They still get

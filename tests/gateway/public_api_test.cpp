@@ -110,19 +110,19 @@ struct shop {
     options.gateway.allow_anonymous = true;
     return options;
   }
-  http::response get(const std::string& path, const std::string& header = client_token) const {
-    return http::get(*server.gateway_address(), path, {header});
+  raw_http::response get(const std::string& path, const std::string& header = client_token) const {
+    return raw_http::get(*server.gateway_address(), path, {header});
   }
-  http::response post(const std::string& path, const std::string& item = "",
-                      const std::string& header = client_token) const {
-    return http::post(*server.gateway_address(), path, R"({"item": ")" + item + "\"}",
-                      {header, "Connect-Timeout-Ms: 20000"});
+  raw_http::response post(const std::string& path, const std::string& item = "",
+                          const std::string& header = client_token) const {
+    return raw_http::post(*server.gateway_address(), path, R"({"item": ")" + item + "\"}",
+                          {header, "Connect-Timeout-Ms: 20000"});
   }
-  http::response upload(const std::string& item) const {
-    return http::send_raw(*server.gateway_address(),
-                          "POST /shop.Orders/upload?message=%7B%22item%22:%22" + item +
-                              "%22%7D HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n"
-                              "Content-Type: application/octet-stream\r\n\r\nx");
+  raw_http::response upload(const std::string& item) const {
+    return raw_http::send_raw(*server.gateway_address(),
+                              "POST /shop.Orders/upload?message=%7B%22item%22:%22" + item +
+                                  "%22%7D HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n"
+                                  "Content-Type: application/octet-stream\r\n\r\nx");
   }
 
   scratch_directory directory;
@@ -177,14 +177,14 @@ TEST_CASE_FIXTURE(shop, "only the monitoring port reports the health of a hidden
     CHECK(get(check + "shop.Orders").status == 200);
     CHECK(get(check + "shop.Stock").status == 503);
     CHECK(get(check + "shop.Stock").body == get(check + "shop.Nothing").body);
-    CHECK(http::get(*server.metrics_address(), check + "shop.Stock").status == 200);
+    CHECK(raw_http::get(*server.metrics_address(), check + "shop.Stock").status == 200);
   }
 }
 
 TEST_CASE_FIXTURE(shop, "only operators may use the admin API and the metrics on the gateway's port") {
   for (const auto* path : {"/api/services", "/api/members", "/metrics"}) {
     CAPTURE(path);
-    CHECK(http::get(*server.gateway_address(), path).status == 401);
+    CHECK(raw_http::get(*server.gateway_address(), path).status == 401);
     CHECK(get(path).status == 403);
     CHECK(get(path, operator_token).status == 200);
   }

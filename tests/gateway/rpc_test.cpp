@@ -108,7 +108,7 @@ TEST_CASE_FIXTURE(rpc_client_fixture, "unsupported RPC protocol features close t
     capnp::MallocMessageBuilder message;
     build(message.initRoot<capnp::rpc::Message>());
     const auto words = capnp::messageToFlatArray(message);
-    http::connection peer(*server.rpc_address());
+    raw_http::connection peer(*server.rpc_address());
     peer.send({words.asChars().begin(), words.asChars().size()});
     return peer.read_all();
   };

@@ -70,14 +70,14 @@ struct streaming_fixture {
     server.host<parcel_service>();
     server.host<counting_store>();
   }
-  http::response upload(const std::string& path, const std::string& type, const std::string& body) const {
-    return http::send_raw(*server.gateway_address(),
-                          "POST /store.Store/" + path +
-                              " HTTP/1.1\r\nHost: localhost\r\nContent-Type: " + type +
-                              "\r\nContent-Length: " + std::to_string(body.size()) + "\r\n\r\n" + body);
+  raw_http::response upload(const std::string& path, const std::string& type, const std::string& body) const {
+    return raw_http::send_raw(*server.gateway_address(),
+                              "POST /store.Store/" + path +
+                                  " HTTP/1.1\r\nHost: localhost\r\nContent-Type: " + type +
+                                  "\r\nContent-Length: " + std::to_string(body.size()) + "\r\n\r\n" + body);
   }
-  http::response get(const std::string& path, std::initializer_list<std::string> headers = {}) const {
-    return http::get(*server.gateway_address(), path, headers);
+  raw_http::response get(const std::string& path, std::initializer_list<std::string> headers = {}) const {
+    return raw_http::get(*server.gateway_address(), path, headers);
   }
   static node_options options() {
     auto config = lab::options_of("depot");
@@ -116,12 +116,12 @@ TEST_CASE_FIXTURE(streaming_fixture,
 
 TEST_CASE_FIXTURE(streaming_fixture,
                   "a stream that fails before its first item returns an ordinary error response") {
-  const auto response = http::post(*server.gateway_address(), "/test.Post/parcels", R"({"after": "!"})");
+  const auto response = raw_http::post(*server.gateway_address(), "/test.Post/parcels", R"({"after": "!"})");
   CHECK_MESSAGE(response.body.find("the depot burns") != std::string::npos, response.status, response.body);
 }
 
 TEST_CASE_FIXTURE(streaming_fixture, "an open stream does not prevent a node from stopping") {
-  http::connection reader(*server.gateway_address());
+  raw_http::connection reader(*server.gateway_address());
   reader.send("GET /test.Post/parcels?message=%7B%22after%22:%22m%22%7D HTTP/1.1\r\nHost: localhost\r\n\r\n");
   REQUIRE(reader.read_until("\"label\":\"n\"").find("\"label\":\"n\"") != std::string::npos);
   const auto started = std::chrono::steady_clock::now();
@@ -137,7 +137,7 @@ TEST_CASE("a stream that ends early has an error and no final chunk in every for
     const auto accept = std::string("Accept: ") + type;
     CHECK(fixture.get("/test.Post/parcels", {accept}).body.ends_with(final_chunk));
     const auto failed = fixture.get("/test.Post/parcels?message=%7B%22after%22:%22x%22%7D", {accept}).body;
-    http::connection reader(*fixture.server.gateway_address());
+    raw_http::connection reader(*fixture.server.gateway_address());
     reader.send("GET /test.Post/parcels?message=%7B%22after%22:%22m%22%7D HTTP/1.1\r\nHost: localhost\r\n" +
                 accept + "\r\n\r\n");
     reader.read_until(R"("label":"n")");
@@ -175,11 +175,11 @@ TEST_CASE_FIXTURE(streaming_fixture, "each line of an NDJSON request body is pas
   CHECK(invalid.status == 400);
   CHECK(invalid.body.find("valve") != std::string::npos);
   CHECK(upload("talk", ndjson, "").status == 501);
-  CHECK(http::get(*server.gateway_address(), "/store.Store/add").status == 415);
+  CHECK(raw_http::get(*server.gateway_address(), "/store.Store/add").status == 415);
 }
 
 TEST_CASE_FIXTURE(streaming_fixture, "a truncated upload does not succeed") {
-  const auto response = http::send_raw(
+  const auto response = raw_http::send_and_close(
       *server.gateway_address(),
       "POST /store.Store/put?message=%7B%22name%22:%22half%22%7D HTTP/1.1\r\nHost: localhost\r\n"
       "Content-Type: application/octet-stream\r\nContent-Length: 100\r\n\r\nten bytes.");
@@ -201,10 +201,10 @@ TEST_CASE("the memory that open streams retain is limited per client address") {
   config.gateway.allowed_metadata = {"padding"};
   config.gateway.max_buffer_bytes_per_address = 1u << 20;
   const streaming_fixture fixture(config);
-  std::vector<std::unique_ptr<http::connection>> streams;
+  std::vector<std::unique_ptr<raw_http::connection>> streams;
   const auto open = [&](const char* source) {
-    auto& client =
-        *streams.emplace_back(std::make_unique<http::connection>(*fixture.server.gateway_address(), source));
+    auto& client = *streams.emplace_back(
+        std::make_unique<raw_http::connection>(*fixture.server.gateway_address(), source));
     client.send(request + "\r\nHost: localhost\r\n\r\n");
     return client.read_until("\"}");
   };

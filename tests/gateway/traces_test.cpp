@@ -133,7 +133,7 @@ TEST_CASE("a collector URL that the HTTP client rejects does not stop the gatewa
   server.mark_ready();
   REQUIRE(server.client<lab::Bench>().echo("x").parent_trace(sampled_trace).wait());
   std::this_thread::sleep_for(1200ms);  // Wait for one export attempt (about one per second).
-  CHECK(http::get(*server.metrics_address(), "/live").status == 200);
+  CHECK(raw_http::get(*server.metrics_address(), "/live").status == 200);
 }
 
 TEST_CASE("a draining node rejects new calls but still serves probes, serves metrics and exports spans") {
@@ -152,19 +152,19 @@ TEST_CASE("a draining node rejects new calls but still serves probes, serves met
   auto succeeded = std::async(std::launch::async, [&] {
     if (!uses_gateway)
       return static_cast<bool>(caller.client<lab::Bench>().hold().parent_trace(sampled_trace).wait());
-    return http::get(*server.gateway_address(), "/lab.Bench/hold",
-                     {"traceparent: 00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"})
+    return raw_http::get(*server.gateway_address(), "/lab.Bench/hold",
+                         {"traceparent: 00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"})
                .status == 200;
   });
   REQUIRE(lab::eventually([&] { return handler_state->executed == 1; }));
   auto stopped = std::async(std::launch::async, [&] { server.stop(); });
   for (const auto* port : {server.gateway_address(), server.metrics_address()}) {
-    CHECK(lab::eventually([&] { return http::get(*port, "/ready/lab.Bench").status == 503; }));
-    CHECK(http::get(*port, "/ready").status == 503);
-    CHECK(http::get(*port, "/live").status == 200);
-    CHECK(http::get(*port, "/metrics").status == 200);
+    CHECK(lab::eventually([&] { return raw_http::get(*port, "/ready/lab.Bench").status == 503; }));
+    CHECK(raw_http::get(*port, "/ready").status == 503);
+    CHECK(raw_http::get(*port, "/live").status == 200);
+    CHECK(raw_http::get(*port, "/metrics").status == 200);
   }
-  const auto rejected = http::get(*server.gateway_address(), "/lab.Bench/echo");
+  const auto rejected = raw_http::get(*server.gateway_address(), "/lab.Bench/echo");
   CHECK(rejected.status == 503);
   CHECK(rejected.body.find("not executed") != std::string::npos);
   handler_state->release = true;

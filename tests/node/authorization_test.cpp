@@ -34,14 +34,15 @@ const std::vector<std::string> certified_principals = {"node:peer", "node:other"
 const std::vector<std::string> gateway_principals = {"anonymous", "client:clerk", "client:low",
                                                      "operator:ann"};
 
-http::response post_as(const node& gateway, const std::string& principal, const std::string& path) {
-  if (principal == "anonymous") return http::post(*gateway.gateway_address(), path, "{}");
-  return http::post(*gateway.gateway_address(), path, "{}", {"Authorization: Bearer " + token_of(principal)});
+raw_http::response post_as(const node& gateway, const std::string& principal, const std::string& path) {
+  if (principal == "anonymous") return raw_http::post(*gateway.gateway_address(), path, "{}");
+  return raw_http::post(*gateway.gateway_address(), path, "{}",
+                        {"Authorization: Bearer " + token_of(principal)});
 }
 
-http::response get_as(const node& gateway, const std::string& principal, const std::string& path) {
-  if (principal == "anonymous") return http::get(*gateway.gateway_address(), path);
-  return http::get(*gateway.gateway_address(), path, {"Authorization: Bearer " + token_of(principal)});
+raw_http::response get_as(const node& gateway, const std::string& principal, const std::string& path) {
+  if (principal == "anonymous") return raw_http::get(*gateway.gateway_address(), path);
+  return raw_http::get(*gateway.gateway_address(), path, {"Authorization: Bearer " + token_of(principal)});
 }
 
 void check_http(const node& gateway, const std::string& principal) {
@@ -188,7 +189,7 @@ TEST_CASE("a gateway does not forward calls to a node that lacks the impersonati
   const node gateway(options);
   REQUIRE(lab::eventually([&] { return static_cast<bool>(gateway.client<guard::Vault>().byRole().wait()); }));
   const auto response =
-      http::post(*gateway.gateway_address(), "/guard.Vault/byRole", "{}", {"Connect-Timeout-Ms: 500"});
+      raw_http::post(*gateway.gateway_address(), "/guard.Vault/byRole", "{}", {"Connect-Timeout-Ms: 500"});
   CHECK(response.status != 200);
   CHECK_MESSAGE(response.body.find("upgrade the node") != std::string::npos, response.body);
 }
@@ -268,9 +269,10 @@ TEST_CASE("only a node can raise the criticality of a call or choose its sheddin
   std::set<std::string> http_responses;
   for (int i = 0; i < 20; ++i) {
     priorities.insert(call_with(client, rpc::criticality::normal).getLevel());
-    http_responses.insert(http::post(*nodes.server.gateway_address(), "/guard.Vault/forAnonymous", "{}",
-                                     {"traceparent: 00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-00"})
-                              .body);
+    http_responses.insert(
+        raw_http::post(*nodes.server.gateway_address(), "/guard.Vault/forAnonymous", "{}",
+                       {"traceparent: 00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-00"})
+            .body);
   }
   CHECK(priorities.size() > 5);
   CHECK(http_responses.size() > 5);

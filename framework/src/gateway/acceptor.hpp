@@ -1,71 +1,58 @@
-// The gateway's listener. It accepts connections on all of the gateway's ports and enforces the connection
-// limit across them (see connection_table.hpp).
+// Accepts connections on one or more of the gateway's ports, and enforces a connection limit across them (see
+// connection_table.hpp).
 //
-// An error on a connection closes only that connection. If accepting fails, for example because the process
-// is out of file descriptors, the acceptor logs the error, closes the connections that never sent a request,
-// and retries after a delay.
+// If accepting fails, for example because the process is out of file descriptors, the acceptor logs the error
+// and closes the connections that never sent a request.
 #pragma once
 
-#include <map>
+#include <functional>
 #include <memory>
-
-#include <kj/async-io.h>
-#include <kj/async-unix.h>
-#include <kj/async.h>
-#include <kj/vector.h>
+#include <vector>
 
 #include <troupe/gateway/interface/options.hpp>
 
 #include "gateway/connection_table.hpp"
-#include "gateway/memory_budget.hpp"
+#include "gateway/interface/gateway_handle.hpp"
 #include "gateway/node_interface.hpp"
-#include "gateway/protocol.hpp"
-#include "net/socket.hpp"
+#include "net/event_loop.hpp"
+#include "net/listener.hpp"
 
 namespace troupe::gateway {
 
-/// Accepts connections on all of the gateway's ports, and enforces the connection limit across them. Must be
-/// used only on the gateway's thread.
-class acceptor final : private kj::TaskSet::ErrorHandler {
- public:
-  /// The arguments must outlive the acceptor.
-  acceptor(kj::AsyncIoContext& io, const options& config, const node_interface& node);
+struct accepted_connection {
+  connection_id id;  // its server must remove this from the connection table when the connection closes
+  net::owned_fd socket;
+  endpoint peer;
+};
 
-  /// Adds a port whose connections are served by `handler`. Call this before `run`. REQUIRES: `socket` is
-  /// listening and non-blocking.
-  void add_port(route_set routes, net::owned_fd socket, kj::Own<protocol> handler);
-  /// Accepts connections on all ports until the returned promise is destroyed.
-  kj::Promise<void> run();
-  /// Stops listening on all ports, and resolves when the requests in flight have completed. Destroy the
-  /// promise returned by `run` before calling this.
-  kj::Promise<void> close();
+/// Must be created, used and destroyed on its event loop.
+class acceptor {
+ public:
+  using connection_server = std::function<void(route_set, accepted_connection)>;
+
+  /// `close_connection` is called for each connection that the acceptor evicts. The references must outlive
+  /// the acceptor.
+  acceptor(net::event_loop& loop, const options& config, connection_table& table, log_function log_error,
+           std::function<void(connection_id)> close_connection);
+  acceptor(const acceptor&) = delete;
+  acceptor& operator=(const acceptor&) = delete;
+  ~acceptor() { close(); }
+
+  /// Starts accepting connections on `port`, and passes them to `serve`.
+  void add_port(listening_port port, connection_server serve);
+  /// Closes all ports.
+  void close();
 
  private:
-  struct port {
-    route_set routes;
-    net::owned_fd socket;
-    kj::Own<kj::UnixEventPort::FdObserver> observer;
-    kj::Own<protocol> handler;
-  };
+  void admit(route_set routes, net::owned_fd socket, const endpoint& peer, const connection_server& serve);
+  void on_accept_failed();
 
-  kj::Promise<void> accept_forever(port& listener);
-  /// Accepts a batch of pending connections. The returned promise resolves when it is time to accept the next
-  /// batch.
-  kj::Promise<void> accept_batch(port& listener);
-  void admit(port& listener, net::owned_fd socket, const endpoint& peer);
-  kj::Own<kj::AsyncIoStream> wrap_socket(net::owned_fd socket);
-  void evict(connection_id id);
-  void taskFailed(kj::Exception&& failure) override;
-
-  kj::AsyncIoContext& io_;
-  kj::Timer& timer_;
+  net::event_loop& loop_;
   const options& config_;
-  const node_interface& node_;
-  const std::shared_ptr<connection_table> table_;
-  const std::shared_ptr<memory_budget> budget_;
-  kj::Vector<port> ports_;
-  std::map<connection_id, kj::Own<kj::PromiseFulfiller<void>>> evictions_;
-  kj::TaskSet connections_;
+  connection_table& table_;
+  log_function log_error_;
+  std::function<void(connection_id)> close_connection_;
+  std::vector<std::unique_ptr<net::listener>> listeners_;
 };
 
 }  // namespace troupe::gateway

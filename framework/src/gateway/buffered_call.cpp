@@ -1,59 +1,47 @@
 #include "gateway/buffered_call.hpp"
 
 #include <algorithm>
-#include <optional>
 
-#include "gateway/cancellable_call.hpp"
+#include <troupe/with_timeout.hpp>
+
+#include "gateway/awaitables.hpp"
 #include "gateway/response_charge.hpp"
-#include "os/free_memory.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::gateway {
 
-kj::Promise<buffered_call::outcome> buffered_call::run() {
-  if (!memory_->try_resize(spec_.params_bytes))
-    return outcome(buffers_full_error(spec_.params_bytes, "the call was not executed"));
-  return send(spec_.timeout, 0);
+task<bool> wait_for_memory(reservation& memory, std::size_t bytes, duration timeout) {
+  const oneshot<bool> granted;
+  memory.resize_when_available(bytes, [granted] { granted.set(true); });
+  auto limited = with_timeout(timeout, granted);
+  const auto outcome = co_await std::move(limited);
+  if (!outcome) memory.resize(0);
+  co_return static_cast<bool>(outcome);
 }
 
-kj::Promise<buffered_call::outcome> buffered_call::send(duration timeout, std::size_t reserved_bytes) {
-  struct arrival {
-    std::optional<raw_response> response;  // empty if the response was dropped
-    std::size_t bytes;
-  };
-  auto unsent_call = spec_.build();
-  if (spec_.idempotency != rpc::idempotency::read_only || spec_.params_bytes > memory_budget::small_bytes)
-    spec_.build = nullptr;
-  // Reserve memory for the response in the lambdas `admit` and `receive`, which run on the node's event loop
-  // as soon as the response arrives. Otherwise responses could pile up outside the memory budget while the
-  // gateway's thread is busy.
-  const auto charge =
-      std::make_shared<response_charge>(memory_, std::max(reserved_bytes, spec_.params_bytes));
-  auto receive = [charge](raw_response response) {
-    if (!charge->admit(response.message_bytes())) return arrival{std::nullopt, charge->bytes()};
-    return arrival{std::move(response), charge->bytes()};
-  };
-  auto admit = [charge](std::size_t bytes) { return charge->admit(bytes); };
-  return cancellable_call(std::move(unsent_call).timeout(timeout).limit_memory(std::move(admit)),
-                          std::move(receive))
-      .then([this](const std::shared_ptr<arrival>& received) -> kj::Promise<outcome> {
-        if (!received->response) return retry_with_memory(received->bytes);
-        os::release_free_memory_before_copying(received->response->message_bytes());
-        return outcome(*std::move(received->response));
-      });
-}
+buffered_call::buffered_call(request spec, std::shared_ptr<reservation> memory)
+    : spec_(std::move(spec)), memory_(std::move(memory)), deadline_(runtime::now() + spec_.timeout) {}
 
-kj::Promise<buffered_call::outcome> buffered_call::retry_with_memory(std::size_t bytes) {
-  const auto dropped_error = [bytes] { return outcome(response_dropped_error(bytes)); };
-  if (!spec_.build) {
-    memory_->resize(0);
-    return dropped_error();
+task<result<raw_response>> buffered_call::send(std::size_t dropped_bytes) {
+  if (dropped_bytes == 0 && !memory_->try_resize(spec_.params_bytes))
+    co_return buffers_full_error(spec_.params_bytes, "the call was not executed");
+  for (auto timeout = spec_.timeout;;) {
+    if (dropped_bytes > 0) {
+      if (!spec_.build) co_return response_dropped_error(dropped_bytes);
+      const bool is_granted = co_await wait_for_memory(*memory_, dropped_bytes, deadline_ - runtime::now());
+      timeout = deadline_ - runtime::now();
+      if (!is_granted || timeout <= duration::zero()) co_return response_dropped_error(dropped_bytes);
+    }
+    const auto charge =
+        std::make_shared<response_charge>(memory_, std::max(dropped_bytes, spec_.params_bytes));
+    cancellable_call sending(spec_.build().timeout(timeout).limit_memory(
+        [charge](std::size_t bytes) { return charge->admit(bytes); }));
+    if (spec_.idempotency != rpc::idempotency::read_only || spec_.params_bytes > memory_budget::small_bytes)
+      spec_.build = nullptr;
+    auto outcome = co_await sending;
+    if (charge->admit(outcome.message_bytes())) co_return std::move(outcome);
+    dropped_bytes = charge->bytes();
   }
-  return wait_for_memory(*memory_, bytes, timer_, deadline_ - time_of(timer_))
-      .then([this, bytes, dropped_error](bool is_granted) -> kj::Promise<outcome> {
-        const auto remaining = deadline_ - time_of(timer_);
-        if (!is_granted || remaining <= duration::zero()) return dropped_error();
-        return send(remaining, bytes);
-      });
 }
 
 }  // namespace troupe::gateway

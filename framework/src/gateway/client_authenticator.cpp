@@ -5,8 +5,10 @@
 #include <utility>
 
 #include <troupe/base/principal.hpp>
+#include <troupe/sleep.hpp>
 
 #include "api/bearer_token.hpp"
+#include "runtime/clock.hpp"
 #include "security/private_file.hpp"
 
 namespace troupe::gateway {
@@ -14,14 +16,13 @@ namespace troupe::gateway {
 namespace {
 
 constexpr const char* tokens_file_label = "the tokens file";
-constexpr auto recheck_interval = 1 * kj::SECONDS;
-constexpr auto unknown_token_log_interval = 10 * kj::SECONDS;
+constexpr duration recheck_interval = 1s;
+constexpr duration unknown_token_log_interval = 10s;
 
 }  // namespace
 
-client_authenticator::client_authenticator(const options& config, const node_interface& node,
-                                           kj::Timer& timer)
-    : config_(config), node_(node), timer_(timer), next_reload_at_(timer.now()), next_log_at_(timer.now()) {
+client_authenticator::client_authenticator(const options& config, const node_interface& node)
+    : config_(config), node_(node) {
   if (config.tokens.empty()) return;
   loaded_version_ = security::file_version(config.tokens);
   const auto text = security::read_trusted_file(tokens_file_label, config.tokens);
@@ -35,8 +36,8 @@ client_authenticator::client_authenticator(const options& config, const node_int
 // Reloads the tokens file if it has changed. If the file cannot be read, all tokens are rejected (fail
 // closed), because keeping the previous tokens could keep a revoked one valid.
 void client_authenticator::reload_tokens() {
-  if (timer_.now() < next_reload_at_) return;
-  next_reload_at_ = timer_.now() + recheck_interval;
+  if (runtime::now() < next_reload_at_) return;
+  next_reload_at_ = runtime::now() + recheck_interval;
   const auto version = security::file_version(config_.tokens);
   if (version == loaded_version_) return;
   const auto text = security::read_trusted_file(tokens_file_label, config_.tokens);
@@ -86,23 +87,19 @@ result<std::string> client_authenticator::authenticate_token(std::string_view au
     return error{code::unauthenticated, "unsupported Authorization header; send Authorization: Bearer TOKEN"};
   reload_tokens();
   if (auto principal = tokens_.principal_of(token)) return *std::move(principal);
-  if (timer_.now() >= next_log_at_) {
-    next_log_at_ = timer_.now() + unknown_token_log_interval;
+  if (runtime::now() >= next_log_at_) {
+    next_log_at_ = runtime::now() + unknown_token_log_interval;
     node_.warn("the gateway rejected an unknown bearer token (logged at most once every 10 s)");
   }
   return error{code::unauthenticated,
                "unknown bearer token; tokens are listed in the file given by gateway.tokens"};
 }
 
-kj::Promise<void> client_authenticator::fail_when_revoked(credentials presented, std::string principal) {
-  if (config_.tokens.empty() || presented.authorization.empty()) return kj::NEVER_DONE;
-  return timer_.afterDelay(recheck_interval)
-      .then(
-          [this, presented = std::move(presented), principal = std::move(principal)]() -> kj::Promise<void> {
-            if (const auto current = authenticate(presented); current && *current == principal)
-              return fail_when_revoked(presented, principal);
-            return KJ_EXCEPTION(DISCONNECTED, "the request's token was revoked");
-          });
+task<> client_authenticator::wait_until_revoked(const credentials& presented, const std::string& principal) {
+  while (true) {
+    co_await sleep(recheck_interval);
+    if (const auto current = authenticate(presented); !current || *current != principal) co_return;
+  }
 }
 
 }  // namespace troupe::gateway

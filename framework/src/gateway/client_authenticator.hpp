@@ -9,10 +9,8 @@
 #include <string>
 #include <string_view>
 
-#include <kj/async.h>
-#include <kj/timer.h>
-
 #include <troupe/gateway/interface/options.hpp>
+#include <troupe/task.hpp>
 
 #include "gateway/node_interface.hpp"
 #include "gateway/tokens.hpp"
@@ -25,12 +23,12 @@ struct credentials {
   std::string certificate_principal;
 };
 
-/// Maps a client's bearer token or certificate to its identity. Must be used only on the gateway's thread.
+/// Maps a client's bearer token or certificate to its identity. Must be used only on the gateway's executor.
 class client_authenticator {
  public:
   /// The arguments must outlive the authenticator. Throws `std::runtime_error` if the tokens file is
   /// unreadable or has an invalid line.
-  client_authenticator(const options& config, const node_interface& node, kj::Timer& timer);
+  client_authenticator(const options& config, const node_interface& node);
 
   /// Returns the principal: "client:NAME", "operator:NAME" or "anonymous". A token takes precedence over a
   /// certificate. If no tokens are configured, the Authorization header is ignored, because a proxy may have
@@ -40,10 +38,9 @@ class client_authenticator {
   /// Returns true if `presented` has a token that the tokens file lists.
   bool has_known_token(const credentials& presented);
 
-  /// Watches for the revocation of a request's token. The returned promise never succeeds. It fails with
-  /// DISCONNECTED within two seconds after the token in `presented` is removed from the tokens file or
-  /// assigned to someone other than `principal`. This ends the streams that were opened with the token.
-  kj::Promise<void> fail_when_revoked(credentials presented, std::string principal);
+  /// Returns within two seconds after the token in `presented` is removed from the tokens file, or is
+  /// assigned to someone other than `principal`. The arguments must outlive the task.
+  task<> wait_until_revoked(const credentials& presented, const std::string& principal);
 
  private:
   result<std::string> authenticate_token(std::string_view authorization);
@@ -51,12 +48,11 @@ class client_authenticator {
 
   const options& config_;
   const node_interface& node_;
-  kj::Timer& timer_;
   tokens tokens_;
   /// The version of the tokens file that was last loaded. Empty if the file is unreadable.
   std::optional<std::string> loaded_version_;
-  kj::TimePoint next_reload_at_;
-  kj::TimePoint next_log_at_;  // rate-limits the warning about unknown tokens
+  time_point next_reload_at_{};
+  time_point next_log_at_{};  // rate-limits the warning about unknown tokens
 };
 
 }  // namespace troupe::gateway

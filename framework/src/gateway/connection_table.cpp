@@ -10,6 +10,7 @@ bool connection_table::connection::is_unused(time_point now) const {
 }
 
 connection_table::admission connection_table::add(const client& source, time_point now) {
+  const std::lock_guard lock(mutex_);
   const auto owner = counts_.try_emplace(source).first;
   ++owner->second;
   admission outcome;
@@ -19,7 +20,7 @@ connection_table::admission connection_table::add(const client& source, time_poi
       release(owner);
       return outcome;
     }
-    remove(*outcome.evicted);
+    erase(*outcome.evicted);
   }
   outcome.accepted = ++last_id_;
   connections_.emplace(last_id_, connection{owner, now});
@@ -40,6 +41,11 @@ std::optional<connection_id> connection_table::choose_victim(std::size_t source_
 }
 
 void connection_table::remove(connection_id id) {
+  const std::lock_guard lock(mutex_);
+  erase(id);
+}
+
+void connection_table::erase(connection_id id) {
   if (const auto removed = connections_.extract(id)) release(removed.mapped().owner);
 }
 
@@ -48,6 +54,7 @@ void connection_table::release(client_counts::iterator owner) {
 }
 
 void connection_table::begin_request(connection_id id) {
+  const std::lock_guard lock(mutex_);
   const auto found = connections_.find(id);
   if (found == connections_.end()) return;
   ++found->second.requests_in_flight;
@@ -55,6 +62,7 @@ void connection_table::begin_request(connection_id id) {
 }
 
 void connection_table::end_request(connection_id id, time_point now) {
+  const std::lock_guard lock(mutex_);
   const auto found = connections_.find(id);
   if (found == connections_.end()) return;
   --found->second.requests_in_flight;
@@ -62,6 +70,7 @@ void connection_table::end_request(connection_id id, time_point now) {
 }
 
 std::vector<connection_id> connection_table::unused_connections(time_point now) const {
+  const std::lock_guard lock(mutex_);
   std::vector<connection_id> ids;
   for (const auto& [id, candidate] : connections_)
     if (candidate.is_unused(now)) ids.push_back(id);

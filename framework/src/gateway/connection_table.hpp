@@ -7,14 +7,14 @@
 // 2. The longest-idle connection of the client that has the most connections.
 // 3. That client's least recently used busy connection, if it has more connections than the new client.
 //
-// Otherwise the new connection is rejected. Each gateway port counts an IP address as a separate client, so a
-// host's HTTP traffic cannot lock its own health probes out of the metrics port.
+// Otherwise the new connection is rejected. Each gateway port counts an IP address as a separate client.
 #pragma once
 
 #include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <mutex>
 #include <optional>
 #include <vector>
 
@@ -27,7 +27,7 @@ namespace troupe::gateway {
 
 using connection_id = std::uint64_t;
 
-/// Tracks the gateway's open connections to enforce the connection limit. Not thread-safe. Connection IDs are
+/// Tracks the gateway's open connections to enforce the connection limit. Thread-safe. Connection IDs are
 /// never reused, and the methods ignore IDs that have been removed.
 class connection_table {
  public:
@@ -67,10 +67,13 @@ class connection_table {
     bool is_unused(time_point now) const;
   };
 
+  // The following functions require `mutex_` to be held.
+  void erase(connection_id id);
   std::optional<connection_id> choose_victim(std::size_t source_count, time_point now) const;
   void release(client_counts::iterator owner);
 
   const std::size_t capacity_;
+  mutable std::mutex mutex_;
   connection_id last_id_ = 0;
   client_counts counts_;
   std::map<connection_id, connection> connections_;

@@ -8,8 +8,7 @@
 #include <troupe/with_timeout.hpp>
 
 #include "base/escape.hpp"
-#include "gateway/client_connection.hpp"
-#include "gateway/promise_adapter.hpp"
+#include "gateway/awaitables.hpp"
 
 namespace troupe::gateway {
 
@@ -69,27 +68,24 @@ struct authenticator_task {
 
 }  // namespace
 
-kj::Promise<result<authentication>> custom_authenticator::authenticate(authentication_request request) {
+task<result<authentication>> custom_authenticator::authenticate(authentication_request request) {
   if (static_cast<std::size_t>(task_counter_.use_count()) > config_.max_calls)
-    return result<authentication>(
+    co_return result<authentication>(
         code::resource_exhausted,
         "too many requests are being authenticated (gateway.max_calls); retry later");
   const auto limit = config_.authenticator_timeout;
-  auto finished = from_callback<authenticator_outcome>([&](auto on_done) {
+  auto finished = await_callback<authenticator_outcome>([&](auto on_done) {
     node_.run_task(
         "the authenticator",
         authenticator_task{config_.authenticator, std::move(request), limit, on_done, task_counter_}, limit);
   });
   // The task cannot enforce its own time limit if the authenticator blocks its thread.
-  auto timed_out = timer_.afterDelay(to_kj(limit)).then([limit] {
-    return std::make_shared<authenticator_outcome>(authenticator_timed_out(limit));
-  });
-  return finished.exclusiveJoin(kj::mv(timed_out))
-      .then([this](const std::shared_ptr<authenticator_outcome>& outcome) -> result<authentication> {
-        if (*outcome) return std::move(**outcome);
-        node_.log_authenticator_fault("the authenticator " + escape_log_entry(outcome->error().message));
-        return error{outcome->error().code, "the gateway could not authenticate the request; see its log"};
-      });
+  auto limited = with_timeout(limit, finished);
+  auto outcome = co_await std::move(limited);
+  if (outcome && *outcome) co_return std::move(**outcome);
+  const auto fault = outcome ? outcome->error() : authenticator_timed_out(limit);
+  log_fault_("the authenticator " + escape_log_entry(fault.message));
+  co_return error{fault.code, "the gateway could not authenticate the request; see its log"};
 }
 
 }  // namespace troupe::gateway

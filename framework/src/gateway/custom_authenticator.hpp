@@ -1,10 +1,7 @@
-// Runs the application's `troupe::authenticator` on the node, and brings its result to the gateway's thread.
+// Runs the application's `troupe::authenticator` on the node, and brings its result to the gateway.
 #pragma once
 
 #include <memory>
-
-#include <kj/async.h>
-#include <kj/timer.h>
 
 #include <troupe/authenticator.hpp>
 #include <troupe/gateway/interface/options.hpp>
@@ -13,22 +10,22 @@
 
 namespace troupe::gateway {
 
-/// Must be used only on the gateway's thread.
+/// Must be used only on the gateway's executor.
 class custom_authenticator {
  public:
   /// The arguments must outlive this object.
-  custom_authenticator(const options& config, const node_interface& node, kj::Timer& timer)
-      : config_(config), node_(node), timer_(timer) {}
+  custom_authenticator(const options& config, const node_interface& node)
+      : config_(config), node_(node), log_fault_(node.make_throttled_log()) {}
 
   /// Returns the authenticator's result, in which a user is valid. If the authenticator throws, hangs or
   /// returns an invalid user, logs the cause and returns an error that does not reveal it.
   /// REQUIRES: `config.authenticator` is not null.
-  kj::Promise<result<authentication>> authenticate(authentication_request request);
+  task<result<authentication>> authenticate(authentication_request request);
 
  private:
   const options& config_;
   const node_interface& node_;
-  kj::Timer& timer_;
+  log_function log_fault_;
   /// Each task holds a copy, so the use count includes the tasks whose clients have disconnected.
   const std::shared_ptr<const int> task_counter_ = std::make_shared<const int>();
 };

@@ -12,7 +12,7 @@
 
 namespace troupe::gateway {
 
-/// The filter for one client. It is cheap to copy, and must be used only on the gateway's thread.
+/// The filter for one client. It is cheap to copy, and is not thread-safe.
 class error_filter {
  public:
   using logger = std::function<void(const std::string&)>;

@@ -31,4 +31,10 @@ const reflection::method_view* exposed_service::find(std::uint64_t interface_id,
   return nullptr;
 }
 
+const result<std::shared_ptr<const protobuf::service_mapping>>& exposed_service::protobuf_mapping() const {
+  std::call_once(mapping_once_,
+                 [this] { mapping_ = protobuf::service_mapping::create(service(), methods_); });
+  return *mapping_;
+}
+
 }  // namespace troupe::gateway

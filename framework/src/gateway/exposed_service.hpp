@@ -7,6 +7,8 @@
 
 #include <cstdint>
 #include <memory>
+#include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,9 +16,11 @@
 #include <troupe/base/result.hpp>
 #include <troupe/reflection/interface_view.hpp>
 
+#include "protobuf/service_mapping.hpp"
+
 namespace troupe::gateway {
 
-/// Immutable, and therefore thread-safe.
+/// Thread-safe.
 class exposed_service {
  public:
   /// `patterns` is the option `gateway.expose`. REQUIRES: `schema` is not null.
@@ -29,12 +33,17 @@ class exposed_service {
   /// Looks up an exposed method. Returns null if the method is hidden or does not exist.
   const reflection::method_view* find(std::string_view name) const;
   const reflection::method_view* find(std::uint64_t interface_id, std::uint16_t ordinal) const;
+  /// Returns the Protocol Buffers view of the exposed methods, which is built on first use. Returns an error
+  /// if the service's name cannot be mapped.
+  const result<std::shared_ptr<const protobuf::service_mapping>>& protobuf_mapping() const;
   /// Returns the schema including the hidden methods. Use it only for the log, and never in a response.
   const reflection::interface_view& full_schema() const { return *schema_; }
 
  private:
   std::shared_ptr<const reflection::interface_view> schema_;  // owns the types that `methods_` refers to
   std::vector<reflection::method_view> methods_;
+  mutable std::once_flag mapping_once_;
+  mutable std::optional<result<std::shared_ptr<const protobuf::service_mapping>>> mapping_;
 };
 
 using service_ptr = std::shared_ptr<const exposed_service>;

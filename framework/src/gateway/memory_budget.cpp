@@ -77,4 +77,11 @@ void reservation::resize_when_available(std::size_t bytes, std::function<void()>
   budget_->grant_waiters();
 }
 
+error buffers_full_error(std::size_t bytes, const std::string& consequence) {
+  return {code::resource_exhausted, "the gateway cannot buffer " + std::to_string(bytes) + " more bytes; " +
+                                        consequence +
+                                        ". Make fewer large calls at once, or raise "
+                                        "gateway.max_buffer_bytes_per_address and gateway.max_buffer_bytes"};
+}
+
 }  // namespace troupe::gateway

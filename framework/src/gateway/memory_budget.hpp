@@ -17,7 +17,10 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <string>
 #include <utility>
+
+#include <troupe/base/result.hpp>
 
 #include "gateway/client_address.hpp"
 
@@ -92,5 +95,9 @@ class reservation {
   std::size_t charged_bytes_ = 0;
   bool is_waiting_ = false;
 };
+
+/// Returns the error for data that does not fit in the memory budget. `consequence` describes what happened
+/// to the call.
+error buffers_full_error(std::size_t bytes, const std::string& consequence);
 
 }  // namespace troupe::gateway

@@ -37,10 +37,13 @@ struct named_node {
 };
 /// Reports the live members of the cluster.
 using member_lister = std::function<void(std::function<void(std::vector<named_node>)> on_done)>;
-/// Formats a response body. It runs on the gateway's thread, because formatting can be slow.
+/// Formats a response body. It can be slow, so do not call it on the node's event loop.
 using text_writer = std::function<std::string()>;
 /// Takes a snapshot of the node's metrics, and passes `on_done` a function that formats the snapshot.
 using metrics_source = std::function<void(std::function<void(text_writer)> on_done)>;
+
+/// Writes a message to the node's log.
+using log_function = std::function<void(const std::string&)>;
 
 /// How the exporter connects to the OpenTelemetry collector; see `tracing_options`.
 struct collector_settings {
@@ -71,15 +74,10 @@ struct node_interface {
   /// Starts a coroutine on the node, with a context that expires after `timeout`; see
   /// `managed_node::run_task`.
   std::function<void(std::string name, std::function<task<>(context&)> work, duration timeout)> run_task;
-  std::function<void(const std::string&)> warn;  // writes a warning to the node's log
-  /// Logs at most one message per second. Use this for errors that clients can trigger at will. Must be
-  /// called only on the gateway's thread.
-  std::function<void(const std::string&)> log_throttled;
-  /// Like `log_throttled`, for requests to hidden methods. It has its own limit, so that other errors do not
-  /// suppress these messages.
-  std::function<void(const std::string&)> log_hidden;
-  /// Like `log_hidden`, for the faults of the application's authenticator.
-  std::function<void(const std::string&)> log_authenticator_fault;
+  log_function info, warn;
+  /// Returns a function that logs at most one error per second, for errors that clients can trigger at will.
+  /// Each such function has a limit of its own, and is not thread-safe.
+  std::function<log_function()> make_throttled_log;
 };
 
 }  // namespace troupe::gateway

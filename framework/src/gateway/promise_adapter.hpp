@@ -1,13 +1,18 @@
-// Adapts a callback API to a KJ promise, which carries a result from the node's threads to the gateway's
-// thread.
+// Adapts a callback API to a KJ promise, which carries a result from the node's threads to the KJ thread
+// (kj_worker.hpp).
 #pragma once
 
 #include <memory>
 #include <utility>
 
 #include <kj/async.h>
+#include <kj/time.h>
+
+#include <troupe/base/time.hpp>
 
 namespace troupe::gateway {
+
+inline kj::Duration to_kj(duration interval) { return to_micros(interval) * kj::MICROSECONDS; }
 
 /// Calls `start` with a callback that takes a `T`, and returns a promise for that value. The callback may be
 /// called once, on any thread. If it is destroyed without being called, for example because the node has

@@ -9,7 +9,6 @@
 
 #include <troupe/base/result.hpp>
 
-#include "gateway/client_connection.hpp"
 #include "gateway/memory_budget.hpp"
 
 namespace troupe::gateway {

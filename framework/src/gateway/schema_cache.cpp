@@ -1,24 +1,28 @@
 #include "gateway/schema_cache.hpp"
 
-#include <algorithm>
 #include <string_view>
 #include <utility>
 
+#include <troupe/sleep.hpp>
+#include <troupe/when_all.hpp>
+#include <troupe/with_timeout.hpp>
+
 #include "base/did_you_mean.hpp"
-#include "gateway/promise_adapter.hpp"
+#include "gateway/awaitables.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::gateway {
 
 namespace {
 
-constexpr auto refresh_interval = 5 * kj::SECONDS;
+constexpr duration refresh_interval = 5s;
 /// How long a call waits for a schema refresh before it falls back to the cached schema. Without this limit,
 /// an unresponsive replica would delay the call.
-constexpr auto refresh_timeout = 100 * kj::MILLISECONDS;
+constexpr duration refresh_timeout = 100ms;
 /// A node that has just joined may not know all services yet. For this long after startup, a lookup that
 /// fails with `not_found` is retried.
-constexpr auto startup_grace_period = 2 * kj::SECONDS;
-constexpr auto retry_delay = 50 * kj::MILLISECONDS;
+constexpr duration startup_grace_period = 2s;
+constexpr duration retry_delay = 50ms;
 
 error unknown_service_error(const std::string& service, const std::vector<service_ptr>& exposed) {
   std::vector<std::string_view> names;
@@ -29,16 +33,28 @@ error unknown_service_error(const std::string& service, const std::vector<servic
   return {code::not_found, "unknown service '" + service + "'" + hint};
 }
 
-bool is_exposed(const service_result& found) { return found && !(*found)->methods().empty(); }
+bool has_exposed_methods(const service_result& found) { return found && !(*found)->methods().empty(); }
 
 }  // namespace
+
+task<std::vector<std::string>> list_live_services(const node_interface& node) {
+  const auto names = await_callback<std::vector<std::string>>(node.list_services);
+  co_return co_await names;
+}
+
+schema_cache::schema_cache(const node_interface& node, const options& config, executor& tasks)
+    : node_(node),
+      config_(config),
+      tasks_(tasks),
+      log_hidden_(node.make_throttled_log()),
+      started_at_(runtime::now()) {}
 
 const schema_cache::entry* schema_cache::fresh_entry(const std::string& service) const {
   const auto position = entries_.find(service);
   if (position == entries_.end()) return nullptr;
   const auto& cached = position->second;
   const bool is_fresh = cached.membership_version == node_.membership_version() &&
-                        timer_.now() - cached.fetched_at < refresh_interval;
+                        runtime::now() - cached.fetched_at < refresh_interval;
   return is_fresh ? &cached : nullptr;
 }
 
@@ -47,91 +63,96 @@ service_ptr schema_cache::find_fresh(const std::string& service) const {
   return cached != nullptr && !cached->schema->methods().empty() ? cached->schema : nullptr;
 }
 
-kj::Promise<service_result> schema_cache::find(const std::string& service, error_filter errors) {
-  return find_any(service).then([this, service, errors](service_result found) -> kj::Promise<service_result> {
-    if (is_exposed(found)) return found;
-    if (!found && found.error().code != code::not_found) return service_result(errors.apply(found.error()));
-    if (found)
-      node_.log_hidden("a client asked for " + service +
-                       ", which has no exposed methods; to expose them, mark them with $Troupe.expose(true) "
-                       "or add '" +
-                       service + ".*' to gateway.expose");
-    return find_all().then([service](const std::vector<service_ptr>& exposed) {
-      return service_result(unknown_service_error(service, exposed));
-    });
-  });
+task<service_result> schema_cache::find(std::string service, error_filter errors) {
+  auto lookup = find_any(service);
+  auto found = co_await std::move(lookup);
+  if (has_exposed_methods(found)) co_return found;
+  if (!found && found.error().code != code::not_found) co_return errors.apply(found.error());
+  if (found)
+    log_hidden_(
+        "a client asked for " + service +
+        ", which has no exposed methods; to expose them, mark them with $Troupe.expose(true) or add '" +
+        service + ".*' to gateway.expose");
+  const auto exposed = co_await find_all();
+  co_return unknown_service_error(service, exposed);
 }
 
-void schema_cache::log_hidden(const reflection::method_view* method) const {
+void schema_cache::log_hidden(const reflection::method_view* method) {
   if (method == nullptr) return;
   const auto name = method->info.service + "." + method->info.name;
-  node_.log_hidden("a client asked for " + name + ", which is not exposed" +
-                   (method->expose.has_value()
-                        ? ", because $Troupe.expose(false) applies to it"
-                        : "; to expose it, mark it with $Troupe.expose(true) or add it to gateway.expose"));
+  log_hidden_("a client asked for " + name + ", which is not exposed" +
+              (method->expose.has_value()
+                   ? ", because $Troupe.expose(false) applies to it"
+                   : "; to expose it, mark it with $Troupe.expose(true) or add it to gateway.expose"));
 }
 
-kj::Promise<service_result> schema_cache::find_any(const std::string& service) {
-  if (const auto* const cached = fresh_entry(service)) return service_result(cached->schema);
+task<service_result> schema_cache::find_any(std::string service) {
+  if (const auto* const cached = fresh_entry(service)) co_return cached->schema;
+  const auto pending = start_fetch(service);
+  auto fetched = pending->finished.wait();
   const auto position = entries_.find(service);
-  if (position == entries_.end()) return fetch(service);
+  if (position == entries_.end()) {
+    co_await fetched;
+    co_return *pending->outcome;
+  }
   auto& cached = position->second;
-  auto refreshed = fetch(service).ignoreResult().fork();
-  refreshes_.add(refreshed.addBranch());
-  cached.fetched_at = timer_.now();
-  if (cached.membership_version == node_.membership_version()) return service_result(cached.schema);
-  cached.membership_version = node_.membership_version();
-  return refreshed.addBranch().exclusiveJoin(timer_.afterDelay(refresh_timeout)).then([&cached] {
-    return service_result(cached.schema);
-  });
+  cached.fetched_at = runtime::now();
+  if (const auto version = node_.membership_version();
+      std::exchange(cached.membership_version, version) != version) {
+    auto refreshed = with_timeout(refresh_timeout, std::move(fetched));
+    (void)co_await std::move(refreshed);
+  }
+  co_return cached.schema;
 }
 
-kj::Promise<service_result> schema_cache::fetch(const std::string& service) {
-  return from_callback<interface_result>(
-             [&](auto on_done) { node_.find_interface(service, std::move(on_done)); })
-      .then([this, service, version = node_.membership_version()](
-                const std::shared_ptr<interface_result>& found) -> kj::Promise<service_result> {
-        if (*found) {
-          const auto schema = std::make_shared<const exposed_service>(**found, config_.expose);
-          entries_.insert_or_assign(service, entry{schema, timer_.now(), version});
-          return service_result(schema);
-        }
-        if (found->error().code == code::not_found && timer_.now() - started_at_ < startup_grace_period)
-          return timer_.afterDelay(retry_delay).then([this, service] { return fetch(service); });
-        return service_result(found->error());
-      });
+std::shared_ptr<schema_cache::pending_fetch> schema_cache::start_fetch(const std::string& service) {
+  if (const auto found = fetches_.find(service); found != fetches_.end()) return found->second;
+  auto pending = fetches_[service] = std::make_shared<pending_fetch>();
+  tasks_.spawn(complete_fetch(service, pending));
+  return pending;
 }
 
-kj::Promise<std::vector<std::string>> schema_cache::live_names() {
-  using name_list = std::vector<std::string>;
-  return from_callback<name_list>([&](auto on_done) { node_.list_services(std::move(on_done)); })
-      .then([](const std::shared_ptr<name_list>& services) { return std::move(*services); });
+task<> schema_cache::complete_fetch(std::string service, std::shared_ptr<pending_fetch> pending) {
+  auto fetching = fetch(service);
+  auto outcome = co_await std::move(fetching);
+  pending->outcome = std::move(outcome);
+  fetches_.erase(service);
+  pending->finished.set();
 }
 
-kj::Promise<bool> schema_cache::is_live(const std::string& service) {
-  return live_names().then([service](const std::vector<std::string>& names) {
-    return std::binary_search(names.begin(), names.end(), service);
-  });
+task<service_result> schema_cache::fetch(std::string service) {
+  while (true) {
+    const auto version = node_.membership_version();
+    const auto lookup =
+        await_callback<interface_result>([&](auto on_done) { node_.find_interface(service, on_done); });
+    const auto found = co_await lookup;
+    if (found) {
+      auto schema = std::make_shared<const exposed_service>(*found, config_.expose);
+      entries_.insert_or_assign(service, entry{schema, runtime::now(), version});
+      co_return schema;
+    }
+    if (found.error().code != code::not_found || runtime::now() - started_at_ >= startup_grace_period)
+      co_return found.error();
+    co_await sleep(retry_delay);
+  }
 }
 
-kj::Promise<bool> schema_cache::is_live_and_exposed(const std::string& service) {
-  return is_live(service).then([this, service](bool has_replica) -> kj::Promise<bool> {
-    if (!has_replica) return false;
-    return find_any(service).then([](const service_result& found) { return is_exposed(found); });
-  });
+task<bool> schema_cache::is_exposed(std::string service) {
+  auto lookup = find_any(std::move(service));
+  const auto found = co_await std::move(lookup);
+  co_return has_exposed_methods(found);
 }
 
-kj::Promise<std::vector<service_ptr>> schema_cache::find_all() {
-  return live_names().then([this](const std::vector<std::string>& names) {
-    auto lookups = kj::heapArrayBuilder<kj::Promise<service_result>>(names.size());
-    for (const auto& name : names) lookups.add(find_any(name));
-    return kj::joinPromises(lookups.finish()).then([](const kj::Array<service_result>& outcomes) {
-      std::vector<service_ptr> schemas;
-      for (const auto& outcome : outcomes)
-        if (is_exposed(outcome)) schemas.push_back(*outcome);
-      return schemas;
-    });
-  });
+task<std::vector<service_ptr>> schema_cache::find_all() {
+  const auto names = co_await list_live_services(node_);
+  std::vector<task<service_result>> lookups;
+  for (const auto& name : names) lookups.push_back(find_any(name));
+  auto all_lookups = when_all(std::move(lookups));
+  const auto outcomes = co_await std::move(all_lookups);
+  std::vector<service_ptr> schemas;
+  for (const auto& outcome : outcomes)
+    if (has_exposed_methods(outcome)) schemas.push_back(*outcome);
+  co_return schemas;
 }
 
 }  // namespace troupe::gateway

@@ -9,63 +9,73 @@
 #pragma once
 
 #include <map>
+#include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
-#include <kj/async.h>
-#include <kj/timer.h>
-
+#include <troupe/async_event.hpp>
 #include <troupe/gateway/interface/options.hpp>
+#include <troupe/task.hpp>
 
 #include "gateway/error_filter.hpp"
+#include "gateway/executor.hpp"
 #include "gateway/exposed_service.hpp"
 #include "gateway/node_interface.hpp"
 
 namespace troupe::gateway {
 
-class schema_cache final : private kj::TaskSet::ErrorHandler {
+/// Returns the sorted names of the services that have a live replica, whether or not they are exposed. Must
+/// be called on an `executor`.
+task<std::vector<std::string>> list_live_services(const node_interface& node);
+
+/// Must be used only on the gateway's executor.
+class schema_cache {
  public:
   /// The arguments must outlive the cache.
-  schema_cache(const node_interface& node, const options& config, kj::Timer& timer)
-      : node_(node), config_(config), timer_(timer), started_at_(timer.now()), refreshes_(*this) {}
+  schema_cache(const node_interface& node, const options& config, executor& tasks);
 
   /// Returns the cached schema, or null if it is missing, stale or hidden.
   service_ptr find_fresh(const std::string& service) const;
   /// Returns the service's schema, and fetches or refreshes it if necessary. If a refresh fails, returns the
   /// cached schema, so an error means that the schema has never been fetched, or that the service is hidden
   /// (`not_found`). Errors are ready to be sent to the client that `errors` belongs to.
-  kj::Promise<service_result> find(const std::string& service, error_filter errors);
+  task<service_result> find(std::string service, error_filter errors);
   /// Returns the schemas of all exposed, live services sorted by name, omitting those that cannot be fetched.
-  kj::Promise<std::vector<service_ptr>> find_all();
-  /// Returns true if `service` has a live replica, whether or not it is exposed.
-  kj::Promise<bool> is_live(const std::string& service);
-  /// Returns true if `service` has a live replica and an exposed method.
-  kj::Promise<bool> is_live_and_exposed(const std::string& service);
+  task<std::vector<service_ptr>> find_all();
+  /// Returns true if `service` has an exposed method.
+  task<bool> is_exposed(std::string service);
   /// Logs that a client asked for the hidden `method`, and how to expose it. Does nothing if `method` is
   /// null.
-  void log_hidden(const reflection::method_view* method) const;
+  void log_hidden(const reflection::method_view* method);
 
  private:
   struct entry {
     service_ptr schema;
-    kj::TimePoint fetched_at;
+    time_point fetched_at;
     // The node's count of membership changes when `schema` was last fetched.
     std::uint64_t membership_version = 0;
+  };
+  /// A fetch in flight, which all requests for the same service share.
+  struct pending_fetch {
+    async_event finished;
+    std::optional<service_result> outcome;
   };
 
   const entry* fresh_entry(const std::string& service) const;
   /// Like `find`, but also returns hidden services.
-  kj::Promise<service_result> find_any(const std::string& service);
-  kj::Promise<std::vector<std::string>> live_names();
-  kj::Promise<service_result> fetch(const std::string& service);
-  void taskFailed(kj::Exception&&) override {}  // if a refresh fails, the cached schema stays in use
+  task<service_result> find_any(std::string service);
+  std::shared_ptr<pending_fetch> start_fetch(const std::string& service);
+  task<> complete_fetch(std::string service, std::shared_ptr<pending_fetch> pending);
+  task<service_result> fetch(std::string service);
 
   const node_interface& node_;
   const options& config_;
-  kj::Timer& timer_;
-  const kj::TimePoint started_at_;
+  executor& tasks_;
+  log_function log_hidden_;
+  const time_point started_at_;
   std::map<std::string, entry> entries_;  // failed lookups are not cached
-  kj::TaskSet refreshes_;
+  std::map<std::string, std::shared_ptr<pending_fetch>> fetches_;
 };
 
 }  // namespace troupe::gateway

@@ -1,39 +1,44 @@
-// The gateway server, which lets clients without a Troupe library call services over HTTP or Cap'n Proto RPC.
-// It runs a KJ event loop on a dedicated thread.
+// The gateway server, which lets clients without a Troupe library call services over HTTP, gRPC or Cap'n
+// Proto RPC.
 //
 // The gateway sends calls through its node like any other client, so load balancing, retries and deadlines
 // work the same way. It fetches service schemas from the replicas at run time, and needs no generated code.
 // See framework/docs/guides/http-gateway.md.
+//
+// This class starts and stops the gateway's parts, each of which exists only if the options need it:
+//
+//   call_frontend         HTTP and gRPC, on the node's event loop
+//   monitoring_frontend   the port for health checks and metrics, on a loop of its own
+//   kj_worker             Cap'n Proto RPC and outgoing HTTP, on a thread of its own
 #pragma once
 
-#include <atomic>
-#include <functional>
-#include <future>
 #include <map>
-#include <thread>
+#include <memory>
 #include <vector>
-
-#include <kj/async.h>
 
 #include <troupe/base/endpoint.hpp>
 #include <troupe/base/time.hpp>
 #include <troupe/gateway/interface/options.hpp>
 
+#include "gateway/frontends.hpp"
 #include "gateway/interface/gateway_handle.hpp"
-#include "gateway/interface/route_set.hpp"
+#include "gateway/kj_worker.hpp"
 #include "gateway/node_interface.hpp"
-#include "net/socket.hpp"
+#include "net/dedicated_loop.hpp"
+#include "runtime/actor_runtime.hpp"
 
 namespace troupe::gateway {
 
+/// Its functions block, so they must not be called on the event loop.
 class server final : public gateway_handle {
  public:
-  /// Starts the gateway's thread, and returns once the ports are being served. Throws `std::runtime_error` if
-  /// a configured file is invalid, or if no thread or file descriptor is available.
-  server(std::vector<listening_port> ports, options config, node_interface node);
+  /// Returns once the ports are being served. `engine` must remain valid until `stop` has returned. Throws
+  /// `std::runtime_error` if a configured file is invalid, or if no thread or file descriptor is available.
+  server(std::vector<listening_port> ports, options config, node_interface node,
+         runtime::actor_runtime& engine);
   server(const server&) = delete;
   server& operator=(const server&) = delete;
-  ~server() override;
+  ~server() override { stop(duration{0}); }
 
   const endpoint* address_of(route_set routes) const override {
     const auto found = addresses_.find(routes);
@@ -43,18 +48,16 @@ class server final : public gateway_handle {
   void stop(duration timeout) override;
 
  private:
-  using signal_fulfiller = kj::Own<kj::CrossThreadPromiseFulfiller<void>>;
-
-  /// The body of the gateway's thread. Calls `on_ready` once the ports are being served.
-  void run(std::vector<listening_port> ports, const std::function<void()>& on_ready);
+  void start(std::vector<listening_port> ports);
 
   const options config_;
   const node_interface node_;
+  runtime::actor_runtime& engine_;
   std::map<route_set, endpoint> addresses_;
-  signal_fulfiller drain_signal_, stop_signal_;
-  std::promise<void> drained_;
-  std::atomic<duration> stop_timeout_{duration{0}};
-  std::thread thread_;
+  std::unique_ptr<kj_worker> worker_;
+  std::unique_ptr<call_frontend> calls_;
+  std::unique_ptr<net::dedicated_loop> monitoring_loop_;
+  std::unique_ptr<monitoring_frontend> monitoring_;
 };
 
 }  // namespace troupe::gateway

@@ -79,16 +79,16 @@ node_interface make_node_interface(managed_node& node) {
           [&node](std::string name, std::function<task<>(context&)> work, duration timeout) {
             node.run_task(std::move(name), std::move(work), runtime::now() + timeout);
           },
+      .info = [&node](const std::string& message) { node.shared->log->info(message); },
       .warn = [&node](const std::string& message) { node.shared->log->warn(message); },
-      .log_throttled = runtime::rate_limited_logger(node.shared->log, "gateway"),
-      .log_hidden = runtime::rate_limited_logger(node.shared->log, "gateway"),
-      .log_authenticator_fault = runtime::rate_limited_logger(node.shared->log, "gateway")};
+      .make_throttled_log = [&node] { return runtime::rate_limited_logger(node.shared->log, "gateway"); }};
 }
 
 }  // namespace
 
 std::unique_ptr<gateway_handle> start_gateway(managed_node& node, std::vector<listening_port> ports) {
-  return std::make_unique<server>(std::move(ports), node.options.gateway, make_node_interface(node));
+  return std::make_unique<server>(std::move(ports), node.options.gateway, make_node_interface(node),
+                                  node.shared->engine);
 }
 
 }  // namespace troupe::gateway

@@ -6,7 +6,6 @@
 
 #include <cstddef>
 #include <memory>
-#include <mutex>
 #include <utility>
 
 #include <troupe/detail/router/incoming_stream.hpp>
@@ -17,7 +16,7 @@
 namespace troupe::gateway {
 
 /// Counts the memory of one response stream against its client's budget, until this object is destroyed. All
-/// sizes are in bytes. Thread-safe. Must be created with `std::make_shared`.
+/// sizes are in bytes. Must be used only on the node's event loop, and created with `std::make_shared`.
 class stream_memory : public std::enable_shared_from_this<stream_memory> {
  public:
   /// Tracks the memory of one stream in the reservation `memory`. If `is_resumable` is true, the latest item
@@ -27,7 +26,6 @@ class stream_memory : public std::enable_shared_from_this<stream_memory> {
       : memory_(std::move(memory)), is_resumable_(is_resumable) {}
   stream_memory(const stream_memory&) = delete;
   stream_memory& operator=(const stream_memory&) = delete;
-  ~stream_memory() { memory_->resize(0); }
 
   /// Returns a callback that the router invokes to reserve memory for each arriving item. The callback
   /// returns an error if the item does not fit, and may outlive this object.
@@ -56,12 +54,11 @@ class stream_memory : public std::enable_shared_from_this<stream_memory> {
   bool add_item(std::size_t bytes);
   bool set_partial(std::size_t bytes);
   /// Resizes the reservation to `next.total()` and stores `next`. Returns false if that would exceed the
-  /// budget, unless `ignore_limits` is set. Requires `mutex_` to be held.
+  /// budget, unless `ignore_limits` is set.
   bool update(const usage& next, bool ignore_limits);
 
   const std::shared_ptr<reservation> memory_;
   const bool is_resumable_;
-  std::mutex mutex_;
   usage usage_;
 };
 

@@ -13,6 +13,8 @@ namespace {
 using io_status = net::io_result::status;
 
 constexpr const char* alpn_protocols = "\x02h2\x08http/1.1\x08http/1.0";
+// gRPC clients try their next address only if connecting fails, so a draining server does not offer HTTP/2.
+constexpr const char* alpn_protocols_while_draining = "\x08http/1.1\x08http/1.0";
 // One `run` produces about this much output, and lets the handlers add to it at most this many times.
 constexpr std::size_t output_batch_bytes = 64u << 10;
 constexpr int max_rounds_per_batch = 32;
@@ -43,7 +45,8 @@ connection::connection(owner& parent, shared_state& shared, connection_id number
       handler_(std::move(handler)),
       phase_(tls != nullptr ? phase::handshake : phase::detecting),
       phase_deadline_(net::now() + shared.config.header_timeout) {
-  if (tls != nullptr) tls_.emplace(*tls).enable_alpn(alpn_protocols);
+  if (tls != nullptr)
+    tls_.emplace(*tls).enable_alpn(shared.is_draining ? alpn_protocols_while_draining : alpn_protocols);
 }
 
 // --- Calls from the loop and the owner -----------------------------------------------------------------
@@ -174,6 +177,10 @@ void connection::deliver(std::string_view plaintext, time_point now) {
   first_bytes_.append(plaintext);
   const auto is_http2 = starts_with_http2_preface(first_bytes_.view());
   if (!is_http2) return;
+  if (*is_http2 && shared_.is_draining) {  // see `alpn_protocols_while_draining`
+    phase_ = phase::broken;
+    return;
+  }
   start_session(*is_http2);
   session_->receive(first_bytes_.view(), now);
   first_bytes_.clear();

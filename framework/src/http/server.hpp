@@ -47,8 +47,8 @@ class server {
   /// from a handler.
   void close_connection(connection_id id);
   /// Asks the clients to reconnect elsewhere: HTTP/2 connections get GOAWAY, and HTTP/1.1 responses get
-  /// "Connection: close". Requests in flight complete. Connections that are added later are treated the same
-  /// way, once they have sent a request.
+  /// "Connection: close". Requests in flight complete. Connections that are added later may send one request,
+  /// and cannot use HTTP/2.
   void drain();
   /// Returns true if any response has bytes that have not yet been written to a socket.
   bool has_unsent_output() const;

@@ -282,7 +282,7 @@ TEST_CASE("the HTTP gateway listens on the address that up prints") {
   const auto url = up.at("http").get<std::string>();
   const auto gateway = troupe::parse_endpoint(url.substr(std::string("http://").size())).value();
   const auto greeting = [&] {
-    return http::post(gateway, "/hello.Greeter/greet", R"({"name": "Ann"})").body;
+    return raw_http::post(gateway, "/hello.Greeter/greet", R"({"name": "Ann"})").body;
   };
   CHECK(contains(greeting(), "Hello, Ann!"));
   cli.run_ok("kill greeter-1");
@@ -300,7 +300,7 @@ TEST_CASE("top and tap show live traffic") {
   CHECK(contains(cli.run_ok("top --interval 100ms --duration 100ms").out, "no calls were observed"));
   std::atomic<bool> stop{false};
   std::thread caller([&] {
-    while (!stop) (void)http::post(gateway, "/hello.Greeter/greet", R"({"name": "Ann"})");
+    while (!stop) (void)raw_http::post(gateway, "/hello.Greeter/greet", R"({"name": "Ann"})");
   });
   const auto top = cli.run("top --interval 500ms --duration 500ms -o json");
   const auto tap = cli.run("tap hello.Greeter.greet --duration 1s");
@@ -329,9 +329,9 @@ TEST_CASE("trace shows the call tree of a request across all nodes") {
   const auto gateway = troupe::parse_endpoint(url).value();
   const std::string trace = "0af7651916cd43dd8448eb211c80319c";
   const auto header = "traceparent: 00-" + trace + "-b7ad6b7169203331-01";
-  CHECK(http::post(gateway, "/shop.Cart/add", R"({"user": "ann", "item": {"name": "tea", "count": 2}})")
+  CHECK(raw_http::post(gateway, "/shop.Cart/add", R"({"user": "ann", "item": {"name": "tea", "count": 2}})")
             .status == 200);
-  CHECK(http::post(gateway, "/shop.Cart/checkout", R"({"user": "ann"})", {header}).status == 200);
+  CHECK(raw_http::post(gateway, "/shop.Cart/checkout", R"({"user": "ann"})", {header}).status == 200);
 
   const auto tree = cli.run_ok("trace " + trace).out;
   const auto checkout = tree.find("shop.Cart.checkout by gateway-1");
@@ -343,8 +343,8 @@ TEST_CASE("trace shows the call tree of a request across all nodes") {
   CHECK(cli.run_ok("trace " + trace + " -o json").as_json().at("calls").size() == 5);
 
   // The trace includes the log lines of the handlers, and `logs --call` finds them by call id.
-  http::post(gateway, "/shop.Cart/add", R"({"user": "bob", "item": {"name": "gold", "count": 1}})");
-  const auto failed_checkout = http::post(gateway, "/shop.Cart/checkout", R"({"user": "bob"})", {header});
+  raw_http::post(gateway, "/shop.Cart/add", R"({"user": "bob", "item": {"name": "gold", "count": 1}})");
+  const auto failed_checkout = raw_http::post(gateway, "/shop.Cart/checkout", R"({"user": "bob"})", {header});
   CHECK(failed_checkout.status == 404);
   const auto trace_json = cli.run_ok("trace " + trace + " -o json").as_json();
   REQUIRE(trace_json.at("logLines").size() == 1);

@@ -18,10 +18,10 @@ TEST_CASE("up exposes all methods and prints a notice unless the cluster file se
     CHECK(contains(cli.run_ok("up .").out, "exposes all methods") != is_restricted);
     const auto url = cli.run_ok("ps -o json").as_json().at("http").get<std::string>();
     const auto gateway = troupe::parse_endpoint(url.substr(std::string("http://").size())).value();
-    CHECK(http::post(gateway, "/hello.Greeter/greet", "{}").status == (is_restricted ? 404 : 200));
+    CHECK(raw_http::post(gateway, "/hello.Greeter/greet", "{}").status == (is_restricted ? 404 : 200));
     CHECK(contains(cli.run_ok("logs gateway-1").out, "add 'hello.Greeter.*' to gateway.expose") ==
           is_restricted);
-    CHECK(http::get(gateway, "/api/members").status == 200);
+    CHECK(raw_http::get(gateway, "/api/members").status == 200);
   }
 }
 
@@ -36,8 +36,9 @@ TEST_CASE("up rejects anonymous requests if the cluster file configures JWTs") {
   const auto token = output.substr(token_start, output.find('\n', token_start) - token_start);
   const auto url = cli.run_ok("ps -o json").as_json().at("http").get<std::string>();
   const auto gateway = troupe::parse_endpoint(url.substr(std::string("http://").size())).value();
-  CHECK(http::post(gateway, "/hello.Greeter/greet", "{}").status == 401);
-  CHECK(http::post(gateway, "/hello.Greeter/greet", "{}", {"Authorization: Bearer " + token}).status == 200);
+  CHECK(raw_http::post(gateway, "/hello.Greeter/greet", "{}").status == 401);
+  CHECK(raw_http::post(gateway, "/hello.Greeter/greet", "{}", {"Authorization: Bearer " + token}).status ==
+        200);
 }
 
 TEST_CASE("gateway joins the cluster at --address wherever that flag is written") {

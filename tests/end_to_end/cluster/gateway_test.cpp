@@ -48,7 +48,7 @@ troupe::node start_gateway(const troupe::local::local_cluster& cluster) {
 
 void call_over_http(const troupe::endpoint& address, const std::atomic<bool>& stop, call_results& results) {
   while (!stop) {
-    const auto response = http::post(address, "/hello.Greeter/greet", R"({"name": "ann"})");
+    const auto response = raw_http::post(address, "/hello.Greeter/greet", R"({"name": "ann"})");
     results.record(response.status == 200 ? "" : std::to_string(response.status) + " " + response.body);
     std::this_thread::sleep_for(2ms);
   }
@@ -103,7 +103,7 @@ TEST_CASE("explain predicts the replica of the first call and its output fits in
   const auto prediction = cli.run_ok(explain + " -o json").as_json().at("views").at(0);
   const auto first_output = cli.run_ok(explain).out;
   const auto response =
-      http::post(troupe::parse_endpoint(url.substr(7)).value(), "/shop.Cart/get", R"({"user": "ann"})");
+      raw_http::post(troupe::parse_endpoint(url.substr(7)).value(), "/shop.Cart/get", R"({"user": "ann"})");
   for (const auto& candidate : prediction.at("candidates")) {
     CHECK(candidate.at("state") == "healthy");
     CHECK(contains(response.body, candidate.at("node").get<std::string>()) ==

@@ -19,8 +19,8 @@ TEST_CASE("graph finds the critical path from the entry service to a slow leaf s
   std::atomic<bool> stop{false};
   std::thread buyer([&] {
     while (!stop) {
-      (void)http::post(gateway, "/shop.Cart/add", R"({"user": "ann", "item": {"name": "tea"}})");
-      (void)http::post(gateway, "/shop.Cart/checkout", R"({"user": "ann"})");
+      (void)raw_http::post(gateway, "/shop.Cart/add", R"({"user": "ann", "item": {"name": "tea"}})");
+      (void)raw_http::post(gateway, "/shop.Cart/checkout", R"({"user": "ann"})");
     }
   });
   const auto graph = cli.run("graph -o json");
@@ -32,8 +32,9 @@ TEST_CASE("graph finds the critical path from the entry service to a slow leaf s
 
   // This order exceeds the payment limit, so the charge fails and is recorded. `chainAgeMicros` is the time
   // from the start of the checkout to the start of the charge, so it must include the catalog's 50 ms delay.
-  (void)http::post(gateway, "/shop.Cart/add", R"({"user": "max", "item": {"name": "kettle", "count": 100}})");
-  (void)http::post(gateway, "/shop.Cart/checkout", R"({"user": "max"})");
+  (void)raw_http::post(gateway, "/shop.Cart/add",
+                       R"({"user": "max", "item": {"name": "kettle", "count": 100}})");
+  (void)raw_http::post(gateway, "/shop.Cart/checkout", R"({"user": "max"})");
   const auto charge = cli.run_ok("calls shop.Payment -o json").as_json().at("calls").at(0);
   CHECK(charge.at("chainAgeMicros").get<double>() >= 50'000);
   const auto explanation = cli.run_ok("explain " + charge.at("name").get<std::string>()).out;

@@ -76,7 +76,7 @@ class exposed_node {
     link = logged_address("is listening on");
     web = logged_address("HTTP");
     rpc = logged_address("RPC");
-    for (int i = 0; i < 2000 && http::get(metrics, "/ready/hello.Greeter").status != 200; ++i)
+    for (int i = 0; i < 2000 && raw_http::get(metrics, "/ready/hello.Greeter").status != 200; ++i)
       std::this_thread::sleep_for(10ms);
   }
   exposed_node(const exposed_node&) = delete;
@@ -92,7 +92,7 @@ class exposed_node {
   }
 
   void check_all_ports_serve() const {
-    CHECK(http::get(metrics, "/metrics").status == 200);
+    CHECK(raw_http::get(metrics, "/metrics").status == 200);
     const auto curl = std::string("curl -skf -m 20 -o /dev/null ") + (uses_tls_ ? "https://" : "http://") +
                       to_string(web) + "/live";
     CHECK(std::system(curl.c_str()) == 0);
@@ -218,12 +218,12 @@ TEST_CASE("partial requests from one peer stay within the memory limit and do no
     for (auto& [socket, sent] : senders)
       sent += static_cast<std::size_t>(std::max<ssize_t>(
           ::send(socket.get(), filler.data(), filler.size() - sent, MSG_NOSIGNAL | MSG_DONTWAIT), 0));
-  CHECK(http::post(node.web, "/hello.Greeter/greet", R"({"name": "ann"})").status == 200);
+  CHECK(raw_http::post(node.web, "/hello.Greeter/greet", R"({"name": "ann"})").status == 200);
   const auto body = R"({"name": "ann")" + std::string(1u << 20, ' ') + "}";
-  http::connection other_peer(node.web, "127.0.0.2");
+  raw_http::connection other_peer(node.web, "127.0.0.2");
   other_peer.send(http_head.substr(0, http_head.find("4000000")) + std::to_string(body.size()) + "\r\n\r\n" +
                   body);
-  CHECK(http::parse_response(other_peer.read_until("\r\n\r\n")).status == 200);
+  CHECK(raw_http::parse_response(other_peer.read_until("\r\n\r\n")).status == 200);
   CHECK(node.peak_mebibytes() - peak_before < 256);
 }
 

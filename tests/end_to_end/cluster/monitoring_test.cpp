@@ -61,10 +61,10 @@ class prometheus {
       std::snprintf(digits, sizeof digits, "%%%02X", byte);
       escaped += digits;
     }
-    http::connection connection(api_);
+    raw_http::connection connection(api_);
     connection.send("GET /api/v1/query?query=" + escaped +
                     " HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
-    const auto response = json::parse(http::parse_response(connection.read_all()).body, nullptr, false);
+    const auto response = json::parse(raw_http::parse_response(connection.read_all()).body, nullptr, false);
     REQUIRE_MESSAGE((response.is_object() && response.value("status", "") == "success"), query);
     std::vector<std::string> values;
     for (const auto& series : response.at("data").at("result"))
@@ -98,7 +98,7 @@ TEST_CASE("Prometheus scrapes a cluster while a node is killed and every dashboa
   REQUIRE(eventually([&] { return monitor.is_up(); }));
   for (int i = 0; i < 40; ++i) {
     if (i == 20) cli.run_ok("kill greeter-1");
-    CHECK(http::post(gateway, "/hello.Greeter/greet", R"({"name": "Ann"})").status == 200);
+    CHECK(raw_http::post(gateway, "/hello.Greeter/greet", R"({"name": "Ann"})").status == 200);
     std::this_thread::sleep_for(20ms);
   }
   const auto eventually_returns = [&](const char* query, const char* value) {
@@ -112,9 +112,9 @@ TEST_CASE("Prometheus scrapes a cluster while a node is killed and every dashboa
   // Give every dashboard panel some data: one rejected call, one failed call, and one call that the gateway's
   // own node serves.
   cli.run_ok("fault greeter-2 hello.Greeter --reject 100");
-  CHECK(http::post(gateway, "/hello.Greeter/greet", "{}").status != 200);
+  CHECK(raw_http::post(gateway, "/hello.Greeter/greet", "{}").status != 200);
   cli.run_ok("fault greeter-2 hello.Greeter --fail 100");
-  CHECK(http::post(gateway, "/hello.Greeter/greet", "{}").status == 500);
+  CHECK(raw_http::post(gateway, "/hello.Greeter/greet", "{}").status == 500);
   cli.run_ok("stats gateway-1");
   CHECK(eventually_returns(R"(troupe_members{state="alive"})", "2"));
   CHECK(eventually_returns(R"(count(ALERTS{alertname="TroupeNodeDied"}))", "1"));

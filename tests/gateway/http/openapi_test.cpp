@@ -30,7 +30,7 @@ TEST_CASE("/openapi.json lists every method that can be called over HTTP with it
   node server(options);
   lab::host_bench(server, std::make_shared<lab::bench_state>());
   server.mark_ready();
-  const auto document = json::parse(http::get(*server.gateway_address(), "/openapi.json").body);
+  const auto document = json::parse(raw_http::get(*server.gateway_address(), "/openapi.json").body);
   CHECK(document.at("openapi") == "3.1.0");
   const auto& paths = document.at("paths");
   CHECK(paths.at("/lab.Bench/echo").contains("get"));

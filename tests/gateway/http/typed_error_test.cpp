@@ -16,8 +16,8 @@ namespace {
 struct booking_gateway {
   booking_gateway() { server.host<booking::desk_service>({}, server.client<booking::Desk>()); }
 
-  http::response post(const std::string& method, const std::string& params) const {
-    return http::post(*server.gateway_address(), "/booking.Desk/" + method, params);
+  raw_http::response post(const std::string& method, const std::string& params) const {
+    return raw_http::post(*server.gateway_address(), "/booking.Desk/" + method, params);
   }
   static node_options options() {
     auto config = lab::options_of("desk");
@@ -46,7 +46,7 @@ TEST_CASE_FIXTURE(booking_gateway, "a typed error is the last detail of a JSON e
 TEST_CASE_FIXTURE(booking_gateway, "a typed error ends a stream and does not give the stream a head") {
   const auto response = post("follow", R"({"items":1})");
   CHECK(response.status == 200);
-  CHECK(response.body.starts_with("7\r\n\"here\"\n"));
+  CHECK(response.body.substr(response.body.find("\r\n")).starts_with("\r\n\"here\"\n"));
   CHECK(response.body.find(typed_detail) != std::string::npos);
 }
 
@@ -54,7 +54,9 @@ TEST_CASE("a JSON error omits details that are undeclared or do not match their 
   const auto has_typed_detail = [](const error_details& details) {
     call_error failure;
     failure.details = details;
-    const auto body = gateway::error_reply(failure, capnp::Schema::from<booking::Desk::BookResults>()).body;
+    const auto typed_error =
+        reflection::details_to_json(details, capnp::Schema::from<booking::Desk::BookResults>());
+    const auto body = gateway::error_reply(failure, typed_error).body;
     return body.find("waitSeconds") != std::string::npos;
   };
   CHECK(has_typed_detail(error_details::make<booking::Error>([](auto) {})));

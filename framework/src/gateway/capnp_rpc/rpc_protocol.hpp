@@ -4,44 +4,47 @@
 // The bootstrap capability of a connection is a `Gateway` (idl/troupe/gateway.capnp). A client looks up a
 // service by name and casts the returned capability to the service's interface. The gateway forwards each
 // call on that capability to a replica.
+//
+// This is the part that runs on the KJ thread. For the other part, see rpc_backend.hpp.
 #pragma once
 
 #include <memory>
 
+#include <kj/async-io.h>
+#include <kj/async.h>
+
 #include <troupe/gateway/interface/options.hpp>
 
-#include "gateway/client_authenticator.hpp"
-#include "gateway/inflight_tracker.hpp"
-#include "gateway/node_interface.hpp"
-#include "gateway/protocol.hpp"
-#include "gateway/schema_cache.hpp"
+#include "gateway/call_limits.hpp"
+#include "gateway/capnp_rpc/client_connection.hpp"
+#include "gateway/capnp_rpc/rpc_backend.hpp"
 
 namespace troupe::gateway {
 
-class rpc_protocol final : public protocol {
+/// Must be used only on the KJ thread. It must outlive all calls, which can keep running after their
+/// connection has closed.
+class rpc_protocol {
  public:
-  /// The arguments must outlive this object. They must also outlive all calls, which can keep running after
-  /// their connection has closed.
-  rpc_protocol(const node_interface& node, schema_cache& schemas, client_authenticator& auth,
-               const options& config, inflight_tracker& inflight)
-      : node_(node),
-        schemas_(schemas),
-        authenticator_(auth),
-        config_(config),
-        inflight_(inflight),
+  /// `config` must outlive this object.
+  explicit rpc_protocol(const options& config)
+      : config_(config),
+        limits_(config),
         state_budget_(std::make_shared<memory_budget>(config.max_buffer_bytes_per_address / 4,
                                                       config.max_buffer_bytes / 4)) {}
 
+  /// Serves `connection`, and resolves when it has closed. `backend` must outlive all calls.
   kj::Promise<void> serve(kj::Own<kj::AsyncIoStream> connection, const client_connection& client,
-                          const std::string& certificate_identity) override;
-  kj::Promise<void> drain() override { return kj::READY_NOW; }
+                          rpc_backend& backend);
+  /// Counts a call as in flight. Returns an error if it must be rejected.
+  result<permit> admit_call(const client_address& address);
+  /// Rejects new calls from now on.
+  void drain() { is_draining_ = true; }
+  bool is_idle() const { return limits_.is_idle(); }
 
  private:
-  const node_interface& node_;
-  schema_cache& schemas_;
-  client_authenticator& authenticator_;
   const options& config_;
-  inflight_tracker& inflight_;
+  call_limits limits_;
+  bool is_draining_ = false;
   /// Limits the memory that Cap'n Proto uses to track unfinished calls and capabilities, across all
   /// connections. See `rpc_stream`.
   const std::shared_ptr<memory_budget> state_budget_;

@@ -9,6 +9,8 @@
 
 #include <troupe/detail/wire/validation.hpp>
 
+#include "gateway/promise_adapter.hpp"
+
 namespace troupe::gateway {
 
 namespace {
@@ -23,6 +25,16 @@ constexpr std::size_t pending_call_bytes = 12u << 10;
 /// earlier call's results. Cap'n Proto copies this path, so it must be bounded. Gateway clients need only one
 /// step.
 constexpr std::size_t max_pipeline_steps = 8;
+
+/// Waits until `bytes` are reserved in `memory`, which must outlive the promise. Resolves to false if
+/// `timeout` elapses first.
+kj::Promise<bool> reserve_when_available(reservation& memory, std::size_t bytes, kj::Timer& timer,
+                                         duration timeout) {
+  return from_callback<bool>(
+             [&](auto fulfill) { memory.resize_when_available(bytes, [fulfill] { fulfill(true); }); })
+      .then([](const std::shared_ptr<bool>&) { return true; })
+      .exclusiveJoin(timer.afterDelay(to_kj(timeout)).then([] { return false; }));
+}
 
 void require_supported_call(capnp::rpc::Call::Reader call) {
   KJ_REQUIRE(call.getSendResultsTo().isCaller(),
@@ -84,7 +96,8 @@ kj::Promise<void> rpc_stream::wait_until_readable() {
 kj::Promise<kj::Maybe<capnp::MessageReaderAndFds>> rpc_stream::tryReadMessage(
     kj::ArrayPtr<kj::AutoCloseFd>, capnp::ReaderOptions limits, kj::ArrayPtr<capnp::word> scratch) {
   limits.traversalLimitInWords = config_.max_body_bytes / sizeof(capnp::word);
-  return kj::evalLater([this] { return wait_until_readable(); })
+  return yielder_.after(kj::READY_NOW)
+      .then([this] { return wait_until_readable(); })
       .then([this, limits, scratch] { return capnp::tryReadMessage(*this, limits, scratch); })
       .then([this](kj::Maybe<kj::Own<capnp::MessageReader>> maybe_message)
                 -> kj::Maybe<capnp::MessageReaderAndFds> {
@@ -99,7 +112,7 @@ kj::Promise<std::size_t> rpc_stream::tryRead(void* buffer, std::size_t min_bytes
   // Wait until the memory budget has room for the message. Cap'n Proto has already allocated the buffer, but
   // waiting still limits memory use, because the pages take no physical memory until they are written.
   large_message_ = client_.new_reservation();
-  return wait_for_memory(*large_message_, min_bytes, client_.timer, config_.body_timeout)
+  return reserve_when_available(*large_message_, min_bytes, client_.timer, config_.body_timeout)
       .then([this, buffer, min_bytes, max_bytes](bool granted) {
         KJ_REQUIRE(granted,
                    "timed out waiting for buffer space for a message; raise "

@@ -23,12 +23,13 @@
 
 #include <troupe/gateway/interface/options.hpp>
 
-#include "gateway/client_connection.hpp"
+#include "gateway/capnp_rpc/client_connection.hpp"
+#include "gateway/capnp_rpc/loop_yielder.hpp"
 
 namespace troupe::gateway {
 
 /// The message stream of one Cap'n Proto RPC connection, with memory limits and backpressure. Not
-/// thread-safe: use it only on the gateway's thread.
+/// thread-safe: use it only on the KJ thread.
 class rpc_stream final : public capnp::MessageStream, private kj::AsyncInputStream {
  public:
   /// `config` must outlive the stream. Message buffers count against the memory budget `client.budget`, and
@@ -82,6 +83,7 @@ class rpc_stream final : public capnp::MessageStream, private kj::AsyncInputStre
   kj::Own<kj::AsyncIoStream> socket_;
   const client_connection client_;
   const options& config_;
+  loop_yielder yielder_{client_.timer};
   capnp::TwoPartyVatNetwork* network_ = nullptr;
   reservation output_, state_;
   std::shared_ptr<reservation> large_message_;  // Set while a large message is being read.

@@ -7,6 +7,8 @@ namespace troupe::gateway {
 
 namespace {
 
+constexpr std::string_view dashboard_prefix = "/page/";
+
 const char* content_type_of(std::string_view name) {
   if (name.ends_with(".html")) return "text/html; charset=utf-8";
   if (name.ends_with(".css")) return "text/css; charset=utf-8";
@@ -16,22 +18,18 @@ const char* content_type_of(std::string_view name) {
 
 }  // namespace
 
-kj::Maybe<kj::Promise<void>> serve_dashboard(kj::HttpMethod method, std::string_view path,
-                                             const responder& response) {
-  constexpr std::string_view prefix = "/page/";
-  if (path == "/favicon.ico") return response.send({204, ""});  // Browsers would log a 404 as an error.
-  if (path != "/" && !path.starts_with(prefix)) return nullptr;
-  const auto name = path == "/" ? "index.html" : path.substr(prefix.size());
-  if (method != kj::HttpMethod::GET && method != kj::HttpMethod::HEAD)
-    return response.send(
-        error_reply(405, {code::unimplemented, "the dashboard accepts only GET and HEAD requests"}));
+bool is_dashboard_path(std::string_view path) {
+  return path == "/" || path == "/favicon.ico" || path.starts_with(dashboard_prefix);
+}
+
+reply dashboard_reply(std::string_view path) {
+  if (path == "/favicon.ico") return {204, ""};  // Browsers would log a 404 as an error.
+  const auto name = path == "/" ? "index.html" : path.substr(dashboard_prefix.size());
   const auto assets = page_files();
-  const auto found = std::find_if(assets.begin(), assets.end(),
-                                  [name](const page_file& asset) { return asset.name == name; });
+  const auto found = std::ranges::find(assets, name, &page_file::name);
   if (found == assets.end())
-    return response.send(
-        error_reply(error{code::not_found, "unknown dashboard file '" + std::string(name) + "'"}));
-  return response.send({200, std::string(found->text), content_type_of(name)});
+    return error_reply(error{code::not_found, "unknown dashboard file '" + std::string(name) + "'"});
+  return {200, std::string(found->text), content_type_of(name)};
 }
 
 }  // namespace troupe::gateway

@@ -11,24 +11,17 @@
 // member instead.
 #pragma once
 
-#include <memory>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include <capnp/message.h>
-#include <kj/async.h>
-#include <kj/common.h>
-#include <kj/compat/http.h>
-#include <kj/timer.h>
-
+#include <troupe/async_event.hpp>
 #include <troupe/gateway/interface/options.hpp>
+#include <troupe/task.hpp>
 
-#include "gateway/http/request.hpp"
-#include "gateway/http/responder.hpp"
+#include "gateway/call_limits.hpp"
+#include "gateway/http/proxied_call.hpp"
 #include "gateway/node_interface.hpp"
-#include "gateway/shutdown_signal.hpp"
 
 namespace troupe::gateway {
 
@@ -36,42 +29,28 @@ namespace troupe::gateway {
 /// Errors: `unauthenticated` for an anonymous client, and `permission_denied` for any other.
 result<void> check_admin_access(const options& config, const std::string& principal);
 
+/// Must be used on the gateway's executor.
 class admin_api {
  public:
   /// The arguments must outlive this object.
-  admin_api(const node_interface& node, kj::Timer& timer, shutdown_signal& shutdown);
+  admin_api(const options& config, const node_interface& node, const async_event& draining);
 
-  /// Handles a request under /api/, or returns null for any other URL. The node that executes the admin call
-  /// authorizes it with `principal` as the caller. `format` applies only to streaming methods.
-  kj::Maybe<kj::Promise<void>> try_handle(kj::HttpMethod verb, kj::StringPtr url,
-                                          const std::string& principal, request::stream_format format,
-                                          const responder& output);
+  /// Serves a request for a `path` under /api/, or throws `request_failure`. The node that executes the admin
+  /// call authorizes it with `principal` as the caller.
+  task<> serve(client_request& request, call_protocol& protocol, std::string_view path,
+               const std::string& principal);
 
  private:
-  struct admin_request {
-    const reflection::method_view* method = nullptr;
-    std::string principal;
-    std::string node;  // The target: a node name, "*" for all nodes, or empty for the gateway's own node.
-    capnp::MallocMessageBuilder message;
-    capnp::DynamicStruct::Builder params;
-  };
-  using admin_request_ptr = std::shared_ptr<admin_request>;
+  const reflection::method_view& find_method(const client_request& request, std::string_view path,
+                                             const std::string& principal) const;
+  /// Returns the ID of the node named `name`, or of the gateway's own node if `name` is empty. Errors:
+  /// `not_found` if no live node has that name; `unavailable` if the cluster has no live member.
+  result<node_id> resolve_target(const std::string& name, const std::vector<named_node>& members) const;
 
-  result<admin_request_ptr> parse_url(kj::StringPtr url,
-                                      std::span<const std::string_view> allowed_methods) const;
-  kj::Promise<void> dispatch(const admin_request_ptr& query, const std::vector<named_node>& members,
-                             request::stream_format format, const responder& output);
-  /// Returns the ID of the node that `query` is sent to. Errors: `not_found` if no live node has the
-  /// requested name; `unavailable` if the cluster has no live member.
-  result<node_id> resolve_target(const admin_request& query, const std::vector<named_node>& members) const;
-  kj::Promise<reply> call_node(const admin_request_ptr& query, node_id target);
-  kj::Promise<reply> call_all_nodes(const admin_request_ptr& query, const std::vector<named_node>& members);
-  kj::Promise<void> stream_from_node(const admin_request_ptr& query, node_id target,
-                                     request::stream_format format, const responder& output);
-
+  const options& config_;
   const node_interface& node_;
-  kj::Timer& timer_;
-  shutdown_signal& shutdown_;
+  const async_event& draining_;
+  call_limits limits_;  // separate from those of the clients, so that operators can look at a full gateway
   interface_ptr admin_interface_;
 };
 

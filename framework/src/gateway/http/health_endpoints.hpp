@@ -1,63 +1,66 @@
 // The endpoints for liveness probes, readiness probes and metrics scrapes:
 //
-//   GET /live               200 if the gateway responds at all
+//   GET /live               200 if the port responds at all
 //   GET /ready              200 if this node is a ready member or observer, and has no stuck service
 //   GET /live/shop.Cart     200 if the service has a live replica
 //   GET /ready/shop.Cart    200 if the service has a live replica that is ready and not stuck
 //   GET /metrics            this node's metrics, in the Prometheus text format
+//   grpc.health.v1.Health   the same readiness, in gRPC's standard health checking protocol
 //
-// All endpoints except /live depend on the node's event loop, and return 503 if that loop is stuck. During a
-// drain, /ready and /ready/SERVICE return 503. So does /ready until the keys that verify JWTs are loaded.
+// All of them except /live depend on the node's event loop. The monitoring port has a loop of its own, and
+// responds with 503 if the node's loop is stuck. During a drain, nothing is ready. Neither is the node until
+// the keys that verify JWTs are loaded.
 #pragma once
 
+#include <string>
 #include <string_view>
 
-#include <kj/async.h>
-#include <kj/common.h>
-#include <kj/timer.h>
+#include <troupe/async_event.hpp>
+#include <troupe/task.hpp>
 
+#include "gateway/awaitables.hpp"
+#include "gateway/http/call_protocol.hpp"
+#include "gateway/http/client_request.hpp"
 #include "gateway/http/http_authenticator.hpp"
-#include "gateway/http/responder.hpp"
-#include "gateway/interface/route_set.hpp"
 #include "gateway/node_interface.hpp"
 #include "gateway/schema_cache.hpp"
-#include "gateway/shutdown_signal.hpp"
 
 namespace troupe::gateway {
 
+/// Must be used on one `executor`.
 class health_endpoints {
  public:
-  /// The reference arguments must outlive this object. Unless `routes` is `monitoring`, a hidden service is
-  /// reported like one that does not exist. With minimal `detail`, a failed check gives no reason.
-  health_endpoints(const node_interface& node, schema_cache& schemas, kj::Timer& timer,
-                   const shutdown_signal& shutdown, route_set routes, error_detail detail,
-                   const http_authenticator& auth)
-      : node_(node),
-        schemas_(schemas),
-        timer_(timer),
-        shutdown_(shutdown),
-        routes_(routes),
-        detail_(detail),
-        authenticator_(auth) {}
+  /// If `exposed` is not null, a hidden service is reported like one that does not exist. With minimal
+  /// `detail`, a failed check gives no reason. `authenticator` may be null. The arguments must outlive this
+  /// object.
+  health_endpoints(const node_interface& node, const async_event& draining, schema_cache* exposed,
+                   const http_authenticator* authenticator, error_detail detail)
+      : node_(node), draining_(draining), exposed_(exposed), authenticator_(authenticator), detail_(detail) {}
 
-  /// Handles a request for /live, /ready, /metrics or their per-service forms. Returns null for other paths.
-  kj::Maybe<kj::Promise<void>> try_handle(std::string_view path, const responder& output);
+  /// Returns true for the paths of all endpoints but /metrics.
+  static bool is_health_check(std::string_view path);
+  /// REQUIRES: `is_health_check(path)`.
+  task<> serve_health_check(client_request& request, call_protocol& protocol, std::string_view path);
+  task<> serve_metrics(client_request& request);
 
  private:
-  kj::Promise<void> send(const reply& response, const responder& output) const;
-  kj::Maybe<kj::Promise<reply>> query_node(std::string_view path);
-  kj::Promise<reply> check_ready();
-  kj::Promise<reply> check_service_ready(const std::string& service);
-  kj::Promise<reply> check_service_live(const std::string& service);
-  kj::Promise<reply> collect_metrics();
+  enum class condition : bool { live, ready };
+
+  task<> serve_grpc(call_protocol& protocol, std::string_view method);
+  /// Checks `service`, or the node if `service` is empty. Errors: `not_found` if the service has no live
+  /// replica; `unavailable`.
+  task<result<void>> check(condition wanted, const std::string& service);
+  task<result<void>> query_node(condition wanted, const std::string& service);
+  /// Returns how long to wait for the node's event loop before it counts as stuck.
+  duration stuck_timeout() const;
+  void send_unavailable(client_request& request, const error& reason) const;
 
   const node_interface& node_;
-  schema_cache& schemas_;
-  kj::Timer& timer_;
-  const shutdown_signal& shutdown_;
-  const route_set routes_;
+  const async_event& draining_;
+  schema_cache* const exposed_;
+  const http_authenticator* const authenticator_;
   const error_detail detail_;
-  const http_authenticator& authenticator_;
+  const job_counter pool_jobs_;
 };
 
 }  // namespace troupe::gateway

@@ -4,8 +4,8 @@
 #include <chrono>
 #include <utility>
 
-#include "gateway/client_connection.hpp"
 #include "gateway/jwt/jwt_verifier.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::gateway {
 
@@ -14,43 +14,36 @@ namespace {
 /// Credentials that last longer than this never end a stream. It keeps the expiry time from overflowing.
 constexpr duration max_credential_lifetime = std::chrono::hours(24 * 30);
 
-authentication_request copy_request_head(kj::HttpMethod verb, std::string_view path,
-                                         const kj::HttpHeaders& headers) {
-  authentication_request request{kj::str(verb).cStr(), std::string(path), {}};
-  headers.forEach([&](kj::StringPtr name, kj::StringPtr value) {
-    request.headers.emplace_back(name.cStr(), value.cStr());
-  });
+authentication_request copy_request_head(const http::request_head& head, std::string_view path) {
+  authentication_request request{head.method, std::string(path), {}};
+  for (const auto& [name, value] : head.headers) request.headers.emplace_back(name, value);
+  if (head.headers.count("host") == 0) request.headers.emplace_back("host", head.authority);
   return request;
 }
 
 }  // namespace
 
 http_authenticator::http_authenticator(const options& config, const node_interface& node,
-                                       client_authenticator& clients, kj::Timer& timer, kj::Network& network,
-                                       const kj::HttpHeaderTable& table)
-    : config_(config), clients_(clients), timer_(timer), custom_(config, node, timer) {
-  if (config.jwt.is_enabled() && !config.listen.empty())
-    jwt_.emplace(config.jwt, node, timer, network, table);
+                                       client_authenticator& clients, url_fetcher fetch_url)
+    : config_(config), clients_(clients), custom_(config, node) {
+  if (config.jwt.is_enabled() && !config.listen.empty()) jwt_.emplace(config.jwt, node, std::move(fetch_url));
 }
 
-kj::Promise<void> http_authenticator::run() {
-  if (jwt_) return jwt_->run();
-  return kj::NEVER_DONE;
+void http_authenticator::start(executor& tasks) {
+  if (jwt_) tasks.spawn(jwt_->run());
 }
 
-kj::Promise<result<http_caller>> http_authenticator::authenticate(kj::HttpMethod verb, std::string_view path,
-                                                                  const kj::HttpHeaders& headers,
-                                                                  const credentials& presented) {
+task<result<http_caller>> http_authenticator::authenticate(const http::request_head& head,
+                                                           std::string_view path,
+                                                           const credentials& presented) {
   if (!config_.authenticates_users() || clients_.has_known_token(presented))
-    return to_caller(authentication(), presented);
-  auto request = copy_request_head(verb, path, headers);
-  auto finish = [this, presented](result<authentication>&& outcome) {
-    return to_caller(std::move(outcome), presented);
-  };
-  if (const auto token = find_jwt(request); !token.empty())
-    return jwt_->authenticate(std::string(token)).then(std::move(finish));
-  if (config_.authenticator) return custom_.authenticate(std::move(request)).then(std::move(finish));
-  return finish(authentication());
+    co_return to_caller(authentication(), presented);
+  auto request = copy_request_head(head, path);
+  const std::string token(find_jwt(request));
+  if (token.empty() && !config_.authenticator) co_return to_caller(authentication(), presented);
+  auto checking = token.empty() ? custom_.authenticate(std::move(request)) : jwt_->authenticate(token);
+  auto outcome = co_await std::move(checking);
+  co_return to_caller(std::move(outcome), presented);
 }
 
 std::string_view http_authenticator::find_jwt(const authentication_request& request) const {
@@ -70,15 +63,9 @@ result<http_caller> http_authenticator::to_caller(result<authentication> outcome
   http_caller caller{*std::move(principal), std::move(outcome->user), std::move(outcome->metadata)};
   if (const auto lifetime = outcome->expires_in; lifetime && *lifetime < max_credential_lifetime) {
     if (*lifetime <= duration::zero()) return error{code::unauthenticated, "the credentials have expired"};
-    caller.expires_at = timer_.now() + to_kj(*lifetime);
+    caller.expires_at = runtime::now() + *lifetime;
   }
   return caller;
-}
-
-kj::Promise<void> http_authenticator::fail_when_revoked(const credentials& presented,
-                                                        const http_caller& caller) {
-  if (caller.user) return kj::NEVER_DONE;
-  return clients_.fail_when_revoked(presented, caller.principal);
 }
 
 }  // namespace troupe::gateway

@@ -10,18 +10,15 @@
 #include <string>
 #include <string_view>
 
-#include <kj/async-io.h>
-#include <kj/async.h>
-#include <kj/compat/http.h>
-#include <kj/timer.h>
-
 #include <troupe/authenticator.hpp>
 #include <troupe/gateway/interface/options.hpp>
 
 #include "gateway/client_authenticator.hpp"
 #include "gateway/custom_authenticator.hpp"
+#include "gateway/executor.hpp"
 #include "gateway/jwt/jwt_authenticator.hpp"
 #include "gateway/node_interface.hpp"
+#include "http/codec/message.hpp"
 
 namespace troupe::gateway {
 
@@ -29,29 +26,36 @@ namespace troupe::gateway {
 struct http_caller {
   std::string principal;  // "user:SUBJECT", "client:NAME", "operator:NAME" or "anonymous"
   std::optional<end_user> user = {};
-  router::metadata metadata = {};                // overrides the client's metadata
-  std::optional<kj::TimePoint> expires_at = {};  // the time at which the caller's streams end
+  router::metadata metadata = {};  // overrides the client's metadata
+  time_point expires_at = never;   // the time at which the caller's streams end
 };
 
-/// Must be used only on the gateway's thread.
+/// Must be used only on the gateway's executor.
 class http_authenticator {
  public:
-  /// The arguments must outlive this object. Throws `std::runtime_error` if a configured file is invalid.
+  /// The references must outlive this object. Throws `std::runtime_error` if a configured file is invalid.
   http_authenticator(const options& config, const node_interface& node, client_authenticator& clients,
-                     kj::Timer& timer, kj::Network& network, const kj::HttpHeaderTable& table);
+                     url_fetcher fetch_url);
 
-  /// Keeps the JWT keys up to date. The promise never resolves.
-  kj::Promise<void> run();
-  /// Returns `unavailable` if JWTs are configured and their keys have not been loaded yet.
+  /// Starts keeping the JWT keys up to date.
+  void start(executor& tasks);
+  /// Returns `unavailable` if JWTs are configured and their keys have not been loaded yet. Thread-safe.
   result<void> check_ready() const { return jwt_ ? jwt_->check_ready() : result<void>(); }
   /// Returns true if a cookie could authenticate a request that has no Authorization header.
   bool reads_cookies() const { return !config_.jwt.cookie.empty() || config_.authenticator != nullptr; }
 
+  /// `path` is the request's normalized path. The arguments must outlive the task.
   /// Errors: `unauthenticated`; `unavailable`; any error of the application's authenticator.
-  kj::Promise<result<http_caller>> authenticate(kj::HttpMethod verb, std::string_view path,
-                                                const kj::HttpHeaders& headers, const credentials& presented);
-  /// See `client_authenticator::fail_when_revoked`.
-  kj::Promise<void> fail_when_revoked(const credentials& presented, const http_caller& caller);
+  task<result<http_caller>> authenticate(const http::request_head& head, std::string_view path,
+                                         const credentials& presented);
+  /// Returns true if `caller` was authenticated by a token from the tokens file.
+  bool is_revocable(const credentials& presented, const http_caller& caller) const {
+    return !caller.user && !config_.tokens.empty() && !presented.authorization.empty();
+  }
+  /// See `client_authenticator::wait_until_revoked`.
+  task<> wait_until_revoked(const credentials& presented, const http_caller& caller) {
+    return clients_.wait_until_revoked(presented, caller.principal);
+  }
 
  private:
   /// Returns the request's JWT, or an empty string if the request should be authenticated in another way.
@@ -61,7 +65,6 @@ class http_authenticator {
 
   const options& config_;
   client_authenticator& clients_;
-  kj::Timer& timer_;
   std::optional<jwt_authenticator> jwt_;
   custom_authenticator custom_;
 };

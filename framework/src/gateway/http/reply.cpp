@@ -5,22 +5,18 @@
 #include <string>
 #include <vector>
 
-#include <troupe/reflection/json.hpp>
-
 #include "base/json_writer.hpp"
+#include "gateway/http/base64.hpp"
 
 namespace troupe::gateway {
 
 namespace {
 
-json_object error_json(const error& failure) {
-  return json_object().add("code", connect_code_name(failure.code)).add("message", failure.message);
-}
-
-std::string detail_json(const std::string& type, const std::string& fields) {
-  // Connect clients decode `value` as a Protocol Buffers message, so it stays empty. `debug` holds the
-  // human-readable form.
-  return json_object().add("type", type).add("value", "").add_json("debug", fields).text();
+/// Connect clients decode `value` as a Protocol Buffers message. `debug` holds the human-readable form.
+std::string detail_json(const protobuf::error_message& detail) {
+  json_object entry;
+  entry.add("type", detail.type_name).add("value", encode_unpadded_base64(detail.binary));
+  return entry.add_json("debug", detail.json).text();
 }
 
 std::string attempts_detail_json(const call_error& failure) {
@@ -34,7 +30,7 @@ std::string attempts_detail_json(const call_error& failure) {
   debug.add("call", failure.call_id).add("target", failure.target).add_json("attempts", json_array(attempts));
   debug.add_json("mayHaveExecuted", failure.may_have_executed ? "true" : "false");
   if (!failure.hint.empty()) debug.add("hint", failure.hint);
-  return detail_json("troupe.Attempts", debug.text());
+  return detail_json({"troupe.Attempts", "", debug.text()});
 }
 
 }  // namespace
@@ -81,28 +77,21 @@ unsigned http_status_of(code error_code) {
   return 500;
 }
 
-reply error_reply(const error& failure) { return error_reply(http_status_of(failure.code), failure); }
-
-reply error_reply(unsigned status, const error& failure) { return {status, error_json(failure).text()}; }
+reply error_reply(const request_failure& failure) {
+  json_object body;
+  body.add("code", connect_code_name(failure.cause.code)).add("message", failure.cause.message);
+  if (failure.is_from_call) {
+    std::vector<std::string> details{attempts_detail_json(failure.cause)};
+    for (const auto& detail : failure.details) details.push_back(detail_json(detail));
+    body.add_json("details", json_array(details));
+  }
+  return {.status = failure.http_status, .body = body.text(), .retry_after = failure.cause.retry_after};
+}
 
 reply error_reply(const call_error& failure, const std::optional<reflection::json_details>& typed_error) {
-  std::vector<std::string> details{attempts_detail_json(failure)};
-  if (typed_error) details.push_back(detail_json(typed_error->type, typed_error->fields));
-  return {.status = http_status_of(failure.code),
-          .body = error_json(failure).add_json("details", json_array(details)).text(),
-          .retry_after = failure.retry_after};
-}
-
-reply error_reply(const call_error& failure, capnp::StructSchema results_schema) {
-  return error_reply(failure, reflection::details_to_json(failure.details, results_schema));
-}
-
-reply encode_reply(const response<capnp::AnyPointer>& call_response, capnp::StructSchema results_schema,
-                   const error_filter& errors) {
-  if (!call_response) return error_reply(errors.apply(call_response.error()), results_schema);
-  auto json =
-      reflection::to_json_text(call_response->getAs<capnp::DynamicStruct>(results_schema), max_json_bytes);
-  return json ? reply{200, *std::move(json)} : error_reply(errors.apply(json.error()));
+  std::vector<protobuf::error_message> details;
+  if (typed_error) details.push_back({typed_error->type, "", typed_error->fields});
+  return error_reply(request_failure(failure, std::move(details)));
 }
 
 }  // namespace troupe::gateway

@@ -1,29 +1,21 @@
-// The gateway's non-streaming HTTP responses. Results and errors are encoded as JSON, and errors use the code
-// names and HTTP statuses of the Connect protocol.
+// The gateway's complete HTTP responses, and the ways in which a request fails. Errors are JSON, with the
+// code names and HTTP statuses of the Connect protocol.
 //
 // Source: "Error codes" in https://connectrpc.com/docs/protocol.
 #pragma once
 
-#include <cstddef>
 #include <optional>
 #include <string>
-
-#include <capnp/any.h>
-#include <capnp/schema.h>
+#include <utility>
+#include <vector>
 
 #include <troupe/base/result.hpp>
-#include <troupe/client.hpp>
 #include <troupe/reflection/json.hpp>
 #include <troupe/router/call_error.hpp>
 
-#include "gateway/error_filter.hpp"
+#include "protobuf/service_mapping.hpp"
 
 namespace troupe::gateway {
-
-/// The maximum size of the JSON for one response or stream item. It is enough for a 64 MiB message in base64.
-/// JSON counts against a client's memory budget only once it is fully encoded. The gateway encodes one
-/// message at a time, so this also limits the memory used outside the budgets.
-inline constexpr std::size_t max_json_bytes = 96u << 20;
 
 struct reply {
   unsigned status = 200;
@@ -37,19 +29,43 @@ std::string connect_code_name(code error_code);
 /// Returns the HTTP status for an error code, between 400 and 599.
 unsigned http_status_of(code error_code);
 
-/// Returns an error response with a body such as {"code": "not_found", "message": "..."}.
-reply error_reply(const error& failure);
-/// Returns an error response with the given HTTP `status`. Use this if HTTP has a more specific status, such
-/// as 413 or 415, than the one that the error code maps to.
-reply error_reply(unsigned status, const error& failure);
-/// Encodes the results of a dynamically typed call as JSON. Returns an error response if the call or the
-/// encoding failed, with the details that `errors` allows.
-reply encode_reply(const response<capnp::AnyPointer>& call_response, capnp::StructSchema results_schema,
-                   const error_filter& errors);
-/// Returns the error response for a failed call. Its details include the call ID and each attempt,
-/// followed by `typed_error` if it is set.
-reply error_reply(const call_error& failure, const std::optional<reflection::json_details>& typed_error = {});
-/// Like the function above, with the typed error of the method whose results are `results_schema`.
-reply error_reply(const call_error& failure, capnp::StructSchema results_schema);
+/// Why a request failed, independent of the protocol that reports it. The gateway's coroutines throw it to
+/// end a request.
+struct request_failure {
+  /// A failure in the gateway itself.
+  request_failure(error reason) : request_failure(http_status_of(reason.code), reason) {}
+  /// Use this if HTTP has a more specific status, such as 413 or 415, than the one that the error code maps
+  /// to.
+  request_failure(unsigned status, error reason) : http_status(status) {
+    static_cast<error&>(cause) = std::move(reason);
+  }
+  /// A failed call. `typed_errors` follow the call's attempts in the error's details.
+  request_failure(call_error reason, std::vector<protobuf::error_message> typed_errors)
+      : http_status(http_status_of(reason.code)),
+        cause(std::move(reason)),
+        is_from_call(true),
+        details(std::move(typed_errors)) {}
+
+  unsigned http_status;
+  call_error cause;
+  bool is_from_call = false;
+  std::vector<protobuf::error_message> details;
+};
+
+/// Returns the value of `outcome`, or throws its error as a `request_failure`.
+template <class T>
+T value_or_fail(result<T> outcome) {
+  if (!outcome) throw request_failure(outcome.error());
+  return *std::move(outcome);
+}
+inline void succeed_or_fail(const result<void>& outcome) {
+  if (!outcome) throw request_failure(outcome.error());
+}
+
+/// Returns an error response with a body such as {"code": "not_found", "message": "..."}. For a failed call,
+/// its details have the call ID and each attempt.
+reply error_reply(const request_failure& failure);
+/// Returns the error response for a failed call of the JSON API.
+reply error_reply(const call_error& failure, const std::optional<reflection::json_details>& typed_error);
 
 }  // namespace troupe::gateway

@@ -23,15 +23,15 @@ struct listening_port {
 
 class gateway_handle {
  public:
-  virtual ~gateway_handle() noexcept(false) {}  // KJ's destructors may throw
+  virtual ~gateway_handle() = default;
 
   /// Returns the bound address of the port that serves `routes`, or null if there is no such port.
   virtual const endpoint* address_of(route_set routes) const = 0;
-  /// Rejects new calls, ends response streams, and blocks until the calls in flight have completed or
-  /// `timeout` has elapsed. Health checks, metrics and trace export keep working until `stop`. Call this at
-  /// most once, before `stop`. Not thread-safe.
+  /// Asks clients to reconnect elsewhere, rejects calls on new connections, ends response streams, and blocks
+  /// until the calls in flight have completed or `timeout` has elapsed. Health checks, metrics and trace
+  /// export keep working until `stop`. Call this at most once, before `stop`. Not thread-safe.
   virtual void drain(duration timeout) = 0;
-  /// Closes the ports, exports the remaining spans for at most `timeout`, and joins the gateway's thread.
+  /// Closes the ports, exports the remaining spans for at most `timeout`, and joins the gateway's threads.
   /// Later calls do nothing. Not thread-safe.
   virtual void stop(duration timeout) = 0;
 };

@@ -1,9 +1,12 @@
+#include <algorithm>
 #include <array>
+#include <string_view>
 #include <tuple>
 
 #include <troupe/base/endpoint.hpp>
 #include <troupe/gateway/interface/options.hpp>
 
+#include "base/ip_range.hpp"
 #include "base/name_validation.hpp"
 
 namespace troupe::gateway {
@@ -16,7 +19,7 @@ constexpr std::array error_details = {option_choice("minimal", error_detail::min
 constexpr std::array all_options = {
     option_of<&options::listen>(
         "listen", any_value(),
-        "The ADDRESS:PORT on which the gateway serves HTTP. Port 0 picks a free "
+        "The ADDRESS:PORT on which the gateway serves HTTP and gRPC. Port 0 picks a free "
         "port. If empty, HTTP is disabled. A non-loopback address requires "
         "gateway.certificate, and gateway.tokens, gateway.client_ca, gateway.jwt.jwks or an authenticator."),
     option_of<&options::rpc_listen>("rpc_listen", any_value(),
@@ -39,8 +42,9 @@ constexpr std::array all_options = {
         "A request fails if the program's own authenticator takes longer than this."),
     option_of<&options::allowed_metadata>(
         "allowed_metadata", any_value(),
-        "The metadata keys that clients may set with Troupe-Meta-KEY headers, in lowercase, where * matches "
-        "any characters. A request with any other such header is rejected."),
+        "The metadata keys that clients may set with Troupe-Meta-KEY headers or as gRPC metadata, in "
+        "lowercase, "
+        "where * matches any characters. A request with any other Troupe-Meta-KEY header is rejected."),
     option_of<&options::allow_anonymous>(
         "allow_anonymous", any_value(),
         "Accept requests without credentials, as the principal 'anonymous', even if authentication is "
@@ -52,6 +56,22 @@ constexpr std::array all_options = {
     option_of<&options::allowed_hosts>("allowed_hosts", any_value(),
                                        "Host names to accept in plain HTTP requests in addition to "
                                        "localhost, such as the names that a reverse proxy forwards."),
+    option_of<&options::trusted_proxies>(
+        "trusted_proxies", any_value(),
+        "The addresses or CIDR ranges, such as 10.0.0.0/8, of the proxies whose X-Forwarded-For header gives "
+        "the "
+        "client's address. That address is used for the limits on calls and memory, and in the access log."),
+    option_of<&options::client_address_metadata>("client_address_metadata", any_value(),
+                                                 "The metadata key, such as client-ip, under which handlers "
+                                                 "get the client's IP address. Clients cannot "
+                                                 "override it. If empty, handlers do not get the address."),
+    option_of<&options::path_prefix>("path_prefix", any_value(),
+                                     "A prefix, such as /rpc, that the gateway removes from the paths that "
+                                     "start with it. Set it if a proxy "
+                                     "forwards that part of its site unchanged."),
+    option_of<&options::access_log>(
+        "access_log", any_value(),
+        "Write one line to the node's log, at level info, for each request to gateway.listen."),
     option_of<&options::cors_origins>(
         "cors_origins", any_value(),
         "The origins whose pages may call the gateway from a browser (CORS), such as https://shop.example."),
@@ -71,21 +91,35 @@ constexpr std::array all_options = {
         "which name all nodes and services. * matches any characters, and alone also matches anonymous."),
     option_of<&options::max_connections>(
         "max_connections", between(1, 100'000),
-        "The limit on open connections across the HTTP, RPC and metrics ports, capped at 3/4 of ulimit -n. "
-        "At the limit, a new connection evicts one that never sent a request, or one from the address that "
-        "has the most connections."),
+        "The limit on open connections to gateway.listen and gateway.rpc_listen together, capped at 3/4 of "
+        "ulimit -n. At the limit, a new connection evicts one that never sent a request, or one from the "
+        "address "
+        "that has the most connections."),
     option_of<&options::max_calls>("max_calls", between(1, 1'000'000),
-                                   "The limit on calls in flight at each port, including streams. One client "
+                                   "The limit on unary calls in flight at each port. One client "
                                    "address may use 90% of it. Further calls are rejected."),
+    option_of<&options::max_streams>(
+        "max_streams", between(1, 1'000'000),
+        "The limit on open streaming calls. One client address may use 90% of it. "
+        "Further streams are rejected."),
+    option_of<&options::max_concurrent_streams>(
+        "max_concurrent_streams", between(1, 10'000),
+        "The limit on requests in flight on one HTTP/2 connection. Clients queue further requests, or open "
+        "another connection."),
+    option_of<&options::idle_timeout>(
+        "idle_timeout", between(10ms, 24h),
+        "A connection is closed after it has had no request in flight for this long. Keep it above the idle "
+        "timeout of any load balancer in front of the gateway."),
     option_of<&options::max_header_bytes>("max_header_bytes", between(1 << 10, 60 << 10).with_unit("bytes"),
                                           "The maximum size of the request line and headers. Each line "
                                           "counts as its length plus 32 bytes of overhead."),
     option_of<&options::header_timeout>(
         "header_timeout", between(10ms, 1h),
         "A connection is closed if the headers of a request do not arrive within this time."),
-    option_of<&options::max_body_bytes>("max_body_bytes", between(1 << 10, 512 << 20).with_unit("bytes"),
-                                        "The maximum size of a request body, or of one line of an NDJSON "
-                                        "upload. Larger requests are rejected."),
+    option_of<&options::max_body_bytes>(
+        "max_body_bytes", between(1 << 10, 512 << 20).with_unit("bytes"),
+        "The maximum size of a request body, or of one message of a stream, before and after decompression. "
+        "Larger requests are rejected."),
     option_of<&options::body_timeout>("body_timeout", between(10ms, 1h),
                                       "A request is rejected if its body does not arrive within this time, "
                                       "or if an upload stalls for this long."),
@@ -100,13 +134,31 @@ constexpr std::array all_options = {
     option_of<&options::max_buffer_bytes>(
         "max_buffer_bytes", between(1 << 20, 64.0 * (1 << 30)).with_unit("bytes"),
         "The memory budget for the requests and responses of all client addresses together."),
-    option_of<&options::max_timeout>("max_timeout", between(1ms, 24h),
-                                     "The longest timeout that a client can request with the header "
-                                     "Connect-Timeout-Ms. Longer timeouts are reduced to this value."),
+    option_of<&options::max_timeout>(
+        "max_timeout", between(1ms, 24h),
+        "The longest timeout that a client can request with the header "
+        "grpc-timeout or Connect-Timeout-Ms. Longer timeouts are reduced to this value."),
 };
 // Four members are not listed: `metrics_listen` and `otlp_endpoint` are top-level node options, `jwt` has its
 // own table, and `authenticator` can be set only in code.
 static_assert(covers_all_members<options>(all_options, 4));
+
+bool is_path_prefix(std::string_view prefix) {
+  const auto is_allowed = [](char character) { return character == '/' || is_name_character(character); };
+  return prefix.starts_with('/') && !prefix.ends_with('/') && std::ranges::all_of(prefix, is_allowed) &&
+         prefix.find("//") == std::string_view::npos && prefix.find("/.") == std::string_view::npos;
+}
+
+result<void> validate_proxy_options(const options& config) {
+  for (const auto& range : config.trusted_proxies)
+    if (!ip_range::parse(range))
+      return option_error("gateway.trusted_proxies", "'" + range + "'",
+                          "a list of IP addresses or CIDR ranges, such as 10.0.0.0/8");
+  if (!config.path_prefix.empty() && !is_path_prefix(config.path_prefix))
+    return option_error("gateway.path_prefix", "'" + config.path_prefix + "'",
+                        "a path that starts with a slash and does not end with one, such as /rpc");
+  return {};
+}
 
 }  // namespace
 
@@ -114,6 +166,7 @@ option_list<options> options::list() { return {"gateway", all_options}; }
 
 result<void> options::validate() const {
   if (auto status = list().check(*this); !status) return status;
+  if (auto status = validate_proxy_options(*this); !status) return status;
   for (const auto& pattern : expose)
     if (!is_method_pattern(pattern))
       return option_error("gateway.expose", "'" + pattern + "'",

@@ -1,17 +1,15 @@
 #include "gateway/jwt/jwt_authenticator.hpp"
 
 #include <algorithm>
-#include <cstdint>
 #include <stdexcept>
 #include <utility>
 
-#include <kj/compat/tls.h>
-
-#include <troupe/detail/wire/kj_errors.hpp>
+#include <troupe/sleep.hpp>
+#include <troupe/with_timeout.hpp>
 
 #include "base/escape.hpp"
 #include "base/url.hpp"
-#include "gateway/client_connection.hpp"
+#include "gateway/awaitables.hpp"
 #include "gateway/jwt/jwt_verifier.hpp"
 #include "runtime/clock.hpp"
 #include "security/private_file.hpp"
@@ -20,22 +18,8 @@ namespace troupe::gateway {
 
 namespace {
 
-constexpr auto min_key_load_interval = 1 * kj::SECONDS;
-constexpr auto key_retry_interval = 5 * kj::SECONDS;
-constexpr auto key_fetch_timeout = 5 * kj::SECONDS;
-constexpr std::uint64_t max_key_set_bytes = 1u << 20;
-
-/// Returns a client that verifies HTTPS servers against the system's trust store.
-kj::Own<kj::HttpClient> make_key_client(kj::Timer& timer, kj::Network& network,
-                                        const kj::HttpHeaderTable& table) {
-  kj::TlsContext::Options tls_options;
-  tls_options.useSystemTrustStore = true;
-  auto tls = kj::heap<kj::TlsContext>(kj::mv(tls_options));
-  auto tls_network = tls->wrapNetwork(network).attach(kj::mv(tls));
-  kj::HttpClientSettings settings;
-  settings.idleTimeout = 0 * kj::SECONDS;  // a reused connection could be closing, which would fail the fetch
-  return kj::newHttpClient(timer, table, network, *tls_network, settings).attach(kj::mv(tls_network));
-}
+constexpr duration min_key_load_interval = 1s;
+constexpr duration key_retry_interval = 5s;
 
 error keys_unavailable() {
   return {code::unavailable, "the gateway cannot load the keys that verify JWTs; see its log"};
@@ -43,55 +27,42 @@ error keys_unavailable() {
 
 }  // namespace
 
-jwt_authenticator::jwt_authenticator(const jwt_options& config, const node_interface& node, kj::Timer& timer,
-                                     kj::Network& network, const kj::HttpHeaderTable& table)
-    : config_(config), node_(node), timer_(timer), table_(table) {
+jwt_authenticator::jwt_authenticator(const jwt_options& config, const node_interface& node,
+                                     url_fetcher fetch_url)
+    : config_(config), node_(node) {
   if (parse_http_url(config.jwks))
-    client_ = make_key_client(timer, network, table);
+    fetch_url_ = std::move(fetch_url);
   else if (const auto loaded = install_keys(read_key_file()); !loaded)
     throw std::runtime_error(loaded.error().message);
 }
 
-kj::Promise<void> jwt_authenticator::run() {
-  load_requested_ = kj::heap<signal>();
-  auto finished = std::exchange(next_load_finished_, kj::heap<signal>());
-  return fetch_keys()
-      .then([this, finished = kj::mv(finished)](const result<std::string>& text) mutable {
-        record_load(install_keys(text));
-        finished->pair.fulfiller->fulfill();
-        auto is_due = timer_.afterDelay(reload_delay()).exclusiveJoin(load_requested_->fired.addBranch());
-        return kj::joinPromises(kj::arr(kj::mv(is_due), timer_.afterDelay(min_key_load_interval)));
-      })
-      .then([this] { return run(); });
+task<> jwt_authenticator::run() {
+  while (true) {
+    load_requested_.reset();
+    auto finished = std::exchange(next_load_finished_, async_event());
+    const auto text = co_await fetch_keys();
+    record_load(install_keys(text));
+    finished.set();
+    co_await sleep(min_key_load_interval);
+    auto next_load = with_timeout(reload_delay() - min_key_load_interval, load_requested_.wait());
+    (void)co_await std::move(next_load);
+  }
 }
 
-kj::Duration jwt_authenticator::reload_delay() const {
-  if (client_.get() == nullptr || keys_.empty()) return min_key_load_interval;
-  const auto interval = to_kj(config_.refresh_interval);
-  return is_failing_ ? std::min(interval, key_retry_interval) : interval;
+duration jwt_authenticator::reload_delay() const {
+  if (!fetch_url_ || keys_.empty()) return min_key_load_interval;
+  return is_failing_ ? std::min(config_.refresh_interval, key_retry_interval) : config_.refresh_interval;
 }
 
 result<std::string> jwt_authenticator::read_key_file() const {
   return security::read_trusted_file("the key file", config_.jwks);
 }
 
-kj::Promise<result<std::string>> jwt_authenticator::fetch_keys() {
-  if (client_.get() == nullptr) return read_key_file();
-  auto fetched =
-      kj::evalNow([this] {
-        return client_->request(kj::HttpMethod::GET, config_.jwks.c_str(), kj::HttpHeaders(table_)).response;
-      }).then([](kj::HttpClient::Response&& response) -> kj::Promise<result<std::string>> {
-        if (response.statusCode != 200)
-          return result<std::string>(code::unavailable, "HTTP status " + std::to_string(response.statusCode));
-        return response.body->readAllText(max_key_set_bytes)
-            .attach(kj::mv(response.body))
-            .then([](const kj::String& text) {
-              return result<std::string>(std::string(text.begin(), text.size()));
-            });
-      });
-  return timer_.timeoutAfter(key_fetch_timeout, kj::mv(fetched)).catch_([](const kj::Exception& failure) {
-    return result<std::string>(code::unavailable, wire::describe_exception(failure));
-  });
+task<result<std::string>> jwt_authenticator::fetch_keys() {
+  if (!fetch_url_) co_return read_key_file();
+  const auto fetched =
+      await_callback<result<std::string>>([this](auto on_done) { fetch_url_(config_.jwks, on_done); });
+  co_return co_await fetched;
 }
 
 result<void> jwt_authenticator::install_keys(const result<std::string>& text) {
@@ -102,6 +73,7 @@ result<void> jwt_authenticator::install_keys(const result<std::string>& text) {
                                      " (gateway.jwt.jwks): " + escape_log_entry(parsed.error().message)};
   keys_ = *std::move(parsed);
   keys_text_ = *text;
+  has_keys_ = !keys_.empty();
   return {};
 }
 
@@ -113,23 +85,22 @@ void jwt_authenticator::record_load(const result<void>& outcome) {
 }
 
 result<void> jwt_authenticator::check_ready() const {
-  if (!keys_.empty()) return {};
+  if (has_keys_) return {};
   return {code::unavailable, "the gateway has not loaded the keys that verify JWTs (gateway.jwt.jwks)"};
 }
 
-kj::Promise<result<authentication>> jwt_authenticator::authenticate(std::string token) {
+task<result<authentication>> jwt_authenticator::authenticate(std::string token) {
   const auto has_unknown_key = [](const result<authentication>& outcome) {
     return !outcome && outcome.error().code == code::not_found;
   };
   if (auto outcome = verify_jwt(token, keys_, config_, runtime::wall_time()); !has_unknown_key(outcome))
-    return outcome;
-  load_requested_->pair.fulfiller->fulfill();
-  return next_load_finished_->fired.addBranch().then(
-      [this, has_unknown_key, token = std::move(token)]() -> result<authentication> {
-        auto outcome = verify_jwt(token, keys_, config_, runtime::wall_time());
-        if (!has_unknown_key(outcome)) return outcome;
-        return is_failing_ ? keys_unavailable() : error{code::unauthenticated, outcome.error().message};
-      });
+    co_return outcome;
+  load_requested_.set();
+  auto loaded = next_load_finished_.wait();
+  co_await loaded;
+  auto outcome = verify_jwt(token, keys_, config_, runtime::wall_time());
+  if (!has_unknown_key(outcome)) co_return outcome;
+  co_return is_failing_ ? keys_unavailable() : error{code::unauthenticated, outcome.error().message};
 }
 
 }  // namespace troupe::gateway

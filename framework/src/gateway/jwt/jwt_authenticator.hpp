@@ -6,13 +6,11 @@
 // previous keys stay in use.
 #pragma once
 
+#include <atomic>
+#include <functional>
 #include <string>
 
-#include <kj/async-io.h>
-#include <kj/async.h>
-#include <kj/compat/http.h>
-#include <kj/timer.h>
-
+#include <troupe/async_event.hpp>
 #include <troupe/authenticator.hpp>
 #include <troupe/gateway/interface/jwt_options.hpp>
 
@@ -21,46 +19,42 @@
 
 namespace troupe::gateway {
 
-/// Must be used only on the gateway's thread.
+/// Downloads `url`, and passes the body to `on_done`, on any thread.
+using url_fetcher =
+    std::function<void(const std::string& url, std::function<void(result<std::string>)> on_done)>;
+
+/// Must be used only on the gateway's executor, except for `check_ready`.
 class jwt_authenticator {
  public:
-  /// The arguments must outlive this object. Throws `std::runtime_error` if the keys are in a file that is
+  /// The references must outlive this object. Throws `std::runtime_error` if the keys are in a file that is
   /// unreadable or invalid.
-  jwt_authenticator(const jwt_options& config, const node_interface& node, kj::Timer& timer,
-                    kj::Network& network, const kj::HttpHeaderTable& table);
+  jwt_authenticator(const jwt_options& config, const node_interface& node, url_fetcher fetch_url);
 
-  /// Reloads the keys until the promise is destroyed.
-  kj::Promise<void> run();
-  /// Returns `unavailable` until keys have been loaded.
+  /// Reloads the keys until the task is destroyed.
+  task<> run();
+  /// Returns `unavailable` until keys have been loaded. Thread-safe.
   result<void> check_ready() const;
   /// Errors: `unauthenticated`; `unavailable` if the token's key is unknown and the keys cannot be loaded.
-  kj::Promise<result<authentication>> authenticate(std::string token);
+  task<result<authentication>> authenticate(std::string token);
 
  private:
-  /// A one-time event that several promises can wait for.
-  struct signal {
-    kj::PromiseFulfillerPair<void> pair = kj::newPromiseAndFulfiller<void>();
-    kj::ForkedPromise<void> fired = pair.promise.fork();
-  };
-
-  kj::Promise<result<std::string>> fetch_keys();
+  task<result<std::string>> fetch_keys();
   result<std::string> read_key_file() const;
   /// Replaces the keys with those in `text`. Returns an error, and keeps the keys, if there are none.
   result<void> install_keys(const result<std::string>& text);
   void record_load(const result<void>& outcome);
-  kj::Duration reload_delay() const;
+  duration reload_delay() const;
 
   const jwt_options& config_;
   const node_interface& node_;
-  kj::Timer& timer_;
-  const kj::HttpHeaderTable& table_;
-  kj::Own<kj::HttpClient> client_;  // null if the keys are in a file
+  url_fetcher fetch_url_;  // empty if the keys are in a file
   key_set keys_;
   std::string keys_text_;  // the JWKS from which `keys_` was parsed
   bool is_failing_ = false;
-  kj::Own<signal> load_requested_ = kj::heap<signal>();
-  /// Fires when a load that has not started yet finishes. A load in progress could miss a brand-new key.
-  kj::Own<signal> next_load_finished_ = kj::heap<signal>();
+  std::atomic<bool> has_keys_{false};
+  async_event load_requested_;
+  /// Is set when a load that has not started yet finishes. A load in progress could miss a brand-new key.
+  async_event next_load_finished_;
 };
 
 }  // namespace troupe::gateway

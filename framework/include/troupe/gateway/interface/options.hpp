@@ -1,6 +1,6 @@
-// The options of a node's gateway, which lets clients without a Troupe library call services over HTTP or
-// Cap'n Proto RPC. See framework/docs/guides/http-gateway.md, and framework/docs/reference/options.md for the
-// range of each option.
+// The options of a node's gateway, which lets clients without a Troupe library call services over HTTP,
+// gRPC or Cap'n Proto RPC. See framework/docs/guides/http-gateway.md, and framework/docs/reference/options.md
+// for the range of each option.
 #pragma once
 
 #include <cstddef>
@@ -27,8 +27,8 @@ enum class error_detail : std::uint8_t {
 };
 
 struct options {
-  /// The ADDRESS:PORT for HTTP. Port 0 picks a free port. If empty, HTTP is disabled. A non-loopback address
-  /// requires `certificate`, and one of `tokens`, `client_ca`, `jwt` and `authenticator`.
+  /// The ADDRESS:PORT for HTTP and gRPC. Port 0 picks a free port. If empty, HTTP is disabled. A non-loopback
+  /// address requires `certificate`, and one of `tokens`, `client_ca`, `jwt` and `authenticator`.
   std::string listen;
   /// The loopback ADDRESS:PORT for Cap'n Proto RPC. If empty, Cap'n Proto RPC is disabled.
   std::string rpc_listen;
@@ -54,14 +54,23 @@ struct options {
   std::shared_ptr<troupe::authenticator> authenticator;
   /// A request fails if `authenticator` takes longer than this.
   duration authenticator_timeout = std::chrono::seconds(5);
-  /// The metadata keys that clients may set with Troupe-Meta-KEY headers, in lowercase. `*` matches any
-  /// characters. A request with any other such header is rejected.
+  /// The metadata keys that clients may set with Troupe-Meta-KEY headers or as gRPC metadata, in lowercase.
+  /// `*` matches any characters. A request with any other Troupe-Meta-KEY header is rejected.
   std::vector<std::string> allowed_metadata;
   /// Accepts requests without credentials even if authentication is configured. Valid only if `listen` is on
   /// loopback.
   bool allow_anonymous = false;
   /// Lower-case names to accept in the Host header of plain HTTP requests, in addition to localhost.
   std::vector<std::string> allowed_hosts;
+  /// The addresses or CIDR ranges, such as "10.0.0.0/8", of the proxies whose X-Forwarded-For header gives
+  /// the client's address.
+  std::vector<std::string> trusted_proxies;
+  /// The metadata key under which handlers get the client's IP address. If empty, they do not get it.
+  std::string client_address_metadata;
+  /// A prefix, such as "/rpc", that is removed from the paths that start with it.
+  std::string path_prefix;
+  /// Writes one line to the node's log for each request to the `listen` port.
+  bool access_log = false;
   /// The origins, such as "https://shop.example", whose pages may call the gateway from a browser.
   std::vector<std::string> cors_origins;
   /// Patterns for the methods to expose, such as "shop.Cart.*". They apply to the methods that have no
@@ -71,15 +80,23 @@ struct options {
   gateway::error_detail error_detail = gateway::error_detail::minimal;
   /// Patterns for the principals that may use /api and /metrics on the `listen` port.
   std::vector<std::string> admin_principals = {"operator:*"};
-  /// The limit on open connections across all ports. It is capped at 3/4 of the file descriptor limit.
+  /// The limit on open connections to `listen` and `rpc_listen` together. It is capped at 3/4 of the file
+  /// descriptor limit.
   std::size_t max_connections = 1'000;
-  /// The limit on calls and streams in flight at each port. One client IP address may use 90% of it.
+  /// The limit on unary calls in flight at each port. One client IP address may use 90% of it.
   std::size_t max_calls = 1'200;
+  /// The limit on open streams. One client IP address may use 90% of it.
+  std::size_t max_streams = 1'200;
+  /// The limit on requests in flight on one HTTP/2 connection.
+  std::uint32_t max_concurrent_streams = 256;
+  /// A connection is closed after it has had no request in flight for this long. Keep it above the idle
+  /// timeout of any load balancer in front of the gateway.
+  duration idle_timeout = std::chrono::seconds(75);
   /// The maximum size of the request line and headers. Each line counts as its length plus 32 bytes.
   std::size_t max_header_bytes = 32u << 10;
   /// A connection is closed if the headers of a request do not arrive within this time.
   duration header_timeout = std::chrono::seconds(15);
-  /// The maximum size of a request body, or of one line of an NDJSON upload.
+  /// The maximum size of a request body, or of one message of a stream, before and after decompression.
   std::size_t max_body_bytes = 4u << 20;
   /// A request is rejected if its body does not arrive within this time, or an upload stalls for this long.
   duration body_timeout = std::chrono::seconds(30);
@@ -89,7 +106,7 @@ struct options {
   std::size_t max_buffer_bytes_per_address = 128u << 20;
   /// The memory budget for the requests and responses of all clients together.
   std::size_t max_buffer_bytes = 512u << 20;
-  /// The longest timeout that a client can request with the header Connect-Timeout-Ms.
+  /// The longest timeout that a client can request with the header grpc-timeout or Connect-Timeout-Ms.
   duration max_timeout = std::chrono::hours(24);
 
   bool authenticates_users() const { return jwt.is_enabled() || authenticator != nullptr; }

@@ -24,13 +24,16 @@ export function setToken(newToken) {
 export const currentToken = () => token;
 export const authHeaders = () => (token ? {Authorization: `Bearer ${token}`} : {});
 
+/// Returns the URL of a gateway path such as "/api/members". It is relative to this file, so that the dashboard also
+/// works under a path prefix.
+export const urlOf = path => new URL(`..${path}`, import.meta.url);
+
 /// Sends a request and returns the response once its headers have arrived. Throws `NetworkError` or `ApiError`.
 async function send(path, {headers, ...init}) {
   if (authError) throw authError;
   const sentToken = token;
-  const response = await fetch(path, {headers: {...authHeaders(), ...headers}, cache: "no-store", ...init}).catch(
-    throwNetworkError,
-  );
+  const options = {headers: {...authHeaders(), ...headers}, cache: "no-store", ...init};
+  const response = await fetch(urlOf(path), options).catch(throwNetworkError);
   if (response.ok) return response;
   const body = await readJson(response);
   const error = new ApiError(body.code ?? "unknown", body.message);

@@ -1,6 +1,6 @@
 // The "Call a method" view: builds a request form from /openapi.json, sends the call, and shows the response.
 
-import {authHeaders, get} from "./api.js";
+import {authHeaders, get, urlOf} from "./api.js";
 import {byId, setOptions, setText} from "./dom.js";
 import {formatDuration} from "./format.js";
 
@@ -139,7 +139,7 @@ async function sendCall() {
   const start = performance.now();
   const elapsed = () => formatDuration((performance.now() - start) * 1000);
   try {
-    const response = await fetch(selectedPath(), {
+    const response = await fetch(urlOf(selectedPath()), {
       method: "POST",
       headers: callHeaders(),
       body: paramsInput.value,

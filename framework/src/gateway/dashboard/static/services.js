@@ -211,7 +211,7 @@ function render() {
 byId("services-filter").addEventListener("input", render);
 
 function fetchStats() {
-  statsWorker ??= new Worker("/page/stats_worker.js", {type: "module"});
+  statsWorker ??= new Worker("page/stats_worker.js", {type: "module"});
   return new Promise((resolve, reject) => {
     statsWorker.addEventListener("message", ({data}) => resolve(data), {once: true});
     statsWorker.onerror = () => {

@@ -1,0 +1,90 @@
+// What the gateway's coroutines wait for. Each function must be called on an `executor`.
+//
+// The gateway cancels a request by destroying its coroutine, so every wait here may be abandoned at any time.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <type_traits>
+#include <utility>
+
+#include <troupe/client.hpp>
+#include <troupe/detail/api/await_state.hpp>
+#include <troupe/offload.hpp>
+#include <troupe/task.hpp>
+
+#include "gateway/http/reply.hpp"
+
+namespace troupe::gateway {
+
+/// Calls `start` with a callback that takes a `T`, and returns an awaitable for that value. The callback may
+/// be called once, on any thread.
+template <class T, class Start>
+oneshot<T> await_callback(Start&& start) {
+  oneshot<T> value;
+  std::forward<Start>(start)([value](T delivered) { value.set(std::move(delivered)); });
+  return value;
+}
+
+/// Sends a call when it is awaited, and yields the response. Unlike `co_await call`, it cancels a call of any
+/// kind if the wait is abandoned. A client that disconnects therefore cannot leave calls running that no
+/// longer count against the gateway's limits.
+template <class Results, class Response>
+class cancellable_call : private internal::resumable<std::optional<Response>> {
+ public:
+  explicit cancellable_call(call<Results, Response>&& unsent_call) : unsent_call_(std::move(unsent_call)) {}
+
+  bool await_ready() const noexcept { return false; }
+  void await_suspend(std::coroutine_handle<> waiter) {
+    this->await_state_->suspend(waiter);
+    pending_.emplace(std::move(unsent_call_).start([state = this->await_state_](Response outcome) {
+      if (!state->is_awaited()) return;
+      state->value.emplace(std::move(outcome));
+      state->resume();
+    }));
+  }
+  Response await_resume() {
+    pending_->detach();
+    return *std::move(this->await_state_->value);
+  }
+
+ private:
+  call<Results, Response> unsent_call_;
+  std::optional<pending_call> pending_;
+};
+
+/// Converting or compressing a message of this size takes well under a millisecond.
+inline constexpr std::size_t max_bytes_on_event_loop = 32u << 10;
+
+/// Returns the result of `work`, which processes `bytes` of data. If that is much, `work` runs on the worker
+/// pool, so that the event loop stays responsive. It may then outlive the request, so it must own what it
+/// uses, including the reservation for that data.
+template <class Work>
+task<std::invoke_result_t<Work&>> offload_if_large(std::size_t bytes, Work work) {
+  if (bytes <= max_bytes_on_event_loop) co_return work();
+  auto job = on_pool(work);
+  co_return co_await std::move(job);
+}
+
+/// Counts jobs on the worker pool. Each job holds a copy, so the count includes the jobs of cancelled
+/// requests.
+struct job_counter {
+  std::shared_ptr<const int> token = std::make_shared<const int>();
+};
+
+/// Runs `work` on the worker pool, or throws `request_failure` if `jobs` counts too many already. Use it for
+/// work that no memory reservation covers. A client could otherwise fill the pool's queue by cancelling its
+/// requests.
+template <class Work>
+task<std::invoke_result_t<Work&>> run_on_pool_limited(const job_counter& jobs, Work work) {
+  constexpr long max_jobs = 32;
+  if (jobs.token.use_count() > max_jobs)
+    throw request_failure(
+        error{code::resource_exhausted, "the gateway is busy with too many such requests; retry later"});
+  auto counted = [token = jobs.token, work = std::move(work)] { return work(); };
+  auto job = on_pool(counted);
+  co_return co_await std::move(job);
+}
+
+}  // namespace troupe::gateway

@@ -1,0 +1,75 @@
+#include "gateway/executor.hpp"
+
+#include <utility>
+
+#include <troupe/detail/api/exception_message.hpp>
+
+#include "net/clock.hpp"
+
+namespace troupe::gateway {
+
+executor::executor(net::event_loop& loop, std::shared_ptr<runtime::run_queue> queue, log_function log_error)
+    : loop_(loop),
+      queue_(std::move(queue)),
+      log_error_(std::move(log_error)),
+      timer_(std::make_unique<net::timer>(loop, [this] { post_due_timers(); })) {
+  timer_->start();
+  queue_->timers().set_scheduler([this](duration delay, std::function<void()> callback) {
+    const auto due = net::now() + delay;
+    timer_callbacks_.emplace(due, std::move(callback));
+    timer_->fire_by(due);
+  });
+  queue_->items().open([&loop, weak_self = std::weak_ptr(self_)] {
+    loop.post([weak_self] {
+      if (const auto self = weak_self.lock()) (*self)->run_queued_work();
+    });
+  });
+}
+
+executor::~executor() {
+  stop();
+  timer_->stop();
+  loop_.dispose(std::move(timer_));
+}
+
+void executor::spawn(task<> work) {
+  tasks_.remove_if([](const task<>& spawned) { return spawned.done(); });
+  const auto scope = enter();
+  tasks_.emplace_back(log_failure_of(std::move(work))).start();
+}
+
+void executor::stop() {
+  const auto scope = enter();
+  queue_->items().close();
+  tasks_.clear();
+}
+
+task<> executor::log_failure_of(task<> work) {
+  try {
+    co_await std::move(work);
+  } catch (...) {
+    log_error_("a background task " + describe_current_exception());
+  }
+}
+
+void executor::run_queued_work() {
+  const auto scope = enter();
+  queue_->items().take(batch_);
+  for (auto& item : batch_) {
+    try {
+      runtime::run_queue::run_continuation(item);
+    } catch (...) {
+      log_error_("a continuation " + describe_current_exception());
+    }
+  }
+  batch_.clear();
+}
+
+void executor::post_due_timers() {
+  const auto now = net::now();
+  while (!timer_callbacks_.empty() && timer_callbacks_.begin()->first <= now)
+    queue_->post(std::move(timer_callbacks_.extract(timer_callbacks_.begin()).mapped()));
+  if (!timer_callbacks_.empty()) timer_->fire_by(timer_callbacks_.begin()->first);
+}
+
+}  // namespace troupe::gateway

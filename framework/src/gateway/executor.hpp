@@ -1,0 +1,57 @@
+// Runs the gateway's coroutines on an event loop. It provides the run queue and the timers that `co_await`
+// needs for calls, streams, `sleep` and `on_pool`, as an actor does for the handlers of a service.
+#pragma once
+
+#include <functional>
+#include <list>
+#include <map>
+#include <memory>
+#include <vector>
+
+#include <troupe/detail/runtime/run_queue.hpp>
+#include <troupe/task.hpp>
+
+#include "gateway/node_interface.hpp"
+#include "net/event_loop.hpp"
+#include "net/timer.hpp"
+
+namespace troupe::gateway {
+
+/// Must be created, used and destroyed on its event loop. Other threads may post to `queue`.
+class executor {
+ public:
+  /// `log_error` receives the exceptions that escape from spawned tasks and posted functions.
+  executor(net::event_loop& loop, std::shared_ptr<runtime::run_queue> queue, log_function log_error);
+  executor(const executor&) = delete;
+  executor& operator=(const executor&) = delete;
+  ~executor();
+
+  net::event_loop& loop() const { return loop_; }
+  const std::shared_ptr<runtime::run_queue>& queue() const { return queue_; }
+
+  /// Lets code that the executor did not call, such as a socket's handler, start or resume coroutines until
+  /// the returned object is destroyed.
+  [[nodiscard]] runtime::run_queue::scope enter() const { return runtime::run_queue::scope(queue_); }
+  /// Starts a task that nothing awaits. It runs until it ends, or until `stop`.
+  void spawn(task<> work);
+  /// Destroys the spawned tasks and drops all queued and future work. Call it before destroying anything that
+  /// the tasks use.
+  void stop();
+
+ private:
+  task<> log_failure_of(task<> work);
+  void run_queued_work();
+  void post_due_timers();
+
+  net::event_loop& loop_;
+  const std::shared_ptr<runtime::run_queue> queue_;
+  log_function log_error_;
+  /// Jobs on the event loop hold a weak reference, because they can outlive the executor.
+  const std::shared_ptr<executor*> self_ = std::make_shared<executor*>(this);
+  std::unique_ptr<net::timer> timer_;
+  std::multimap<time_point, std::function<void()>> timer_callbacks_;
+  std::vector<runtime::run_queue::item> batch_;
+  std::list<task<>> tasks_;
+};
+
+}  // namespace troupe::gateway

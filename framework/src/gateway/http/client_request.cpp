@@ -1,0 +1,113 @@
+#include "gateway/http/client_request.hpp"
+
+#include <chrono>
+
+#include "gateway/awaitables.hpp"
+#include "http/codec/gzip.hpp"
+#include "runtime/clock.hpp"
+
+namespace troupe::gateway {
+
+namespace {
+
+/// A stream may queue this much, so that small messages leave in batches.
+constexpr std::size_t max_queued_output_bytes = 16u << 10;
+
+}  // namespace
+
+client_request::client_request(http::exchange& exchange, const connection_info& connection,
+                               const endpoint& client, std::shared_ptr<memory_budget> budget)
+    : exchange_(exchange),
+      connection_(connection),
+      client_(client),
+      address_(client_address_of(client)),
+      arrived_at_(runtime::now()),
+      budget_(std::move(budget)),
+      memory_(new_reservation()) {}
+
+void client_request::allow_origin(std::string_view origin, bool allows_cookies) {
+  allowed_origin_ = origin;
+  allows_cookies_ = allows_cookies;
+}
+
+void client_request::add_cors_headers(http::header_list& headers) const {
+  if (allowed_origin_.empty()) return;
+  headers.add("access-control-allow-origin", allowed_origin_);
+  if (allows_cookies_) headers.add("access-control-allow-credentials", "true");
+  headers.add("access-control-expose-headers",
+              "Retry-After, Troupe-Call-Id, Grpc-Encoding, Connect-Content-Encoding");
+  headers.add("vary", "Origin");
+}
+
+void client_request::send(reply content, http::header_list headers) {
+  if (const auto bytes = content.body.size(); !memory_->try_resize(bytes)) {
+    content =
+        error_reply(buffers_full_error(bytes, "the request was executed, but its response was dropped"));
+    headers = {};
+    memory_->resize(0);
+  }
+  headers.reserve(8);
+  add_cors_headers(headers);
+  headers.add("content-type", content.content_type);
+  // Browsers may load only the gateway's own scripts and styles, and must not embed its pages in a frame.
+  headers.add("content-security-policy",
+              "default-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'");
+  headers.add("x-content-type-options", "nosniff");
+  // A response may depend on the client's credentials, which a cache in front of the gateway does not
+  // compare.
+  headers.add("cache-control", "no-store");
+  if (content.status == 401) headers.add("www-authenticate", "Bearer");
+  if (content.retry_after > duration::zero())
+    headers.add("retry-after",
+                std::to_string(std::chrono::ceil<std::chrono::seconds>(content.retry_after).count()));
+  outcome_.status = content.status;
+  outcome_.body_bytes = content.body.size();
+  outcome_.has_ended = true;
+  exchange_.respond(content.status, std::move(headers), std::move(content.body));
+}
+
+task<> client_request::compress_and_send(reply content) {
+  http::header_list headers;
+  const auto bytes = content.body.size();
+  if (bytes >= min_compressed_bytes && http::accepts_gzip(header("accept-encoding")) &&
+      memory_->try_resize(bytes)) {
+    auto compressing =
+        offload_if_large(bytes, [body = std::make_shared<const std::string>(std::move(content.body)),
+                                 reserved = memory_] { return http::gzip(*body); });
+    content.body = co_await std::move(compressing);
+    headers.add("content-encoding", "gzip");
+  }
+  send(std::move(content), std::move(headers));
+}
+
+void client_request::start_stream(http::header_list headers) {
+  add_cors_headers(headers);
+  outcome_.status = 200;
+  exchange_.start_response(200, std::move(headers));
+}
+
+void client_request::write(std::string data) {
+  outcome_.body_bytes += data.size();
+  exchange_.write(std::move(data));
+}
+
+task<> client_request::wait_for_output() {
+  while (unsent_bytes() > max_queued_output_bytes) co_await output_sent.wait();
+}
+
+void client_request::finish(http::header_list trailers) {
+  on_response_ended();
+  exchange_.finish(std::move(trailers));
+}
+
+void client_request::abort() {
+  on_response_ended();
+  exchange_.abort();
+}
+
+void client_request::on_response_ended() {
+  outcome_.has_ended = true;
+  memory_->resize(unsent_bytes());  // the client may never read it
+}
+
+}  // namespace troupe::gateway

@@ -1,0 +1,224 @@
+#include "gateway/http/http_server.hpp"
+
+#include <new>
+#include <string>
+#include <utility>
+
+#include <troupe/detail/api/exception_message.hpp>
+#include <troupe/sleep.hpp>
+
+#include "base/escape.hpp"
+#include "base/json_writer.hpp"
+#include "base/url.hpp"
+#include "gateway/error_filter.hpp"
+#include "gateway/http/request_headers.hpp"
+#include "http/codec/uri.hpp"
+#include "runtime/clock.hpp"
+
+namespace troupe::gateway {
+
+namespace {
+
+http::limits http_limits_of(const options& config) {
+  return {.max_header_bytes = config.max_header_bytes,
+          .max_concurrent_streams = config.max_concurrent_streams,
+          .header_timeout = config.header_timeout,
+          .idle_timeout = config.idle_timeout,
+          .write_timeout = config.write_timeout};
+}
+
+/// The line omits the query, which may hold the call's parameters.
+std::string format_access_log(const endpoint& client, const std::string& request_line,
+                              const request_outcome& outcome, duration elapsed) {
+  constexpr unsigned client_closed_request = 499;  // as in nginx
+  return "access: client=" + format_ip_address(client) +
+         " principal=" + json_string(outcome.principal.empty() ? "-" : outcome.principal) +
+         " request=" + json_string(request_line) +
+         " status=" + std::to_string(outcome.status == 0 ? client_closed_request : outcome.status) +
+         " code=" + to_string(outcome.has_ended ? outcome.error_code : code::cancelled) +
+         " bytes=" + std::to_string(outcome.body_bytes) +
+         " duration_us=" + std::to_string(to_micros(elapsed));
+}
+
+}  // namespace
+
+class http_server::connection final : public http::connection_handler {
+ public:
+  connection(http_server& owner, connection_id id, const endpoint& peer)
+      : owner_(owner), id_(id), info_{peer, "", owner.is_draining_} {
+    owner_.connections_.emplace(id, &info_);
+  }
+  ~connection() override {
+    owner_.connections_.erase(id_);
+    owner_.table_.remove(id_);
+  }
+
+  const connection_info& info() const { return info_; }
+  void begin_request() {
+    if (requests_in_flight_++ == 0) owner_.table_.begin_request(id_);
+  }
+  void end_request() {
+    if (--requests_in_flight_ == 0) owner_.table_.end_request(id_, runtime::now());
+  }
+  /// Admits a request that does not count as a call: it is being authenticated, has been rejected, or is a
+  /// health check. With HTTP/2, a client without credentials could keep hundreds of those open on each
+  /// connection. One for each connection is always admitted, so that such a client cannot lock out the
+  /// others.
+  std::optional<permit> admit(const client_address& address) {
+    if (first_request_.total() == 0) return first_request_.add(address);
+    if (!owner_.other_requests_.has_room(address, owner_.config_.max_calls)) return std::nullopt;
+    return owner_.other_requests_.add(address);
+  }
+
+  std::unique_ptr<http::exchange_handler> on_request(http::exchange& new_exchange) override;
+  std::string describe_rejection(unsigned status, std::string_view reason) override {
+    const auto status_code = status == 431 ? code::resource_exhausted : code::invalid_argument;
+    return error_reply(error{status_code, std::string(reason)}).body;
+  }
+
+  void on_tls_established(const net::tls_server_session& tls) override {
+    if (!tls.peer()) return;
+    info_.certificate_principal = short_name(tls.peer()->identity);
+    const auto scope = owner_.tasks_.enter();
+    certificate_watch_ = close_when_untrusted(tls.peer()->expires, tls.trust_anchor());
+    certificate_watch_.start();
+  }
+  void on_tls_failed(const error& reason) override {
+    if (reason.code == code::unauthenticated) owner_.certificate_->log_rejection(reason);
+  }
+
+ private:
+  /// Closes the connection within two seconds after the client's certificate stops being valid: the wall
+  /// clock has reached `expiry` (in seconds since the Unix epoch), or `trust_anchor` has been removed from
+  /// `client_ca`.
+  task<> close_when_untrusted(std::int64_t expiry, std::string trust_anchor) {
+    while (runtime::wall_time() / 1s < expiry && owner_.certificate_->current().trusts(trust_anchor))
+      co_await sleep(1s);
+    // Closing the connection destroys this task, so it must happen afterwards.
+    owner_.tasks_.queue()->post([weak_server = std::weak_ptr(owner_.server_), id = id_] {
+      if (const auto server = weak_server.lock()) server->close_connection(id);
+    });
+  }
+
+  http_server& owner_;
+  const connection_id id_;
+  connection_info info_;
+  std::size_t requests_in_flight_ = 0;
+  usage_counter first_request_;
+  task<> certificate_watch_;
+};
+
+class http_server::request_handler final : public http::exchange_handler {
+ public:
+  request_handler(http_server& owner, connection& source, http::exchange& exchange)
+      : owner_(owner),
+        connection_(source),
+        request_(exchange, source.info(),
+                 find_client(source.info().peer, exchange.request().headers, owner.trusted_proxies_),
+                 owner.budget_) {
+    connection_.begin_request();
+    if (const auto& head = request_.head(); owner.serves_calls_ && owner.config_.access_log)
+      request_line_ = head.method + " " + std::string(without_query(head.target)) + " " +
+                      std::string(to_string(head.version));
+    auto admitted = source.admit(request_.address());
+    if (!admitted) {
+      // A body would stay in memory for as long as the client withholds flow-control credit.
+      request_.send({.status = 429, .body = ""});
+      return;
+    }
+    request_.hold_permit(*std::move(admitted));
+    const auto scope = owner_.tasks_.enter();
+    task_ = run();
+    task_.start();
+  }
+  ~request_handler() override {
+    connection_.end_request();
+    if (!request_line_.empty())
+      owner_.node_.info(format_access_log(request_.client(), request_line_, request_.outcome(),
+                                          runtime::now() - request_.arrived_at()));
+  }
+
+  void on_readable() override {
+    const auto scope = owner_.tasks_.enter();
+    request_.body_arrived.notify();
+  }
+  void on_writable() override {
+    const auto scope = owner_.tasks_.enter();
+    request_.output_sent.notify();
+  }
+
+ private:
+  task<> run() {
+    const auto& config = owner_.config_;
+    const auto normalized = http::normalize_path(request_.head().target);
+    std::string_view path;
+    if (normalized)
+      path = remove_path_prefix(*normalized, owner_.serves_calls_ ? config.path_prefix : std::string_view());
+    const auto protocol = select_protocol(request_, path, config);
+    if (!normalized) co_return protocol->fail(error{code::not_found, normalized.error().message});
+    try {
+      co_await owner_.routes_.serve(request_, *protocol, path);
+    } catch (const request_failure& failure) {
+      protocol->fail(failure);
+    } catch (const std::bad_alloc&) {
+      const error failure{
+          code::resource_exhausted,
+          "the gateway ran out of memory, and the call may have been executed; give the process more "
+          "memory or lower gateway.max_buffer_bytes"};
+      owner_.log_error_(failure.message);
+      protocol->fail(failure);
+    } catch (...) {
+      const error failure{code::internal, "the gateway " + describe_current_exception()};
+      if (config.error_detail == error_detail::full) owner_.log_error_(escape_log_entry(failure.message));
+      protocol->fail(error_filter(config, "", owner_.log_error_).apply(failure));
+    }
+  }
+
+  http_server& owner_;
+  connection& connection_;
+  client_request request_;
+  std::string request_line_;  // empty unless the request is logged
+  task<> task_;
+};
+
+std::unique_ptr<http::exchange_handler> http_server::connection::on_request(http::exchange& new_exchange) {
+  return std::make_unique<request_handler>(owner_, *this, new_exchange);
+}
+
+http_server::http_server(route_set port, http_routes& routes, executor& tasks, const options& config,
+                         const node_interface& node, connection_table& table,
+                         std::shared_ptr<memory_budget> budget)
+    : serves_calls_(port == route_set::calls),
+      routes_(routes),
+      tasks_(tasks),
+      config_(config),
+      node_(node),
+      table_(table),
+      budget_(std::move(budget)),
+      log_error_(node.make_throttled_log()) {
+  if (serves_calls_) {
+    for (const auto& range : config.trusted_proxies)
+      trusted_proxies_.push_back(ip_range::parse(range).value());
+    if (!config.listen.empty() && !config.certificate.empty()) certificate_.emplace(config, node);
+  }
+  server_ = std::make_shared<http::server>(tasks.loop(), http_limits_of(config));
+}
+
+http_server::~http_server() = default;
+
+void http_server::serve(accepted_connection accepted) {
+  server_->add_connection(accepted.id, std::move(accepted.socket),
+                          certificate_ ? &certificate_->current() : nullptr,
+                          std::make_unique<connection>(*this, accepted.id, accepted.peer));
+}
+
+void http_server::drain() {
+  if (!std::exchange(is_draining_, true)) server_->drain();
+}
+
+void http_server::reject_calls() {
+  drain();
+  for (const auto& entry : connections_) entry.second->rejects_calls = true;
+}
+
+}  // namespace troupe::gateway

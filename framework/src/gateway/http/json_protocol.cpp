@@ -1,0 +1,199 @@
+#include "gateway/http/json_protocol.hpp"
+
+#include <algorithm>
+
+#include "gateway/http/base64.hpp"
+#include "http/codec/gzip.hpp"
+#include "http/codec/uri.hpp"
+
+namespace troupe::gateway {
+
+namespace {
+
+// A web page of another site cannot send any of these types without a CORS preflight. Accepting the types
+// that an HTML form can send would allow cross-site request forgery.
+constexpr const char* json_type = "application/json";
+constexpr const char* proto_type = "application/proto";
+constexpr const char* ndjson_type = "application/x-ndjson";
+constexpr const char* bytes_type = "application/octet-stream";
+
+std::string full_name_of(const reflection::method_view& method) {
+  return method.info.service + "." + method.info.name;
+}
+
+request_failure bad_request(std::string message) { return error{code::invalid_argument, std::move(message)}; }
+
+request_failure unsupported_media_type(std::string message) {
+  return {415, {code::invalid_argument, std::move(message)}};
+}
+
+}  // namespace
+
+stream_format accepted_stream_format(const client_request& request) {
+  return request.header("accept").find("text/event-stream") != std::string_view::npos ? stream_format::sse
+                                                                                      : stream_format::ndjson;
+}
+
+void json_protocol::check_http_method(const reflection::method_view& method) const {
+  if (request_.is_read() && method.info.traits.idempotency != rpc::idempotency::read_only)
+    throw request_failure(
+        405, {code::failed_precondition,
+              full_name_of(method) + " is not read-only, so it cannot be called with GET; use POST"});
+}
+
+codec_ptr json_protocol::select_codec(const service_ptr& service, const reflection::method_view& method) {
+  check_http_method(method);
+  if (method.param_item_type && method.result_item_type)
+    throw request_failure(error{code::unimplemented,
+                                full_name_of(method) + " is a bidirectional streaming method, which the JSON "
+                                                       "API does not support; call it with gRPC or Connect"});
+  if (method.param_item_type) {
+    const auto* const expected = method.param_item_type->isData() ? bytes_type : ndjson_type;
+    if (request_.is_read() || media_type_ != expected)
+      throw unsupported_media_type(full_name_of(method) +
+                                   " takes a stream: POST it with the header Content-Type: " + expected +
+                                   ", and pass the other parameters as ?message=JSON");
+    if (is_gzip_declared("content-encoding"))
+      throw request_failure(415,
+                            {code::unimplemented, "an upload cannot be compressed; remove Content-Encoding"});
+  }
+  return make_json_codec(service, method, accepted_stream_format(request_));
+}
+
+// An unknown query parameter is an error, because ignoring it could call the method without an argument that
+// the client meant to pass.
+task<message_ptr> json_protocol::read_query_message() {
+  std::string message;
+  bool is_base64 = false, is_compressed = false;
+  auto parameters = value_or_fail(http::parse_query(request_.head().target));
+  for (auto& parameter : parameters) {
+    const auto& name = parameter.first;
+    auto& value = parameter.second;
+    if (name == "message")
+      message = std::move(value);
+    else if (name == "base64")
+      is_base64 = value == "1";
+    else if (name == "compression" && (value == "gzip" || value == "identity"))
+      is_compressed = value == "gzip";
+    else if (name != "connect" &&
+             !(name == "encoding" && (value == "json" || (value == "proto" && protobuf_encoding()))))
+      throw bad_request("unknown query parameter '" + name +
+                        "'; pass the method's parameters as ?message=JSON");
+  }
+  if (is_base64) {
+    auto bytes = decode_base64(std::move(message));
+    if (!bytes) throw bad_request("the query parameter 'message' is not valid base64");
+    message = *std::move(bytes);
+  }
+  if (is_compressed && !message.empty()) {
+    auto decompressing = body_.decompress(std::move(message));
+    message = co_await std::move(decompressing);
+  }
+  co_return std::make_shared<const std::string>(std::move(message));
+}
+
+task<message_ptr> json_protocol::read_request() {
+  if (request_.is_read()) co_return co_await read_query_message();
+  if (media_type_ != json_type && (media_type_ != proto_type || !protobuf_encoding()))
+    throw unsupported_media_type(
+        "missing or unsupported Content-Type; send the parameters as JSON with Content-Type: "
+        "application/json");
+  if (request_.head().target.find('?') != std::string::npos) {
+    const auto in_query = co_await read_query_message();
+    if (!in_query->empty())
+      throw bad_request(
+          "unexpected ?message= in the URL; a POST to this method takes its parameters in the body");
+  }
+  const bool is_compressed = is_gzip_declared("content-encoding");
+  auto message = co_await body_.read_all();
+  if (is_compressed && !message.empty()) {
+    auto decompressing = body_.decompress(std::move(message));
+    message = co_await std::move(decompressing);
+  }
+  co_return std::make_shared<const std::string>(std::move(message));
+}
+
+task<message_ptr> json_protocol::read_stream_params(const reflection::method_view&) {
+  return read_query_message();
+}
+
+task<message_ptr> json_protocol::read_item() {
+  if (media_type_ == bytes_type) {
+    auto chunk = co_await body_.read_some();
+    if (chunk.empty()) co_return nullptr;
+    co_return std::make_shared<const std::string>(std::move(chunk));
+  }
+  auto line = co_await body_.read_line();
+  if (!line) co_return nullptr;
+  co_return std::make_shared<const std::string>(*std::move(line));
+}
+
+bool json_protocol::wants_gzip() const {
+  // A stream is not compressed, because Content-Encoding applies to the whole body rather than to each
+  // message.
+  return !request_.has_response_started() && http::accepts_gzip(request_.header("accept-encoding"));
+}
+
+void json_protocol::respond(response_message message) {
+  http::header_list headers;
+  if (message.is_compressed) headers.add("content-encoding", "gzip");
+  request_.send({200, std::move(message.bytes),
+                 protobuf_encoding() == protobuf::encoding::binary ? proto_type : json_type},
+                std::move(headers));
+}
+
+void json_protocol::start_stream() {
+  http::header_list headers;
+  headers.add("content-type",
+              accepted_stream_format(request_) == stream_format::sse ? "text/event-stream" : ndjson_type);
+  headers.add("cache-control", "no-store");
+  headers.add("x-accel-buffering", "no");  // nginx would otherwise hold items back until its buffer is full
+  request_.start_stream(std::move(headers));
+}
+
+void json_protocol::write_keepalive() {
+  request_.write(accepted_stream_format(request_) == stream_format::sse ? ":\n\n" : "\n");
+}
+
+void json_protocol::finish() {
+  if (accepted_stream_format(request_) == stream_format::sse) request_.write("event: end\ndata: {}\n\n");
+  request_.finish();
+}
+
+void json_protocol::send_failure(const request_failure& failure) {
+  auto content = error_reply(failure);
+  if (request_.has_response_started()) {
+    request_.write(accepted_stream_format(request_) == stream_format::sse
+                       ? "event: error\ndata: " + content.body + "\n\n"
+                       : "{\"error\":" + content.body + "}\n");
+    return request_.abort();
+  }
+  http::header_list headers;
+  if (!failure.cause.call_id.empty()) headers.add("troupe-call-id", failure.cause.call_id);
+  request_.send(std::move(content), std::move(headers));
+}
+
+connect_unary_protocol::connect_unary_protocol(client_request& request, std::string media_type,
+                                               const options& config)
+    : json_protocol(request, std::move(media_type), config) {
+  bool is_binary = media_type_ == proto_type;
+  if (request.is_read()) {
+    const auto query = http::parse_query(request.head().target);
+    is_binary =
+        query && std::ranges::count(*query, http::query_parameters::value_type("encoding", "proto")) > 0;
+  }
+  if (is_binary) encoding_ = protobuf::encoding::binary;
+}
+
+codec_ptr connect_unary_protocol::select_codec(const service_ptr& service,
+                                               const reflection::method_view& method) {
+  if (method.param_item_type || method.result_item_type)
+    throw unsupported_media_type(
+        full_name_of(method) +
+        " is a streaming method; POST to it with Content-Type: application/connect+json, or call /" +
+        method.info.service + "/" + method.info.name + " for plain JSON");
+  check_http_method(method);
+  return value_or_fail(make_protobuf_codec(service, method, encoding_));
+}
+
+}  // namespace troupe::gateway

@@ -1,0 +1,339 @@
+#include "gateway/http/proxied_call.hpp"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include <capnp/message.h>
+
+#include <troupe/detail/streaming/flow_control.hpp>
+#include <troupe/sleep.hpp>
+#include <troupe/when_any.hpp>
+
+#include "gateway/awaitables.hpp"
+#include "gateway/response_charge.hpp"
+#include "http/codec/gzip.hpp"
+#include "os/free_memory.hpp"
+#include "reflection/stream_position.hpp"
+#include "runtime/clock.hpp"
+
+namespace troupe::gateway {
+
+namespace {
+
+/// Proxies typically close a connection that has been idle for a minute.
+constexpr duration keepalive_interval = 15s;
+
+task<> fail_at(time_point time, code status, const char* message) {
+  co_await sleep(time - runtime::now());
+  throw request_failure(error{status, message});
+}
+
+task<> fail_when_draining(const async_event& draining) {
+  auto is_set = draining.wait();
+  co_await is_set;
+  throw request_failure(
+      error{code::unavailable, "this gateway is shutting down; resume the stream at another gateway"});
+}
+
+}  // namespace
+
+/// A message builder whose first segment is inline, so that small messages need no further allocation.
+struct proxied_call::decoded_message {
+  capnp::AnyPointer::Reader root() { return builder.getRoot<capnp::AnyPointer>().asReader(); }
+  capnp::DynamicStruct::Reader as(capnp::StructSchema schema) {
+    return root().getAs<capnp::DynamicStruct>(schema);
+  }
+  std::size_t bytes() { return builder.sizeInWords() * sizeof(capnp::word); }
+
+  std::array<capnp::word, 64> scratch{};
+  capnp::MallocMessageBuilder builder{kj::arrayPtr(scratch.data(), scratch.size())};
+};
+
+proxied_call::proxied_call(client_request& request, call_protocol& protocol, call_spec spec,
+                           const options& config, call_limits& limits, const async_event& draining)
+    : request_(request),
+      protocol_(protocol),
+      spec_(std::move(spec)),
+      method_(spec_.codec->method()),
+      config_(config),
+      limits_(limits),
+      draining_(draining) {}
+
+// --- All call types ------------------------------------------------------------------------------------
+
+task<proxied_call::decoded_ptr> proxied_call::read_params() {
+  auto message = spec_.params;
+  if (!message) {
+    auto reading = method_.param_item_type ? protocol_.read_stream_params(method_) : protocol_.read_request();
+    message = co_await std::move(reading);
+  }
+  auto params = std::make_shared<decoded_message>();
+  const auto root = params->builder.initRoot<capnp::DynamicStruct>(method_.params);
+  auto decoding = offload_if_large(
+      message->size(), [codec = spec_.codec, message, params, root, reserved = request_.memory()] {
+        return codec->decode_params(*message, root);
+      });
+  const auto decoded = co_await std::move(decoding);
+  succeed_or_fail(decoded);
+  if (method_.resume_fields && !spec_.options.last_event_id.empty())
+    succeed_or_fail(reflection::fill_position(method_, spec_.options.last_event_id, root));
+  co_return params;
+}
+
+duration proxied_call::remaining_timeout() const {
+  if (!spec_.options.timeout) return method_.info.traits.timeout;
+  const auto remaining =
+      request_.arrived_at() + std::min(*spec_.options.timeout, config_.max_timeout) - runtime::now();
+  if (remaining > duration::zero()) return remaining;
+  throw request_failure(
+      error{code::deadline_exceeded,
+            "the timeout expired before the gateway had read the request; the call was not executed"});
+}
+
+template <class Call>
+Call proxied_call::apply_options(Call unsent_call) const {
+  if (spec_.node) unsent_call = std::move(unsent_call).to_node(spec_.node);
+  if (spec_.options.trace) unsent_call = std::move(unsent_call).parent_trace(spec_.options.trace);
+  if (spec_.user) unsent_call = std::move(unsent_call).as_user(*spec_.user);
+  for (const auto& [key, value] : spec_.options.metadata)
+    unsent_call = std::move(unsent_call).metadata(key, value);
+  return unsent_call;
+}
+
+request_failure proxied_call::to_failure(const call_error& cause) const {
+  return {spec_.errors.apply(cause), spec_.codec->encode_details(cause)};
+}
+
+task<response_message> proxied_call::encode_message(std::size_t message_bytes, encoder encode) {
+  const auto compress =
+      [wants_gzip = protocol_.wants_gzip()](result<std::string> encoded) -> result<response_message> {
+    if (!encoded) return encoded.error();
+    if (wants_gzip && encoded->size() >= min_compressed_bytes)
+      return response_message{http::gzip(*encoded), true};
+    return response_message{*std::move(encoded), false};
+  };
+  // Even a small message can have a large encoding, so the attempt on the event loop has a low limit.
+  if (message_bytes <= max_bytes_on_event_loop)
+    if (auto small = compress(encode(2 * max_bytes_on_event_loop))) co_return *std::move(small);
+  auto work = [compress, encode = std::move(encode), message_bytes] {
+    os::release_free_memory_before_copying(message_bytes);
+    return compress(encode(max_encoded_bytes));
+  };
+  auto job = on_pool(work);
+  auto large = co_await std::move(job);
+  if (!large) throw request_failure(spec_.errors.apply(large.error()));
+  co_return *std::move(large);
+}
+
+task<std::size_t> proxied_call::try_respond(raw_response outcome) {
+  if (!outcome) {
+    protocol_.fail(to_failure(outcome.error()));
+    co_return 0;
+  }
+  auto encoding =
+      encode_message(outcome.message_bytes(),
+                     [codec = spec_.codec, outcome, reserved = request_.memory()](std::size_t max_bytes) {
+                       return codec->encode_results(*outcome, max_bytes);
+                     });
+  auto message = co_await std::move(encoding);
+  if (!request_.memory()->try_resize(message.bytes.size())) co_return message.bytes.size();
+  protocol_.respond(std::move(message));
+  co_return 0;
+}
+
+// --- Unary calls ---------------------------------------------------------------------------------------
+
+task<> proxied_call::run_unary() {
+  auto params = co_await read_params();
+  const auto params_bytes = params->bytes();
+  auto build = [this, owned = std::move(params)] {
+    return apply_options(spec_.cluster_client.start(method_, owned->as(method_.params)));
+  };
+  buffered_call unary({std::move(build), params_bytes, method_.info.traits.idempotency, remaining_timeout()},
+                      request_.memory());
+  auto outcome = co_await unary.run();
+  while (outcome) {
+    auto responding = try_respond(*std::move(outcome));
+    const auto dropped_bytes = co_await std::move(responding);
+    if (dropped_bytes == 0) co_return;
+    outcome = co_await unary.retry_with_memory(dropped_bytes);
+  }
+  protocol_.fail(outcome.error());
+}
+
+// --- Streams -------------------------------------------------------------------------------------------
+
+task<> proxied_call::run_stream() {
+  request_.hold_permit(value_or_fail(limits_.admit_stream(request_.address())));
+  auto tasks = watch_stream();
+  tasks.push_back(open_and_forward_streams());
+  auto first_to_end = when_any(std::move(tasks));
+  (void)co_await std::move(first_to_end);
+}
+
+std::vector<task<>> proxied_call::watch_stream() {
+  std::vector<task<>> watchers;
+  if (method_.result_item_type) {
+    watchers.push_back(fail_when_draining(draining_));
+    watchers.push_back(send_keepalives());
+  }
+  if (spec_.credentials_expire_at != never)
+    watchers.push_back(fail_at(spec_.credentials_expire_at, code::unauthenticated,
+                               "the credentials have expired; resume the stream with new ones"));
+  // In gRPC and Connect, a deadline applies to the whole stream. In Troupe, it applies only until the head.
+  if (spec_.options.timeout && protocol_.protobuf_encoding())
+    watchers.push_back(fail_at(request_.arrived_at() + *spec_.options.timeout, code::deadline_exceeded,
+                               "the call timed out"));
+  return watchers;
+}
+
+task<> proxied_call::send_keepalives() {
+  while (true) {
+    const auto previous_bytes = request_.outcome().body_bytes;
+    co_await sleep(keepalive_interval);
+    if (request_.has_response_started() && request_.outcome().body_bytes == previous_bytes)
+      protocol_.write_keepalive();
+  }
+}
+
+task<> proxied_call::open_and_forward_streams() {
+  auto params = co_await read_params();
+  // The router and the serving node each keep a copy of the parameters and metadata while the stream is open.
+  constexpr std::size_t stream_overhead = 5u << 10, entry_overhead = 64;
+  auto bytes = stream_overhead + params->bytes() + (spec_.user ? spec_.user->bytes() : 0);
+  for (const auto& entry : spec_.options.metadata)
+    bytes += entry_overhead + entry.first.size() + entry.second.size();
+  const auto charged = value_or_fail(limits_.charge_stream(request_.address(), bytes));
+  if (!method_.param_item_type) request_.memory()->resize(0);
+  const auto retained = request_.new_reservation();
+  if (!retained->try_resize(bytes))
+    throw request_failure(buffers_full_error(bytes, "the call was not executed"));
+  auto forwarding = !method_.result_item_type  ? run_upload(std::move(params))
+                    : !method_.param_item_type ? run_server_stream(std::move(params))
+                                               : run_bidi(std::move(params));
+  try {
+    co_await std::move(forwarding);
+  } catch (const call_failed& failed) {
+    throw to_failure(failed.error());
+  }
+}
+
+task<> proxied_call::run_upload(decoded_ptr params) {
+  // The response has its own reservation, because it may arrive while the request is still being read.
+  const auto response_memory = request_.new_reservation();
+  auto admit = [charge = std::make_shared<response_charge>(response_memory, 0)](std::size_t bytes) {
+    return charge->admit(bytes);
+  };
+  cancellable_call opening(
+      apply_options(spec_.cluster_client.start_upload(method_, params->as(method_.params)))
+          .timeout(remaining_timeout())
+          .limit_memory(std::move(admit)));
+  params = nullptr;
+  auto stream = co_await opening;
+  if (!stream) throw call_failed(stream.error());
+  auto first_to_end = when_any(stream.receive_response(), forward_request_items(stream));
+  auto outcome = co_await std::move(first_to_end);
+  response_memory->resize(0);
+  request_.memory()->resize(2 * std::get<0>(outcome).message_bytes());
+  auto responding = try_respond(std::get<0>(std::move(outcome)));
+  const auto dropped_bytes = co_await std::move(responding);
+  if (dropped_bytes > 0) throw request_failure(response_dropped_error(dropped_bytes));
+}
+
+task<> proxied_call::run_server_stream(decoded_ptr params) {
+  const auto memory =
+      std::make_shared<stream_memory>(request_.new_reservation(), method_.resume_fields.has_value());
+  cancellable_call opening(apply_options(spec_.cluster_client.start_stream(
+                                             method_, params->as(method_.params), memory->admission()))
+                               .timeout(remaining_timeout())
+                               .limit_memory(memory->partial_admission()));
+  params = nullptr;
+  auto stream = co_await opening;
+  auto forwarding = forward_response_items(stream, memory);
+  co_await std::move(forwarding);
+}
+
+task<> proxied_call::run_bidi(decoded_ptr params) {
+  const auto memory = std::make_shared<stream_memory>(request_.new_reservation(), false);
+  cancellable_call opening(
+      apply_options(spec_.cluster_client.start_bidi(method_, params->as(method_.params), memory->admission()))
+          .timeout(remaining_timeout())
+          .limit_memory(memory->partial_admission()));
+  params = nullptr;
+  auto stream = co_await opening;
+  auto first_to_end = when_any(forward_response_items(stream, memory), forward_request_items(stream));
+  (void)co_await std::move(first_to_end);
+}
+
+template <class Stream>
+task<> proxied_call::forward_request_items(Stream& stream) {
+  const auto memory = request_.new_reservation();
+  std::size_t sent_bytes = 0;
+  for (bool is_open = true; is_open;) {
+    const auto message = co_await protocol_.read_item();
+    if (!message) break;
+    const auto item = std::make_shared<decoded_message>();
+    auto decoding =
+        offload_if_large(message->size(), [codec = spec_.codec, message, item, reserved = request_.memory()] {
+          return codec->decode_item(*message, item->builder.getRoot<capnp::AnyPointer>());
+        });
+    auto has_item = co_await std::move(decoding);
+    if (!value_or_fail(std::move(has_item))) continue;
+    // The router keeps the first window of the stream, so that it can resend it on a retry.
+    const auto bytes =
+        std::min<std::size_t>(sent_bytes, streaming::stream_window::default_initial_size) + item->bytes();
+    if (!memory->try_resize(bytes))
+      throw request_failure(buffers_full_error(bytes, "the upload was cancelled"));
+    sent_bytes += item->bytes();
+    auto sending = stream.send(item->root());
+    is_open = co_await sending;
+    memory->resize(bytes - item->bytes());
+  }
+  stream.close_send();
+  co_await std::suspend_always();
+}
+
+task<> proxied_call::forward_response_items(item_stream& stream, std::shared_ptr<stream_memory> memory) {
+  if (!stream) throw call_failed(stream.error());
+  const auto head_bytes = stream.message_bytes();
+  memory->add_head(head_bytes);
+  protocol_.start_stream();
+  if (method_.has_result_values()) {
+    auto writing =
+        write_message(*memory, head_bytes, head_bytes,
+                      [codec = spec_.codec, head = raw_response(static_cast<const raw_response&>(stream)),
+                       memory](std::size_t max_bytes) { return codec->encode_results(*head, max_bytes); });
+    co_await std::move(writing);
+  }
+  while (request_.head().method != "HEAD") {
+    co_await request_.wait_for_output();
+    (void)memory->try_resize_output(head_bytes);  // shrinking always succeeds
+    auto next = stream.next();
+    auto received = co_await next;
+    if (!received) break;
+    const auto bytes = received.message_bytes();
+    auto writing = write_message(
+        *memory, head_bytes, bytes,
+        [codec = spec_.codec, item = std::make_shared<const item_stream::item>(std::move(received)),
+         memory](std::size_t max_bytes) { return codec->encode_item(**item, max_bytes); });
+    co_await std::move(writing);
+    memory->release_item(bytes);
+  }
+  protocol_.finish();
+}
+
+task<> proxied_call::write_message(stream_memory& memory, std::size_t retained_bytes,
+                                   std::size_t message_bytes, encoder encode) {
+  const auto reserve = [&](std::size_t bytes) {
+    if (!memory.try_resize_output(retained_bytes + bytes))
+      throw request_failure(buffers_full_error(bytes, "the stream was cancelled"));
+  };
+  reserve(message_bytes);  // avoids encoding a message that cannot fit
+  auto encoding = encode_message(message_bytes, std::move(encode));
+  auto message = co_await std::move(encoding);
+  reserve(message.bytes.size());
+  protocol_.write(std::move(message));
+}
+
+}  // namespace troupe::gateway

@@ -1,0 +1,100 @@
+// Forwards one call from an HTTP client to a service, in any protocol and of any of the four call types.
+//
+// Each direction of a stream takes the next message only after the previous ones have been accepted, so a
+// slow client or service applies backpressure to this call alone.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include <capnp/any.h>
+
+#include <troupe/async_event.hpp>
+#include <troupe/base/end_user.hpp>
+#include <troupe/reflection/dynamic_client.hpp>
+#include <troupe/task.hpp>
+
+#include "gateway/buffered_call.hpp"
+#include "gateway/call_limits.hpp"
+#include "gateway/error_filter.hpp"
+#include "gateway/http/call_protocol.hpp"
+#include "gateway/http/request_headers.hpp"
+#include "gateway/stream_memory.hpp"
+
+namespace troupe::gateway {
+
+/// What to call, and for whom.
+struct call_spec {
+  codec_ptr codec;
+  reflection::dynamic_client cluster_client;  // calls on behalf of the client's principal
+  error_filter errors;
+  call_options options = {};
+  std::optional<end_user> user = {};
+  time_point credentials_expire_at = never;
+  node_id node = {};             // if set, the call goes to this node
+  message_ptr params = nullptr;  // if set, it replaces the request's message
+};
+
+/// Must be used on the gateway's executor.
+class proxied_call {
+ public:
+  /// A response stream ends when `draining` is set, because it could otherwise run forever. The references
+  /// must outlive this object.
+  proxied_call(client_request& request, call_protocol& protocol, call_spec spec, const options& config,
+               call_limits& limits, const async_event& draining);
+
+  /// Executes the call and sends the response, or throws `request_failure`. Destroying the task cancels the
+  /// call.
+  task<> run() { return method_.param_item_type || method_.result_item_type ? run_stream() : run_unary(); }
+
+ private:
+  struct decoded_message;
+  using decoded_ptr = std::shared_ptr<decoded_message>;
+  using item_stream = stream_response<capnp::AnyPointer, capnp::AnyPointer>;
+  /// Encodes a message in at most the given number of bytes.
+  using encoder = std::function<result<std::string>(std::size_t max_bytes)>;
+
+  task<> run_unary();
+  task<> run_stream();
+  task<> open_and_forward_streams();
+  task<> run_upload(decoded_ptr params);
+  task<> run_server_stream(decoded_ptr params);
+  task<> run_bidi(decoded_ptr params);
+
+  task<decoded_ptr> read_params();
+  /// Forwards the request stream. It never returns, because only the response can end the call.
+  template <class Stream>
+  task<> forward_request_items(Stream& stream);
+  task<> forward_response_items(item_stream& stream, std::shared_ptr<stream_memory> memory);
+  /// Encodes and writes one message of a response stream. `retained_bytes` stay in memory until the stream
+  /// ends.
+  task<> write_message(stream_memory& memory, std::size_t retained_bytes, std::size_t message_bytes,
+                       encoder encode);
+  /// Sends a unary response. If the encoded response does not fit in the memory budget, returns its size
+  /// instead.
+  task<std::size_t> try_respond(raw_response outcome);
+  /// Runs `encode` and compresses its output, on the worker pool if either is large.
+  task<response_message> encode_message(std::size_t message_bytes, encoder encode);
+
+  /// Returns the time that is left for the call, or until the head of its stream.
+  duration remaining_timeout() const;
+  template <class Call>
+  Call apply_options(Call unsent_call) const;
+  request_failure to_failure(const call_error& cause) const;
+  /// Returns tasks that each throw when the stream must end early.
+  std::vector<task<>> watch_stream();
+  task<> send_keepalives();
+
+  client_request& request_;
+  call_protocol& protocol_;
+  const call_spec spec_;
+  const reflection::method_view& method_;
+  const options& config_;
+  call_limits& limits_;
+  const async_event& draining_;
+};
+
+}  // namespace troupe::gateway

@@ -1,0 +1,230 @@
+#include "gateway/http/routes.hpp"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include <troupe/when_any.hpp>
+
+#include "base/did_you_mean.hpp"
+#include "gateway/awaitables.hpp"
+#include "gateway/dashboard/dashboard_assets.hpp"
+#include "gateway/grpc/server_reflection.hpp"
+#include "gateway/http/openapi.hpp"
+#include "gateway/http/proxied_call.hpp"
+
+namespace troupe::gateway {
+
+namespace {
+
+/// The headers that a page of an allowed origin may send, in addition to the allowed metadata.
+constexpr const char* cors_request_headers =
+    "Authorization, Content-Type, Content-Encoding, Idempotency-Key, Last-Event-ID, traceparent, tracestate, "
+    "baggage, "
+    "Connect-Protocol-Version, Connect-Timeout-Ms, Connect-Content-Encoding, Connect-Accept-Encoding, "
+    "Grpc-Timeout, Grpc-Encoding, Grpc-Accept-Encoding, X-Grpc-Web, X-User-Agent";
+
+/// gRPC and Connect report an unknown service or method as `unimplemented`. They keep `not_found` for
+/// handlers.
+code unknown_method_code(bool is_protobuf) { return is_protobuf ? code::unimplemented : code::not_found; }
+
+task<> send_redirect(client_request& request, std::string location) {
+  http::header_list headers;
+  headers.add("location", std::move(location));
+  co_return request.send({307, ""}, std::move(headers));
+}
+
+}  // namespace
+
+call_routes::call_routes(const options& config, const node_interface& node, schema_cache& schemas,
+                         http_authenticator& authenticator, const async_event& draining)
+    : config_(config),
+      node_(node),
+      schemas_(schemas),
+      authenticator_(authenticator),
+      draining_(draining),
+      log_error_(node.make_throttled_log()),
+      limits_(config),
+      health_(node, draining, &schemas, &authenticator, config.error_detail),
+      admin_(config, node, draining) {}
+
+task<> call_routes::serve(client_request& request, call_protocol& protocol, std::string_view path) {
+  if (const auto origin = request.header("origin"); is_allowed_origin(origin))
+    request.allow_origin(origin, authenticator_.reads_cookies());
+  check_host(request);
+  if (request.head().method == "OPTIONS") return send_preflight(request);
+  if (health_endpoints::is_health_check(path)) return health_.serve_health_check(request, protocol, path);
+  // The dashboard's URLs are relative, so its address must end with a slash.
+  if (path == config_.path_prefix) return send_redirect(request, config_.path_prefix + "/");
+  if (!is_dashboard_path(path)) return serve_protected(request, protocol, path);
+  if (!request.is_read())
+    throw request_failure(405, {code::unimplemented, "the dashboard accepts only GET and HEAD requests"});
+  return request.compress_and_send(dashboard_reply(path));
+}
+
+void call_routes::check_host(const client_request& request) const {
+  // HTTPS needs no check, because the client verifies the host name against the gateway's certificate. Only
+  // HTTP/1.0 may omit the header, which browsers never do.
+  const auto& host = request.head().authority;
+  if (!config_.certificate.empty() || host.empty() || is_allowed_host(host, config_.allowed_hosts)) return;
+  throw request_failure(421,
+                        {code::permission_denied, "this gateway does not serve the host '" + host +
+                                                      "'; to allow it, add it to gateway.allowed_hosts"});
+}
+
+bool call_routes::is_allowed_origin(std::string_view origin) const {
+  return std::ranges::find(config_.cors_origins, origin) != config_.cors_origins.end();
+}
+
+void call_routes::check_origin(const client_request& request) const {
+  // A browser presents its client certificate and its cookies even if another site's page sent the request.
+  // Checking the origin prevents cross-site request forgery.
+  const auto origin = request.header("origin");
+  if (origin.empty() || is_allowed_origin(origin)) return;
+  const bool may_use_cookie = authenticator_.reads_cookies() && !request.header("cookie").empty();
+  if (request.connection().certificate_principal.empty() && !may_use_cookie) return;
+  // A gateway without a certificate may be behind a proxy that serves HTTPS.
+  const auto& host = request.head().authority;
+  if (origin == "https://" + host || (config_.certificate.empty() && origin == "http://" + host)) return;
+  throw request_failure(error{code::permission_denied,
+                              "cross-origin requests from " + std::string(origin) +
+                                  " are not allowed; to allow them, add the origin to gateway.cors_origins"});
+}
+
+task<> call_routes::send_preflight(client_request& request) const {
+  std::string allowed = cors_request_headers;
+  const auto requested = http::to_lower(request.header("access-control-request-headers"));
+  for (std::string_view remaining = requested; !remaining.empty();)
+    if (const auto name = pop_last_element(remaining); is_metadata_header(name, config_))
+      allowed.append(", ").append(name);
+  http::header_list headers;
+  headers.add("access-control-allow-methods", "GET, POST");
+  headers.add("access-control-allow-headers", std::move(allowed));
+  headers.add("access-control-max-age", "7200");
+  co_return request.send({204, ""}, std::move(headers));
+}
+
+task<> call_routes::serve_protected(client_request& request, call_protocol& protocol, std::string_view path) {
+  check_origin(request);
+  // A proxy might check one of the headers while the gateway used the other.
+  if (request.head().headers.count("authorization") > 1)
+    throw request_failure(
+        error{code::invalid_argument, "the request has several Authorization headers; send only one"});
+  const credentials presented{std::string(request.header("authorization")),
+                              request.connection().certificate_principal};
+  const auto caller = co_await authenticator_.authenticate(request.head(), path, presented);
+  if (!caller) co_return protocol.fail(caller.error());
+  if (config_.access_log) request.outcome().principal = caller->principal;
+  auto serving = serve_authenticated(request, protocol, path, *caller);
+  if (!authenticator_.is_revocable(presented, *caller)) co_return co_await std::move(serving);
+  auto first_to_end = when_any(std::move(serving), authenticator_.wait_until_revoked(presented, *caller));
+  const auto ended = co_await std::move(first_to_end);
+  if (ended.index() == 1)
+    throw request_failure(error{code::unauthenticated, "the request's token was revoked"});
+}
+
+task<> call_routes::serve_authenticated(client_request& request, call_protocol& protocol,
+                                        std::string_view path, const http_caller& caller) {
+  if (path == "/metrics" || path.starts_with("/api/")) {
+    succeed_or_fail(check_admin_access(config_, caller.principal));
+    return path == "/metrics" ? health_.serve_metrics(request)
+                              : admin_.serve(request, protocol, path, caller.principal);
+  }
+  if (path == "/openapi.json") return serve_openapi(request);
+  if (is_server_reflection(path)) return serve_reflection(request, protocol);
+  return serve_call(request, protocol, path, caller);
+}
+
+task<> call_routes::serve_openapi(client_request& request) {
+  auto services = co_await schemas_.find_all();
+  const openapi_options described{
+      .path_prefix = config_.path_prefix,
+      .accepts_bearer_token = !config_.tokens.empty() || config_.authenticates_users(),
+      .cookie = config_.jwt.cookie,
+      .requires_client_certificate = !config_.client_ca.empty(),
+      .allows_anonymous = config_.allow_anonymous || !config_.authenticates()};
+  auto generate = [services = std::move(services), described] {
+    return generate_openapi(services, described);
+  };
+  auto generating = run_on_pool_limited(pool_jobs_, std::move(generate));
+  auto document = co_await std::move(generating);
+  auto sending = request.compress_and_send({200, std::move(document)});
+  co_await std::move(sending);
+}
+
+task<> call_routes::serve_reflection(client_request& request, call_protocol& protocol) {
+  request.hold_permit(value_or_fail(limits_.admit_stream(request.address())));
+  // Tools keep the stream open for as long as they run, which must not delay a shutdown.
+  auto first_to_end = when_any(draining_.wait(), serve_server_reflection(request, protocol, schemas_));
+  const auto ended = co_await std::move(first_to_end);
+  if (ended.index() == 0) throw request_failure(shutting_down_error());
+}
+
+task<> call_routes::serve_call(client_request& request, call_protocol& protocol, std::string_view path,
+                               const http_caller& caller) {
+  const bool is_protobuf = protocol.protobuf_encoding().has_value();
+  if (!request.is_read() && request.head().method != "POST")
+    throw request_failure(
+        405, {code::unimplemented, "unsupported HTTP method; use POST, or GET for a read-only method"});
+  const auto target = parse_method_path(path);
+  if (!target)
+    throw request_failure(error{
+        unknown_method_code(is_protobuf),
+        "no route matches " + std::string(path) +
+            "; to call a method, POST its parameters as JSON to /SERVICE/METHOD, such as /shop.Cart/get"});
+  auto settings = value_or_fail(parse_call_options(
+      request.head().headers, config_, is_protobuf ? plain_metadata::accepted : plain_metadata::ignored));
+  // The last entry with a key wins, so these override the client's metadata.
+  settings.metadata.insert(settings.metadata.end(), caller.metadata.begin(), caller.metadata.end());
+  if (!config_.client_address_metadata.empty())
+    settings.metadata.emplace_back(config_.client_address_metadata, format_ip_address(request.client()));
+
+  if (request.connection().rejects_calls) co_return protocol.fail(shutting_down_error());
+  auto admitted = limits_.admit_call(request.address());
+  if (!admitted) co_return protocol.fail(admitted.error());
+  request.hold_permit(*std::move(admitted));
+
+  const error_filter errors(config_, caller.principal, log_error_);
+  const std::string service_name(target->service);
+  auto service = schemas_.find_fresh(service_name);
+  if (!service) {
+    auto lookup = schemas_.find(service_name, errors);
+    auto found = co_await std::move(lookup);
+    if (!found && found.error().code == code::not_found)
+      throw request_failure(error{unknown_method_code(is_protobuf), found.error().message});
+    service = value_or_fail(std::move(found));
+  }
+  call_spec spec{protocol.select_codec(service, find_method(*service, target->method, is_protobuf)),
+                 node_.cluster_client.on_behalf_of(caller.principal),
+                 errors,
+                 std::move(settings),
+                 caller.user,
+                 caller.expires_at};
+  proxied_call forwarded(request, protocol, std::move(spec), config_, limits_, draining_);
+  co_await forwarded.run();
+}
+
+const reflection::method_view& call_routes::find_method(const exposed_service& service, std::string_view name,
+                                                        bool is_grpc_name) {
+  auto schema_name = std::string(name);
+  if (is_grpc_name) schema_name.replace(0, 1, http::to_lower(name.substr(0, 1)));
+  const auto* const method = service.find(schema_name);
+  if (method != nullptr && (!is_grpc_name || schema_name != name)) return *method;
+  if (method == nullptr) schemas_.log_hidden(service.full_schema().find(schema_name));
+  std::vector<std::string> names;
+  for (const auto& exposed : service.methods())
+    names.push_back(is_grpc_name ? grpc_method_name(exposed.info.name) : exposed.info.name);
+  throw request_failure(
+      error{unknown_method_code(is_grpc_name), service.service() + " has no method '" + std::string(name) +
+                                                   "'" + did_you_mean(name, {names.begin(), names.end()})});
+}
+
+task<> monitoring_routes::serve(client_request& request, call_protocol& protocol, std::string_view path) {
+  if (health_endpoints::is_health_check(path)) return health_.serve_health_check(request, protocol, path);
+  if (path == "/metrics") return health_.serve_metrics(request);
+  throw request_failure(error{
+      unknown_method_code(protocol.protobuf_encoding().has_value()),
+      "unknown path; this port serves only /metrics, /live, /ready, /ready/SERVICE and gRPC health checks"});
+}
+
+}  // namespace troupe::gateway

@@ -1,0 +1,80 @@
+// Routes the requests of the port `gateway.listen`.
+//
+// Health checks and the dashboard's static files are served without authentication. Every other request is
+// authenticated first, in the same way for all protocols. It then goes to a service's method, to
+// /openapi.json or gRPC server reflection, or to /metrics and the admin API.
+#pragma once
+
+#include <string_view>
+
+#include <troupe/async_event.hpp>
+#include <troupe/gateway/interface/options.hpp>
+#include <troupe/task.hpp>
+
+#include "gateway/awaitables.hpp"
+#include "gateway/call_limits.hpp"
+#include "gateway/http/admin_api.hpp"
+#include "gateway/http/health_endpoints.hpp"
+#include "gateway/http/http_authenticator.hpp"
+#include "gateway/http/http_server.hpp"
+#include "gateway/schema_cache.hpp"
+
+namespace troupe::gateway {
+
+/// Must be used on the gateway's executor.
+class call_routes final : public http_routes {
+ public:
+  /// The arguments must outlive this object.
+  call_routes(const options& config, const node_interface& node, schema_cache& schemas,
+              http_authenticator& authenticator, const async_event& draining);
+
+  task<> serve(client_request& request, call_protocol& protocol, std::string_view path) override;
+  /// Returns true if no call or stream is in flight.
+  bool is_idle() const { return limits_.is_idle(); }
+
+ private:
+  /// Throws if the Host header is not allowed. This prevents DNS rebinding attacks.
+  void check_host(const client_request& request) const;
+  bool is_allowed_origin(std::string_view origin) const;
+  /// Throws if a page of another site sent the request with the user's credentials.
+  void check_origin(const client_request& request) const;
+  task<> send_preflight(client_request& request) const;
+
+  task<> serve_protected(client_request& request, call_protocol& protocol, std::string_view path);
+  task<> serve_authenticated(client_request& request, call_protocol& protocol, std::string_view path,
+                             const http_caller& caller);
+  task<> serve_openapi(client_request& request);
+  task<> serve_reflection(client_request& request, call_protocol& protocol);
+  task<> serve_call(client_request& request, call_protocol& protocol, std::string_view path,
+                    const http_caller& caller);
+  /// Throws if the method is hidden or does not exist.
+  const reflection::method_view& find_method(const exposed_service& service, std::string_view name,
+                                             bool is_grpc_name);
+
+  const options& config_;
+  const node_interface& node_;
+  schema_cache& schemas_;
+  http_authenticator& authenticator_;
+  const async_event& draining_;
+  const log_function log_error_;
+  call_limits limits_;
+  const job_counter pool_jobs_;
+  health_endpoints health_;
+  admin_api admin_;
+};
+
+/// The routes of the port `metrics_listen`: only health checks and metrics, without authentication.
+class monitoring_routes final : public http_routes {
+ public:
+  /// `authenticator` may be null. The arguments must outlive this object.
+  monitoring_routes(const node_interface& node, const http_authenticator* authenticator,
+                    const async_event& draining)
+      : health_(node, draining, nullptr, authenticator, error_detail::full) {}
+
+  task<> serve(client_request& request, call_protocol& protocol, std::string_view path) override;
+
+ private:
+  health_endpoints health_;
+};
+
+}  // namespace troupe::gateway
