@@ -13,9 +13,8 @@ namespace {
 
 using parse_error = boost::beast::http::error;
 
-// Beast 1.81 fails an assertion if it sees the last chunk in pieces that are shorter than this. No complete
-// chunk is shorter, so waiting for more input delays nothing.
-constexpr std::size_t min_chunk_bytes = std::string_view("0\r\n\r\n").size();
+// Beast 1.81 fails an assertion if it gets an empty chunked body in pieces that are shorter than this.
+constexpr std::size_t empty_chunked_body_bytes = std::string_view("0\r\n\r\n").size();
 
 rejection ambiguous_length() {
   return {400,
@@ -83,10 +82,10 @@ std::size_t http1_parser::parse(std::string_view input) {
 }
 
 std::size_t http1_parser::parse_step() {
-  // Beast limits neither the first line of a chunk nor the trailers.
   const bool is_chunk_header = expects_chunk_header_;
+  if (is_chunk_header && input_.starts_with('0') && input_.size() < empty_chunked_body_bytes) return 0;
+  // Beast limits neither the first line of a chunk nor the trailers.
   const auto visible = is_chunk_header ? input_.substr(0, max_header_bytes_) : input_;
-  if (is_chunk_header && input_.size() < min_chunk_bytes) return 0;
   beast_error outcome;
   const auto used = put(boost::asio::const_buffer(visible.data(), visible.size()), outcome);
   if (!outcome || failure_) return used;
