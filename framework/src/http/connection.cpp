@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <sys/uio.h>
+
 #include "net/clock.hpp"
 #include "net/tcp_options.hpp"
 
@@ -22,8 +24,7 @@ constexpr int max_rounds_per_batch = 32;
 constexpr std::size_t max_backlog_bytes = 256u << 10;
 // OpenSSL's input buffer never shrinks, so it gets the input in pieces of this size.
 constexpr std::size_t tls_input_bytes = 16u << 10;
-// A lingering close ends when the client has been silent for the first time, and at the latest after the
-// second. nginx does the same (`lingering_timeout` and `lingering_time`).
+// A lingering close ends once the client has been silent for `linger_silence`, or after `max_linger_time`.
 constexpr duration linger_silence = 2s;
 constexpr duration max_linger_time = 30s;
 
@@ -165,7 +166,7 @@ void connection::continue_handshake(time_point now) {
   if (!is_complete) {
     handler_->on_tls_failed(is_complete.error());
     phase_ = phase::closing;
-    send_tls_output(now);  // the alert that tells the client why
+    send_tls_output(now);  // the alert with the reason
   } else if (*is_complete) {
     handler_->on_tls_established(*tls_);
     start_session(tls_->protocol() == "h2");

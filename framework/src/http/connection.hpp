@@ -32,7 +32,7 @@ struct shared_state {
   const limits config;
   bool is_draining = false;
   std::array<std::byte, max_read_bytes> input{};
-  /// Has room for all of `input`, and for a TLS record of up to 16 KiB that began in an earlier read.
+  /// Large enough for all of `input`, plus a TLS record of up to 16 KiB that began in an earlier read.
   std::array<std::byte, max_read_bytes + (32u << 10)> decrypted{};
   std::string output;
 };
@@ -73,7 +73,7 @@ class connection final : public net::watched_fd {
  private:
   enum class phase : std::uint8_t {
     handshake,  // TLS only
-    detecting,  // cleartext only: waiting for enough bytes to tell the HTTP version
+    detecting,  // cleartext only: waiting for enough bytes to determine the HTTP version
     serving,
     closing,    // writing the last output
     lingering,  // discarding input, because closing with unread input would reset the connection

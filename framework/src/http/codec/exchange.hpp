@@ -38,9 +38,10 @@ class exchange {
   // It replaces control characters in header values with spaces. A response may end before the request does.
   // After the response has ended, these functions do nothing, and the session only destroys the handler.
 
-  /// Sends a complete response with a Content-Length header.
+  /// Sends a complete response with a Content-Length header. HTTP/2 omits that header if `status` is below
+  /// 300 and the request has not ended.
   virtual void respond(unsigned status, header_list headers, std::string body) = 0;
-  /// Starts a response of unknown length.
+  /// Starts a response of unknown length. REQUIRES, like `respond`: no response is in progress.
   virtual void start_response(unsigned status, header_list headers) = 0;
   /// Queues a part of the body, of any size. REQUIRES: `start_response` has been called.
   virtual void write(std::string data) = 0;

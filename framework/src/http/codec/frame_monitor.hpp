@@ -34,7 +34,7 @@ class frame_monitor {
   [[nodiscard]] bool inspect(std::string_view input, time_point now);
   void record_response_frame();
 
-  /// Returns the time at which the incomplete header block started to arrive, or `never` if there is none.
+  /// Returns the time at which the incomplete header block started to arrive, or `never` between blocks.
   time_point header_block_start() const { return header_block_start_; }
 
  private:

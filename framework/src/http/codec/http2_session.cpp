@@ -246,7 +246,7 @@ int http2_session::on_frame_received(const nghttp2_frame* frame) {
   const bool ends_request = (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0;
   if (type == NGHTTP2_HEADERS && frame->headers.cat == NGHTTP2_HCAT_REQUEST)
     start_request(*target, !ends_request);
-  if (ends_request) target->end_body();
+  if (ends_request) target->end_request();
   target->on_changed();
   return 0;
 }

@@ -58,6 +58,12 @@ void http2_stream::end_headers(bool has_body, session_handler& application) {
   accept_request();
 }
 
+void http2_stream::end_request() {
+  end_body();
+  // curl 7.88 notices that its own last frame has closed the stream only when it receives something more.
+  if (is_response_sent_) check_queued(nghttp2_submit_window_update(&protocol_, NGHTTP2_FLAG_NONE, 0, 1));
+}
+
 void http2_stream::queue_frames(time_point now) {
   if (const auto consumed = take_consumed_bytes(); consumed > 0 && !is_body_complete())
     check_queued(nghttp2_session_consume_stream(&protocol_, id_, consumed));
@@ -72,12 +78,15 @@ void http2_stream::queue_frames(time_point now) {
 void http2_stream::queue_head() {
   const auto& head = *response();
   const auto status = std::to_string(head.status);
-  const auto length = head.content_length ? std::to_string(*head.content_length) : std::string();
+  // If a success precedes the end of the request, curl 7.88 stops reading after Content-Length bytes. It then
+  // misses the window updates for its upload, and hangs.
+  const bool sends_length = head.content_length && (is_body_complete() || head.status >= 300);
+  const auto length = sends_length ? std::to_string(*head.content_length) : std::string();
   std::vector<nghttp2_nv> fields;
   fields.reserve(head.headers.size() + 2);
   fields.push_back(to_field(":status", status));
   for (const auto& [name, value] : head.headers) fields.push_back(to_field(name, value));
-  if (head.content_length) fields.push_back(to_field("content-length", length));
+  if (sends_length) fields.push_back(to_field("content-length", length));
   stage_ = stage::body;
   queue_headers(fields, sendable_bytes() == 0 && ends_without_trailers());
 }

@@ -30,6 +30,7 @@ class http2_stream : public buffered_exchange {
   void add_header(std::string_view name, std::string_view value);
   /// Completes the request's head, and accepts or rejects the request.
   void end_headers(bool has_body, session_handler& application);
+  void end_request();
 
   /// Queues the frames that have become due: window updates and the next parts of the response.
   void queue_frames(time_point now);

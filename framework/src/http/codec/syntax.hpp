@@ -23,8 +23,8 @@ constexpr std::string_view trim_blanks(std::string_view text) {
   return text;
 }
 
-/// Returns the part of `text` before the first `separator`, or all of `text` if there is none. Removes that
-/// part and the separator from `text`.
+/// Returns the part of `text` before the first `separator`, or all of `text` if it has no separator. Removes
+/// that part and the separator from `text`.
 constexpr std::string_view take_until(std::string_view& text, char separator) {
   const auto part = text.substr(0, text.find(separator));
   text.remove_prefix(std::min(part.size() + 1, text.size()));
