@@ -8,6 +8,8 @@
 #include <google/protobuf/util/json_util.h>
 #include <google/protobuf/util/type_resolver_util.h>
 
+#include <troupe/rpc/idempotency.hpp>
+
 #include "base/utf8.hpp"
 #include "protobuf/encoder.hpp"
 #include "reflection/json_document.hpp"

@@ -9,9 +9,8 @@
 
 #include <troupe/base/ids.hpp>
 
-#include "base/utf8.hpp"
+#include "reflection/json_mapping.hpp"
 #include "reflection/schema_text.hpp"
-#include "wire/annotations.hpp"
 #include "wire/text.hpp"
 
 namespace troupe::protobuf {
@@ -112,16 +111,11 @@ class type_speller {
   std::uint32_t fingerprint_ = 0;
 };
 
-/// Returns the field's name in Troupe's JSON, unless protobuf does not allow it as a JSON name.
-std::string preferred_json_name(capnp::StructSchema::Field field) {
-  constexpr std::uint64_t json_name_annotation = 0xfa5b1fd61c2e7c3d;
-  constexpr std::size_t max_bytes = 256;
-  const auto name =
-      wire::text_annotation(field.getProto().getAnnotations(), json_name_annotation).value_or("");
-  // Protobuf reserves "[name]" for extensions.
-  const bool is_usable =
-      !name.empty() && !name.starts_with('[') && to_printable_utf8(name, max_bytes) == name;
-  return is_usable ? std::string(name) : wire::text_of(field.getProto().getName());
+/// Returns the field's name in Troupe's JSON, unless it looks like "[name]", which protobuf reserves for
+/// extensions.
+std::string preferred_json_name(capnp::schema::Field::Reader field) {
+  const auto name = reflection::json_name(field);
+  return name.starts_with('[') ? wire::text_of(field.getName()) : std::string(name);
 }
 
 // --- Collisions ----------------------------------------------------------------------------------------
@@ -250,7 +244,7 @@ void name_fields(proto_type& message) {
     field.name = to_snake_case(sanitize(wire::view_of(field.source.getProto().getName())));
     while (folded_names.contains(fold(field.name)) || json_keys.contains(field.name))
       field.name += "_" + std::to_string(field.number);
-    field.json_name = preferred_json_name(field.source);
+    field.json_name = preferred_json_name(field.source.getProto());
     if (json_keys.contains(field.json_name)) field.json_name = field.name;
     folded_names.insert(fold(field.name));
     json_keys.insert({field.name, field.json_name});

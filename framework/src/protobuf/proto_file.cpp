@@ -13,6 +13,7 @@
 
 #include "base/escape.hpp"
 #include "protobuf/names.hpp"
+#include "reflection/json_mapping.hpp"
 #include "reflection/schema_text.hpp"
 #include "wire/annotations.hpp"
 #include "wire/text.hpp"
@@ -48,7 +49,7 @@ std::uint32_t field_number(std::uint32_t ordinal) {
 
 /// Returns why `type` cannot be mapped, or an empty string if it can.
 std::string unmappable_reason(capnp::Type type) {
-  while (type.isList()) type = type.asList().getElementType();
+  type = reflection::innermost_type(type);
   if (type.isInterface()) return "protobuf has no capabilities";
   if (type.isAnyPointer()) return "an AnyPointer or an unbound generic parameter has no known type";
   return "";
@@ -274,7 +275,7 @@ class file_builder {
                       .is_group = source.getProto().isGroup(),
                       .has_default = has_nonzero_default(source)};
     const auto type = source.getType();
-    const bool in_union = source.getProto().getDiscriminantValue() != capnp::schema::Field::NO_DISCRIMINANT;
+    const bool in_union = reflection::is_union_member(source.getProto());
     // A repeated field has no presence, which a union member and a field with a default both need.
     if (type.isList() && !in_union && !field.has_default) {
       field.label = field_label::repeated;

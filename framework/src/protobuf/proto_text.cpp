@@ -10,6 +10,8 @@
 #include <capnp/any.h>
 #include <capnp/dynamic.h>
 
+#include <troupe/rpc/idempotency.hpp>
+
 #include "base/utf8.hpp"
 #include "protobuf/names.hpp"
 #include "reflection/schema_text.hpp"
@@ -18,7 +20,7 @@ namespace troupe::protobuf {
 
 namespace {
 
-/// Returns a string literal. REQUIRES: `text` has no control characters.
+/// Returns a string literal. REQUIRES: `text` has no line breaks.
 std::string string_literal(std::string_view text) {
   std::string literal = "\"";
   for (const char letter : text)

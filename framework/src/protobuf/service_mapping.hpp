@@ -80,7 +80,7 @@ struct unmapped_element {
 };
 
 /// Returns the doc comment of the Cap'n Proto declaration with the id `node_id`, or of its field, enumerant
-/// or method with the index `member`. Returns an empty string if there is none.
+/// or method with the index `member`. Returns an empty string if it has no comment.
 using comment_source = std::function<std::string(std::uint64_t node_id, std::optional<std::size_t> member)>;
 
 class service_mapping {
