@@ -52,6 +52,7 @@ troupe_add_tool(troupe_command
     canary_load.cpp
     chaos_plan.cpp
     connection.cpp
+    idl_proto.cpp
     keyring_command.cpp
     load_run.cpp
     main.cpp

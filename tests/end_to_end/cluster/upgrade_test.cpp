@@ -112,6 +112,7 @@ breakages reported_breakages(const command_result& check_result) {
   const auto report = check_result.as_json();
   for (const auto& change : report.at("changes")) {
     const auto kind = change.at("breaks").get<std::string>();
+    if (kind == "protobuf") continue;  // tests/protobuf covers these changes
     for (const auto& party : change.at("affects").get<std::vector<std::string>>())
       reported.insert(kind == "source" ? kind : kind + " " + party.substr(0, party.find(' ')));
   }
@@ -211,8 +212,8 @@ TEST_CASE("idl check reports the breakage that occurs between an old and a new p
   const auto old_observer = old_cluster.start(1), new_observer = new_cluster.start(1);
   REQUIRE(rows.size() >= 70);
   for (auto& change : rows) {
-    const auto check_result = new_cluster.run("idl check -o json " + change.after.string() + " --against " +
-                                              change.before.string());
+    const auto check_result = new_cluster.run("idl check --allow protobuf -o json " + change.after.string() +
+                                              " --against " + change.before.string());
     INFO(change.title, "\n", check_result.out);
     CHECK(to_text(reported_breakages(check_result)) == to_text(change.expected));
     change.expected.erase("source");  // a source break shows only at compile time
@@ -241,7 +242,8 @@ TEST_CASE("idl check reads imports from the git revision and accepts allowed cha
   CHECK(cli.run_ok(check).out == "no changes found\n");
   write_item("title @0 :Text;");
   CHECK(cli.run(check + " --allow behaviour").exit_code == 1);
-  CHECK(contains(cli.run_ok(check + " --allow source").out, "Item.name  renamed to title"));
+  CHECK(cli.run(check + " --allow source").exit_code == 1);
+  CHECK(contains(cli.run_ok(check + " --allow source,protobuf").out, "Item.name  renamed to title"));
   cli.run_ok(check + " --allow Item.name");
   CHECK(cli.run(check + "~1").exit_code == 3);
   CHECK(cli.run("idl check a.capnp").exit_code == 2);
@@ -264,6 +266,19 @@ TEST_CASE("idl check reports a deleted file and a field that is no longer secret
   CHECK(check_result.exit_code == 1);
   CHECK(contains(check_result.out, "no longer marked as secret"));
   CHECK(contains(check_result.out, "removed; remove all calls to the service first"));
+}
+
+TEST_CASE("idl proto writes the exposed methods and reports what it leaves out") {
+  const cli_fixture cli;
+  cli.directory().write("a.capnp", schema_of("shop.Cart", "get @0 (any :AnyPointer); put @1 ();"));
+  const auto generated = cli.run_ok("idl proto a.capnp --out proto --expose shop.Cart.get");
+  CHECK(generated.out == "proto/shop/cart.proto\n");
+  CHECK(contains(generated.err, "leaves out shop.Cart.get(any)"));
+  const auto text = idl_check::read_from_disk(cli.directory().path() / "proto/shop/cart.proto").value();
+  CHECK(contains(text, "rpc Get("));
+  CHECK_FALSE(contains(text, "rpc Put("));
+  CHECK(cli.run("idl proto a.capnp --expose other").exit_code == 3);
+  CHECK(cli.run("idl proto a.capnp --out a.capnp").exit_code == 1);
 }
 
 // --- Rolling upgrades under load ---
@@ -314,7 +329,8 @@ TEST_CASE(
     CHECK(eventually([&] {
       return contains(shop.run_ok("explain Cart.count --node n-3 -o json").out, "without this method");
     }));
-    const auto report = shop.run_ok("idl check served/Cart --running --allow source -o json").as_json();
+    const auto report =
+        shop.run_ok("idl check served/Cart --running --allow source,protobuf -o json").as_json();
     CHECK(report.at("changes").at(0).at("nodes").get<std::set<std::string>>() ==
           std::set<std::string>{"n-1", "n-2"});
     shop.restart("n-2", observer);

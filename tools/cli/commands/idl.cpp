@@ -10,6 +10,7 @@
 
 #include "../connection.hpp"
 #include "../fan_out.hpp"
+#include "../idl_proto.hpp"
 #include "../output.hpp"
 #include "idl_check/changes.hpp"
 #include "idl_check/git_revision.hpp"
@@ -33,13 +34,14 @@ struct detected_change : idl_check::change {
   std::vector<std::string> nodes;  // The nodes that run the old schema. Empty when comparing files.
 
   std::string kind() const {
-    return std::array{"wire", "behaviour", "source", "nothing"}[static_cast<std::size_t>(breaks)];
+    return std::array{"wire", "behaviour", "protobuf", "source", "nothing"}[static_cast<std::size_t>(breaks)];
   }
   std::vector<std::string> affected_parties() const {
     std::vector<std::string> names;
     if (affects & idl_check::old_callers) names.emplace_back("old callers");
     if (affects & idl_check::new_callers) names.emplace_back("new callers");
     if (affects & idl_check::stored_data) names.emplace_back("stored data");
+    if (breaks == idl_check::breaks::protobuf) names.emplace_back("gRPC clients");
     if (breaks == idl_check::breaks::source) names.emplace_back("code");
     return names;
   }
@@ -200,11 +202,12 @@ void add_idl_command(command_line& cli) {
   const auto options = std::make_shared<idl_options>();
   const std::string examples =
       "  troupe idl check cart.capnp --against old/cart.capnp\n"
-      "  troupe idl check *.capnp --against git:origin/main --allow source\n"
+      "  troupe idl check *.capnp --against git:origin/main --allow source,protobuf\n"
       "  troupe idl check cart.capnp --running\n";
-  auto* idl = cli.app.add_subcommand("idl", "Check schema changes for compatibility");
+  auto* idl =
+      cli.app.add_subcommand("idl", "Check schema changes for compatibility, and generate .proto files");
   idl->require_subcommand(1);
-  idl->footer("Examples:\n" + examples);
+  idl->footer("Examples:\n" + examples + "  troupe idl proto cart.capnp --out proto\n");
   command_line idl_cli{*idl, cli.common, cli.action};
   auto* command = idl_cli.add_command(
       "check", "Compare schemas with an earlier version and exit with 1 on breaking changes", examples,
@@ -220,11 +223,14 @@ void add_idl_command(command_line& cli) {
       ->type_name("DIR")
       ->allow_extra_args(false);
   command
-      ->add_option("--allow", options->allowed,
-                   "breaking changes to accept: 'source', 'behaviour', 'wire', or a LOCATION from the output")
+      ->add_option(
+          "--allow", options->allowed,
+          "breaking changes to accept: 'source', 'protobuf', 'behaviour', 'wire', or a LOCATION from "
+          "the output")
       ->type_name("KIND|LOCATION")
       ->delimiter(',')
       ->allow_extra_args(false);
+  add_idl_proto_command(idl_cli);
 }
 
 }  // namespace troupe::command

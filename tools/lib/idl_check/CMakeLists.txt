@@ -1,14 +1,15 @@
-# Detects breaking schema changes. Used by `troupe idl check` and its tests. Not installed.
+# Detects breaking schema changes. Used by `troupe idl` and its tests. Not installed.
 add_library(idl_check STATIC
   changes.cpp
   git_revision.cpp
+  protobuf_changes.cpp
   release.cpp
   type_changes.cpp)
 # Included as "idl_check/changes.hpp".
 target_include_directories(idl_check PUBLIC "${PROJECT_SOURCE_DIR}/tools/lib" PRIVATE "${CMAKE_CURRENT_BINARY_DIR}")
 # Debian's Cap'n Proto package has no CMake target for the schema compiler library.
 find_library(TROUPE_CAPNPC_LIBRARY capnpc REQUIRED)
-target_link_libraries(idl_check PUBLIC troupe_static_troupe "${TROUPE_CAPNPC_LIBRARY}")
+target_link_libraries(idl_check PUBLIC troupe_static_troupe troupe_protobuf "${TROUPE_CAPNPC_LIBRARY}")
 target_compile_definitions(idl_check PRIVATE CAPNP_SCHEMAS="${CAPNP_INCLUDE_DIRECTORY}")
 troupe_set_warnings(idl_check)
 troupe_optimize_lightly(idl_check)

@@ -1,12 +1,14 @@
 #include "changes.hpp"
 
 #include <algorithm>
+#include <set>
 #include <string>
 #include <utility>
 
 #include <troupe/base/ids.hpp>
 #include <troupe/detail/wire/kj_errors.hpp>
 
+#include "protobuf_changes.hpp"
 #include "rpc/annotation_table.hpp"
 #include "type_changes.hpp"
 #include "wire/annotations.hpp"
@@ -99,6 +101,7 @@ class service_changes {
 
   void compare() {
     compare_service();
+    protobuf_changes mappings(before_, after_, changes_);
     for (const auto& old_method : before_.methods()) {
       const auto* const new_method = find_counterpart(old_method, before_, after_);
       if (new_method == nullptr) {
@@ -110,6 +113,7 @@ class service_changes {
       compare_annotations(old_method, *new_method);
       compare_error_ids(old_method, *new_method);
       types_.compare_method(name_of(old_method), old_method, *new_method);
+      mappings.compare_method(name_of(old_method), old_method, *new_method);
     }
     for (const auto& new_method : after_.methods()) {
       if (find_counterpart(new_method, after_, before_) != nullptr) continue;
@@ -202,6 +206,16 @@ class service_changes {
   std::vector<change>& changes_;
 };
 
+/// Removes the `protobuf` changes at the locations of `wire` changes, which break all kinds of callers.
+void remove_implied_changes(std::vector<change>& changes) {
+  std::set<std::string> broken;
+  for (const auto& candidate : changes)
+    if (candidate.breaks == breaks::wire) broken.insert(candidate.location);
+  std::erase_if(changes, [&](const change& candidate) {
+    return candidate.breaks == breaks::protobuf && broken.contains(candidate.location);
+  });
+}
+
 /// Merges duplicates and sorts by severity. Duplicates arise because a struct can be used by several methods,
 /// and in both requests and responses.
 std::vector<change> merge_duplicates(const std::vector<change>& changes) {
@@ -239,6 +253,7 @@ result<std::vector<change>> changes_between(const release& before, const release
     types.compare_unused_structs(before.structs, after.structs);
   });
   if (!compared) return compared.error();
+  remove_implied_changes(changes);
   return merge_duplicates(changes);
 }
 

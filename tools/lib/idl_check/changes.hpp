@@ -1,8 +1,8 @@
 // Detects breaking changes between two releases of a schema, for `troupe idl check`.
 //
-// This file compares services and methods; type_changes.hpp compares their parameter and result types. The
-// rules are explained in framework/docs/guides/schema-evolution.md, and
-// tests/end_to_end/cluster/interface_changes.txt has examples.
+// This file compares services and methods; type_changes.hpp compares their parameter and result types, and
+// protobuf_changes.hpp their mapping to Protocol Buffers. The rules are explained in
+// framework/docs/guides/schema-evolution.md, and tests/end_to_end/cluster/interface_changes.txt has examples.
 #pragma once
 
 #include <vector>

@@ -8,7 +8,9 @@
 
 #include <troupe/detail/wire/kj_errors.hpp>
 
+#include "reflection/schema_nodes.hpp"
 #include "wire/annotations.hpp"
+#include "wire/text.hpp"
 
 namespace troupe::idl_check {
 
@@ -85,12 +87,24 @@ void collect_nested(capnp::ParsedSchema scope, parse_context& context, release& 
         output.services.push_back(std::move(*loaded));
       else
         context.first_error = loaded.error().message;
+      for (const auto used : reflection::schema_nodes(nested.asInterface()))
+        KJ_IF_MAYBE (info, context.parser.getSourceInfo(used))
+          output.source_info[used.getProto().getId()] = *info;
     }
     collect_nested(nested, context, output);
   }
 }
 
 }  // namespace
+
+std::string release::doc_comment(std::uint64_t node_id, std::optional<std::size_t> member) const {
+  const auto found = source_info.find(node_id);
+  if (found == source_info.end()) return "";
+  if (!member) return wire::text_of(found->second.getDocComment());
+  const auto members = found->second.getMembers();
+  return *member < members.size() ? wire::text_of(members[static_cast<capnp::uint>(*member)].getDocComment())
+                                  : "";
+}
 
 std::optional<std::string> read_from_disk(const fs::path& file) {
   std::error_code ignored;

@@ -2,8 +2,11 @@
 // schema parser.
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
 #include <filesystem>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -21,7 +24,13 @@ struct release {
   /// All structs that the schema files declare, including those that no method uses. Empty if the schemas
   /// were fetched from a running node instead of being parsed from files.
   std::vector<capnp::StructSchema> structs;
-  std::shared_ptr<const void> parser;  // Owns the memory that `services` and `structs` point into.
+  /// The doc comments of the services and of the types that they use, by id.
+  std::map<std::uint64_t, capnp::schema::Node::SourceInfo::Reader> source_info;
+  std::shared_ptr<const void> parser;  // Owns the memory that the other members point into.
+
+  /// Returns the doc comment of the declaration with the id `node_id`, or of its field, enumerant or method
+  /// with the index `member`. Returns an empty string if it has no comment.
+  std::string doc_comment(std::uint64_t node_id, std::optional<std::size_t> member) const;
 };
 
 /// Returns the file's contents, or nullopt if it is not a readable regular file.
