@@ -61,6 +61,7 @@ struct presence_rules {
   bool in_plain_fields = true;
   bool in_union_members = true;
   bool in_fields_with_default = false;  // Takes priority over `in_union_members`.
+  bool of_empty_lists = true;           // If false, a null list equals an empty one in every field.
 };
 
 /// Describes the first difference between two values of one type, such as "value.items[2].id: expected 1,

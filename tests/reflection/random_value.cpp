@@ -207,7 +207,8 @@ class value_comparer {
       const auto has_actual = actual.has(field);
       if (is_opaque(field.getType()) || (!has_expected && !has_actual)) continue;
       const auto field_path = path + "." + field.getProto().getName().cStr();
-      if (has_expected != has_actual && has_presence(field.getProto()))
+      if (has_expected != has_actual && has_presence(field.getProto()) &&
+          (presence_.of_empty_lists || !field.getType().isList()))
         return mismatch(field_path, has_expected ? "a value" : "null", has_actual ? "a value" : "null");
       if (const auto nulls = null_count + (has_expected != has_actual ? 1 : 0); nulls <= max_null_count)
         difference = compare(field_path, expected.get(field), actual.get(field), nulls);

@@ -74,6 +74,7 @@ nav:
       - reference/cluster-file.md
       - reference/http.md
       - reference/json-mapping.md
+      - reference/protobuf-mapping.md
       - reference/benchmarks.md
       - reference/comparison.md
       - reference/glossary.md

@@ -1,0 +1,17 @@
+troupe_add_test(protobuf
+  SOURCES
+    changes_test.cpp
+    conversion_test.cpp
+    limits_test.cpp
+    proto_file_test.cpp
+    round_trip_test.cpp
+  LINKS idl_check troupe_protobuf troupe_test_random_schema protobuf::libprotobuf)
+# One translation unit, so that the headers of libprotobuf and Cap'n Proto are parsed once.
+set_target_properties(troupe_test_protobuf PROPERTIES UNITY_BUILD ON)
+
+find_program(protoc protoc)
+if(NOT protoc)
+  message(STATUS "Skipping the comparison of .proto files with their descriptors: it needs protoc")
+endif()
+target_compile_definitions(troupe_test_protobuf PRIVATE
+  PROTOC_PATH="$<$<BOOL:${protoc}>:${protoc}>" EXAMPLE_DIR="${CMAKE_CURRENT_SOURCE_DIR}")
