@@ -46,6 +46,21 @@ foreach(part interface_view json_mapping schema_node_validation schema_nodes sch
   endforeach()
 endforeach()
 
+find_library(CAPNPC_LIBRARY capnpc REQUIRED)
+troupe_add_fuzzer(protobuf nlohmann_json::nlohmann_json spdlog::spdlog "${CAPNPC_LIBRARY}")
+file(GLOB protobuf_sources CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/framework/src/protobuf/*.cpp")
+foreach(fuzzer fuzz_protobuf fuzz_schema)
+  target_sources(${fuzzer} PRIVATE ${protobuf_sources})
+  target_link_libraries(${fuzzer} PRIVATE protobuf::libprotobuf)
+endforeach()
+foreach(part interface_view json_document json_mapping schema_node_validation schema_nodes schema_text schema_type_validation)
+  target_sources(fuzz_protobuf PRIVATE "${PROJECT_SOURCE_DIR}/framework/src/reflection/${part}.cpp")
+endforeach()
+target_sources(fuzz_protobuf PRIVATE ../reflection/random_schema.cpp ../reflection/random_value.cpp)
+target_include_directories(fuzz_protobuf PRIVATE "${PROJECT_SOURCE_DIR}/tests")
+target_compile_definitions(fuzz_protobuf PRIVATE
+  TROUPE_IDL_DIR="${PROJECT_SOURCE_DIR}/idl" CAPNP_INCLUDE_DIRECTORY="${CAPNP_INCLUDE_DIRECTORY}")
+
 troupe_add_tool(fuzz_seeds SOURCES seeds.cpp LINKS troupe_membership_codec troupe_net)
 target_include_directories(fuzz_seeds PRIVATE "${PROJECT_SOURCE_DIR}/tests")
 add_dependencies(fuzzers fuzz_seeds)

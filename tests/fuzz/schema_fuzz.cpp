@@ -20,6 +20,7 @@
 #include "base/escape.hpp"
 #include "expect.hpp"
 #include "gateway/http/openapi.hpp"
+#include "protobuf/service_mapping.hpp"
 #include "reflection/json_document.hpp"
 #include "reflection/redaction.hpp"
 #include "reflection/schema_nodes.hpp"
@@ -66,6 +67,14 @@ void use_method(const reflection::method_view& method) {
   if (method.result_item_type) (void)reflection::to_json_line({}, *method.result_item_type);
 }
 
+void use_protobuf_mapping(const reflection::interface_view& view) {
+  const auto mapping = protobuf::service_mapping::create(view.service(), view.methods());
+  if (mapping)
+    expect_printable((*mapping)->proto_text());
+  else
+    fuzz::expect(!mapping.error().message.starts_with("libprotobuf"), "libprotobuf accepts the .proto file");
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t size) {
@@ -83,6 +92,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
       expect_printable(loaded.error().message);
   });
   if (!view) return 0;
+  use_protobuf_mapping(*view);
   expect_printable(view->policy());
   for (const auto& method : view->methods()) use_method(method);
   (void)reflection::schema_nodes(view->schema());
