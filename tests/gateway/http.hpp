@@ -45,6 +45,15 @@ class connection {
       bytes.remove_prefix(static_cast<std::size_t>(sent));
     }
   }
+  /// Sends filler until the server has accepted none for half a second, and then resets the connection.
+  void fill_and_reset() {
+    const timeval write_timeout{.tv_sec = 0, .tv_usec = 500'000};
+    ::setsockopt(fd_.get(), SOL_SOCKET, SO_SNDTIMEO, &write_timeout, sizeof write_timeout);
+    const std::string filler(64u << 10, 'x');
+    while (::send(fd_.get(), filler.data(), filler.size(), MSG_NOSIGNAL) > 0) continue;
+    troupe::net::set_reset_on_close(fd_.get());
+    fd_ = troupe::net::owned_fd();
+  }
   void close_write() { ::shutdown(fd_.get(), SHUT_WR); }
   /// Shuts down both directions, which also wakes threads that are blocked on this connection.
   void abort() { ::shutdown(fd_.get(), SHUT_RDWR); }

@@ -1,5 +1,6 @@
 // Tests for streaming over HTTP: result streams as NDJSON or server-sent events, and request bodies as
 // parameter streams.
+#include <atomic>
 #include <chrono>
 #include <memory>
 #include <string>
@@ -184,6 +185,27 @@ TEST_CASE_FIXTURE(streaming_fixture, "a truncated upload does not succeed") {
       "POST /store.Store/put?message=%7B%22name%22:%22half%22%7D HTTP/1.1\r\nHost: localhost\r\n"
       "Content-Type: application/octet-stream\r\nContent-Length: 100\r\n\r\nten bytes.");
   CHECK(response.status != 200);
+}
+
+TEST_CASE("a reset cancels an upload whose service is not reading") {
+  struct stalled_store final : store::StoreService {
+    explicit stalled_store(std::atomic<bool>* cancelled) : is_cancelled(*cancelled) {}
+    task<> put(context& ctx, PutParams::Reader, PutResults::Builder, source<capnp::Data> parts) override {
+      (void)co_await parts.next();
+      while (!ctx.cancelled()) co_await uninterruptible(sleep(2ms));
+      is_cancelled = true;
+    }
+    std::atomic<bool>& is_cancelled;
+  };
+  std::atomic<bool> is_cancelled{false};
+  node server(streaming_fixture::options());
+  server.host<stalled_store>({}, &is_cancelled);
+  raw_http::connection client(*server.gateway_address());
+  client.send(
+      "POST /store.Store/put HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/octet-stream\r\n"
+      "Content-Length: 1000000000\r\n\r\n");
+  client.fill_and_reset();
+  CHECK(lab::eventually([&] { return is_cancelled.load(); }));
 }
 
 TEST_CASE("the memory that open streams retain is limited per client address") {

@@ -80,6 +80,35 @@ TEST_CASE_FIXTURE(http2_driver, "HTTP/2 resets only the stream whose window stay
   CHECK((stream(3).reset_code == NGHTTP2_CANCEL && application.active.empty() && !close_code()));
 }
 
+TEST_CASE_FIXTURE(http2_driver, "HTTP/2 keeps a stalled stream for as long as its handler allows that") {
+  send(frames::get(1, "/endless"));
+  application.active.at(0)->allow_stalls(true);
+  advance(1h);
+  REQUIRE_FALSE(stream(1).reset_code);
+  application.active.at(0)->allow_stalls(false);
+  advance(config.write_timeout);
+  CHECK(stream(1).reset_code == NGHTTP2_CANCEL);
+}
+
+TEST_CASE_FIXTURE(http2_driver, "HTTP/2 grants the window for a large body at once if the handler asks") {
+  send(frames::post(1, "/hold"));
+  CHECK(stream(1).granted_bytes == 0);
+  application.active.at(0)->widen_window(1 << 20);
+  advance(1ms);
+  CHECK(stream(1).granted_bytes == (1 << 20) - NGHTTP2_INITIAL_WINDOW_SIZE);
+}
+
+TEST_CASE_FIXTURE(http2_driver,
+                  "HTTP/2 accepts large headers at any rate only if their requests get responses") {
+  send(frames::headers(1, expanding_block(0), true));
+  const auto indexed_block = frames::request_block("/") + repeat("\xbe", 7);
+  unsigned id = 3;
+  for (; id < 2000; id += 2) send(frames::headers(id, indexed_block, true));
+  CHECK_FALSE(close_code());
+  for (; id < 4000; id += 2) send(frames::headers(id, indexed_block, true) + frames::cancel(id));
+  CHECK(close_code() == NGHTTP2_ENHANCE_YOUR_CALM);
+}
+
 TEST_CASE_FIXTURE(http2_driver, "HTTP/2 stops reading while the client does not read its acknowledgements") {
   max_unread_bytes = 0;
   int pings = 0;

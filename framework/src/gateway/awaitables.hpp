@@ -14,8 +14,6 @@
 #include <troupe/offload.hpp>
 #include <troupe/task.hpp>
 
-#include "gateway/http/reply.hpp"
-
 namespace troupe::gateway {
 
 /// Calls `start` with a callback that takes a `T`, and returns an awaitable for that value. The callback may
@@ -54,37 +52,29 @@ class cancellable_call : private internal::resumable<std::optional<Response>> {
   std::optional<pending_call> pending_;
 };
 
-/// Converting or compressing a message of this size takes well under a millisecond.
+/// Runs `work` on the worker pool, so that the event loop stays responsive. If the wait is abandoned before
+/// `work` has started, it never runs, so cancelled requests cannot keep the pool busy. Otherwise `work` may
+/// outlive the request. It must therefore own what it uses, including the memory reservation for its data.
+template <class Work>
+task<std::invoke_result_t<Work&>> offload(Work work) {
+  const auto is_awaited = std::make_shared<const bool>(true);
+  auto job = [awaited = std::weak_ptr(is_awaited), shared_work = std::make_shared<Work>(std::move(work))] {
+    return awaited.expired() ? std::nullopt : std::optional((*shared_work)());
+  };
+  auto running = on_pool(job);
+  auto outcome = co_await std::move(running);
+  co_return *std::move(outcome);
+}
+
+/// Converting or compressing a typical message of this size takes well under a millisecond.
 inline constexpr std::size_t max_bytes_on_event_loop = 32u << 10;
 
-/// Returns the result of `work`, which processes `bytes` of data. If that is much, `work` runs on the worker
-/// pool, so that the event loop stays responsive. It may then outlive the request, so it must own what it
-/// uses, including the reservation for that data.
+/// Returns the result of `work`, which processes `bytes` of data. If that is much, it is like `offload`.
 template <class Work>
 task<std::invoke_result_t<Work&>> offload_if_large(std::size_t bytes, Work work) {
   if (bytes <= max_bytes_on_event_loop) co_return work();
-  auto job = on_pool(work);
-  co_return co_await std::move(job);
-}
-
-/// Counts jobs on the worker pool. Each job holds a copy, so the count includes the jobs of cancelled
-/// requests.
-struct job_counter {
-  std::shared_ptr<const int> token = std::make_shared<const int>();
-};
-
-/// Runs `work` on the worker pool, or throws `request_failure` if `jobs` counts too many already. Use it for
-/// work that no memory reservation covers. A client could otherwise fill the pool's queue by cancelling its
-/// requests.
-template <class Work>
-task<std::invoke_result_t<Work&>> run_on_pool_limited(const job_counter& jobs, Work work) {
-  constexpr long max_jobs = 32;
-  if (jobs.token.use_count() > max_jobs)
-    throw request_failure(
-        error{code::resource_exhausted, "the gateway is busy with too many such requests; retry later"});
-  auto counted = [token = jobs.token, work = std::move(work)] { return work(); };
-  auto job = on_pool(counted);
-  co_return co_await std::move(job);
+  auto running = offload(std::move(work));
+  co_return co_await std::move(running);
 }
 
 }  // namespace troupe::gateway

@@ -11,11 +11,12 @@ result<permit> admit_within(usage_counter& counter, const client_address& addres
                             const char* unit) {
   if (counter.has_room(address, limit)) return counter.add(address);
   const auto option = std::string("gateway.max_") + unit;
-  const auto usage = counter.total() >= limit
-                         ? "this gateway has " + std::to_string(counter.total()) + " " + unit +
-                               " in flight, the limit set by " + option
-                         : "this client address has " + std::to_string(counter.used_by(address)) + " " +
-                               unit + " in flight, the limit for one address (90% of " + option + ")";
+  const auto usage =
+      counter.total() >= limit
+          ? "this gateway has " + std::to_string(counter.total()) + " " + unit +
+                " in flight, the limit set by " + option
+          : "this client address has " + std::to_string(counter.used_by(address)) + " " + unit +
+                " in flight, the limit for one address (90% of what other addresses leave of " + option + ")";
   return error{code::resource_exhausted, usage + "; the call was not executed"};
 }
 
@@ -53,7 +54,7 @@ std::size_t usage_counter::used_by(const client_address& address) const {
 }
 
 bool usage_counter::has_room(const client_address& address, std::size_t limit) const {
-  return total_ < limit && used_by(address) < limit - limit / 10;
+  return total_ < limit && used_by(address) < 9 * (limit - total_);
 }
 
 result<permit> call_limits::admit_call(const client_address& address) {

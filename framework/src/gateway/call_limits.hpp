@@ -37,7 +37,7 @@ class usage_counter {
   permit add(const client_address& address, std::size_t amount = 1);
   std::size_t total() const { return total_; }
   std::size_t used_by(const client_address& address) const;
-  /// Returns true if the total is below `limit`, and the usage of `address` is below 90% of `limit`.
+  /// Returns true if `address` uses less than 90% of what the other addresses leave of `limit`.
   bool has_room(const client_address& address, std::size_t limit) const;
 
  private:

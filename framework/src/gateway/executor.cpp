@@ -8,6 +8,12 @@
 
 namespace troupe::gateway {
 
+namespace {
+
+constexpr duration time_slice = 2ms;
+
+}  // namespace
+
 executor::executor(net::event_loop& loop, std::shared_ptr<runtime::run_queue> queue, log_function log_error)
     : loop_(loop),
       queue_(std::move(queue)),
@@ -41,6 +47,7 @@ void executor::spawn(task<> work) {
 void executor::stop() {
   const auto scope = enter();
   queue_->items().close();
+  yielded_.clear();
   tasks_.clear();
 }
 
@@ -49,6 +56,27 @@ task<> executor::log_failure_of(task<> work) {
     co_await std::move(work);
   } catch (...) {
     log_error_("a background task " + describe_current_exception());
+  }
+}
+
+bool executor::has_time_left() {
+  const auto now = net::now();
+  if (slice_end_ != never) return now < slice_end_;
+  slice_end_ = now + time_slice;
+  queue_->post([this] { end_time_slice(); });
+  return true;
+}
+
+void executor::run_when_time_is_left(std::function<void()> continuation) {
+  yielded_.push_back(std::move(continuation));
+}
+
+void executor::end_time_slice() {
+  slice_end_ = never;
+  while (!yielded_.empty() && has_time_left()) {
+    const auto continuation = std::move(yielded_.front());
+    yielded_.pop_front();
+    continuation();
   }
 }
 

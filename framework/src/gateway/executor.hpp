@@ -2,12 +2,14 @@
 // needs for calls, streams, `sleep` and `on_pool`, as an actor does for the handlers of a service.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <list>
 #include <map>
 #include <memory>
 #include <vector>
 
+#include <troupe/detail/api/await_state.hpp>
 #include <troupe/detail/runtime/run_queue.hpp>
 #include <troupe/task.hpp>
 
@@ -32,6 +34,19 @@ class executor {
   /// Lets code that the executor did not call, such as a socket's handler, start or resume coroutines until
   /// the returned object is destroyed.
   [[nodiscard]] runtime::run_queue::scope enter() const { return runtime::run_queue::scope(queue_); }
+  class yield_awaiter : private internal::lazy_resumable {
+   public:
+    explicit yield_awaiter(executor& owner) : owner_(owner) {}
+    bool await_ready() const { return owner_.has_time_left(); }
+    void await_suspend(internal::awaiting_coroutine waiter) { owner_.run_when_time_is_left(suspend(waiter)); }
+    void await_resume() const noexcept {}
+
+   private:
+    executor& owner_;
+  };
+  /// Await this before work whose amount a client controls. If the coroutines have used up their share of the
+  /// current loop iteration, it suspends until a later one, so that the node's other work is not starved.
+  yield_awaiter yield_if_busy() { return yield_awaiter(*this); }
   /// Starts a task that nothing awaits. It runs until it ends, or until `stop`.
   void spawn(task<> work);
   /// Destroys the spawned tasks and drops all queued and future work. Call it before destroying anything that
@@ -40,6 +55,9 @@ class executor {
 
  private:
   task<> log_failure_of(task<> work);
+  bool has_time_left();
+  void run_when_time_is_left(std::function<void()> continuation);
+  void end_time_slice();
   void run_queued_work();
   void post_due_timers();
 
@@ -52,6 +70,8 @@ class executor {
   std::multimap<time_point, std::function<void()>> timer_callbacks_;
   std::vector<runtime::run_queue::item> batch_;
   std::list<task<>> tasks_;
+  time_point slice_end_ = never;  // `never` until a coroutine has run in this loop iteration
+  std::deque<std::function<void()>> yielded_;
 };
 
 }  // namespace troupe::gateway

@@ -6,10 +6,14 @@
 #include <troupe/sleep.hpp>
 
 #include "net/process.hpp"
+#include "runtime/clock.hpp"
 
 namespace troupe::gateway {
 
 namespace {
+
+/// How long a shutdown waits for clients to react: to a GOAWAY, or by reading the last responses.
+constexpr duration client_grace_period = 1s;
 
 /// Returns the limit on connections for ports that may use `sixteenths` of the process's file descriptors.
 /// The rest is left for cluster connections and files.
@@ -19,6 +23,12 @@ std::size_t connection_limit(const options& config, std::size_t sixteenths) {
 
 std::shared_ptr<memory_budget> make_budget(const options& config) {
   return std::make_shared<memory_budget>(config.max_buffer_bytes_per_address, config.max_buffer_bytes);
+}
+
+std::function<bool()> flush_condition(const http_server& http) {
+  return [&http, grace_end = runtime::now() + client_grace_period] {
+    return !http.has_unsent_output() || runtime::now() >= grace_end;
+  };
 }
 
 task<> call_when(std::function<bool()> condition, std::function<void()> callback) {
@@ -60,14 +70,19 @@ void call_frontend::drain(std::function<void()> on_drained) {
   const auto scope = tasks_.enter();
   draining_.set();
   http_.drain();
-  tasks_.spawn(call_when([this] { return routes_.is_idle(); }, std::move(on_drained)));
+  // An HTTP/2 connection closes once its client has seen the GOAWAY. Until then, more requests may be on
+  // their way.
+  auto is_drained = [this, grace_end = runtime::now() + client_grace_period] {
+    return routes_.is_idle() && (!http_.has_http2_connections() || runtime::now() >= grace_end);
+  };
+  tasks_.spawn(call_when(is_drained, std::move(on_drained)));
 }
 
 void call_frontend::close(std::function<void()> on_drained) {
   acceptor_.close();
   http_.reject_calls();
-  tasks_.spawn(
-      call_when([this] { return routes_.is_idle() && !http_.has_unsent_output(); }, std::move(on_drained)));
+  auto is_drained = [this, is_flushed = flush_condition(http_)] { return routes_.is_idle() && is_flushed(); };
+  tasks_.spawn(call_when(is_drained, std::move(on_drained)));
 }
 
 // The run queue has no pool, so metrics are formatted on this loop. A stuck service may be blocking the pool.
@@ -76,7 +91,7 @@ monitoring_frontend::monitoring_frontend(net::event_loop& loop, const options& c
                                          listening_port port)
     : tasks_(loop, std::make_shared<runtime::run_queue>(), node.make_throttled_log()),
       table_(connection_limit(config, 1)),
-      routes_(node, authenticator, draining_),
+      routes_(config, node, authenticator, draining_),
       http_(route_set::monitoring, routes_, tasks_, config, node, table_, make_budget(config)),
       acceptor_(loop, config, table_, node.make_throttled_log(),
                 [this](connection_id id) { http_.close_connection(id); }) {
@@ -92,7 +107,7 @@ void monitoring_frontend::drain() {
 void monitoring_frontend::close(std::function<void()> on_drained) {
   acceptor_.close();
   http_.drain();
-  tasks_.spawn(call_when([this] { return !http_.has_unsent_output(); }, std::move(on_drained)));
+  tasks_.spawn(call_when(flush_condition(http_), std::move(on_drained)));
 }
 
 }  // namespace troupe::gateway

@@ -12,9 +12,6 @@ namespace troupe::gateway {
 
 namespace {
 
-/// How long `stop` waits for the last responses.
-constexpr duration close_timeout = 1s;
-
 /// Runs `work` on `loop`, and blocks until it has returned. Rethrows a `std::runtime_error` that it throws.
 void run_and_wait(net::event_loop& loop, const std::function<void()>& work) {
   const auto finished = std::make_shared<std::promise<result<void>>>();
@@ -94,7 +91,7 @@ void server::stop(duration timeout) {
   completion_group closed;
   if (calls_) run_and_wait(engine_.loop(), [&] { calls_->close(closed.add()); });
   if (monitoring_) run_and_wait(monitoring_loop_->loop(), [&] { monitoring_->close(closed.add()); });
-  closed.wait_until(std::min(deadline, runtime::now() + close_timeout));
+  closed.wait_until(deadline);
 
   // The monitoring port and the worker use parts of `calls_`, so they end first.
   if (monitoring_) run_and_wait(monitoring_loop_->loop(), [&] { monitoring_ = nullptr; });

@@ -27,6 +27,9 @@ constexpr std::size_t tls_input_bytes = 16u << 10;
 // A lingering close ends once the client has been silent for `linger_silence`, or after `max_linger_time`.
 constexpr duration linger_silence = 2s;
 constexpr duration max_linger_time = 30s;
+// The loop reports no errors of a socket that it does not watch, so a paused connection checks for them this
+// often.
+constexpr duration paused_check_interval = 1s;
 
 std::string_view as_text(std::span<const std::byte> bytes) {
   return {reinterpret_cast<const char*>(bytes.data()), bytes.size()};
@@ -75,7 +78,7 @@ void connection::run(time_point now) {
     (void)net::set_reset_on_close(fd());  // Otherwise the kernel would keep trying to send its buffer.
     phase_ = phase::broken;
   }
-  if (now >= phase_deadline_) phase_ = phase::broken;
+  if (now >= phase_deadline_ || (is_paused() && net::take_socket_error(fd()) != 0)) phase_ = phase::broken;
   if (phase_ == phase::serving) serve(now);
   if (phase_ == phase::closing && backlog_.empty()) start_lingering(now);
   settle();
@@ -113,7 +116,8 @@ void connection::settle() {
   watch(net::readiness::readable,
         !has_input_ended_ && backlog_.size() < max_backlog_bytes && (!session_ || session_->wants_input()));
   watch(net::readiness::writable, !backlog_.empty());
-  const auto deadline = std::min({phase_deadline_, write_deadline_, session_ ? session_->deadline() : never});
+  const auto deadline = std::min({phase_deadline_, write_deadline_, session_ ? session_->deadline() : never,
+                                  is_paused() ? net::now() + paused_check_interval : never});
   if (deadline < timer_) owner_.move_timer(id_, std::exchange(timer_, deadline), deadline);
 }
 

@@ -100,6 +100,9 @@ class connection final : public net::watched_fd {
   void start_lingering(time_point now);
   void schedule();
   bool has_work() const;
+  bool is_paused() const {
+    return !is_watched(net::readiness::readable) && !is_watched(net::readiness::writable);
+  }
   /// Ends each call from the loop. Arranges for the events, the timer and the `run` that are needed next.
   void settle();
 

@@ -7,6 +7,8 @@
 
 #include <doctest/doctest.h>
 
+#include <troupe/authenticator.hpp>
+
 #include "api/lab.hpp"
 #include "gateway/grpc/framed_protocol.hpp"
 #include "gateway/grpc/http2_client.hpp"
@@ -138,6 +140,9 @@ TEST_CASE_FIXTURE(grpc_fixture, "large and compressed messages are converted int
         frame(large + field(2, "n")));
   const auto& compressed =
       client.call("/lab.Bench/Echo", frame(http::gzip(large), 1), {{"grpc-encoding", "gzip"}}).body;
+  const auto two_members = http::gzip(large.substr(0, 399'000)) + http::gzip(large.substr(399'000));
+  CHECK(client.call("/lab.Bench/Echo", frame(two_members, 1), {{"grpc-encoding", "gzip"}}).body ==
+        compressed);
   REQUIRE(compressed.starts_with('\x01'));
   CHECK(http::gunzip(compressed.substr(5), 1 << 20).value() == large + field(2, "n"));
 }
@@ -200,6 +205,46 @@ TEST_CASE("a client that withholds flow-control credit cannot pile up rejected r
   }
   CHECK(statuses == std::vector<std::string>{"404", "404", "404", "404", "429", "429"});
   CHECK(fixture.client.call("/lab.Bench/Echo", frame("")).headers["grpc-status"] == "0");
+}
+
+TEST_CASE("health watches do not use up the limit for other requests") {
+  auto config = grpc_fixture::defaults();
+  config.gateway.max_calls = 1;
+  grpc_fixture fixture(config);
+  for (int i = 0; i < 4; ++i) {
+    auto& watch = fixture.client.start("/grpc.health.v1.Health/Watch");
+    fixture.client.send(watch, frame(""), true);
+    REQUIRE(fixture.client.run_until([&] { return !watch.body.empty() || watch.is_closed; }));
+    CHECK_FALSE(watch.is_closed);
+  }
+  CHECK(fixture.client.call("/lab.Bench/Echo", frame("")).headers["grpc-status"] == "0");
+}
+
+TEST_CASE(
+    "a stream may wait for its first message, and for a slow reader, longer than the gateway's timeouts") {
+  auto config = grpc_fixture::defaults();
+  config.gateway.body_timeout = config.gateway.write_timeout = 200ms;
+  grpc_fixture fixture(config);
+  http2_client slow(fixture.address(), 0);
+  auto& talk = slow.start("/store.Store/Talk");
+  std::this_thread::sleep_for(400ms);
+  slow.send(talk, frame(field(1, "topic")));
+  REQUIRE(slow.run_until([&] { return talk.headers.contains(":status"); }));
+  std::this_thread::sleep_for(400ms);
+  slow.call("/nothing", "");
+  CHECK_FALSE(talk.is_closed);
+}
+
+TEST_CASE("an authenticator sees the same path for a method in every protocol") {
+  struct path_rule final : authenticator {
+    task<result<authentication>> authenticate(context&, const authentication_request& request) override {
+      co_return error{code::permission_denied, request.path};
+    }
+  };
+  auto config = grpc_fixture::defaults();
+  config.gateway.authenticator = std::make_shared<path_rule>();
+  grpc_fixture fixture(config);
+  CHECK(fixture.client.call("/lab.Bench/Echo", frame("")).headers["grpc-message"] == "/lab.Bench/echo");
 }
 
 TEST_CASE_FIXTURE(grpc_fixture, "both ports serve gRPC health checks") {

@@ -53,6 +53,8 @@ TEST_CASE("gRPC metadata reaches a handler only if it is listed, and never inclu
   CHECK(parse(sent, plain_metadata::accepted)->metadata == router::metadata{{"tenant", "a"}});
   CHECK(parse(sent, plain_metadata::accepted, "*")->metadata ==
         router::metadata{{"tenant", "a"}, {"role", "b"}});
+  CHECK(parse({{"id-bin", "AP8"}}, plain_metadata::accepted, "*")->metadata.at(0).second ==
+        std::string("\0\xff", 2));
   CHECK_FALSE(parse({{"troupe-meta-role", "b"}}, plain_metadata::accepted));
 }
 

@@ -12,29 +12,28 @@ namespace troupe::gateway {
 
 namespace {
 
-constexpr std::size_t frame_header_bytes = 5;
-constexpr unsigned char compressed_flag = 0x01, connect_end_flag = 0x02, grpc_web_trailers_flag = 0x80;
+constexpr unsigned char connect_end_flag = 0x02, grpc_web_trailers_flag = 0x80;
 constexpr std::size_t max_status_message_bytes = 768;   // percent-encoding can triple this
 constexpr std::size_t max_status_details_bytes = 3072;  // base64 adds a third
 
-enum class framing : std::uint8_t { grpc, grpc_web, grpc_web_text, connect };
+enum class dialect : std::uint8_t { grpc, grpc_web, grpc_web_text, connect };
 
 struct framed_content_type {
   std::string_view name;
-  framing kind;
+  dialect kind;
   protobuf::encoding format;
 };
 constexpr std::array<framed_content_type, 10> framed_content_types = {{
-    {"application/grpc", framing::grpc, protobuf::encoding::binary},
-    {"application/grpc+proto", framing::grpc, protobuf::encoding::binary},
-    {"application/grpc+json", framing::grpc, protobuf::encoding::json},
-    {"application/grpc-web", framing::grpc_web, protobuf::encoding::binary},
-    {"application/grpc-web+proto", framing::grpc_web, protobuf::encoding::binary},
-    {"application/grpc-web+json", framing::grpc_web, protobuf::encoding::json},
-    {"application/grpc-web-text", framing::grpc_web_text, protobuf::encoding::binary},
-    {"application/grpc-web-text+proto", framing::grpc_web_text, protobuf::encoding::binary},
-    {"application/connect+proto", framing::connect, protobuf::encoding::binary},
-    {"application/connect+json", framing::connect, protobuf::encoding::json},
+    {"application/grpc", dialect::grpc, protobuf::encoding::binary},
+    {"application/grpc+proto", dialect::grpc, protobuf::encoding::binary},
+    {"application/grpc+json", dialect::grpc, protobuf::encoding::json},
+    {"application/grpc-web", dialect::grpc_web, protobuf::encoding::binary},
+    {"application/grpc-web+proto", dialect::grpc_web, protobuf::encoding::binary},
+    {"application/grpc-web+json", dialect::grpc_web, protobuf::encoding::json},
+    {"application/grpc-web-text", dialect::grpc_web_text, protobuf::encoding::binary},
+    {"application/grpc-web-text+proto", dialect::grpc_web_text, protobuf::encoding::binary},
+    {"application/connect+proto", dialect::connect, protobuf::encoding::binary},
+    {"application/connect+json", dialect::connect, protobuf::encoding::json},
 }};
 
 std::string percent_encode(std::string_view text) {
@@ -69,7 +68,7 @@ class framed_protocol final : public call_protocol {
  public:
   framed_protocol(client_request& request, const framed_content_type& type, const options& config)
       : call_protocol(request, config), type_(type) {
-    if (type.kind == framing::grpc_web_text) body_.enable_base64();
+    if (type.kind == dialect::grpc_web_text) body_.enable_base64();
   }
 
   std::optional<protobuf::encoding> protobuf_encoding() const override { return type_.format; }
@@ -79,6 +78,7 @@ class framed_protocol final : public call_protocol {
   bool supports_streams() const override { return true; }
 
   task<message_ptr> read_request() override {
+    body_.expect_one_message();
     auto message = co_await read_frame();
     const bool has_more = co_await body_.wait_for_input(body_.next_deadline());
     // The gRPC specification prescribes this code for a wrong number of messages.
@@ -90,7 +90,7 @@ class framed_protocol final : public call_protocol {
   task<message_ptr> read_stream_params(const reflection::method_view& method) override {
     // If there are no other parameters, the call starts at once, because the client may wait for a response
     // first.
-    if (method.params.getFields().size() > 1) first_message_ = co_await read_frame();
+    if (method.params.getFields().size() > 1) first_message_ = co_await read_item();
     co_return first_message_ ? first_message_ : std::make_shared<const std::string>();
   }
 
@@ -103,7 +103,11 @@ class framed_protocol final : public call_protocol {
 
   // Clients advertise gzip by default, although it costs more than it saves on a fast network. So responses
   // are compressed only if the client compresses its requests, as in gRPC for Go.
-  bool wants_gzip() const override { return request_.header(compression_header()) == "gzip"; }
+  message_framing framing() const override {
+    return {.uses_gzip = request_.header(compression_header()) == "gzip",
+            .has_length_prefix = true,
+            .uses_base64 = type_.kind == dialect::grpc_web_text};
+  }
 
   void respond(response_message message) override {
     start_stream();
@@ -111,11 +115,8 @@ class framed_protocol final : public call_protocol {
     finish();
   }
   void start_stream() override { request_.start_stream(response_headers({})); }
-  void write(response_message message) override {
-    write_frame(message.is_compressed ? compressed_flag : 0, std::move(message.bytes));
-  }
   void finish() override {
-    if (type_.kind == framing::connect) return finish_connect("{}");
+    if (type_.kind == dialect::connect) return finish_connect("{}");
     http::header_list trailers;
     trailers.add("grpc-status", "0");
     finish_grpc(std::move(trailers));
@@ -123,19 +124,19 @@ class framed_protocol final : public call_protocol {
 
  private:
   const char* compression_header() const {
-    return type_.kind == framing::connect ? "connect-content-encoding" : "grpc-encoding";
+    return type_.kind == dialect::connect ? "connect-content-encoding" : "grpc-encoding";
   }
 
   /// Returns null at the end of the body.
   task<message_ptr> read_frame() {
-    if (type_.kind == framing::grpc && request_.head().version != http::version::http_2)
+    if (type_.kind == dialect::grpc && request_.head().version != http::version::http_2)
       throw request_failure(
           505, {code::unimplemented, "gRPC requires HTTP/2; make the proxy forward HTTP/2, or use gRPC-Web"});
     const bool may_be_compressed = is_gzip_declared(compression_header());
-    const auto header = co_await body_.read_prefix(frame_header_bytes);
+    const auto header = co_await body_.read_prefix(length_prefix_bytes);
     if (header.empty()) co_return nullptr;
     const auto flags = static_cast<unsigned char>(header[0]);
-    if (header.size() < frame_header_bytes || (flags != 0 && flags != compressed_flag))
+    if (header.size() < length_prefix_bytes || (flags != 0 && flags != compressed_flag))
       throw request_failure(
           error{code::internal, "the request body does not consist of length-prefixed messages"});
     if (flags == compressed_flag && !may_be_compressed)
@@ -154,43 +155,35 @@ class framed_protocol final : public call_protocol {
 
   http::header_list response_headers(http::header_list headers) const {
     headers.add("content-type", std::string(type_.name));
-    headers.add(type_.kind == framing::connect ? "connect-accept-encoding" : "grpc-accept-encoding", "gzip");
-    if (wants_gzip()) headers.add(compression_header(), "gzip");
-    if (type_.kind != framing::grpc)
+    headers.add(type_.kind == dialect::connect ? "connect-accept-encoding" : "grpc-accept-encoding", "gzip");
+    if (framing().uses_gzip) headers.add(compression_header(), "gzip");
+    if (type_.kind != dialect::grpc)
       headers.add("x-accel-buffering", "no");  // see `json_protocol::start_stream`
     return headers;
   }
 
-  void write_frame(unsigned char flags, std::string payload) {
-    std::string header(1, static_cast<char>(flags));
-    for (int shift = 24; shift >= 0; shift -= 8) header += static_cast<char>(payload.size() >> shift);
-    if (type_.kind == framing::grpc_web_text) return request_.write(encode_base64(header + payload));
-    request_.write(std::move(header));
-    request_.write(std::move(payload));
-  }
-
   void finish_grpc(http::header_list trailers) {
-    if (type_.kind == framing::grpc) return request_.finish(std::move(trailers));
+    if (type_.kind == dialect::grpc) return request_.finish(std::move(trailers));
     std::string text;
     for (const auto& [name, value] : trailers) text += name + ": " + value + "\r\n";
-    write_frame(grpc_web_trailers_flag, std::move(text));
+    request_.write(framing().frame(grpc_web_trailers_flag, std::move(text)));
     request_.finish();
   }
 
   void finish_connect(std::string json) {
-    write_frame(connect_end_flag, std::move(json));
+    request_.write(framing().frame(connect_end_flag, std::move(json)));
     request_.finish();
   }
 
   void send_failure(const request_failure& failure) override {
-    if (type_.kind == framing::grpc && !request_.has_response_started()) {
+    if (type_.kind == dialect::grpc && !request_.has_response_started()) {
       if (request_.head().version != http::version::http_2) return request_.send(error_reply(failure));
       // A "trailers-only" response, which tells the client that its retry policy may apply.
       request_.start_stream(response_headers(grpc_trailers(failure)));
       return request_.finish();
     }
     if (!request_.has_response_started()) start_stream();
-    if (type_.kind == framing::connect)
+    if (type_.kind == dialect::connect)
       return finish_connect("{\"error\":" + error_reply(failure).body + "}");
     finish_grpc(grpc_trailers(failure));
   }

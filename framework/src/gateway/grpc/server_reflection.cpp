@@ -65,10 +65,11 @@ task<> serve_server_reflection(client_request& request, call_protocol& protocol,
     if (!message) co_return protocol.finish();
     const auto query = value_or_fail(protobuf::decode_reflection_request(*message));
     const auto services = co_await schemas.find_all();
+    co_await request.yield_if_busy();
     auto answer = answer_query(query, services);
     if (!request.memory()->try_resize(answer.size()))
       throw request_failure(buffers_full_error(answer.size(), "the stream was cancelled"));
-    protocol.write({std::move(answer)});
+    protocol.write(protocol.framing().apply(std::move(answer)));
     co_await request.wait_for_output();
   }
 }

@@ -100,6 +100,7 @@ task<std::string> body_reader::read_reserved(std::size_t size) {
   co_await fill(message, std::min(size, memory_budget::small_bytes));
   if (message.size() < memory_budget::small_bytes || message.size() == size) co_return message;
   co_await reserve(size);
+  if (has_one_message_) request_.exchange().widen_window(size);
   message.reserve(size);
   co_await fill(message, size);
   co_return message;
@@ -160,30 +161,34 @@ task<std::optional<std::string>> body_reader::read_line() {
   }
 }
 
-task<std::string> body_reader::decompress(std::string compressed) {
-  const auto is_too_large = [](const result<std::string>& outcome) {
-    return !outcome && outcome.error().code == code::resource_exhausted;
-  };
-  // The size of the output is unknown, so first try whether it is small.
-  if (compressed.size() <= max_bytes_on_event_loop)
-    if (auto small = http::gunzip(compressed, std::min(max_bytes_on_event_loop, max_message_bytes_));
-        !is_too_large(small))
-      co_return value_or_fail(std::move(small));
-  const auto bytes = compressed.size() + max_message_bytes_;
+task<result<std::string>> body_reader::decompress_within(message_ptr compressed, std::size_t max_bytes) {
+  const auto bytes = compressed->size() + max_bytes;
   // A large input already has a reservation. It cannot wait for more, because its data would be uncounted
   // meanwhile.
-  if (compressed.size() <= memory_budget::small_bytes)
+  if (compressed->size() > memory_budget::small_bytes) {
+    if (!request_.memory()->try_resize(bytes))
+      throw request_failure(buffers_full_error(bytes, "the request was not read"));
+  } else if (bytes > memory_budget::small_bytes) {
     co_await reserve(bytes);
-  else if (!request_.memory()->try_resize(bytes))
-    throw request_failure(buffers_full_error(bytes, "the request was not read"));
-  auto decompressing =
-      offload_if_large(bytes, [input = std::make_shared<const std::string>(std::move(compressed)),
-                               max_bytes = max_message_bytes_,
-                               reserved = request_.memory()] { return http::gunzip(*input, max_bytes); });
-  auto message = co_await std::move(decompressing);
-  if (is_too_large(message)) throw too_large();
-  if (message) request_.memory()->resize(message->size());
-  co_return value_or_fail(std::move(message));
+  }
+  co_await request_.yield_if_busy();
+  auto decompressing = offload_if_large(bytes, [compressed, max_bytes, reserved = request_.memory()] {
+    return http::gunzip(*compressed, max_bytes);
+  });
+  co_return co_await std::move(decompressing);
+}
+
+task<std::string> body_reader::decompress(std::string compressed) {
+  const auto input = std::make_shared<const std::string>(std::move(compressed));
+  // The size that the data declares is wrong if the data is forged, or consists of several gzip members.
+  for (auto max_bytes = std::min(http::declared_gunzip_size(*input), max_message_bytes_);;
+       max_bytes = max_message_bytes_) {
+    auto decompressing = decompress_within(input, max_bytes);
+    auto message = co_await std::move(decompressing);
+    if (message || message.error().code != code::resource_exhausted)
+      co_return value_or_fail(std::move(message));
+    if (max_bytes == max_message_bytes_) throw too_large();
+  }
 }
 
 }  // namespace troupe::gateway

@@ -27,6 +27,8 @@ class body_reader {
 
   /// Lowers the limit on the size of a message from `gateway.max_body_bytes`.
   void limit_message_size(std::size_t max_bytes) { max_message_bytes_ = max_bytes; }
+  /// Declares that the body holds only one message, so that flow control need not pace it.
+  void expect_one_message() { has_one_message_ = true; }
   /// Treats the body as base64, in which padding may occur more than once.
   void enable_base64() { is_base64_ = true; }
 
@@ -55,11 +57,14 @@ class body_reader {
   /// Reads up to `size` bytes, and reserves memory for them.
   task<std::string> read_reserved(std::size_t size);
   task<> reserve(std::size_t bytes);
+  /// Errors: those of `http::gunzip`.
+  task<result<std::string>> decompress_within(message_ptr compressed, std::size_t max_bytes);
   request_failure too_large() const;
 
   client_request& request_;
   const options& config_;
   std::size_t max_message_bytes_;
+  bool has_one_message_ = false;
   bool is_base64_ = false;
   std::string undecoded_;  // up to three characters of base64
   std::string decoded_;

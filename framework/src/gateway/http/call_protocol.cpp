@@ -9,6 +9,8 @@ namespace troupe::gateway {
 void call_protocol::fail(const request_failure& failure) {
   if (request_.outcome().has_ended) return;
   request_.outcome().error_code = failure.cause.code;
+  request_.renew_memory();
+  request_.exchange().allow_stalls(false);
   send_failure(failure);
 }
 

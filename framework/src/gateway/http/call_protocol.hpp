@@ -10,21 +10,17 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include <troupe/task.hpp>
 
 #include "gateway/http/body_reader.hpp"
 #include "gateway/http/client_request.hpp"
 #include "gateway/http/message_codec.hpp"
+#include "gateway/http/message_framing.hpp"
 #include "gateway/http/reply.hpp"
 
 namespace troupe::gateway {
-
-/// An encoded response message.
-struct response_message {
-  std::string bytes;
-  bool is_compressed = false;  // with gzip
-};
 
 /// The functions that check or read the request throw `request_failure` if it is invalid.
 class call_protocol {
@@ -46,12 +42,12 @@ class call_protocol {
   virtual task<message_ptr> read_item() = 0;
   body_reader& body() { return body_; }
 
-  /// Returns true if large response messages should be compressed.
-  virtual bool wants_gzip() const = 0;
+  /// Returns how to prepare a message for `respond` or `write`.
+  virtual message_framing framing() const = 0;
   /// Sends the only response message, and ends the call successfully.
   virtual void respond(response_message message) = 0;
   virtual void start_stream() = 0;
-  virtual void write(response_message message) = 0;
+  void write(response_message message) { request_.write(std::move(message.bytes)); }
   /// Writes something that clients ignore, if the protocol has such a thing, so that proxies keep an idle
   /// stream open.
   virtual void write_keepalive() {}

@@ -3,6 +3,7 @@
 #include <chrono>
 
 #include "gateway/awaitables.hpp"
+#include "gateway/http/message_framing.hpp"
 #include "http/codec/gzip.hpp"
 #include "runtime/clock.hpp"
 
@@ -16,8 +17,9 @@ constexpr std::size_t max_queued_output_bytes = 16u << 10;
 }  // namespace
 
 client_request::client_request(http::exchange& exchange, const connection_info& connection,
-                               const endpoint& client, std::shared_ptr<memory_budget> budget)
+                               const endpoint& client, std::shared_ptr<memory_budget> budget, executor& tasks)
     : exchange_(exchange),
+      tasks_(tasks),
       connection_(connection),
       client_(client),
       address_(client_address_of(client)),

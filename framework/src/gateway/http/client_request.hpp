@@ -13,6 +13,7 @@
 #include <troupe/task.hpp>
 
 #include "gateway/call_limits.hpp"
+#include "gateway/executor.hpp"
 #include "gateway/http/reply.hpp"
 #include "gateway/memory_budget.hpp"
 #include "http/codec/exchange.hpp"
@@ -55,6 +56,7 @@ struct connection_info {
   /// Set for a connection that was opened during a drain, and for all connections once the gateway stops.
   /// Until then, older connections are served, because their clients may not have received GOAWAY yet.
   bool rejects_calls = false;
+  bool uses_http2 = false;
 };
 
 /// What the access log records about a request, apart from its head.
@@ -66,16 +68,13 @@ struct request_outcome {
   std::string principal;
 };
 
-/// Smaller messages are never compressed, because they fit into one packet anyway.
-inline constexpr std::size_t min_compressed_bytes = 1024;
-
 /// Must be used on an `executor`.
 class client_request {
  public:
   /// `client` is the request's origin, which differs from the connection's peer behind a trusted proxy. The
   /// references must outlive this object.
   client_request(http::exchange& exchange, const connection_info& connection, const endpoint& client,
-                 std::shared_ptr<memory_budget> budget);
+                 std::shared_ptr<memory_budget> budget, executor& tasks);
 
   const http::request_head& head() const { return exchange_.request(); }
   std::string_view header(std::string_view name) const { return head().headers.get(name); }
@@ -87,6 +86,8 @@ class client_request {
   const client_address& address() const { return address_; }
   time_point arrived_at() const { return arrived_at_; }
   request_outcome& outcome() { return outcome_; }
+  /// See `executor::yield_if_busy`.
+  executor::yield_awaiter yield_if_busy() { return tasks_.yield_if_busy(); }
 
   /// The request's memory reservation. It covers first the body, then the decoded parameters, and finally the
   /// response.
@@ -94,6 +95,8 @@ class client_request {
   std::shared_ptr<reservation> new_reservation() const {
     return std::make_shared<reservation>(budget_, address_);
   }
+  /// Replaces `memory()` with an empty reservation. A job on the worker pool may still need the previous one.
+  void renew_memory() { memory_ = new_reservation(); }
   /// Holds `granted` until the response has been sent, in place of the previous permit.
   void hold_permit(permit granted) { permit_ = std::move(granted); }
 
@@ -124,12 +127,13 @@ class client_request {
   void on_response_ended();
 
   http::exchange& exchange_;
+  executor& tasks_;
   const connection_info& connection_;
   const endpoint client_;
   const client_address address_;
   const time_point arrived_at_;
   const std::shared_ptr<memory_budget> budget_;
-  const std::shared_ptr<reservation> memory_;
+  std::shared_ptr<reservation> memory_;
   permit permit_;
   std::string allowed_origin_;  // empty if no other site's page may read the response
   bool allows_cookies_ = false;

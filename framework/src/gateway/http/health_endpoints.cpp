@@ -40,7 +40,7 @@ task<> health_endpoints::serve_health_check(client_request& request, call_protoc
   if (path == "/live") co_return request.send({200, R"({"status":"live"})"});
   const auto separator = path.find('/', 1);
   const std::string last_part(separator == std::string_view::npos ? "" : path.substr(separator + 1));
-  if (path.starts_with("/grpc.")) co_return co_await serve_grpc(protocol, last_part);
+  if (path.starts_with("/grpc.")) co_return co_await serve_grpc(request, protocol, last_part);
   if (path.ends_with('/'))
     co_return send_unavailable(request, {code::unavailable, "the path names no service"});
   const auto health =
@@ -49,7 +49,8 @@ task<> health_endpoints::serve_health_check(client_request& request, call_protoc
   request.send({200, R"({"status":"ready"})"});
 }
 
-task<> health_endpoints::serve_grpc(call_protocol& protocol, std::string_view method) {
+task<> health_endpoints::serve_grpc(client_request& request, call_protocol& protocol,
+                                    std::string_view method) {
   const auto format = protocol.protobuf_encoding();
   if (!format || (method != "Check" && (method != "Watch" || !protocol.supports_streams())))
     throw request_failure(error{
@@ -57,18 +58,19 @@ task<> health_endpoints::serve_grpc(call_protocol& protocol, std::string_view me
   protocol.body().limit_message_size(max_health_request_bytes);
   const auto message = co_await protocol.read_request();
   const auto service = value_or_fail(protobuf::decode_health_request(*message, *format));
+  if (method == "Watch") request.hold_permit(value_or_fail(watch_limits_.admit_stream(request.address())));
   std::optional<protobuf::serving_status> reported;
   while (true) {
     const bool was_draining = draining_.is_set();
     const auto health = co_await check(condition::ready, service);
     const auto status = to_serving_status(health);
+    auto answer = protocol.framing().apply(protobuf::encode_health_response(status, *format));
     if (method == "Check") {
       if (status == protobuf::serving_status::service_unknown) throw request_failure(health.error());
-      co_return protocol.respond({protobuf::encode_health_response(status, *format)});
+      co_return protocol.respond(std::move(answer));
     }
     if (!reported) protocol.start_stream();
-    if (std::exchange(reported, status) != status)
-      protocol.write({protobuf::encode_health_response(status, *format)});
+    if (std::exchange(reported, status) != status) protocol.write(std::move(answer));
     if (was_draining) throw request_failure(error{code::unavailable, "this gateway is shutting down"});
     auto pause = with_timeout(health_watch_interval, draining_.wait());
     (void)co_await std::move(pause);
@@ -80,7 +82,7 @@ task<> health_endpoints::serve_metrics(client_request& request) {
   auto limited = with_timeout(stuck_timeout(), snapshot);
   const auto writer = co_await std::move(limited);
   if (!writer) co_return send_unavailable(request, event_loop_stuck());
-  auto formatting = run_on_pool_limited(pool_jobs_, *writer);
+  auto formatting = offload(*writer);
   auto text = co_await std::move(formatting);
   auto sending = request.compress_and_send({200, std::move(text), metrics_content_type});
   co_await std::move(sending);

@@ -18,7 +18,6 @@
 #include <troupe/async_event.hpp>
 #include <troupe/task.hpp>
 
-#include "gateway/awaitables.hpp"
 #include "gateway/http/call_protocol.hpp"
 #include "gateway/http/client_request.hpp"
 #include "gateway/http/http_authenticator.hpp"
@@ -33,9 +32,14 @@ class health_endpoints {
   /// If `exposed` is not null, a hidden service is reported like one that does not exist. With minimal
   /// `detail`, a failed check gives no reason. `authenticator` may be null. The arguments must outlive this
   /// object.
-  health_endpoints(const node_interface& node, const async_event& draining, schema_cache* exposed,
-                   const http_authenticator* authenticator, error_detail detail)
-      : node_(node), draining_(draining), exposed_(exposed), authenticator_(authenticator), detail_(detail) {}
+  health_endpoints(const options& config, const node_interface& node, const async_event& draining,
+                   schema_cache* exposed, const http_authenticator* authenticator, error_detail detail)
+      : node_(node),
+        draining_(draining),
+        exposed_(exposed),
+        authenticator_(authenticator),
+        detail_(detail),
+        watch_limits_(config) {}
 
   /// Returns true for the paths of all endpoints but /metrics.
   static bool is_health_check(std::string_view path);
@@ -46,7 +50,7 @@ class health_endpoints {
  private:
   enum class condition : bool { live, ready };
 
-  task<> serve_grpc(call_protocol& protocol, std::string_view method);
+  task<> serve_grpc(client_request& request, call_protocol& protocol, std::string_view method);
   /// Checks `service`, or the node if `service` is empty. Errors: `not_found` if the service has no live
   /// replica; `unavailable`.
   task<result<void>> check(condition wanted, const std::string& service);
@@ -60,7 +64,8 @@ class health_endpoints {
   schema_cache* const exposed_;
   const http_authenticator* const authenticator_;
   const error_detail detail_;
-  const job_counter pool_jobs_;
+  /// Watches need no credentials and can last forever, so they share no limit with other requests.
+  call_limits watch_limits_;
 };
 
 }  // namespace troupe::gateway

@@ -1,5 +1,6 @@
 #include "gateway/http/http_server.hpp"
 
+#include <algorithm>
 #include <new>
 #include <string>
 #include <utility>
@@ -54,7 +55,8 @@ class http_server::connection final : public http::connection_handler {
   }
 
   const connection_info& info() const { return info_; }
-  void begin_request() {
+  void begin_request(http::version version) {
+    info_.uses_http2 = version == http::version::http_2;
     if (requests_in_flight_++ == 0) owner_.table_.begin_request(id_);
   }
   void end_request() {
@@ -115,8 +117,8 @@ class http_server::request_handler final : public http::exchange_handler {
         connection_(source),
         request_(exchange, source.info(),
                  find_client(source.info().peer, exchange.request().headers, owner.trusted_proxies_),
-                 owner.budget_) {
-    connection_.begin_request();
+                 owner.budget_, owner.tasks_) {
+    connection_.begin_request(request_.head().version);
     if (const auto& head = request_.head(); owner.serves_calls_ && owner.config_.access_log)
       request_line_ = head.method + " " + std::string(without_query(head.target)) + " " +
                       std::string(to_string(head.version));
@@ -149,6 +151,7 @@ class http_server::request_handler final : public http::exchange_handler {
 
  private:
   task<> run() {
+    co_await request_.yield_if_busy();
     const auto& config = owner_.config_;
     const auto normalized = http::normalize_path(request_.head().target);
     std::string_view path;
@@ -214,6 +217,10 @@ void http_server::serve(accepted_connection accepted) {
 
 void http_server::drain() {
   if (!std::exchange(is_draining_, true)) server_->drain();
+}
+
+bool http_server::has_http2_connections() const {
+  return std::ranges::any_of(connections_, [](const auto& entry) { return entry.second->uses_http2; });
 }
 
 void http_server::reject_calls() {

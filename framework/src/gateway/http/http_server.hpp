@@ -47,6 +47,7 @@ class http_server {
   void drain();
   /// Sets `connection_info::rejects_calls` for all connections.
   void reject_calls();
+  bool has_http2_connections() const;
   bool has_unsent_output() const { return server_->has_unsent_output(); }
 
  private:

@@ -105,6 +105,7 @@ task<message_ptr> json_protocol::read_request() {
           "unexpected ?message= in the URL; a POST to this method takes its parameters in the body");
   }
   const bool is_compressed = is_gzip_declared("content-encoding");
+  body_.expect_one_message();
   auto message = co_await body_.read_all();
   if (is_compressed && !message.empty()) {
     auto decompressing = body_.decompress(std::move(message));
@@ -128,10 +129,11 @@ task<message_ptr> json_protocol::read_item() {
   co_return std::make_shared<const std::string>(*std::move(line));
 }
 
-bool json_protocol::wants_gzip() const {
+message_framing json_protocol::framing() const {
   // A stream is not compressed, because Content-Encoding applies to the whole body rather than to each
   // message.
-  return !request_.has_response_started() && http::accepts_gzip(request_.header("accept-encoding"));
+  return {.uses_gzip =
+              !request_.has_response_started() && http::accepts_gzip(request_.header("accept-encoding"))};
 }
 
 void json_protocol::respond(response_message message) {

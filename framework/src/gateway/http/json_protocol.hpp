@@ -31,10 +31,9 @@ class json_protocol : public call_protocol {
   task<message_ptr> read_request() override;
   task<message_ptr> read_stream_params(const reflection::method_view& method) override;
   task<message_ptr> read_item() override;
-  bool wants_gzip() const override;
+  message_framing framing() const override;
   void respond(response_message message) override;
   void start_stream() override;
-  void write(response_message message) override { request_.write(std::move(message.bytes)); }
   void write_keepalive() override;
   void finish() override;
 

@@ -12,7 +12,6 @@
 
 #include "gateway/awaitables.hpp"
 #include "gateway/response_charge.hpp"
-#include "http/codec/gzip.hpp"
 #include "os/free_memory.hpp"
 #include "reflection/stream_position.hpp"
 #include "runtime/clock.hpp"
@@ -68,6 +67,7 @@ task<proxied_call::decoded_ptr> proxied_call::read_params() {
     auto reading = method_.param_item_type ? protocol_.read_stream_params(method_) : protocol_.read_request();
     message = co_await std::move(reading);
   }
+  co_await request_.yield_if_busy();
   auto params = std::make_shared<decoded_message>();
   const auto root = params->builder.initRoot<capnp::DynamicStruct>(method_.params);
   auto decoding = offload_if_large(
@@ -106,21 +106,18 @@ request_failure proxied_call::to_failure(const call_error& cause) const {
 }
 
 task<response_message> proxied_call::encode_message(std::size_t message_bytes, encoder encode) {
-  const auto compress =
-      [wants_gzip = protocol_.wants_gzip()](result<std::string> encoded) -> result<response_message> {
-    if (!encoded) return encoded.error();
-    if (wants_gzip && encoded->size() >= min_compressed_bytes)
-      return response_message{http::gzip(*encoded), true};
-    return response_message{*std::move(encoded), false};
-  };
+  const auto framing = protocol_.framing();
   // Even a small message can have a large encoding, so the attempt on the event loop has a low limit.
-  if (message_bytes <= max_bytes_on_event_loop)
-    if (auto small = compress(encode(2 * max_bytes_on_event_loop))) co_return *std::move(small);
-  auto work = [compress, encode = std::move(encode), message_bytes] {
+  if (message_bytes <= max_bytes_on_event_loop) {
+    co_await request_.yield_if_busy();
+    if (auto small = encode(2 * max_bytes_on_event_loop)) co_return framing.apply(*std::move(small));
+  }
+  auto job = offload([framing, encode = std::move(encode), message_bytes]() -> result<response_message> {
     os::release_free_memory_before_copying(message_bytes);
-    return compress(encode(max_encoded_bytes));
-  };
-  auto job = on_pool(work);
+    auto encoded = encode(max_encoded_bytes);
+    if (!encoded) return encoded.error();
+    return framing.apply(*std::move(encoded));
+  });
   auto large = co_await std::move(job);
   if (!large) throw request_failure(spec_.errors.apply(large.error()));
   co_return *std::move(large);
@@ -273,6 +270,7 @@ task<> proxied_call::forward_request_items(Stream& stream) {
   for (bool is_open = true; is_open;) {
     const auto message = co_await protocol_.read_item();
     if (!message) break;
+    co_await request_.yield_if_busy();
     const auto item = std::make_shared<decoded_message>();
     auto decoding =
         offload_if_large(message->size(), [codec = spec_.codec, message, item, reserved = request_.memory()] {
@@ -280,15 +278,15 @@ task<> proxied_call::forward_request_items(Stream& stream) {
         });
     auto has_item = co_await std::move(decoding);
     if (!value_or_fail(std::move(has_item))) continue;
-    // The router keeps the first window of the stream, so that it can resend it on a retry.
-    const auto bytes =
-        std::min<std::size_t>(sent_bytes, streaming::stream_window::default_initial_size) + item->bytes();
+    // The router keeps the latest item. It keeps all of them, for a retry, until they fill the first window.
+    const bool keeps_all = method_.info.traits.idempotency != rpc::idempotency::none &&
+                           sent_bytes < streaming::stream_window::default_initial_size;
+    const auto bytes = (keeps_all ? sent_bytes : 0) + item->bytes();
     if (!memory->try_resize(bytes))
       throw request_failure(buffers_full_error(bytes, "the upload was cancelled"));
     sent_bytes += item->bytes();
     auto sending = stream.send(item->root());
     is_open = co_await sending;
-    memory->resize(bytes - item->bytes());
   }
   stream.close_send();
   co_await std::suspend_always();
@@ -299,6 +297,7 @@ task<> proxied_call::forward_response_items(item_stream& stream, std::shared_ptr
   const auto head_bytes = stream.message_bytes();
   memory->add_head(head_bytes);
   protocol_.start_stream();
+  request_.exchange().allow_stalls(true);
   if (method_.has_result_values()) {
     auto writing =
         write_message(*memory, head_bytes, head_bytes,

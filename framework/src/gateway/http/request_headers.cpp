@@ -8,6 +8,7 @@
 #include <troupe/rpc/idempotency.hpp>
 
 #include "base/glob.hpp"
+#include "gateway/http/base64.hpp"
 #include "gateway/jwt/jwt_verifier.hpp"
 
 namespace troupe::gateway {
@@ -84,7 +85,10 @@ result<void> add_client_metadata(const http::header_list& headers, const options
     if (!is_allowed_metadata(key, config))
       return {code::invalid_argument,
               problem + "; remove the header " + entry.name + ", or add the key to gateway.allowed_metadata"};
-    metadata.emplace_back(std::move(key), entry.value);
+    // gRPC sends binary metadata in base64, under a key that ends in "-bin".
+    auto value = !has_prefix && key.ends_with("-bin") ? decode_base64(entry.value) : entry.value;
+    if (!value) return {code::invalid_argument, "the binary metadata '" + key + "' is not valid base64"};
+    metadata.emplace_back(std::move(key), *std::move(value));
   }
   return {};
 }

@@ -45,7 +45,7 @@ call_routes::call_routes(const options& config, const node_interface& node, sche
       draining_(draining),
       log_error_(node.make_throttled_log()),
       limits_(config),
-      health_(node, draining, &schemas, &authenticator, config.error_detail),
+      health_(config, node, draining, &schemas, &authenticator, config.error_detail),
       admin_(config, node, draining) {}
 
 task<> call_routes::serve(client_request& request, call_protocol& protocol, std::string_view path) {
@@ -112,7 +112,11 @@ task<> call_routes::serve_protected(client_request& request, call_protocol& prot
         error{code::invalid_argument, "the request has several Authorization headers; send only one"});
   const credentials presented{std::string(request.header("authorization")),
                               request.connection().certificate_principal};
-  const auto caller = co_await authenticator_.authenticate(request.head(), path, presented);
+  // An authenticator sees one path for each method, so that a rule for that path applies in all protocols.
+  std::string schema_path(path);
+  if (const auto target = parse_method_path(path); target && !is_server_reflection(path))
+    schema_path.replace(path.size() - target->method.size(), 1, http::to_lower(target->method.substr(0, 1)));
+  const auto caller = co_await authenticator_.authenticate(request.head(), schema_path, presented);
   if (!caller) co_return protocol.fail(caller.error());
   if (config_.access_log) request.outcome().principal = caller->principal;
   auto serving = serve_authenticated(request, protocol, path, *caller);
@@ -146,7 +150,7 @@ task<> call_routes::serve_openapi(client_request& request) {
   auto generate = [services = std::move(services), described] {
     return generate_openapi(services, described);
   };
-  auto generating = run_on_pool_limited(pool_jobs_, std::move(generate));
+  auto generating = offload(std::move(generate));
   auto document = co_await std::move(generating);
   auto sending = request.compress_and_send({200, std::move(document)});
   co_await std::move(sending);

@@ -11,7 +11,6 @@
 #include <troupe/gateway/interface/options.hpp>
 #include <troupe/task.hpp>
 
-#include "gateway/awaitables.hpp"
 #include "gateway/call_limits.hpp"
 #include "gateway/http/admin_api.hpp"
 #include "gateway/http/health_endpoints.hpp"
@@ -58,7 +57,6 @@ class call_routes final : public http_routes {
   const async_event& draining_;
   const log_function log_error_;
   call_limits limits_;
-  const job_counter pool_jobs_;
   health_endpoints health_;
   admin_api admin_;
 };
@@ -67,9 +65,9 @@ class call_routes final : public http_routes {
 class monitoring_routes final : public http_routes {
  public:
   /// `authenticator` may be null. The arguments must outlive this object.
-  monitoring_routes(const node_interface& node, const http_authenticator* authenticator,
-                    const async_event& draining)
-      : health_(node, draining, nullptr, authenticator, error_detail::full) {}
+  monitoring_routes(const options& config, const node_interface& node,
+                    const http_authenticator* authenticator, const async_event& draining)
+      : health_(config, node, draining, nullptr, authenticator, error_detail::full) {}
 
   task<> serve(client_request& request, call_protocol& protocol, std::string_view path) override;
 

@@ -31,8 +31,8 @@ class gateway_handle {
   /// until the calls in flight have completed or `timeout` has elapsed. Health checks, metrics and trace
   /// export keep working until `stop`. Call this at most once, before `stop`. Not thread-safe.
   virtual void drain(duration timeout) = 0;
-  /// Closes the ports, exports the remaining spans for at most `timeout`, and joins the gateway's threads.
-  /// Later calls do nothing. Not thread-safe.
+  /// Closes the ports, waits at most `timeout` for the remaining calls and the export of spans, and joins the
+  /// gateway's threads. Later calls do nothing. Not thread-safe.
   virtual void stop(duration timeout) = 0;
 };
 

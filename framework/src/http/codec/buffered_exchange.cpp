@@ -124,7 +124,14 @@ void buffered_exchange::notify_handler(session_handler& application) {
   // Free the request, because a client that does not read can keep many finished exchanges alive.
   consumed_bytes_ += request_body_.size();
   request_body_.clear();
-  request_.headers = {};
+  clear_request();
+}
+
+void buffered_exchange::clear_request() {
+  // Assigning an empty string would keep the old one's capacity.
+  const auto discarded = std::move(request_);
+  request_ = {};
+  request_.version = discarded.version;
 }
 
 void buffered_exchange::drop_handler() {

@@ -39,6 +39,8 @@ class buffered_exchange : public exchange {
   std::string_view peek_body() final;
   void consume(std::size_t size) final;
   bool is_body_complete() const final { return is_body_complete_; }
+  void widen_window(std::size_t) override {}
+  void allow_stalls(bool) override {}
   void respond(unsigned status, header_list headers, std::string body) final;
   void start_response(unsigned status, header_list headers) final;
   void write(std::string data) final;
@@ -49,6 +51,8 @@ class buffered_exchange : public exchange {
   // --- For the session: the request --------------------------------------------------------------------
 
   request_head& mutable_request() { return request_; }
+  /// Frees the memory of the request's head.
+  void clear_request();
   /// Must be called once `mutable_request` is complete and valid. The next `notify_handler` starts the
   /// handler.
   void accept_request();

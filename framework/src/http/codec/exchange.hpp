@@ -16,8 +16,8 @@ namespace troupe::http {
 
 class exchange {
  public:
-  /// Once the response has ended and the handler has returned to the session, the session frees the request's
-  /// `headers` and discards its body.
+  /// Once the response has ended and the handler has returned to the session, the session clears the request
+  /// and discards its body.
   virtual const request_head& request() const = 0;
 
   // --- The request body --------------------------------------------------------------------------------
@@ -31,6 +31,9 @@ class exchange {
   virtual void consume(std::size_t size) = 0;
   /// Returns true if `peek_body` includes the end of the body.
   virtual bool is_body_complete() const = 0;
+  /// Lets an HTTP/2 client send up to `size` bytes of the body without waiting for flow control, instead of
+  /// 64 KiB per round trip. From then on, the session may buffer that much.
+  virtual void widen_window(std::size_t size) = 0;
 
   // --- The response ------------------------------------------------------------------------------------
   //
@@ -53,6 +56,10 @@ class exchange {
   virtual void abort() = 0;
   /// Returns the size of the queued part of the body, which the session has not yet passed on to the socket.
   virtual std::size_t unsent_bytes() const = 0;
+  /// Sets whether an HTTP/2 client may withhold flow-control credit for longer than `limits::write_timeout`.
+  /// A client that reads a stream slowly does so, because it grants credit only after it has read half its
+  /// window.
+  virtual void allow_stalls(bool is_allowed) = 0;
 
  protected:
   ~exchange() = default;

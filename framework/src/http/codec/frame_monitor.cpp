@@ -50,4 +50,13 @@ void frame_monitor::record_response_frame() {
   tokens_ = std::min(capacity_, tokens_ + tokens_per_response_frame);
 }
 
+bool frame_monitor::charge_headers(std::size_t decoded_bytes) {
+  tokens_ -= static_cast<double>(decoded_bytes) / header_bytes_per_token;
+  return tokens_ >= 0;
+}
+
+void frame_monitor::refund_headers(std::size_t decoded_bytes) {
+  tokens_ = std::min(capacity_, tokens_ + static_cast<double>(decoded_bytes) / header_bytes_per_token);
+}
+
 }  // namespace troupe::http

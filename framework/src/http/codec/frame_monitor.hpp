@@ -7,6 +7,9 @@
 // empty DATA and unknown frames (CVE-2019-9512 to CVE-2019-9518, CVE-2024-28182), and streams that are reset
 // by the client (CVE-2023-44487) or that the client makes the server reset (CVE-2025-8671).
 //
+// HPACK lets a few bytes stand for large headers. Each KiB of decoded headers therefore costs a token too,
+// which is returned when the request gets a response, unless that is a 431.
+//
 // The monitor finds the frame boundaries itself, because nghttp2 does not report the frames that it ignores.
 #pragma once
 
@@ -25,6 +28,7 @@ class frame_monitor {
   static constexpr double tokens_per_second = 10'000;
   /// Covers the frames of a request, or the two window updates and the ping that a DATA frame can cause.
   static constexpr double tokens_per_response_frame = 4;
+  static constexpr double header_bytes_per_token = 1024;
 
   /// The bucket holds the tokens of two seconds, plus those for `max_concurrent_streams` requests.
   explicit frame_monitor(std::uint32_t max_concurrent_streams);
@@ -33,6 +37,9 @@ class frame_monitor {
   /// bucket has run out.
   [[nodiscard]] bool inspect(std::string_view input, time_point now);
   void record_response_frame();
+  /// Returns false if the bucket has run out.
+  [[nodiscard]] bool charge_headers(std::size_t decoded_bytes);
+  void refund_headers(std::size_t decoded_bytes);
 
   /// Returns the time at which the incomplete header block started to arrive, or `never` between blocks.
   time_point header_block_start() const { return header_block_start_; }

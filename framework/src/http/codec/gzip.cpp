@@ -73,6 +73,14 @@ std::string gzip(std::string_view data) {
   return output;
 }
 
+std::size_t declared_gunzip_size(std::string_view data) {
+  // A member ends with that size, as four little-endian bytes (RFC 1952, section 2.3.1).
+  std::size_t size = 0;
+  for (std::size_t i = 1; i <= std::min<std::size_t>(4, data.size()); ++i)
+    size = size << 8 | static_cast<unsigned char>(data[data.size() - i]);
+  return size;
+}
+
 result<std::string> gunzip(std::string_view data, std::size_t max_bytes) {
   z_stream stream{};
   TROUPE_INVARIANT(inflateInit2(&stream, gzip_window_bits) == Z_OK);

@@ -15,6 +15,9 @@ bool accepts_gzip(std::string_view accept_encoding);
 /// Compresses `data` at the fastest level.
 std::string gzip(std::string_view data);
 
+/// Returns the decompressed size that the last gzip member in `data` declares, without verifying it.
+std::size_t declared_gunzip_size(std::string_view data);
+
 /// Decompresses `data`. Errors: `resource_exhausted` as soon as the output exceeds `max_bytes`;
 /// `invalid_argument` if `data` is not complete and valid gzip.
 result<std::string> gunzip(std::string_view data, std::size_t max_bytes);

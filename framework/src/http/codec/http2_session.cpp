@@ -96,6 +96,7 @@ class http2_session final : public session {
     std::list<stream>::iterator position;  // in `streams_`
     bool is_changed = false;               // The stream is in `changed_`, or is being dispatched.
     bool is_closed = false;
+    std::size_t refundable_header_bytes = 0;
   };
 
   enum class timeout { first_request, header_block, idle, streams, final_goaway, count };
@@ -221,6 +222,8 @@ int http2_session::on_begin_headers(const nghttp2_frame* frame) {
 int http2_session::on_header(const nghttp2_frame* frame, const std::uint8_t* name, std::size_t name_size,
                              const std::uint8_t* value, std::size_t value_size, std::uint8_t) {
   header_block_bytes_ += name_size + value_size + header_overhead_bytes;
+  if (!monitor_.charge_headers(name_size + value_size + header_overhead_bytes))
+    return NGHTTP2_ERR_CALLBACK_FAILURE;
   if (const auto max_bytes = context_.config.max_header_bytes; header_block_bytes_ > max_bytes)
     return header_block_bytes_ - max_bytes > max_excess_header_bytes ? NGHTTP2_ERR_CALLBACK_FAILURE : 0;
   if (frame->headers.cat != NGHTTP2_HCAT_REQUEST) return 0;  // Trailers are dropped.
@@ -254,10 +257,12 @@ int http2_session::on_frame_received(const nghttp2_frame* frame) {
 void http2_session::start_request(stream& target, bool has_body) {
   deadlines_.clear(timeout::first_request);
   if (context_.is_draining) drain();
-  if (header_block_bytes_ > context_.config.max_header_bytes)
+  if (header_block_bytes_ > context_.config.max_header_bytes) {
     target.reject_request(headers_too_large(context_.config.max_header_bytes), context_.application);
-  else
-    target.end_headers(has_body, context_.application);
+    return target.discard_headers();
+  }
+  target.refundable_header_bytes = header_block_bytes_;
+  target.end_headers(has_body, context_.application);
 }
 
 int http2_session::on_stream_closed(std::int32_t stream_id, std::uint32_t) {
@@ -265,7 +270,7 @@ int http2_session::on_stream_closed(std::int32_t stream_id, std::uint32_t) {
   if (target == nullptr) return 0;
   target->is_closed = true;
   // One input can open and reset thousands of streams. Free their headers now instead of in `dispatch`.
-  if (!target->has_handler()) target->mutable_request().headers = {};
+  if (!target->has_handler()) target->discard_headers();
   target->on_changed();
   return 0;
 }
@@ -336,7 +341,10 @@ int http2_session::on_frame_sent(const nghttp2_frame* frame) {
   const auto type = frame->hd.type;
   if (type == NGHTTP2_HEADERS || type == NGHTTP2_DATA) {
     monitor_.record_response_frame();
-    if (auto* const target = find(frame->hd.stream_id)) target->on_frame_sent(frame->hd, now_);
+    if (auto* const target = find(frame->hd.stream_id)) {
+      monitor_.refund_headers(std::exchange(target->refundable_header_bytes, 0));
+      target->on_frame_sent(frame->hd, now_);
+    }
   } else if (type == NGHTTP2_GOAWAY && drain_stage_ == drain_stage::announced) {
     // Queue the PING only now, because nghttp2 would send it ahead of the GOAWAY.
     check_queued(nghttp2_submit_ping(protocol_.get(), NGHTTP2_FLAG_NONE, nullptr));

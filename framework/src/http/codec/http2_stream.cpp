@@ -64,6 +64,23 @@ void http2_stream::end_request() {
   if (is_response_sent_) check_queued(nghttp2_submit_window_update(&protocol_, NGHTTP2_FLAG_NONE, 0, 1));
 }
 
+void http2_stream::discard_headers() {
+  std::string().swap(cookies_);
+  clear_request();
+}
+
+void http2_stream::widen_window(std::size_t size) {
+  if (is_body_complete() || size <= NGHTTP2_INITIAL_WINDOW_SIZE) return;
+  const auto window = static_cast<std::int32_t>(std::min<std::size_t>(size, NGHTTP2_MAX_WINDOW_SIZE));
+  check_queued(nghttp2_session_set_local_window_size(&protocol_, NGHTTP2_FLAG_NONE, id_, window));
+  on_changed();
+}
+
+void http2_stream::allow_stalls(bool is_allowed) {
+  allows_stalls_ = is_allowed;
+  on_changed();
+}
+
 void http2_stream::queue_frames(time_point now) {
   if (const auto consumed = take_consumed_bytes(); consumed > 0 && !is_body_complete())
     check_queued(nghttp2_session_consume_stream(&protocol_, id_, consumed));

@@ -31,6 +31,11 @@ class http2_stream : public buffered_exchange {
   /// Completes the request's head, and accepts or rejects the request.
   void end_headers(bool has_body, session_handler& application);
   void end_request();
+  /// Frees the headers of a request that no handler will see.
+  void discard_headers();
+
+  void widen_window(std::size_t size) final;
+  void allow_stalls(bool is_allowed) final;
 
   /// Queues the frames that have become due: window updates and the next parts of the response.
   void queue_frames(time_point now);
@@ -40,7 +45,7 @@ class http2_stream : public buffered_exchange {
   void reset(std::uint32_t error_code);
 
   /// Returns the time at which `expire` must be called, unless the stream has closed by then.
-  time_point deadline() const { return deadline_; }
+  time_point deadline() const { return allows_stalls_ && stage_ != stage::done ? never : deadline_; }
   /// Resets a stream whose client does not accept the response, or keeps sending after its end.
   void expire() { reset(stage_ == stage::done ? NGHTTP2_NO_ERROR : NGHTTP2_CANCEL); }
   /// Returns true if the whole response has been sent.
@@ -68,6 +73,7 @@ class http2_stream : public buffered_exchange {
   duration write_timeout_;
   stage stage_ = stage::head;
   bool is_response_sent_ = false;
+  bool allows_stalls_ = false;
   time_point deadline_ = never;
   std::string cookies_;  // the joined Cookie headers, until `end_headers`
 };
