@@ -37,6 +37,10 @@ find_package(ZLIB QUIET)
 find_package(SQLite3 3.35 QUIET)
 find_package(PostgreSQL QUIET)
 
+if(TROUPE_EXAMPLES OR TROUPE_TESTS OR TROUPE_BENCHMARKS)
+  include(TroupeGrpc)
+endif()
+
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/bin")
 # Installed files go into libtroupe-dev unless their rule names another COMPONENT. See tools/packaging/debian.cmake.
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME development)

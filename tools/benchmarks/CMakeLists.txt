@@ -36,38 +36,6 @@ function(troupe_add_hello_benchmark name)
   add_dependencies(benchmarks ${name})
 endfunction()
 
-# gRPC is optional, and is used only for comparison.
-find_package(PkgConfig QUIET)
-if(PkgConfig_FOUND)
-  pkg_check_modules(GRPC QUIET IMPORTED_TARGET grpc++ protobuf)
-endif()
-find_program(PROTOC_EXECUTABLE protoc)
-find_program(GRPC_CPP_PLUGIN_EXECUTABLE grpc_cpp_plugin)
-if(GRPC_FOUND AND PROTOC_EXECUTABLE AND GRPC_CPP_PLUGIN_EXECUTABLE)
-  set(TROUPE_GRPC ON)
-else()
-  message(STATUS "Skipping the gRPC benchmarks: gRPC is not installed "
-    "(libgrpc++-dev libprotobuf-dev protobuf-compiler protobuf-compiler-grpc)")
-endif()
-
-# Adds a library with the code generated from `schema`, a .proto file in the current source directory.
-function(troupe_add_grpc name schema)
-  set(generated "${CMAKE_CURRENT_BINARY_DIR}/grpc")
-  file(MAKE_DIRECTORY "${generated}")
-  cmake_path(GET schema STEM stem)
-  set(sources "${generated}/${stem}.pb.cc" "${generated}/${stem}.grpc.pb.cc")
-  add_custom_command(
-    OUTPUT ${sources} "${generated}/${stem}.pb.h" "${generated}/${stem}.grpc.pb.h"
-    COMMAND "${PROTOC_EXECUTABLE}" "-I${CMAKE_CURRENT_SOURCE_DIR}" "--cpp_out=${generated}"
-      "--grpc_out=${generated}" "--plugin=protoc-gen-grpc=${GRPC_CPP_PLUGIN_EXECUTABLE}" "${schema}"
-    DEPENDS "${schema}"
-    COMMENT "Compiling ${schema}"
-    VERBATIM)
-  add_library(${name} STATIC ${sources})
-  target_include_directories(${name} SYSTEM PUBLIC "${generated}")
-  target_link_libraries(${name} PUBLIC PkgConfig::GRPC)
-endfunction()
-
 add_subdirectory(actors)
 add_subdirectory(echo)
 add_subdirectory(failover)
