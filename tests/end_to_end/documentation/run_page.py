@@ -8,7 +8,8 @@ command must occur in its output in that order. Numbers, ids, durations and spac
 text. A command whose output is shown may fail, so that pages can show errors.
 
 The shell starts in a temporary directory with a copy of examples/. It has its own network and process namespaces, so
-pages can use fixed ports and leave no process behind. Exits with 77 (skipped) if namespaces are not allowed.
+pages can use fixed ports and leave no process behind. Exits with 77 (skipped) if namespaces are not allowed, or if the
+page runs `require COMMAND...` and that command fails.
 """
 
 import os
@@ -43,7 +44,8 @@ def steps_of(blocks):
 
 
 def shell_script(steps, outputs):
-    lines = ["set -e -o pipefail", "ip link set lo up"]
+    lines = ["set -e -o pipefail", "ip link set lo up",
+             f'require() {{ "$@" &>/dev/null || {{ echo "the page requires: $*"; exit {SKIPPED}; }}; }}']
     for index, (_, commands, expected) in enumerate(steps):
         lines.append(f"{{\n{commands}\n}} >{outputs}/{index} 2>&1{' || true' if expected else ''}")
     return "\n".join(lines)
@@ -71,6 +73,9 @@ def run(page, steps, bin_dir, scratch):
                             env={**os.environ, "PATH": f"{bin_dir}:{os.environ['PATH']}"},
                             stdin=subprocess.DEVNULL).returncode
     started = len(os.listdir(outputs))
+    if status == SKIPPED:
+        print("skipped:", (outputs / str(started - 1)).read_text(), end="")
+        sys.exit(SKIPPED)
     failures = 0
     for index, (line, commands, expected) in enumerate(steps[:started]):
         output = (outputs / str(index)).read_text(errors="replace")
