@@ -18,6 +18,6 @@ foreach(directory
     virtual_actors/storage wire net http runtime router server membership api virtual_actors reflection gateway node
     testing protobuf gateway/openapi virtual_actors/push interceptors guides examples tools simulation layering checks
     end_to_end/exhaustion end_to_end/cluster end_to_end/partition end_to_end/package end_to_end/documentation
-    end_to_end/page reported)
+    end_to_end/page end_to_end/interop reported)
   add_subdirectory(${directory})
 endforeach()
