@@ -7,7 +7,7 @@ add_library(echo_idl STATIC)
 troupe_add_idl(echo_idl echo.capnp)
 target_link_libraries(echo_idl PUBLIC troupe_static_troupe)
 
-troupe_add_tool(troupe_echo_server SOURCES troupe_echo_server.cpp LINKS echo_idl)
+troupe_add_tool(troupe_echo_server SOURCES troupe_echo_server.cpp LINKS echo_idl troupe_static_gateway)
 troupe_add_tool(troupe_echo_client SOURCES troupe_echo_client.cpp LINKS echo_idl echo_measurement)
 troupe_add_tool(capnp_rpc_echo_server SOURCES capnp_rpc_echo_server.cpp LINKS echo_idl CapnProto::capnp-rpc)
 troupe_add_tool(capnp_rpc_echo_client

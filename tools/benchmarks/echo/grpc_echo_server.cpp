@@ -1,8 +1,12 @@
 // gRPC server of the echo benchmark. Unary calls use the asynchronous API with one completion queue and one
 // thread.
+//
+//   grpc_echo_server [unary]
 #include <cstdio>
 #include <memory>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include <grpcpp/grpcpp.h>
 
@@ -24,6 +28,10 @@ class echo_service final : public hybrid_service {
     return grpc::Status::OK;
   }
 };
+
+/// Serves no streams. Without a blocking method, gRPC starts no threads that compete with the completion
+/// queue for the sockets.
+using unary_service = bench::EchoService::WithAsyncMethod_Flow<hybrid_service>;
 
 /// State machine that accepts a unary call, sends its response, and then waits for the next call.
 class call_slot {
@@ -65,19 +73,20 @@ class call_slot {
 
 }  // namespace
 
-int main() {
+int main(int argc, char** argv) {
   int port = 0;
-  echo_service service;
+  std::unique_ptr<hybrid_service> service = std::make_unique<echo_service>();
+  if (argc > 1 && std::string_view(argv[1]) == "unary") service = std::make_unique<unary_service>();
   grpc::ServerBuilder builder;
   builder.SetMaxReceiveMessageSize(-1);
   builder.AddListeningPort("127.0.0.1:0", bench::server_credentials(), &port);
-  builder.RegisterService(&service);
+  builder.RegisterService(service.get());
   const auto queue = builder.AddCompletionQueue();
   const auto server = builder.BuildAndStart();
   // The asynchronous API needs one `call_slot` per concurrent call. Create enough for the benchmark's maximum
   // concurrency, so that no request has to wait.
   std::vector<std::unique_ptr<call_slot>> slots;
-  for (int i = 0; i < 1024; ++i) slots.push_back(std::make_unique<call_slot>(service, *queue));
+  for (int i = 0; i < 1024; ++i) slots.push_back(std::make_unique<call_slot>(*service, *queue));
   std::printf("127.0.0.1:%d\n", port);
   std::fflush(stdout);
   void* tag = nullptr;

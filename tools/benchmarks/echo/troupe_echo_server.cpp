@@ -1,4 +1,4 @@
-// Troupe server of the echo benchmark.
+// Troupe server of the echo benchmark. It prints the address of its gateway, if it has one, or else its own.
 //
 //   troupe_echo_server [event_loop|pool|thread] [node options]
 #include <cstdio>
@@ -48,7 +48,8 @@ troupe::placement parse_placement(const std::vector<std::string>& arguments) {
 int main(int argc, char** argv) {
   return troupe::run(argc, argv, {.log = {.level = "error"}}, [](troupe::node& node) {
     node.host<echo_service>({.runs_on = parse_placement(node.arguments()), .max_in_flight = 100'000});
-    std::printf("%s\n", to_string(node.address()).c_str());
+    const auto* const gateway = node.gateway_address();
+    std::printf("%s\n", to_string(gateway != nullptr ? *gateway : node.address()).c_str());
     std::fflush(stdout);
   });
 }
