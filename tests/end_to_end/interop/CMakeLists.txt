@@ -15,7 +15,7 @@ function(troupe_add_interop_test name script)
     ENVIRONMENT "TROUPE_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
 endfunction()
 
-foreach(name proto curl grpcurl grpcio nginx failover)
+foreach(name proto curl grpcurl grpcio nginx failover migration)
   troupe_add_interop_test(${name} ${name}_test.py)
 endforeach()
 set_tests_properties(interop_failover PROPERTIES RUN_SERIAL ON)

@@ -43,6 +43,8 @@ nav:
       - guides/rate-limiting.md
       - guides/canary-releases.md
       - guides/http-gateway.md
+      - guides/grpc.md
+      - guides/migrating-from-grpc.md
       - guides/public-api.md
       - guides/load-testing.md
       - guides/configuration.md
