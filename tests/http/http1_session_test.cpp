@@ -170,8 +170,8 @@ TEST_CASE_FIXTURE(http1_driver, "HTTP/1.1 closes the connection only if it must"
     CHECK(announces_close(request(head_of("GET /", "Connection: close\r\n") + head_of("GET /next"))));
   }
   SUBCASE("in HTTP/1.0, unless the client asks for keep-alive") {
-    const auto output = request("GET / HTTP/1.0\r\nConnection: keep-alive\r\n\r\n");
-    CHECK(output == "HTTP/1.1 200 OK\r\ncontent-length: 2\r\nconnection: keep-alive\r\n\r\nok");
+    const auto kept_open = request("GET / HTTP/1.0\r\nConnection: keep-alive\r\n\r\n");
+    CHECK(kept_open == "HTTP/1.1 200 OK\r\ncontent-length: 2\r\nconnection: keep-alive\r\n\r\nok");
     CHECK(announces_close(request("GET / HTTP/1.0\r\n\r\n")));
   }
   SUBCASE("with the next response after a drain") {
