@@ -129,6 +129,13 @@ TEST_CASE_FIXTURE(http2_driver, "HTTP/2 cancels a request") {
   CHECK((application.active.empty() && application.complete_bodies == 0));
 }
 
+TEST_CASE_FIXTURE(http2_driver, "HTTP/2 ignores the reset of a stream that was never opened") {
+  send(frames::post(1, "/echo", {{"content-length", "2"}}) + frames::cancel(3));
+  send(frames::data(1, "{}", true));
+  CHECK(!close_code());
+  CHECK(application.complete_bodies == 1);
+}
+
 TEST_CASE_FIXTURE(http2_driver, "HTTP/2 rejects invalid requests without affecting the connection") {
   send(frames::get(1, "/", {{"host", "evil.example"}}));
   send(frames::headers(3, frames::header_block({{":method", "CONNECT"}, {":authority", "shop:1"}}), false));

@@ -11,6 +11,9 @@
 // which is returned when the request gets a response, unless that is a 431.
 //
 // The monitor finds the frame boundaries itself, because nghttp2 does not report the frames that it ignores.
+//
+// It also drops each RST_STREAM for a stream that was never opened. gRPC's C core sends those if a call times
+// out before its headers are written. nghttp2 would close the connection, and fail the client's other calls.
 #pragma once
 
 #include <array>
@@ -33,9 +36,13 @@ class frame_monitor {
   /// The bucket holds the tokens of two seconds, plus those for `max_concurrent_streams` requests.
   explicit frame_monitor(std::uint32_t max_concurrent_streams);
 
-  /// Must be called with all of the connection's input, starting with the preface. Returns false if the
-  /// bucket has run out.
-  [[nodiscard]] bool inspect(std::string_view input, time_point now);
+  /// Removes a frame header or a payload from the start of `input`, and returns the bytes to pass to nghttp2.
+  /// Those are valid until the next call, and may be empty. All of the connection's input must pass through
+  /// this function, starting with the preface.
+  std::string_view take(std::string_view& input);
+  /// Adds the tokens that have accrued. Call it whenever input arrives.
+  void advance_to(time_point now);
+  bool has_tokens() const { return tokens_ >= 0; }
   void record_response_frame();
   /// Returns false if the bucket has run out.
   [[nodiscard]] bool charge_headers(std::size_t decoded_bytes);
@@ -45,7 +52,7 @@ class frame_monitor {
   time_point header_block_start() const { return header_block_start_; }
 
  private:
-  void begin_frame(time_point now);
+  void begin_frame();
 
   double capacity_;
   double tokens_;
@@ -55,6 +62,8 @@ class frame_monitor {
   std::size_t frame_header_bytes_ = 0;  // how much of `frame_header_` has arrived
   std::size_t missing_payload_bytes_;
   bool ends_header_block_ = false;  // describes the current frame
+  bool is_dropped_ = false;         // describes the current frame
+  std::size_t last_opened_stream_ = 0;
   time_point header_block_start_ = never;
 };
 

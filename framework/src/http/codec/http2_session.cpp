@@ -198,15 +198,20 @@ void http2_session::set_callbacks(nghttp2_session_callbacks* callbacks) {
 void http2_session::receive(std::string_view input, time_point now) {
   if (is_terminated_) return;
   now_ = now;
-  if (!monitor_.inspect(input, now)) return terminate(NGHTTP2_ENHANCE_YOUR_CALM);
+  monitor_.advance_to(now);
+  while (!input.empty()) {
+    const auto piece = monitor_.take(input);
+    if (!monitor_.has_tokens()) return terminate(NGHTTP2_ENHANCE_YOUR_CALM);
+    if (piece.empty()) continue;
+    // nghttp2 responds to protocol errors itself. It fails only for a wrong preface or an exceeded limit.
+    const auto status = nghttp2_session_mem_recv(
+        protocol_.get(), reinterpret_cast<const std::uint8_t*>(piece.data()), piece.size());
+    if (status == NGHTTP2_ERR_BAD_CLIENT_MAGIC) return terminate(NGHTTP2_PROTOCOL_ERROR);
+    if (status < 0) return terminate(NGHTTP2_ENHANCE_YOUR_CALM);
+  }
   const auto block_start = monitor_.header_block_start();
   deadlines_.set(timeout::header_block,
                  block_start == never ? never : block_start + context_.config.header_timeout);
-  // nghttp2 responds to protocol errors itself. It fails only for a wrong preface or an exceeded limit.
-  const auto status = nghttp2_session_mem_recv(
-      protocol_.get(), reinterpret_cast<const std::uint8_t*>(input.data()), input.size());
-  if (status < 0)
-    terminate(status == NGHTTP2_ERR_BAD_CLIENT_MAGIC ? NGHTTP2_PROTOCOL_ERROR : NGHTTP2_ENHANCE_YOUR_CALM);
 }
 
 int http2_session::on_begin_headers(const nghttp2_frame* frame) {
