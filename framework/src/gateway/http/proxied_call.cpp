@@ -278,7 +278,7 @@ task<> proxied_call::forward_request_items(Stream& stream) {
         });
     auto has_item = co_await std::move(decoding);
     if (!value_or_fail(std::move(has_item))) continue;
-    // The router keeps the latest item. It keeps all of them, for a retry, until they fill the first window.
+    // The router keeps the items, for a retry, until they fill the first window.
     const bool keeps_all = method_.info.traits.idempotency != rpc::idempotency::none &&
                            sent_bytes < streaming::stream_window::default_initial_size;
     const auto bytes = (keeps_all ? sent_bytes : 0) + item->bytes();
@@ -287,6 +287,8 @@ task<> proxied_call::forward_request_items(Stream& stream) {
     sent_bytes += item->bytes();
     auto sending = stream.send(item->root());
     is_open = co_await sending;
+    // Otherwise the streams could use up the budget while they all wait for memory to read their next item.
+    if (!keeps_all) memory->resize(0);
   }
   stream.close_send();
   co_await std::suspend_always();
