@@ -69,7 +69,7 @@ task<std::invoke_result_t<Work&>> offload(Work work) {
 /// Converting or compressing a typical message of this size takes well under a millisecond.
 inline constexpr std::size_t max_bytes_on_event_loop = 32u << 10;
 
-/// Returns the result of `work`, which processes `bytes` of data. If that is much, it is like `offload`.
+/// Returns the result of `work`, which processes `bytes` of data. Large inputs go to the worker pool.
 template <class Work>
 task<std::invoke_result_t<Work&>> offload_if_large(std::size_t bytes, Work work) {
   if (bytes <= max_bytes_on_event_loop) co_return work();

@@ -75,8 +75,12 @@ task<message_ptr> json_protocol::read_query_message() {
       is_base64 = value == "1";
     else if (name == "compression" && (value == "gzip" || value == "identity"))
       is_compressed = value == "gzip";
-    else if (name != "connect" &&
-             !(name == "encoding" && (value == "json" || (value == "proto" && protobuf_encoding()))))
+    else if (name == "encoding" && (value == "json" || (value == "proto" && protobuf_encoding())))
+      continue;
+    else if (name == "compression" || name == "encoding")
+      throw bad_request("unsupported value '" + value + "' of the query parameter '" + name + "'; use " +
+                        (name == "encoding" ? "json" : "gzip or identity"));
+    else if (name != "connect")
       throw bad_request("unknown query parameter '" + name +
                         "'; pass the method's parameters as ?message=JSON");
   }

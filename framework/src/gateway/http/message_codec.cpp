@@ -6,6 +6,7 @@
 #include <troupe/reflection/json.hpp>
 
 #include "protobuf/grpc_messages.hpp"
+#include "protobuf/names.hpp"
 #include "reflection/stream_position.hpp"
 
 namespace troupe::gateway {
@@ -124,9 +125,6 @@ result<codec_ptr> make_protobuf_codec(const service_ptr& service, const reflecti
   return codec_ptr(std::make_shared<protobuf_codec>(service, *found, format));
 }
 
-std::string grpc_method_name(std::string name) {
-  if (!name.empty()) name[0] = static_cast<char>(std::toupper(static_cast<unsigned char>(name[0])));
-  return name;
-}
+std::string grpc_method_name(std::string name) { return protobuf::capitalize(std::move(name)); }
 
 }  // namespace troupe::gateway

@@ -23,7 +23,7 @@ struct response_message {
   bool is_compressed = false;  // with gzip
 };
 
-/// It is a plain value, so that the worker pool can apply it to a large message.
+/// How a protocol wraps each response message. It is copyable, so that the worker pool can use it.
 struct message_framing {
   bool uses_gzip = false;
   bool has_length_prefix = false;

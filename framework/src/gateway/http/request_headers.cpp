@@ -10,6 +10,7 @@
 #include "base/glob.hpp"
 #include "gateway/http/base64.hpp"
 #include "gateway/jwt/jwt_verifier.hpp"
+#include "http/codec/syntax.hpp"
 
 namespace troupe::gateway {
 
@@ -27,11 +28,6 @@ constexpr std::array<std::string_view, 19> reserved_headers = {
     "grpc-*",     "host",          "idempotency-key", "proxy-*",
     "te",         "traceparent",   "tracestate",      "transfer-encoding",
     "user-agent", "x-forwarded-*", "x-grpc-web"};
-
-std::string_view trim_whitespace(std::string_view text) {
-  text.remove_prefix(std::min(text.find_first_not_of(" \t"), text.size()));
-  return text.substr(0, text.find_last_not_of(" \t") + 1);
-}
 
 /// Returns `digits` times `unit`, or nullopt unless `digits` consists of 1 to `max_digits` digits.
 std::optional<duration> parse_timeout_value(std::string_view digits, std::size_t max_digits, duration unit) {
@@ -114,7 +110,7 @@ std::string_view remove_path_prefix(std::string_view path, std::string_view pref
 
 std::string media_type_of(const http::header_list& headers) {
   const auto content_type = headers.get("content-type");
-  return http::to_lower(trim_whitespace(content_type.substr(0, content_type.find(';'))));
+  return http::to_lower(http::trim_blanks(content_type.substr(0, content_type.find(';'))));
 }
 
 result<call_options> parse_call_options(const http::header_list& headers, const options& config,
@@ -162,7 +158,7 @@ std::string_view pop_last_element(std::string_view& list) {
   const auto comma = list.rfind(',');
   const auto element = list.substr(comma + 1);
   list = list.substr(0, comma == std::string_view::npos ? 0 : comma);
-  return trim_whitespace(element);
+  return http::trim_blanks(element);
 }
 
 endpoint find_client(const endpoint& peer, const http::header_list& headers,

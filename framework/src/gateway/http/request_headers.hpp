@@ -42,7 +42,7 @@ struct call_options {
   std::string last_event_id;        // the position after which a resumable stream continues
 };
 
-/// Whether a header that `gateway.allowed_metadata` lists is metadata as it stands, as gRPC clients send it.
+/// Whether a header that `gateway.allowed_metadata` lists is metadata without the prefix Troupe-Meta-.
 /// The form Troupe-Meta-KEY is always accepted.
 enum class plain_metadata : bool { ignored, accepted };
 

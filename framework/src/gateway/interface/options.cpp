@@ -157,6 +157,11 @@ result<void> validate_proxy_options(const options& config) {
   if (!config.path_prefix.empty() && !is_path_prefix(config.path_prefix))
     return option_error("gateway.path_prefix", "'" + config.path_prefix + "'",
                         "a path that starts with a slash and does not end with one, such as /rpc");
+  if (config.path_prefix == "/api")
+    return option_error("gateway.path_prefix", "'/api'", "another path, because the admin API uses this one");
+  if (std::ranges::find(config.cors_origins, "*") != config.cors_origins.end())
+    return option_error("gateway.cors_origins", "'*'",
+                        "a list of exact origins, such as https://shop.example");
   return {};
 }
 
