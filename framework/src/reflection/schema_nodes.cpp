@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <queue>
 #include <unordered_set>
 
 namespace troupe::reflection {
@@ -19,16 +20,22 @@ class node_collector {
     }
   }
 
-  std::vector<capnp::Schema> take() { return std::move(nodes_); }
+  /// Visits the fields of all structs. This uses a queue, because a chain of structs can be too long for
+  /// recursion.
+  std::vector<capnp::Schema> finish() {
+    for (; !unvisited_.empty(); unvisited_.pop())
+      for (const auto field : unvisited_.front().getFields()) add(field.getType());
+    return std::move(nodes_);
+  }
 
  private:
-  /// Collects a struct's schema node and the types of its fields. Each instantiation of a generic struct,
+  /// Collects a struct's schema node, and queues its fields. Each instantiation of a generic struct,
   /// such as `Box(A)` and `Box(B)`, is visited separately, because it refers to different types.
   void add(capnp::StructSchema type) {
     if (instantiations_.size() >= max_instantiations || !instantiations_.insert(type.hashCode()).second)
       return;
     add_node(type);
-    for (const auto field : type.getFields()) add(field.getType());
+    unvisited_.push(type);
   }
 
   void add(capnp::Type type) {
@@ -62,6 +69,7 @@ class node_collector {
 
   std::unordered_set<std::size_t> instantiations_;
   std::unordered_set<std::uint64_t> node_ids_;
+  std::queue<capnp::StructSchema> unvisited_;
   std::vector<capnp::Schema> nodes_;
 };
 
@@ -70,7 +78,7 @@ class node_collector {
 std::vector<capnp::Schema> schema_nodes(capnp::InterfaceSchema interface) {
   node_collector collector;
   collector.add(interface);
-  return collector.take();
+  return collector.finish();
 }
 
 }  // namespace troupe::reflection
