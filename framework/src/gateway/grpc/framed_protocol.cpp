@@ -178,7 +178,7 @@ class framed_protocol final : public call_protocol {
   void send_failure(const request_failure& failure) override {
     if (type_.kind == dialect::grpc && !request_.has_response_started()) {
       if (request_.head().version != http::version::http_2) return request_.send(error_reply(failure));
-      // A "trailers-only" response, which tells the client that its retry policy may apply.
+      // A "trailers-only" response, so that the client's retry policy may apply.
       request_.start_stream(response_headers(grpc_trailers(failure)));
       return request_.finish();
     }

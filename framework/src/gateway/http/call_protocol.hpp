@@ -61,7 +61,7 @@ class call_protocol {
   call_protocol(client_request& request, const options& config) : request_(request), body_(request, config) {}
 
   virtual void send_failure(const request_failure& failure) = 0;
-  /// Returns true if the header `name` says gzip. Throws `request_failure` if it names another compression.
+  /// Returns true if the header `name` declares gzip. Throws `request_failure` for another compression.
   bool is_gzip_declared(std::string_view name) const;
 
   client_request& request_;

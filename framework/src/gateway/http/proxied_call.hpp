@@ -26,7 +26,7 @@
 
 namespace troupe::gateway {
 
-/// What to call, and for whom.
+/// The method to call, and the caller's identity and options.
 struct call_spec {
   codec_ptr codec;
   reflection::dynamic_client cluster_client;  // calls on behalf of the client's principal
