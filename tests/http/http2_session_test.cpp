@@ -134,6 +134,11 @@ TEST_CASE_FIXTURE(http2_driver, "HTTP/2 ignores the reset of a stream that was n
   send(frames::data(1, "{}", true));
   CHECK(!close_code());
   CHECK(application.complete_bodies == 1);
+
+  auto oversized = frames::cancel(5) + "x";
+  oversized[2] = 5;  // the last byte of the frame's length
+  send(oversized);
+  CHECK(close_code());
 }
 
 TEST_CASE_FIXTURE(http2_driver, "HTTP/2 rejects invalid requests without affecting the connection") {

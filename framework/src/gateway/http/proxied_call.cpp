@@ -287,7 +287,7 @@ task<> proxied_call::forward_request_items(Stream& stream) {
     sent_bytes += item->bytes();
     auto sending = stream.send(item->root());
     is_open = co_await sending;
-    // Otherwise the streams could use up the budget while they all wait for memory to read their next item.
+    // Release the item's memory now. Streams that held memory while waiting for more could block each other.
     if (!keeps_all) memory->resize(0);
   }
   stream.close_send();

@@ -46,7 +46,10 @@ void frame_monitor::begin_frame() {
   const auto type = byte_at(3);
   const auto stream_id = (byte_at(5) & 0x7f) << 24 | byte_at(6) << 16 | byte_at(7) << 8 | byte_at(8);
   if (type == NGHTTP2_HEADERS) last_opened_stream_ = std::max(last_opened_stream_, stream_id);
-  is_dropped_ = type == NGHTTP2_RST_STREAM && stream_id > last_opened_stream_ && header_block_start_ == never;
+  // A reset of the wrong size, or inside a header block, goes to nghttp2, which ends the connection.
+  const bool is_valid_reset =
+      type == NGHTTP2_RST_STREAM && missing_payload_bytes_ == 4 && header_block_start_ == never;
+  is_dropped_ = is_valid_reset && stream_id > last_opened_stream_;
   const bool has_headers = type == NGHTTP2_HEADERS || type == NGHTTP2_CONTINUATION;
   ends_header_block_ = has_headers && (byte_at(4) & NGHTTP2_FLAG_END_HEADERS) != 0;
   if (has_headers) header_block_start_ = std::min(header_block_start_, last_refill_);
