@@ -17,7 +17,7 @@ include(GNUInstallDirs)
 include(TroupeTargets)
 
 find_package(Threads REQUIRED)
-find_package(CAF 0.17.6 REQUIRED COMPONENTS core io)
+find_package(CAF 0.17.6...<2 REQUIRED)
 find_package(CapnProto 0.9.2 REQUIRED)
 find_package(xxHash REQUIRED)
 find_package(OpenSSL 3.0 REQUIRED)

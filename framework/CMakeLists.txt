@@ -17,12 +17,12 @@ troupe_add_modules("${CMAKE_CURRENT_SOURCE_DIR}/layers.txt")
 troupe_optimize_lightly(troupe_admin troupe_config troupe_gateway_interface troupe_membership troupe_membership_codec
   troupe_membership_swim troupe_node troupe_os troupe_security troupe_telemetry_logging troupe_virtual_actors_storage)
 
-# These modules all include CAF, Cap'n Proto and spdlog.
+# These modules all include Cap'n Proto and spdlog.
 if(CMAKE_UNITY_BUILD)
   troupe_add_precompiled(troupe_dependencies
-    HEADERS <caf/event_based_actor.hpp> <caf/actor_system.hpp> <capnp/capability.h> <capnp/dynamic.h> <capnp/message.h>
+    HEADERS <capnp/capability.h> <capnp/dynamic.h> <capnp/message.h>
       <spdlog/logger.h> <deque> <future> <map> <optional> <ranges> <set> <span> <variant>
-    LINKS CAF::core CapnProto::capnp spdlog::spdlog)
+    LINKS CapnProto::capnp spdlog::spdlog)
   set(precompiled_modules runtime router server api virtual_actors reflection protobuf gateway testing)
   # GCC 13 and later reject a header that was precompiled at another optimization level.
   if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU" OR CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
@@ -71,17 +71,18 @@ if(TARGET troupe_gateway)
 endif()
 
 troupe_add_component(gateway MODULES gateway http http_codec protobuf telemetry_exporters
-  LINKS CAF::core CAF::io CapnProto::kj-http CapnProto::kj-tls prometheus-cpp::core cjose::cjose OpenSSL::SSL
+  LINKS CapnProto::kj-http CapnProto::kj-tls prometheus-cpp::core cjose::cjose OpenSSL::SSL
     Boost::headers nghttp2::nghttp2 protobuf::libprotobuf ZLIB::ZLIB)
 troupe_add_component(sqlite MODULES virtual_actors_storage_sqlite LINKS SQLite::SQLite3)
 troupe_add_component(postgres MODULES virtual_actors_storage_postgres LINKS PostgreSQL::PostgreSQL)
-troupe_add_component(testing MODULES testing LINKS CAF::core CAF::io)
+troupe_add_component(testing MODULES testing)
 troupe_add_component(caf MODULES caf_interop LINKS CAF::core)
+# troupe/caf.hpp includes CAF, so the programs that use it need CAF too.
+target_link_libraries(troupe_static_caf INTERFACE CAF::core)
 if(TROUPE_INSTALL)
-  # troupe/caf.hpp includes CAF, so the programs that use it need CAF too.
   target_link_libraries(troupe_shared_caf INTERFACE CAF::core)
 endif()
 # The core component consists of all remaining modules.
-troupe_add_core_component(LINKS CAF::core CAF::io OpenSSL::SSL tomlplusplus::tomlplusplus xxHash::xxhash Threads::Threads)
+troupe_add_core_component(LINKS CAF::core OpenSSL::SSL tomlplusplus::tomlplusplus xxHash::xxhash Threads::Threads)
 
 troupe_install(DIRECTORY include/troupe DESTINATION "${CMAKE_INSTALL_INCLUDEDIR}")

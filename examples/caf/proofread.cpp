@@ -10,9 +10,16 @@
 
 #include "spelling.troupe.hpp"
 
-namespace {
-
 using check_response = troupe::response<spelling::Dictionary::CheckResults>;
+
+// Since CAF 0.18, each type in a message needs a type ID.
+#if TROUPE_CAF_VERSION >= 1800
+CAF_BEGIN_TYPE_ID_BLOCK(proofread, caf::first_custom_type_id)
+CAF_ADD_TYPE_ID(proofread, (check_response))
+CAF_END_TYPE_ID_BLOCK(proofread)
+#endif
+
+namespace {
 
 caf::behavior proofreader(caf::event_based_actor* self,
                           const troupe::client<spelling::Dictionary>& dictionary,
@@ -32,6 +39,9 @@ caf::behavior proofreader(caf::event_based_actor* self,
 
 int main(int argc, char** argv) {
   if (argc < 3) return std::fputs("usage: caf_proofread ADDRESS:PORT WORD...\n", stderr), 2;
+#if TROUPE_CAF_VERSION >= 1800
+  caf::init_global_meta_objects<caf::id_block::proofread>();
+#endif
   try {
     auto node = troupe::connect(argv[1], {.log = {.level = "warn"}});
     const caf::scoped_actor self(node.system());

@@ -9,12 +9,12 @@
 # shared one if TROUPE_INSTALL is on, and the static one otherwise. A program must not mix the two forms.
 
 # Maps the "libraries" column of layers.txt to CMake targets. Public libraries are used in a module's headers.
-set(public_caf CAF::core CAF::io)
 set(public_capnp CapnProto::capnp CapnProto::capnp-rpc)
 set(public_idl troupe_idl)
 set(public_kj_http CapnProto::kj-async CapnProto::kj-http CapnProto::kj-tls)
 set(public_spdlog spdlog::spdlog)
 set(private_beast Boost::headers)
+set(private_caf CAF::core)
 set(private_cjose cjose::cjose)
 set(private_cli CLI11::CLI11)
 set(private_json nlohmann_json::nlohmann_json)

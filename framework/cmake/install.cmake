@@ -25,7 +25,7 @@ install(FILES "${PROJECT_BINARY_DIR}/troupe.pc" DESTINATION "${CMAKE_INSTALL_LIB
 get_property(components GLOBAL PROPERTY TROUPE_COMPONENTS)
 list(REMOVE_ITEM components troupe)
 # CAF has no .pc file that troupe-caf.pc could require.
-cmake_path(GET CAF_core_LIBRARY PARENT_PATH caf_library_dir)
+cmake_path(GET CAF_LIBRARY PARENT_PATH caf_library_dir)
 set(pc_libs_caf "-L${caf_library_dir} -lcaf_core")
 if(NOT CAF_INCLUDE_DIR IN_LIST CMAKE_CXX_IMPLICIT_INCLUDE_DIRECTORIES)
   set(pc_cflags_caf "-I${CAF_INCLUDE_DIR}")

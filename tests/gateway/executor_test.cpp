@@ -15,7 +15,7 @@ task<> spin(executor& tasks, const bool& should_stop) {
 }
 
 TEST_CASE("a coroutine that always has work does not starve the event loop") {
-  runtime::actor_runtime engine(1);
+  runtime::actor_runtime engine;
   std::unique_ptr<executor> tasks;
   bool should_stop = false;
   std::promise<void> started, stopped;

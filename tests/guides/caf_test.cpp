@@ -18,11 +18,26 @@
 
 #include "caf.troupe.hpp"
 
+// These tests run on every supported version of CAF, so they use functions that CAF 1.x has deprecated.
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
+
+using add_response = troupe::response<guides::caf_actors::Calculator::AddResults>;
+
+#if TROUPE_CAF_VERSION >= 1800
+CAF_BEGIN_TYPE_ID_BLOCK(caf_guide, caf::first_custom_type_id)
+CAF_ADD_TYPE_ID(caf_guide, (add_response))
+CAF_END_TYPE_ID_BLOCK(caf_guide)
+const bool has_registered_types = (caf::init_global_meta_objects<caf::id_block::caf_guide>(), true);
+using typed_adder = caf::typed_actor<caf::result<int>(int, int), caf::result<void>(std::string)>;
+#else
+using typed_adder = caf::typed_actor<caf::replies_to<int, int>::with<int>, caf::reacts_to<std::string>>;
+#endif
+
 namespace guides::caf_actors {
 
 using namespace std::chrono_literals;
 using troupe::code;
-using add_response = troupe::response<Calculator::AddResults>;
 using script = std::function<troupe::task<>(troupe::context&)>;
 
 caf::behavior adder() {
@@ -106,18 +121,17 @@ bool is_ready(const std::future<caf::error>& future) {
 }
 
 TEST_CASE_FIXTURE(single_node, "caf: a handler awaits dynamically and statically typed actors") {
-  using typed_adder = caf::typed_actor<caf::replies_to<int, int>::with<int>, caf::reacts_to<std::string>>;
   const auto typed = system.spawn([]() -> typed_adder::behavior_type {
     return {[](int a, int b) { return a + b; }, [](const std::string&) {}};
   });
   const auto store = system.spawn([]() -> caf::behavior {
-    return {[](caf::get_atom, const std::string& key) { return caf::make_message(caf::ok_atom::value, key); },
+    return {[](caf::get_atom, const std::string& key) { return caf::make_message(caf::ok_atom{}, key); },
             [](caf::put_atom, const std::string&, int) {}};
   });
   const script body = [&](troupe::context& ctx) -> troupe::task<> {
-    const auto stored = co_await troupe::request(ctx, store, caf::put_atom::value, "ann", 7);
+    const auto stored = co_await troupe::request(ctx, store, caf::put_atom{}, "ann", 7);
     const auto found =
-        co_await troupe::request<caf::ok_atom, std::string>(ctx, store, caf::get_atom::value, "ann");
+        co_await troupe::request<caf::ok_atom, std::string>(ctx, store, caf::get_atom{}, "ann");
     const auto sum = co_await troupe::request<int>(ctx, typed, 1, 2);
     const auto nothing = co_await troupe::request(ctx, typed, "text");
     CHECK(stored);
@@ -210,8 +224,8 @@ TEST_CASE_FIXTURE(single_node, "caf: a request ends on cancellation and leaves n
 }
 
 TEST_CASE("caf: a handler awaits an actor of the application's own actor system") {
-  caf::actor_system_config config;
   single_node fixture;
+  caf::actor_system_config config;
   caf::actor_system own_system(config);  // its destructor must not wait for the node's threads
   const auto actor = own_system.spawn(adder);
   const script body = [&](troupe::context& ctx) -> troupe::task<> {
@@ -331,12 +345,10 @@ TEST_CASE_FIXTURE(single_node, "caf: a node with user actors still waits for its
 
 TEST_CASE("caf: configure_caf adjusts the actor system") {
   troupe::node_options options;
-  options.configure_caf = [](caf::actor_system_config& config) {
-    config.add_message_type<std::vector<int>>("std::vector<int>");
-  };
+  options.configure_caf = [](caf::actor_system_config& config) { config.set("shop.currency", "EUR"); };
   options.log.level = "warn";
   troupe::node node(options);
-  CHECK(node.system().types().make_value("std::vector<int>") != nullptr);
+  CHECK(caf::get_or(node.system().config(), "shop.currency", "") == "EUR");
 }
 
 TEST_CASE("caf: system() fails in a simulation") {
@@ -346,3 +358,5 @@ TEST_CASE("caf: system() fails in a simulation") {
 }
 
 }  // namespace guides::caf_actors
+
+#pragma GCC diagnostic pop

@@ -50,8 +50,7 @@ struct fake_resolver {
 /// in these tests, so the actor never joins a cluster.
 class joining_node {
  public:
-  explicit joining_node(const std::shared_ptr<fake_resolver>& resolver)
-      : engine_(1), context_(make_context(engine_)) {
+  explicit joining_node(const std::shared_ptr<fake_resolver>& resolver) : context_(make_context(engine_)) {
     gossip_options options;
     options.protocol = membership::options::local();
     options.protocol.join_retry_interval = 20ms;
@@ -60,26 +59,24 @@ class joining_node {
     options.resolve = [resolver](const std::string& name) { return (*resolver)(name); };
     auto sockets = net::listen_on(*parse_endpoint("127.0.0.1:0"));
     context_.address = sockets->bound;
-    actor_ = spawn_pinned<gossip_actor>(engine_.system(), engine_.loop_unit(), context_, options,
-                                        std::move(sockets->udp),
-                                        gossip_actor::collaborators{.on_members_changed = [](auto) {},
-                                                                    .on_new_epoch = [](auto) {},
-                                                                    .on_fatal_error = [](const auto&) {}});
+    actor_ = engine_.spawn<gossip_actor>(engine_.loop(), context_, options, std::move(sockets->udp),
+                                         gossip_actor::collaborators{.on_members_changed = [](auto) {},
+                                                                     .on_new_epoch = [](auto) {},
+                                                                     .on_fatal_error = [](const auto&) {}});
   }
   ~joining_node() { stop(); }
 
   bool has_joined() {
     std::promise<bool> joined_promise;
-    object_of<gossip_actor>(actor_).inspect(
-        [&](const gossip_actor::report& report) { joined_promise.set_value(report.joined); });
+    actor_->inspect([&](const gossip_actor::report& report) { joined_promise.set_value(report.joined); });
     return joined_promise.get_future().get();
   }
   void stop() {
     if (!actor_) return;
     std::promise<void> stopped;
-    object_of<gossip_actor>(actor_).stop([&] { stopped.set_value(); });
+    actor_->stop([&] { stopped.set_value(); });
     stopped.get_future().get();
-    engine_.wait_for_exit({actor_});
+    actor_->wait_for_exit();
     actor_ = nullptr;
   }
 
@@ -99,7 +96,7 @@ class joining_node {
 
   actor_runtime engine_;
   node_context context_;
-  caf::actor actor_;
+  std::shared_ptr<gossip_actor> actor_;
 };
 
 }  // namespace

@@ -42,7 +42,7 @@ TEST_CASE("a member persists keyring changes to its file but an observer does no
   for (const auto role : {membership::role::observer, membership::role::member}) {
     std::mutex mutex;
     std::vector<std::function<void()>> posted;
-    runtime::actor_runtime engine(1);
+    runtime::actor_runtime engine;
     const auto context = make_context(engine);
     membership::gossip_options options;
     options.keys = keys;

@@ -103,7 +103,7 @@ TEST_CASE("a packet that cannot be sent does not affect the rest of its batch") 
 
 TEST_CASE("a UDP socket keeps working after an epoll error event") {
   udp_fixture fixture;
-  fixture.io.on_loop([&] { fixture.receiver.handle_event(caf::io::network::operation::propagate_error); });
+  fixture.io.on_loop([&] { fixture.receiver.handle_event(readiness::failed); });
   fixture.send("still there?");
   CHECK(fixture.wait_for_packets(1));
 }

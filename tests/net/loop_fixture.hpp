@@ -30,7 +30,6 @@ constexpr auto wait_timeout = std::chrono::seconds(20);
 /// Runs an event loop on a separate thread.
 class loop_fixture {
  public:
-  loop_fixture() : engine_(1) {}
   runtime::actor_runtime& engine() { return engine_; }
   event_loop& loop() { return engine_.loop(); }
   /// Runs `function` on the event loop thread, flushes pending output, and returns the function's result.

@@ -4,7 +4,6 @@
 
 #include <memory>
 #include <optional>
-#include <thread>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -183,9 +182,11 @@ TEST_CASE("calls submitted before the channel is opened wake the router when it 
 TEST_CASE("the channel distinguishes the event loop thread from other threads") {
   channel_impl client_channel;
   CHECK_FALSE(client_channel.is_on_event_loop());
-  client_channel.set_loop_thread(std::this_thread::get_id());
-  CHECK(client_channel.is_on_event_loop());
-  std::optional<bool> result_on_other_thread;
-  std::thread([&] { result_on_other_thread = client_channel.is_on_event_loop(); }).join();
-  CHECK(result_on_other_thread == false);
+  net::event_loop loop;
+  client_channel.set_loop(loop);
+  CHECK_FALSE(client_channel.is_on_event_loop());
+  std::optional<bool> result_on_loop;
+  loop.post([&] { result_on_loop = client_channel.is_on_event_loop(); });
+  loop.stop();
+  CHECK(result_on_loop == true);
 }

@@ -2,8 +2,10 @@
 #include "runtime/pinned_actor.hpp"
 
 #include <atomic>
+#include <future>
 #include <memory>
 #include <new>
+#include <stdexcept>
 #include <string>
 #include <thread>
 #include <vector>
@@ -22,20 +24,11 @@ using namespace troupe;
 using namespace troupe::runtime;
 using test::eventually;
 
-class stoppable_actor final : public pinned_actor {
- public:
-  using pinned_actor::pinned_actor;
-  void stop() {
-    post([this] { quit(); });
-  }
-};
-
 /// An actor that keeps posting work to itself until a timer on the event loop fires. The timer can fire only
 /// if the actor yields the loop.
 class spinning_actor final : public pinned_actor {
  public:
-  spinning_actor(caf::actor_config& config, caf::execution_unit* executor, net::event_loop& loop)
-      : pinned_actor(config, executor), loop_(loop) {}
+  explicit spinning_actor(net::event_loop& loop) : loop_(loop) {}
   bool has_timer_fired() const { return timer_fired_; }
 
  private:
@@ -65,16 +58,15 @@ class spinning_actor final : public pinned_actor {
 /// `pinned_actor`.
 class critical_actor final : public pinned_actor {
  public:
-  critical_actor(caf::actor_config& config, caf::execution_unit* executor)
-      : pinned_actor(config, executor, "heart") {}
+  critical_actor() : pinned_actor("heart") {}
 };
 
 }  // namespace
 
 TEST_CASE("posted commands run in order on the actor's thread and never after the actor exits") {
-  actor_runtime engine(1);
-  auto handle = spawn_pinned<stoppable_actor>(engine.system(), engine.loop_unit());
-  auto& actor = object_of<stoppable_actor>(handle);
+  actor_runtime engine;
+  const auto handle = engine.spawn<pinned_actor>(engine.loop());
+  auto& actor = *handle;
   std::vector<int> ran;
   std::thread::id actor_thread;
   std::atomic<bool> done{false};
@@ -89,25 +81,50 @@ TEST_CASE("posted commands run in order on the actor's thread and never after th
   CHECK(actor_thread != std::this_thread::get_id());
 
   const auto commands = actor.commands();
-  actor.stop();
-  engine.wait_for_exit({handle});
-  handle = nullptr;
+  actor.request_exit();
+  actor.wait_for_exit();
   bool ran_after_exit = false;
   commands->post([&ran_after_exit] { ran_after_exit = true; });
   CHECK_FALSE(ran_after_exit);
 }
 
 TEST_CASE("an actor that keeps waking itself does not starve the event loop") {
-  actor_runtime engine(1);
-  auto handle = spawn_pinned<spinning_actor>(engine.system(), engine.loop_unit(), engine.loop());
-  CHECK(eventually([&] { return object_of<spinning_actor>(handle).has_timer_fired(); }));
+  actor_runtime engine;
+  const auto actor = engine.spawn<spinning_actor>(engine.loop(), engine.loop());
+  CHECK(eventually([&] { return actor->has_timer_fired(); }));
+}
+
+TEST_CASE("an exception stops only its actor, and is reported to the exit listener") {
+  actor_runtime engine;
+  const auto actor = std::make_shared<pinned_actor>();
+  std::string reported;
+  engine.start(actor, engine.pool(), [&](const std::string& failure) { reported = failure; });
+  actor->post([] { throw std::runtime_error("a bug"); });
+  actor->wait_for_exit();
+  CHECK(reported == "a bug");
+}
+
+TEST_CASE("an actor that was woken inside a wake_batch runs when the batch ends") {
+  actor_runtime engine;
+  const auto actor = engine.spawn<pinned_actor>(engine.loop());
+  std::promise<void> is_idle;
+  engine.loop().post([&] { engine.loop().post([&] { is_idle.set_value(); }); });
+  is_idle.get_future().wait();
+  std::atomic<bool> has_run{false};
+  {
+    const wake_batch batch;
+    actor->post([&] { has_run = true; });
+    std::this_thread::sleep_for(20ms);
+    CHECK_FALSE(has_run);
+  }
+  CHECK(eventually([&] { return has_run.load(); }));
+  actor->request_exit();
 }
 
 TEST_CASE("an exception in a critical actor aborts the process and names the component") {
   const auto child = test::run_forked([] {
-    actor_runtime engine(1);
-    auto handle = spawn_pinned<critical_actor>(engine.system(), engine.loop_unit());
-    object_of<critical_actor>(handle).post([] { throw std::bad_alloc(); });
+    actor_runtime engine;
+    engine.spawn<critical_actor>(engine.loop())->post([] { throw std::bad_alloc(); });
     std::this_thread::sleep_for(10s);
   });
   CHECK(child.aborted);

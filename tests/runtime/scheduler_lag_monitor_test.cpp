@@ -7,7 +7,6 @@
 #include <memory>
 #include <thread>
 
-#include <caf/scheduler/abstract_coordinator.hpp>
 #include <doctest/doctest.h>
 
 #include "eventually.hpp"
@@ -23,41 +22,20 @@ using namespace troupe;
 using namespace troupe::runtime;
 using test::eventually;
 
-/// A job that occupies its worker thread until `release` becomes ready.
-class blocking_job final : public caf::ref_counted, public caf::resumable {
- public:
-  explicit blocking_job(std::shared_future<void> release) : release_(std::move(release)) {}
-  resume_result resume(caf::execution_unit*, std::size_t) override {
-    started.set_value();
-    release_.wait();
-    return done;
-  }
-  void intrusive_ptr_add_ref_impl() override { ref(); }
-  void intrusive_ptr_release_impl() override { deref(); }
-
-  std::promise<void> started;
-
- private:
-  std::shared_future<void> release_;
-};
-
-template <class Enqueue>
-void occupy_worker(std::shared_future<void> release, Enqueue enqueue) {
-  auto job = caf::make_counted<blocking_job>(std::move(release));
-  auto started = job->started.get_future();
-  job->ref();
-  enqueue(job.get());
-  started.get();
+/// Occupies one thread of `executor` until `release` becomes ready.
+void occupy_worker(const std::shared_future<void>& release, os::executor& executor) {
+  const auto started = std::make_shared<std::promise<void>>();
+  const auto has_started = started->get_future();
+  executor.post([started, release] {
+    started->set_value();
+    release.wait();
+  });
+  has_started.wait();
 }
 
 /// Simulates an overloaded service: an actor that takes 10 ms each time it is scheduled, and always has more
 /// work ready.
 class busy_actor final : public pinned_actor {
- public:
-  using pinned_actor::pinned_actor;
-
- private:
-  void begin() override { make_waker()(); }
   void turn() override {
     make_waker()();
     std::this_thread::sleep_for(10ms);
@@ -69,18 +47,17 @@ class busy_actor final : public pinned_actor {
 }  // namespace
 
 TEST_CASE("the monitor reports lag only while all pool workers are busy") {
-  actor_runtime engine(2);
+  actor_runtime engine({.pool_threads = 2});
   auto& monitor = engine.lag_monitor();
-  const auto enqueue = [&](caf::resumable* job) { engine.system().scheduler().enqueue(job); };
   std::promise<void> release_first, release_second;
   const auto is_lagging = [&] { return monitor.sample(runtime::now()) > 100ms; };
-  occupy_worker(release_first.get_future().share(), enqueue);
+  occupy_worker(release_first.get_future().share(), engine.pool());
   for (int i = 0; i < 30; ++i) {
     (void)is_lagging();
     std::this_thread::sleep_for(5ms);
   }
   CHECK(eventually([&] { return !is_lagging(); }));
-  occupy_worker(release_second.get_future().share(), enqueue);
+  occupy_worker(release_second.get_future().share(), engine.pool());
   CHECK(eventually(is_lagging));
   release_first.set_value();
   CHECK(eventually([&] { return !is_lagging(); }));
@@ -88,19 +65,19 @@ TEST_CASE("the monitor reports lag only while all pool workers are busy") {
 }
 
 TEST_CASE("the monitor reports lag only while all dedicated threads are busy") {
-  actor_runtime engine(1);
+  actor_runtime engine;
   auto& monitor = engine.lag_monitor();
   std::promise<void> release_first, release_second;
   const auto is_lagging = [&] { return monitor.sample(runtime::now()) > 100ms; };
-  auto first = std::make_unique<dedicated_thread>(engine.system(), monitor);
-  auto second = std::make_unique<dedicated_thread>(engine.system(), monitor);
-  occupy_worker(release_first.get_future().share(), [&](caf::resumable* job) { first->exec_later(job); });
+  auto first = std::make_unique<dedicated_thread>(monitor);
+  auto second = std::make_unique<dedicated_thread>(monitor);
+  occupy_worker(release_first.get_future().share(), *first);
   for (int i = 0; i < 30; ++i) {
     (void)is_lagging();
     std::this_thread::sleep_for(5ms);
   }
   CHECK(eventually([&] { return !is_lagging(); }));
-  occupy_worker(release_second.get_future().share(), [&](caf::resumable* job) { second->exec_later(job); });
+  occupy_worker(release_second.get_future().share(), *second);
   CHECK(eventually(is_lagging));
   release_second.set_value();
   second.reset();
@@ -109,17 +86,28 @@ TEST_CASE("the monitor reports lag only while all dedicated threads are busy") {
   CHECK(eventually([&] { return !is_lagging(); }));
 }
 
+TEST_CASE("the monitor reports lag while any further event loop is busy") {
+  actor_runtime engine({.event_loops = 3});
+  std::promise<void> release;
+  const auto is_lagging = [&] { return engine.lag_monitor().sample(runtime::now()) > 100ms; };
+  occupy_worker(release.get_future().share(), engine.loop(2));
+  CHECK(eventually(is_lagging));
+  release.set_value();
+  CHECK(eventually([&] { return !is_lagging(); }));
+}
+
 TEST_CASE("an actor that is always busy yields its thread after a few turns") {
-  actor_runtime engine(1);
+  actor_runtime engine;
   auto& monitor = engine.lag_monitor();
-  dedicated_thread thread(engine.system(), monitor);
-  const auto thread_actor = spawn_pinned<busy_actor>(engine.system(), &thread);
-  const auto pool_actor = spawn_pinned<busy_actor>(engine.system(), nullptr);
+  dedicated_thread thread(monitor);
+  const auto thread_actor = engine.spawn<busy_actor>(thread);
+  const auto pool_actor = engine.spawn<busy_actor>(engine.pool());
   duration max_lag{0};
   for (int i = 0; i < 40; ++i) {
     max_lag = std::max(max_lag, monitor.sample(runtime::now()));
     std::this_thread::sleep_for(10ms);
   }
   CHECK(max_lag < 250ms);
-  engine.wait_for_exit({thread_actor, pool_actor});
+  thread_actor->wait_for_exit();
+  pool_actor->wait_for_exit();
 }

@@ -24,7 +24,7 @@ void throw_test_error() { throw std::runtime_error("test error"); }
 
 void check_aborts(const std::string& component, const std::function<void(runtime::actor_runtime&)>& provoke) {
   const auto child = test::run_forked([&] {
-    runtime::actor_runtime engine(1);
+    runtime::actor_runtime engine;
     provoke(engine);
     std::this_thread::sleep_for(20s);
     ::_exit(0);

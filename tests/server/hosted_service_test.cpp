@@ -1,7 +1,6 @@
 // Tests of `hosted_service`: status reports, lookup by name, and the choice among several instances.
 #include "server/hosted_service.hpp"
 
-#include <caf/event_based_actor.hpp>
 #include <doctest/doctest.h>
 
 #include "runtime/actor_runtime.hpp"
@@ -54,8 +53,8 @@ TEST_CASE("the running instance with the fewest requests in flight gets the next
   hosted_service service({.name = "shop.Cart", .config = {.instances = 3}});
   CHECK(service.admission.report({}, 0).workers == 3);
   CHECK(&service.least_loaded_instance() == &service.instances[0]);  // No instance is running yet.
-  runtime::actor_runtime engine{1};
-  for (auto i : {1, 2}) service.instances[static_cast<std::size_t>(i)].actor = engine.system().spawn([] {});
+  for (auto i : {1, 2})
+    service.instances[static_cast<std::size_t>(i)].actor = std::make_shared<runtime::pinned_actor>();
   CHECK(&service.least_loaded_instance() == &service.instances[1]);
   service.instances[1].in_flight = 2;
   CHECK(&service.least_loaded_instance() == &service.instances[2]);

@@ -16,6 +16,9 @@ using namespace troupe::server;
 using troupe::server::test::make_request;
 
 TEST_CASE("a response is delivered directly on the server's thread and queued from other threads") {
+  net::event_loop loop;
+  loop.stop();  // This thread stands in for the loop's own.
+  const net::event_loop::scope on_loop(&loop);
   outbox responses;
   int wakes = 0;
   std::vector<outbox::owned_request> direct, queued;

@@ -59,7 +59,7 @@ struct dispatcher_fixture {
     return message->root().getReply();
   }
 
-  runtime::actor_runtime engine{1};
+  runtime::actor_runtime engine;
   runtime::node_context shared = troupe::test::make_node_context(engine, "pay-2");
   std::vector<wire::frame> responses;
   time_point wake_time = never;

@@ -12,7 +12,6 @@
 #include <utility>
 #include <vector>
 
-#include <caf/actor_config.hpp>
 #include <doctest/doctest.h>
 
 #include "net/loop_fixture.hpp"
@@ -30,14 +29,8 @@ constexpr auto service_name = "test.Echo";
 /// The actor that owns the supervisor.
 class host_actor final : public runtime::pinned_actor {
  public:
-  host_actor(caf::actor_config& config, caf::execution_unit* executor, const runtime::node_context& shared)
-      : pinned_actor(config, executor), services(*this, shared) {
-    set_down_handler([this](caf::scheduled_actor*, caf::down_msg& down) {
-      services.on_actor_exit(down.source, down.reason);
-      ++exit_count;
-    });
-  }
-  void end() { quit(); }
+  explicit host_actor(const runtime::node_context& shared)
+      : services(shared, make_poster(), {.on_instance_exited = [this] { ++exit_count; }}) {}
 
   supervisor services;
   int exit_count = 0;
@@ -70,11 +63,9 @@ class supervisor_fixture {
   ~supervisor_fixture() {
     run_on_host([&] { services().stop(); });
     CHECK(eventually([&] { return services().have_all_exited(); }));
-    run_on_host([&] {
-      services().remove_all();
-      host.end();
-    });
-    io.engine().wait_for_exit({handle});
+    run_on_host([&] { services().remove_all(); });
+    host.request_exit();
+    host.wait_for_exit();
   }
 
   template <class Condition>
@@ -147,9 +138,8 @@ class supervisor_fixture {
   bool constructor_throws = false;
   std::vector<std::thread::id> constructor_threads;  // The thread on which each start ran the constructor.
 
-  caf::actor handle =
-      runtime::spawn_pinned<host_actor>(io.engine().system(), io.engine().loop_unit(), shared);
-  host_actor& host = runtime::object_of<host_actor>(handle);
+  std::shared_ptr<host_actor> handle = io.engine().spawn<host_actor>(io.loop(), shared);
+  host_actor& host = *handle;
 };
 
 }  // namespace

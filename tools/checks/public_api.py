@@ -17,14 +17,14 @@ APPLICATIONS = re.compile(r"^(examples|tests/end_to_end/package/outside)/")
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)')
 GENERATED = re.compile(r"troupe/\w+\.(troupe\.hpp|capnp\.h)$")
 ENTRY_POINTS = re.compile(r"troupe/(troupe|clock|caf|testing/cluster|testing/simulate)\.hpp$")
-CAF_HEADER = "troupe/caf.hpp"
+CAF_HEADERS = ("troupe/caf.hpp", "troupe/detail/runtime/caf/adapter.hpp")
 PRIVATE_LIBRARIES = re.compile(r"caf/|openssl/|kj/(async|compat/)|capnp/(capability|rpc|ez-rpc)")
 
 
 def problem_in_public_header(path, bracket, header, paths):
-    if path == PUBLIC_ROOT + CAF_HEADER and header.startswith("caf/"):
+    if path.removeprefix(PUBLIC_ROOT) in CAF_HEADERS and (header.startswith("caf/") or header in CAF_HEADERS):
         return None
-    if PRIVATE_LIBRARIES.match(header) or header == CAF_HEADER:
+    if PRIVATE_LIBRARIES.match(header) or header in CAF_HEADERS:
         return "a private dependency; use a forward declaration, or move the code to a source file"
     if bracket == '"' or (header.startswith("troupe/") and PUBLIC_ROOT + header not in paths):
         return f"which is not in {PUBLIC_ROOT}; a public header may include only public headers"

@@ -1,5 +1,5 @@
 // Connects Troupe services with ordinary actors of the C++ Actor Framework (CAF). This is the only public
-// header that includes CAF. Link `troupe::caf` to use it.
+// header that includes CAF. Link `troupe::caf` to use it. It works with CAF 0.17.6 to 1.x.
 //
 //   const caf::actor adder = node.system().spawn(behavior);
 //
@@ -22,17 +22,18 @@
 #include <caf/actor_system_config.hpp>
 #include <caf/allowed_unsafe_message_type.hpp>
 #include <caf/event_based_actor.hpp>
-#include <caf/send.hpp>
 
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
 #include <troupe/client.hpp>
 #include <troupe/context.hpp>
+#include <troupe/detail/runtime/caf/adapter.hpp>
 #include <troupe/offload.hpp>
 #include <troupe/task.hpp>
 #include <troupe/with_timeout.hpp>
 
-/// A response can be part of a CAF message, but only within its process.
+/// A response can be part of a CAF message, but only within its process. Since CAF 0.18, each type of
+/// response also needs a type ID.
 template <class... Types>
 struct caf::allowed_unsafe_message_type<troupe::response<Types...>> : std::true_type {};
 
@@ -95,7 +96,7 @@ class requester final : public requester_base {
     };
     // The handler enforces the time limit, because CAF's request timeouts are several times slower.
     const auto send_request = [&](Arguments&... arguments) {
-      this->request(receiver, caf::infinite, std::move(arguments)...)
+      caf_adapter::request(*this, receiver, std::move(arguments)...)
           .then(on_response, [this](caf::error& failure) { finish_with(failure); });
     };
     std::apply(send_request, message);
@@ -190,7 +191,7 @@ template <class Receiver, class Results, class Response, class... Tags>
 void send_response(const Receiver& receiver, call<Results, Response>&& outgoing, Tags... tags) {
   auto send = [handle = caf::actor_cast<caf::actor>(receiver),
                ... tags = internal::caf_argument<Tags>(std::move(tags))](Response reply) {
-    caf::anon_send(handle, std::move(reply), tags...);
+    caf_adapter::send(handle, std::move(reply), tags...);
   };
   const auto delivery =
       std::make_shared<internal::response_delivery<Response, decltype(send)>>(std::move(send));

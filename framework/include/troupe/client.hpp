@@ -62,6 +62,8 @@ class [[nodiscard]] response {
  public:
   using reader = typename Results::Reader;
 
+  /// Creates a response that behaves like one that was moved from. CAF requires this of a message type.
+  response() = default;
   explicit response(router::call_ptr call) : call_(std::move(call)) {
     if (call_->failure()) return;
     const auto decoded = wire::catch_kj_errors("cannot decode the results", [this] {

@@ -9,7 +9,7 @@
 #include <troupe/caf.hpp>
 #include <troupe/detail/router/outgoing_call.hpp>
 
-#include "runtime/actor_runtime.hpp"
+#include "runtime/caf/actor_system.hpp"
 
 namespace troupe {
 
@@ -18,9 +18,11 @@ namespace {
 constexpr duration timeout_without_deadline = 30s;
 
 error to_troupe_error(const caf::error& failure, const caf::actor_system& system) {
-  const auto description = system.render(failure);
+  const auto description = caf_adapter::describe(system, failure);
   if (failure == caf::sec::request_receiver_down)
     return {code::unavailable, "the CAF actor exited before it responded"};
+  if (caf_adapter::is_broken_promise(failure))
+    return {code::unavailable, "the CAF actor discarded its response promise undelivered"};
   if (failure == caf::sec::unexpected_message)
     return {code::unimplemented,
             "the CAF actor has no handler for the message; check the argument types passed to request()"};
@@ -39,10 +41,9 @@ requester_base::requester_base(caf::actor_config& config, const caf::actor& rece
                                std::function<void(troupe::error)> on_failure)
     : event_based_actor(config), receiver_(receiver.address()), on_failure_(std::move(on_failure)) {
   // An actor that exits normally may have delegated the request, so only a failure ends the wait.
-  set_down_handler([this](caf::down_msg& down) {
-    if (down.reason) finish_with(caf::make_error(caf::sec::request_receiver_down));
+  caf_adapter::monitor(*this, receiver, [this](const caf::error& reason) {
+    if (reason) finish_with(caf::make_error(caf::sec::request_receiver_down));
   });
-  monitor(receiver);
 }
 
 void requester_base::finish() {
@@ -57,13 +58,13 @@ void requester_base::finish_with(const caf::error& failure) {
 
 // CAF also calls this function if the actor becomes unreachable, which means that no response can arrive.
 void requester_base::on_exit() {
-  demonitor(receiver_);
+  caf_adapter::demonitor(*this, receiver_);
   if (on_failure_)
     on_failure_({code::unavailable, "the CAF actor exited, or discarded its response promise undelivered"});
 }
 
 requester_guard::requester_guard(const caf::actor& helper) : helper_(helper.address()) {
-  runtime::actor_runtime::detach_current_thread();  // the helper's actor system may not be the node's
+  runtime::actor_system::detach_current_thread();  // the helper's actor system may not be the node's
 }
 
 requester_guard::~requester_guard() { caf::anon_send_exit(helper_, caf::exit_reason::user_shutdown); }
@@ -94,7 +95,7 @@ void actor_link::restart_on_exit() {
   if (!actor) throw std::logic_error("the CAF actor handle passed to actor_link is null");
   actor->attach_functor(
       [queue, link = std::weak_ptr(actor_), system = &actor->home_system()](const caf::error& reason) {
-        queue->post([link, description = reason ? system->render(reason) : "normal"] {
+        queue->post([link, description = reason ? caf_adapter::describe(*system, reason) : "normal"] {
           if (!link.expired()) throw restart_service("its CAF actor exited with the reason " + description);
         });
       });

@@ -68,11 +68,10 @@ void server::start(std::vector<listening_port> ports) {
       run_and_wait(engine_.loop(), [&] { calls_->add_port(std::move(port)); });
       continue;
     }
-    monitoring_loop_ = std::make_unique<net::dedicated_loop>(engine_.system(), "monitoring thread");
-    run_and_wait(monitoring_loop_->loop(), [&] {
-      monitoring_ =
-          std::make_unique<monitoring_frontend>(monitoring_loop_->loop(), config_, node_,
-                                                calls_ ? &calls_->authenticator() : nullptr, std::move(port));
+    monitoring_loop_ = std::make_unique<net::event_loop>();
+    run_and_wait(*monitoring_loop_, [&] {
+      monitoring_ = std::make_unique<monitoring_frontend>(
+          *monitoring_loop_, config_, node_, calls_ ? &calls_->authenticator() : nullptr, std::move(port));
     });
   }
 }
@@ -80,7 +79,7 @@ void server::start(std::vector<listening_port> ports) {
 void server::drain(duration timeout) {
   const auto deadline = runtime::now() + timeout;
   completion_group drained;
-  if (monitoring_) run_and_wait(monitoring_loop_->loop(), [&] { monitoring_->drain(); });
+  if (monitoring_) run_and_wait(*monitoring_loop_, [&] { monitoring_->drain(); });
   if (worker_) worker_->drain(drained.add());
   if (calls_) run_and_wait(engine_.loop(), [&] { calls_->drain(drained.add()); });
   drained.wait_until(deadline);
@@ -90,12 +89,12 @@ void server::stop(duration timeout) {
   const auto deadline = runtime::now() + timeout;
   completion_group closed;
   if (calls_) run_and_wait(engine_.loop(), [&] { calls_->close(closed.add()); });
-  if (monitoring_) run_and_wait(monitoring_loop_->loop(), [&] { monitoring_->close(closed.add()); });
+  if (monitoring_) run_and_wait(*monitoring_loop_, [&] { monitoring_->close(closed.add()); });
   closed.wait_until(deadline);
 
   // The monitoring port and the worker use parts of `calls_`, so they end first.
-  if (monitoring_) run_and_wait(monitoring_loop_->loop(), [&] { monitoring_ = nullptr; });
-  if (monitoring_loop_) monitoring_loop_->join();
+  if (monitoring_) run_and_wait(*monitoring_loop_, [&] { monitoring_ = nullptr; });
+  if (monitoring_loop_) monitoring_loop_->stop();
   if (worker_) worker_->stop(std::max<duration>(deadline - runtime::now(), 0s));
   if (calls_) run_and_wait(engine_.loop(), [&] { calls_ = nullptr; });
 }

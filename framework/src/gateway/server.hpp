@@ -24,7 +24,7 @@
 #include "gateway/interface/gateway_handle.hpp"
 #include "gateway/kj_worker.hpp"
 #include "gateway/node_interface.hpp"
-#include "net/dedicated_loop.hpp"
+#include "net/event_loop.hpp"
 #include "runtime/actor_runtime.hpp"
 
 namespace troupe::gateway {
@@ -56,7 +56,7 @@ class server final : public gateway_handle {
   std::map<route_set, endpoint> addresses_;
   std::unique_ptr<kj_worker> worker_;
   std::unique_ptr<call_frontend> calls_;
-  std::unique_ptr<net::dedicated_loop> monitoring_loop_;
+  std::unique_ptr<net::event_loop> monitoring_loop_;
   std::unique_ptr<monitoring_frontend> monitoring_;
 };
 

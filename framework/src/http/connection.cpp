@@ -55,15 +55,15 @@ connection::connection(owner& parent, shared_state& shared, connection_id number
 
 // --- Calls from the loop and the owner -----------------------------------------------------------------
 
-void connection::handle_event(caf::io::network::operation event) {
-  using caf::io::network::operation;
+void connection::handle_event(net::readiness event) {
   if (phase_ == phase::closed) return;
   // The socket stays readable, so the loop reports a deferred step again.
-  if (phase_ == phase::handshake && event == operation::read && !owner_.admit_handshake_step()) return;
+  if (phase_ == phase::handshake && event == net::readiness::readable && !owner_.admit_handshake_step())
+    return;
   is_running_ = true;
-  if (event == operation::read)
+  if (event == net::readiness::readable)
     read(net::now());
-  else if (event == operation::write)
+  else if (event == net::readiness::writable)
     write_backlog(net::now());
   else
     phase_ = phase::broken;

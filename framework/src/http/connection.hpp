@@ -68,7 +68,7 @@ class connection final : public net::watched_fd {
   void close();
   bool has_unsent_output() const;
 
-  void handle_event(caf::io::network::operation event) override;
+  void handle_event(net::readiness event) override;
 
  private:
   enum class phase : std::uint8_t {

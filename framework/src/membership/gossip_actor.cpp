@@ -54,10 +54,9 @@ std::vector<membership::member> apply_filter(const gossip_actor::collaborators& 
 
 }  // namespace
 
-gossip_actor::gossip_actor(caf::actor_config& config, caf::execution_unit* executor,
-                           const runtime::node_context& shared, const gossip_options& options,
+gossip_actor::gossip_actor(const runtime::node_context& shared, const gossip_options& options,
                            net::owned_fd udp_fd, collaborators callbacks)
-    : runtime::pinned_actor(config, executor, "gossip"),
+    : runtime::pinned_actor("gossip"),
       shared_(shared),
       options_(options),
       callbacks_(std::move(callbacks)),
@@ -453,14 +452,13 @@ void gossip_actor::inspect_keyring(std::function<void(keyring_manager::report)> 
 
 void gossip_actor::stop(std::function<void()> on_stopped) {
   post([this, on_stopped = std::move(on_stopped)] {
-    commands()->close();
     streams_.close_all("the node is stopping");
     if (socket_) socket_->stop();
     timer_->stop();
     loop_.dispose(std::move(socket_));
     loop_.dispose(std::move(timer_));
     on_stopped();
-    quit(caf::exit_reason::user_shutdown);
+    quit();
   });
 }
 

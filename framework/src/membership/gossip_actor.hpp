@@ -45,8 +45,8 @@ class gossip_actor final : public runtime::pinned_actor, private sync_streams::d
     std::function<void(membership::member&)> filter_services;
   };
 
-  gossip_actor(caf::actor_config& config, caf::execution_unit* executor, const runtime::node_context& shared,
-               const gossip_options& options, net::owned_fd udp_fd, collaborators callbacks);
+  gossip_actor(const runtime::node_context& shared, const gossip_options& options, net::owned_fd udp_fd,
+               collaborators callbacks);
   ~gossip_actor() override;
 
   /// Replaces the list of services that this node advertises. Does nothing if this node only observes the

@@ -11,8 +11,6 @@ namespace troupe::net {
 
 namespace {
 
-using caf::io::network::operation;
-
 // The approximate limit on bytes read per event, so that one busy connection cannot starve the others.
 constexpr std::size_t max_read_bytes_per_event = 64u << 10;
 // After this many chunks without a small message, the connection is assumed to be carrying only bulk data. It
@@ -52,13 +50,13 @@ connection::~connection() { loop_.forget(*this); }
 
 void connection::start() { continue_establishing(); }
 
-void connection::handle_event(operation event) {
+void connection::handle_event(readiness event) {
   if (phase_ == phase::closed) return;
-  if (event == operation::propagate_error) {
+  if (event == readiness::failed) {
     close("connection lost: " + describe_errno(take_socket_error(fd())));
   } else if (phase_ == phase::opening) {
     continue_establishing();
-  } else if (event == operation::read) {
+  } else if (event == readiness::readable) {
     if (std::exchange(write_wants_read_, false)) flush();
     read_some();
   } else {
@@ -331,7 +329,6 @@ void connection::close(const std::string& reason) {
   reading_ = false;
   watch(readiness::writable, false);
   watch(readiness::readable, false);
-  state_.reading = false;
   if (loop_.has_faults()) loop_.faults().forget(*this);
   owner_.on_closed(*this, reason);
 }

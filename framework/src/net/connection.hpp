@@ -141,8 +141,7 @@ class connection final : public watched_fd {
   /// For an accepted connection, the node name that the peer sent in its hello (handshake) message.
   std::string peer_name;
 
-  void handle_event(caf::io::network::operation event) override;
-  void graceful_shutdown() override { close("the node is stopping"); }
+  void handle_event(readiness event) override;
 
  private:
   void continue_establishing();

@@ -54,16 +54,10 @@ void datagram_socket::send_batch() {
   outgoing_.clear();
 }
 
-void datagram_socket::handle_event(caf::io::network::operation event) {
+void datagram_socket::handle_event(readiness event) {
   if (is_stopped()) return;
-  if (event != caf::io::network::operation::read) {
-    // CAF removes a socket from its loop after an error. Clear the error and register the socket again.
-    (void)take_socket_error(fd());
-    backend().post([this] {
-      if (!is_stopped()) activate();
-    });
-    return;
-  }
+  // Reading the error clears it, so the socket remains usable.
+  if (event == readiness::failed) return void(take_socket_error(fd()));
   std::array<mmsghdr, batch_size> headers{};
   std::array<iovec, batch_size> pieces{};
   std::array<socket_address, batch_size> senders{};

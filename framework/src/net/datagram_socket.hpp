@@ -43,7 +43,7 @@ class datagram_socket final : public watched_fd {
   };
   const counters& stats() const { return stats_; }
 
-  void handle_event(caf::io::network::operation event) override;
+  void handle_event(readiness event) override;
 
  private:
   static constexpr std::size_t batch_size = 16;

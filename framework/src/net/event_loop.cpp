@@ -4,6 +4,7 @@
 
 #include "net/connection.hpp"
 #include "net/network_fault_injector.hpp"
+#include "net/os_interface.hpp"
 
 namespace troupe::net {
 
@@ -15,9 +16,12 @@ constexpr std::size_t max_handshake_steps = 4;
 
 }  // namespace
 
-event_loop::event_loop(loop_backend& backend) : backend_(backend) {}
+constinit thread_local event_loop* event_loop::current_ = nullptr;
 
-event_loop::~event_loop() = default;
+event_loop::event_loop(std::size_t index)
+    : index_(index), backend_(os_interface::current().create_loop(*this)) {}
+
+event_loop::~event_loop() { stop(); }
 
 network_fault_injector& event_loop::faults() {
   if (!faults_) faults_ = std::make_unique<network_fault_injector>(*this);

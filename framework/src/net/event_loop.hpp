@@ -1,4 +1,5 @@
-// The node's network event loop. It wraps CAF's multiplexer, which runs level-triggered epoll on one thread.
+// An event loop: one thread that handles the sockets and timers that are registered with it, and runs posted
+// jobs. A node has one or several.
 //
 // Writes are batched. Code on the loop appends frames to connections, and after the current event has been
 // handled, `flush` sends them with one system call per connection.
@@ -7,38 +8,60 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
-#include <thread>
 #include <utility>
 #include <vector>
 
 #include "net/loop_backend.hpp"
+#include "os/executor.hpp"
 
 namespace troupe::net {
 
 class network_fault_injector;
 class connection;
 
-class event_loop {
+/// Unless noted otherwise, the member functions must be called on the loop.
+class event_loop final : public os::executor {
  public:
-  explicit event_loop(loop_backend& backend);
+  /// Starts the loop. `index` is its position among the loops of its node. Throws `os::thread_error` if no
+  /// thread or no file descriptor is available.
+  explicit event_loop(std::size_t index = 0);
+  /// Calls `stop`.
   ~event_loop();
   event_loop(const event_loop&) = delete;
   event_loop& operator=(const event_loop&) = delete;
 
-  loop_backend& backend() { return backend_; }
-  bool is_loop_thread() const { return std::this_thread::get_id() == backend_.thread_id(); }
+  /// Returns the loop that is running the calling code, or null if there is none. Thread-safe.
+  static event_loop* current() { return current_; }
+  bool is_current() const { return current_ == this; }
+  std::size_t index() const { return index_; }
+  loop_backend& backend() { return *backend_; }
 
-  /// Runs `callback` on the loop's thread, after the current batch of epoll events. Thread-safe.
-  template <class Callback>
-  void post(Callback callback) {
-    backend_.post(std::move(callback));
-  }
+  /// Runs `job` on the loop, after the current batch of socket events. Drops the job in a forked child
+  /// process. Thread-safe.
+  void post(std::function<void()> job) override { backend_->post(std::move(job)); }
+  /// Blocks until the loop has run all posted jobs, including those that they post, and then ends it. Jobs
+  /// that are posted afterwards never run. Later calls do nothing. Must not be called on the loop.
+  /// REQUIRES: the loop watches no file descriptor once its jobs have run.
+  void stop() { backend_->stop(); }
+
+  /// Makes a loop the `current` one on this thread for the lifetime of this object. For use by backends.
+  class scope {
+   public:
+    explicit scope(event_loop* loop) : previous_(std::exchange(current_, loop)) {}
+    scope(const scope&) = delete;
+    scope& operator=(const scope&) = delete;
+    ~scope() { current_ = previous_; }
+
+   private:
+    event_loop* previous_;
+  };
 
   /// Deletes `handler` after the current batch of epoll events, which may still contain events for it.
   template <class Handler>
   void dispose(std::unique_ptr<Handler> handler) {
-    if (handler) backend_.post([held = std::shared_ptr<Handler>(std::move(handler))] {});
+    if (handler) post([held = std::shared_ptr<Handler>(std::move(handler))] {});
   }
 
   /// Performs the next step of establishing a connection. A TLS handshake takes about 0.3 ms, so each loop
@@ -68,12 +91,16 @@ class event_loop {
  private:
   void resume_handshakes();
 
-  loop_backend& backend_;
+  static constinit thread_local event_loop* current_;
+
+  const std::size_t index_;
   std::unique_ptr<network_fault_injector> faults_;
   std::vector<connection*> unflushed_;
   std::deque<connection*> deferred_handshakes_;
   traffic total_traffic_;
   std::size_t handshake_steps_ = 0;  // Calls of `connection::establish` in this loop iteration.
+  /// Declared last, because it starts the thread that uses the other members.
+  const std::unique_ptr<loop_backend> backend_;
 };
 
 }  // namespace troupe::net

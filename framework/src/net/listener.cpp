@@ -40,8 +40,8 @@ void listener::stop() {
   watched_fd::stop();
 }
 
-void listener::handle_event(caf::io::network::operation event) {
-  if (event != caf::io::network::operation::read) return;
+void listener::handle_event(readiness event) {
+  if (event != readiness::readable) return;
   if (spare_fd_.get() < 0) spare_fd_ = open_spare_fd();
   for (int i = 0; i < max_accepts_per_event && !is_stopped(); ++i) {
     socket_address peer;

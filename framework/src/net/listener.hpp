@@ -27,7 +27,7 @@ class listener final : public watched_fd {
   void start();
   void stop();
 
-  void handle_event(caf::io::network::operation event) override;
+  void handle_event(readiness event) override;
 
  private:
   /// Frees the spare descriptor, uses it to accept one connection, and closes that connection. Returns 0, or

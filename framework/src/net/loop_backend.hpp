@@ -1,34 +1,37 @@
-// A variant of CAF's multiplexer that blocks as soon as it has no runnable jobs.
-//
-// CAF's default multiplexer makes an extra non-blocking poll after each actor that it runs. For a single
-// call, that costs one more system call on both the client and the server.
+// The part of an event loop that depends on the operating system: it waits for sockets and runs jobs.
+// `epoll_backend` implements it for Linux, and the simulation implements it in virtual time.
 #pragma once
 
-#include <vector>
-
-#include <caf/intrusive_ptr.hpp>
-#include <caf/io/network/default_multiplexer.hpp>
-#include <caf/resumable.hpp>
-
-#include "os/fork_detector.hpp"
+#include <cstdint>
+#include <functional>
 
 namespace troupe::net {
 
-class loop_backend : public caf::io::network::default_multiplexer {
+class watched_fd;
+
+/// The state of a file descriptor that an event loop reports.
+enum class readiness : std::uint8_t { readable, writable, failed };
+
+/// The events for which a file descriptor is watched.
+struct interest {
+  bool readable = false;
+  bool writable = false;
+
+  bool is_empty() const { return !readable && !writable; }
+};
+
+/// A backend runs all jobs and event handlers inside an `event_loop::scope`.
+class loop_backend {
  public:
-  using default_multiplexer::default_multiplexer;
+  virtual ~loop_backend() = default;
 
-  /// Schedules a job. Thread-safe. A job scheduled from the loop's own thread runs after the current batch of
-  /// socket events. In a forked child process, the job is dropped.
-  void exec_later(caf::resumable* job) override;
-  void run() override;
-
- private:
-  void run_until_closed();
-
-  os::process_mark process_;
-  std::vector<caf::intrusive_ptr<caf::resumable>> ready_;
-  std::vector<caf::intrusive_ptr<caf::resumable>> running_;
+  /// Implements `event_loop::post`.
+  virtual void post(std::function<void()> job) = 0;
+  /// Applies `handler.watched_events()`, which has changed from `previous`. Notifications are
+  /// level-triggered. Must be called on the loop.
+  virtual void update(watched_fd& handler, interest previous) = 0;
+  /// Implements `event_loop::stop`.
+  virtual void stop() = 0;
 };
 
 }  // namespace troupe::net

@@ -75,7 +75,7 @@ class network_fault_injector {
   std::map<std::string, peer_fault> faults_;
   std::list<held_connection> connections_;
   std::multimap<time_point, held_packet> packets_;
-  /// Exists only while delayed traffic is waiting, because a timer keeps the event loop from exiting.
+  /// Exists only while delayed traffic is waiting, so that nothing is watched when the loop stops.
   std::unique_ptr<timer> timer_;
 };
 

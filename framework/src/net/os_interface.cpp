@@ -7,8 +7,8 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
+#include "net/epoll_backend.hpp"
 #include "net/tcp_transport_socket.hpp"
-#include "net/watched_fd.hpp"
 
 namespace troupe::net {
 
@@ -62,15 +62,11 @@ class linux_os final : public os_interface {
     return std::make_unique<tcp_transport_socket>(fd, state::connected,
                                                   tcp_transport_socket::timestamps::enabled);
   }
-  void watch(watched_fd& handler, readiness event, bool enabled) override {
-    if (enabled)
-      handler.backend().add(to_caf_operation(event), handler.fd(), &handler);
-    else
-      handler.backend().del(to_caf_operation(event), handler.fd(), &handler);
-  }
   void close(int fd) override { ::close(fd); }
 
-  loop_backend* simulated_loop() override { return nullptr; }
+  std::unique_ptr<loop_backend> create_loop(event_loop& loop) override {
+    return std::make_unique<epoll_backend>(loop);
+  }
   void sleep(duration time) override { std::this_thread::sleep_for(time); }
   void before_blocking(const std::function<bool()>&) override {}
 };

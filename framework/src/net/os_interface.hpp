@@ -14,15 +14,13 @@
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
 
+#include "net/loop_backend.hpp"
 #include "net/socket.hpp"
 #include "net/transport_socket.hpp"
 
 namespace troupe::net {
 
-class loop_backend;
-class watched_fd;
-
-enum class readiness : std::uint8_t { readable, writable };
+class event_loop;
 
 class os_interface {
  public:
@@ -57,15 +55,12 @@ class os_interface {
   virtual int receive(int udp_fd, std::span<mmsghdr> packets) = 0;
   /// Creates the plaintext transport for a descriptor returned by `connect` or `accept`.
   virtual std::unique_ptr<transport_socket> make_transport(int fd, side role) = 0;
-  /// Enables or disables level-triggered notifications, which `handler` receives on its event loop.
-  virtual void watch(watched_fd& handler, readiness event, bool enabled) = 0;
   virtual void close(int fd) = 0;
 
   // --- Threads -----------------------------------------------------------------------------------------
 
-  /// In a simulation, returns the event loop for the node that is being started. A simulation has no threads,
-  /// so that loop runs all of the node's work. Outside a simulation, returns null.
-  virtual loop_backend* simulated_loop() = 0;
+  /// Starts running `loop`. Throws `os::thread_error` if no thread or no file descriptor is available.
+  virtual std::unique_ptr<loop_backend> create_loop(event_loop& loop) = 0;
   virtual void sleep(duration time) = 0;
   /// Must be called before the thread blocks until `is_done` returns true. A simulation has no other thread
   /// that could make progress, so it runs its events here until the condition holds.

@@ -17,8 +17,8 @@ void timer::fire_by(time_point deadline) {
   os_interface::current().arm_timer(fd(), deadline);
 }
 
-void timer::handle_event(caf::io::network::operation event) {
-  if (is_stopped() || event != caf::io::network::operation::read) return;
+void timer::handle_event(readiness event) {
+  if (is_stopped() || event != readiness::readable) return;
   if (!os_interface::current().consume_expiration(fd())) return;
   deadline_ = never;
   on_expiry_();

@@ -22,7 +22,7 @@ class timer final : public watched_fd {
   /// `never` has no effect.
   void fire_by(time_point deadline);
 
-  void handle_event(caf::io::network::operation event) override;
+  void handle_event(readiness event) override;
 
  private:
   event_loop& loop_;

@@ -1,51 +1,56 @@
-// A file descriptor that the event loop watches. It is the base class of connections, listeners, datagram
+// A file descriptor that an event loop watches. It is the base class of connections, listeners, datagram
 // sockets and timers.
 #pragma once
 
 #include <utility>
-
-#include <caf/io/network/event_handler.hpp>
 
 #include "net/event_loop.hpp"
 #include "net/os_interface.hpp"
 
 namespace troupe::net {
 
-constexpr auto to_caf_operation(readiness event) {
-  using caf::io::network::operation;
-  return event == readiness::readable ? operation::read : operation::write;
-}
-
-class watched_fd : public caf::io::network::event_handler {
+/// Must be used on its event loop. Before it is destroyed, it must stop watching. If the current batch of
+/// socket events may still refer to it, destroy it with `event_loop::dispose`.
+class watched_fd {
  public:
-  ~watched_fd() override { os_interface::current().close(std::exchange(fd_, -1)); }
+  watched_fd(const watched_fd&) = delete;
+  watched_fd& operator=(const watched_fd&) = delete;
+  virtual ~watched_fd() { os_interface::current().close(fd_); }
 
-  void removed_from_loop(caf::io::network::operation) final {}
-  void graceful_shutdown() override { stop(); }
+  int fd() const { return fd_; }
+  event_loop& watching_loop() const { return watching_loop_; }
+  interest watched_events() const { return watched_; }
+  /// Called in each iteration of the loop for as long as the descriptor is in the state `event`.
+  virtual void handle_event(readiness event) = 0;
 
  protected:
-  watched_fd(event_loop& loop, owned_fd fd) : event_handler(loop.backend(), fd.release()) {}
+  watched_fd(event_loop& loop, owned_fd fd) : watching_loop_(loop), fd_(fd.release()) {}
 
+  /// REQUIRES: `event` is `readable` or `writable`. Failures are reported while either is watched.
   void watch(readiness event, bool enabled) {
     if (enabled == is_watched(event)) return;
-    (event == readiness::readable ? watches_read_ : watches_write_) = enabled;
-    os_interface::current().watch(*this, event, enabled);
+    const auto previous = watched_;
+    (event == readiness::readable ? watched_.readable : watched_.writable) = enabled;
+    watching_loop_.backend().update(*this, previous);
   }
   bool is_watched(readiness event) const {
-    return event == readiness::readable ? watches_read_ : watches_write_;
+    return event == readiness::readable ? watched_.readable : watched_.writable;
   }
 
   // Start and stop watching for input. These functions are for subclasses that only wait for the descriptor
   // to become readable.
   void start() { watch(readiness::readable, true); }
   void stop() {
-    state_.reading = false;
+    is_stopped_ = true;
     watch(readiness::readable, false);
   }
-  bool is_stopped() const { return !state_.reading; }
+  bool is_stopped() const { return is_stopped_; }
 
  private:
-  bool watches_read_ = false, watches_write_ = false;
+  event_loop& watching_loop_;
+  const int fd_;
+  interest watched_;
+  bool is_stopped_ = false;
 };
 
 }  // namespace troupe::net

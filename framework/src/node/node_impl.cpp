@@ -6,7 +6,6 @@
 #include <utility>
 #include <variant>
 
-#include <caf/send.hpp>
 #include <unistd.h>
 
 #include <troupe/membership/swim/member.hpp>
@@ -154,8 +153,10 @@ node_impl::node_impl(node_options config) : managed_node(std::move(config)), sta
   if (!sockets) throw start_error(sockets.error());
   auto ports = listen_for_http(options.gateway);
   tls_ = std::make_unique<net::tls>(*keys, *credentials, options.trust.tls);
-  runtime_ = std::make_unique<runtime::actor_runtime>(options.pool_threads, blocking_pool_options(),
-                                                      options.configure_caf);
+  runtime_ = std::make_unique<runtime::actor_runtime>(
+      runtime::runtime_options{.pool_threads = options.pool_threads,
+                               .blocking = blocking_pool_options(),
+                               .configure_caf = options.configure_caf});
   shared = std::make_unique<runtime::node_context>(runtime::node_context{
       .engine = *runtime_,
       .log = log,
@@ -180,11 +181,9 @@ node_impl::node_impl(node_options config) : managed_node(std::move(config)), sta
   port = std::make_shared<router::channel_impl>();
   port->inherited_metadata = options.inherited_metadata;
   spawn_actors(std::move(*sockets), std::move(*keys));
-  task_runner_ = runtime::spawn_pinned<task_runner>(
-      runtime_->system(), runtime_->has_threads() ? nullptr : runtime_->loop_unit(),
-      runtime_->make_run_queue(), port, handler_log_, telemetry);
+  task_runner_ = runtime_->spawn<task_runner>(runtime_->pool(), runtime_->make_run_queue(), port,
+                                              handler_log_, telemetry);
   start_client_interceptors();
-  runtime::actor_runtime::detach_current_thread();
   if (options.role == membership::role::member) host_admin_service();
   if (*credentials)
     certificate_watch_ = std::make_unique<certificate_watch>(
@@ -224,9 +223,8 @@ void node_impl::open_gateway(std::vector<gateway::listening_port> ports) {
 }
 
 void node_impl::spawn_actors(net::listening_sockets sockets, security::keyring keys) {
-  auto& system = runtime_->system();
-  auto* loop = runtime_->loop_unit();
-  router_ = runtime::spawn_pinned<router::router_actor>(system, loop, *shared, options.routing, port);
+  auto& loop = runtime_->loop();
+  router_ = runtime_->spawn<router::router_actor>(loop, *shared, options.routing, port);
   membership::gossip_options gossip_settings;
   gossip_settings.role = options.role;
   gossip_settings.protocol = effective_membership_options(options);
@@ -238,8 +236,8 @@ void node_impl::spawn_actors(net::listening_sockets sockets, security::keyring k
   gossip_settings.on_keyring_changed = [this](const security::keyring& new_keys) {
     tls_->set_keyring(new_keys);
   };
-  gossip_ = runtime::spawn_pinned<membership::gossip_actor>(
-      system, loop, *shared, gossip_settings, std::move(sockets.udp),
+  gossip_ = runtime_->spawn<membership::gossip_actor>(
+      loop, *shared, gossip_settings, std::move(sockets.udp),
       membership::gossip_actor::collaborators{
           .on_members_changed =
               [this](const std::vector<membership::member>& members) {
@@ -255,8 +253,8 @@ void node_impl::spawn_actors(net::listening_sockets sockets, security::keyring k
               },
           .filter_services =
               [this](membership::member& member) { authorization_->filter_services(member); }});
-  server_ = runtime::spawn_pinned<server::server_actor>(
-      system, loop, *shared, options.server, std::move(sockets.tcp),
+  server_ = runtime_->spawn<server::server_actor>(
+      loop, *shared, options.server, std::move(sockets.tcp),
       server::server_actor::collaborators{
           .membership =
               {.on_sync_message =
@@ -459,18 +457,19 @@ void node_impl::stop_actors() {
   // The server actor stops before the router, because the hosted services may still be waiting for outgoing
   // calls.
   wait_for_actor([this](auto on_done) { server().stop(std::move(on_done)); });
-  caf::anon_send_exit(task_runner_, caf::exit_reason::user_shutdown);
-  runtime_->wait_for_exit({task_runner_});
-  if (interceptor_runner_) {
-    caf::anon_send_exit(interceptor_runner_, caf::exit_reason::user_shutdown);
-    runtime_->wait_for_exit({std::exchange(interceptor_runner_, nullptr)});
+  for (const auto& runner : {task_runner_, interceptor_runner_}) {
+    if (!runner) continue;
+    runner->request_exit();
+    runner->wait_for_exit();
   }
   wait_for_actor([this](auto on_done) { gossip().stop(std::move(on_done)); });
   wait_for_actor([this](auto on_done) { router().stop(std::move(on_done)); });
   if (certificate_watch_)
     wait_for_actor([this](auto on_done) { certificate_watch_->stop(std::move(on_done)); });
-  runtime_->wait_for_exit({server_, gossip_, router_});
-  server_ = gossip_ = router_ = task_runner_ = nullptr;
+  server_ = nullptr;
+  gossip_ = nullptr;
+  router_ = nullptr;
+  task_runner_ = interceptor_runner_ = nullptr;
   if (runtime_->is_shared())
     runtime_->stop_shared();
   else

@@ -50,11 +50,9 @@ class node_impl final : public managed_node {
   bool stopped() const override { return stopped_; }
   void request_shutdown(const std::string& reason) override;
 
-  server::server_actor& server() override { return runtime::object_of<server::server_actor>(server_); }
-  router::router_actor& router() override { return runtime::object_of<router::router_actor>(router_); }
-  membership::gossip_actor& gossip() override {
-    return runtime::object_of<membership::gossip_actor>(gossip_);
-  }
+  server::server_actor& server() override { return *server_; }
+  router::router_actor& router() override { return *router_; }
+  membership::gossip_actor& gossip() override { return *gossip_; }
 
   const interface_descriptor* interface_of(std::string_view service) const override;
   std::shared_ptr<virtual_actors::activation_manager_handle> find_virtual_actors(
@@ -66,7 +64,7 @@ class node_impl final : public managed_node {
     return authorization_->explain(principal, service, method);
   }
   void run_task(std::string name, std::function<task<>(context&)> work, time_point deadline) override {
-    runtime::object_of<task_runner>(task_runner_).run(std::move(name), std::move(work), deadline);
+    task_runner_->run(std::move(name), std::move(work), deadline);
   }
   time_point started() const override { return started_; }
   /// Returns the address at which the gateway serves `routes`, or null if it does not serve them.
@@ -113,11 +111,11 @@ class node_impl final : public managed_node {
   std::unique_ptr<gateway::gateway_handle> gateway_;
   std::shared_ptr<spdlog::logger> handler_log_;  // writes to the node's log and to the per-call log buffer
   std::unique_ptr<node_authorization> authorization_;
-  caf::actor server_;
-  caf::actor router_;
-  caf::actor gossip_;
-  caf::actor task_runner_;
-  caf::actor interceptor_runner_;  // runs the client interceptors; null if there are none
+  std::shared_ptr<server::server_actor> server_;
+  std::shared_ptr<router::router_actor> router_;
+  std::shared_ptr<membership::gossip_actor> gossip_;
+  std::shared_ptr<task_runner> task_runner_;
+  std::shared_ptr<task_runner> interceptor_runner_;  // runs the client interceptors; null if there are none
   time_point started_{};
   std::once_flag stop_once_;
   std::atomic<bool> stopped_{false};    // set when shutdown begins

@@ -14,11 +14,10 @@ void node_impl::start_client_interceptors() {
   if (options.interceptors.client.empty() && options.interceptors.client_by_service.empty()) return;
   // The actor runs on the event loop, so that calls and their deadlines do not depend on a free pool thread.
   const auto queue = runtime_->make_run_queue();
-  interceptor_runner_ = runtime::spawn_pinned<task_runner>(runtime_->system(), runtime_->loop_unit(), queue,
-                                                           port, handler_log_, telemetry);
-  port->set_interception(std::make_unique<client_interceptors>(
-      options.interceptors, admin::AdminService::descriptor().service, *port, queue,
-      runtime::object_of<task_runner>(interceptor_runner_).tasks(), shared->log));
+  interceptor_runner_ = runtime_->spawn<task_runner>(runtime_->loop(), queue, port, handler_log_, telemetry);
+  port->set_interception(
+      std::make_unique<client_interceptors>(options.interceptors, admin::AdminService::descriptor().service,
+                                            *port, queue, interceptor_runner_->tasks(), shared->log));
 }
 
 result<std::vector<std::shared_ptr<server_interceptor>>> node_impl::interceptors_of(

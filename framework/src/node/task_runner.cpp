@@ -6,10 +6,9 @@
 
 namespace troupe {
 
-task_runner::task_runner(caf::actor_config& config, caf::execution_unit* executor,
-                         std::shared_ptr<runtime::run_queue> queue, std::shared_ptr<router::channel> channel,
+task_runner::task_runner(std::shared_ptr<runtime::run_queue> queue, std::shared_ptr<router::channel> channel,
                          std::shared_ptr<spdlog::logger> logger, node_telemetry destinations)
-    : pinned_actor(config, executor, "task runner"),
+    : pinned_actor("task runner"),
       queue_(std::move(queue)),
       channel_(std::move(channel)),
       log_(logger),

@@ -16,8 +16,7 @@ namespace troupe {
 
 class task_runner final : public runtime::pinned_actor, private handler_host {
  public:
-  task_runner(caf::actor_config& config, caf::execution_unit* executor,
-              std::shared_ptr<runtime::run_queue> queue, std::shared_ptr<router::channel> channel,
+  task_runner(std::shared_ptr<runtime::run_queue> queue, std::shared_ptr<router::channel> channel,
               std::shared_ptr<spdlog::logger> logger, node_telemetry destinations);
 
   /// Starts `work` on this actor, with a context that has no request and expires at `deadline`. An exception

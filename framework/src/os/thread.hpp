@@ -14,6 +14,7 @@ namespace troupe::os {
 /// check.
 class thread_error : public std::runtime_error {
  public:
+  using runtime_error::runtime_error;
   thread_error(const char* name, const std::system_error& cause);
 };
 

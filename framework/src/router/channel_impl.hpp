@@ -5,7 +5,6 @@
 
 #include <functional>
 #include <memory>
-#include <thread>
 #include <variant>
 #include <vector>
 
@@ -14,6 +13,7 @@
 #include <troupe/detail/runtime/inbox.hpp>
 #include <troupe/wire/frame.hpp>
 
+#include "net/event_loop.hpp"
 #include "os/fork_detector.hpp"
 
 namespace troupe::router {
@@ -57,7 +57,7 @@ class channel_impl final : public channel {
   void run_after(duration delay, std::shared_ptr<runtime::run_queue> queue,
                  std::function<void()> callback) override;
   void post_stream_command(stream_command command) override { inbox_.post(std::move(command)); }
-  bool is_on_event_loop() const override { return std::this_thread::get_id() == loop_thread_; }
+  bool is_on_event_loop() const override { return loop_ != nullptr && net::event_loop::current() == loop_; }
   bool is_in_this_process() const override { return process_.is_same_process(); }
   /// Delivers a response or stream frame from a service hosted on this node.
   void post_local_response(wire::frame response);
@@ -75,9 +75,9 @@ class channel_impl final : public channel {
 
   // --- Called by the router, on the event loop ---------------------------------------------------------
 
-  /// `set_loop_thread` and `open` must be called before the first call is submitted. The channel calls `wake`
+  /// `set_loop` and `open` must be called before the first call is submitted. The channel calls `wake`
   /// to tell the router that items are waiting.
-  void set_loop_thread(std::thread::id loop_thread) { loop_thread_ = loop_thread; }
+  void set_loop(const net::event_loop& loop) { loop_ = &loop; }
   void open(std::function<void()> wake) { inbox_.open(std::move(wake)); }
   void take(std::vector<item>& items) { inbox_.take(items); }
   /// Closes the channel and returns the items that are still queued. Calls submitted afterwards fail
@@ -86,7 +86,7 @@ class channel_impl final : public channel {
 
  private:
   runtime::inbox<item> inbox_;
-  std::thread::id loop_thread_;
+  const net::event_loop* loop_ = nullptr;  // only compared, because the channel outlives the loop
   std::unique_ptr<call_interception> interception_;
   os::process_mark process_;
 };

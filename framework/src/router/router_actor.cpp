@@ -52,10 +52,9 @@ const char* describe_missing_feature(outgoing_call& call, wire::feature_set feat
 
 // --- Setup and new calls ---------------------------------------------------------------------------
 
-router_actor::router_actor(caf::actor_config& config, caf::execution_unit* executor,
-                           const runtime::node_context& context, const router::options& options,
+router_actor::router_actor(const runtime::node_context& context, const router::options& options,
                            std::shared_ptr<channel_impl> call_channel)
-    : runtime::pinned_actor(config, executor, "router"),
+    : runtime::pinned_actor("router"),
       node_context_(context),
       loop_(context.engine.loop()),
       channel_(std::move(call_channel)),
@@ -100,7 +99,7 @@ router_actor::router_actor(caf::actor_config& config, caf::execution_unit* execu
                },
            .self = context.self},
           options.stream_rebalance_window, mix(context.self.epoch().value ^ context.self.node().value)) {
-  channel_->set_loop_thread(loop_.backend().thread_id());
+  channel_->set_loop(loop_);
   timer_ = std::make_unique<net::timer>(loop_, [this] { on_timer(); });
 }
 
@@ -487,7 +486,7 @@ void router_actor::stop(std::function<void()> on_stopped) {
     timer_->stop();
     loop_.dispose(std::move(timer_));
     on_stopped();
-    quit(caf::exit_reason::user_shutdown);
+    quit();
   });
 }
 

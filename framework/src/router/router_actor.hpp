@@ -39,8 +39,8 @@ class router_actor final : public runtime::pinned_actor,
                            private connection_pool::listener,
                            private connection_pool::attempt_owner {
  public:
-  router_actor(caf::actor_config& config, caf::execution_unit* executor, const runtime::node_context& context,
-               const router::options& options, std::shared_ptr<channel_impl> call_channel);
+  router_actor(const runtime::node_context& context, const router::options& options,
+               std::shared_ptr<channel_impl> call_channel);
   ~router_actor() override;
 
   // The public functions are thread-safe unless noted otherwise. They take effect asynchronously, and their

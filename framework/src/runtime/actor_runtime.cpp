@@ -1,20 +1,11 @@
 #include "runtime/actor_runtime.hpp"
 
-#include <future>
 #include <thread>
-#include <utility>
-
-#include <caf/event_based_actor.hpp>
-#include <caf/io/middleman.hpp>
-#include <caf/logger.hpp>
-#include <caf/scoped_actor.hpp>
 
 #include <troupe/base/result.hpp>
 #include <troupe/detail/runtime/blocking.hpp>
 
-#include "net/os_interface.hpp"
 #include "os/thread.hpp"
-#include "runtime/user_actors.hpp"
 
 #ifdef __SANITIZE_ADDRESS__
 #include <sanitizer/lsan_interface.h>
@@ -24,78 +15,65 @@ namespace troupe::runtime {
 
 namespace {
 
-// True once this thread's thread-local objects have been destroyed, which at exit happens before static
-// objects are destroyed. CAF keeps its logger in a thread-local, so `~actor_runtime` must then shut CAF down
-// on another thread to avoid releasing the logger twice.
-thread_local bool thread_locals_destroyed = false;
-struct thread_exit_sentinel {
-  ~thread_exit_sentinel() { thread_locals_destroyed = true; }
-  void ensure_constructed() {}
-};
-thread_local thread_exit_sentinel exit_sentinel;
+// How long an actor that keeps getting work may stay on its thread. The time is longer on the worker pool,
+// where yielding is expensive: the actor moves to another thread, which must first wake up.
+constexpr duration thread_time_slice = 1ms;
+constexpr duration pool_time_slice = 10ms;
 
-// The number of messages after which an application's actor yields its pool thread. CAF's default is
-// unlimited, which would let a busy actor starve the services.
-constexpr std::size_t max_messages_per_resume = 64;
+simulated_os* current_simulation() { return dynamic_cast<simulated_os*>(&net::os_interface::current()); }
+
+std::vector<std::unique_ptr<net::event_loop>> start_loops(std::size_t count) {
+  std::vector<std::unique_ptr<net::event_loop>> loops;
+  while (loops.size() < count) loops.push_back(std::make_unique<net::event_loop>(loops.size()));
+  return loops;
+}
 
 }  // namespace
 
-actor_runtime::actor_runtime(std::size_t pool_threads, os::thread_pool::options blocking_options,
-                             const std::function<void(caf::actor_system_config&)>& configure)
-    : user_actors_(std::make_unique<user_actors>()),
-      blocking_pool_(std::make_unique<os::thread_pool>(std::move(blocking_options))) {
-  auto* const simulated_loop = net::os_interface::current().simulated_loop();
-  loop_ = std::make_unique<net::event_loop>(
-      simulated_loop != nullptr ? *simulated_loop : start_system(pool_threads, configure));
-  lag_monitor_ = std::make_unique<scheduler_lag_monitor>(system());
-  detach_current_thread();
+actor_runtime::actor_runtime(runtime_options options)
+    : loops_(start_loops(options.event_loops)),
+      own_system_(current_simulation() != nullptr
+                      ? nullptr
+                      : std::make_unique<actor_system>(options.pool_threads, options.configure_caf)),
+      system_(own_system_ ? *own_system_ : current_simulation()->actors()),
+      blocking_pool_(std::make_unique<os::thread_pool>(std::move(options.blocking))) {
+  const auto done = std::make_shared<std::promise<void>>();
+  work_done_ = done->get_future();
+  weak_work_token_ = work_token_ = std::shared_ptr<void>(this, [done](void*) { done->set_value(); });
+  if (has_threads()) lag_monitor_.add(system_, scheduler_lag_monitor::role::shared);
+  // The gossip actor measures the lag of the first loop with its own timer.
+  for (std::size_t i = 1; i < loops_.size(); ++i)
+    lag_monitor_.add(*loops_[i], scheduler_lag_monitor::role::shared);
 }
 
-net::loop_backend& actor_runtime::start_system(
-    std::size_t pool_threads, const std::function<void(caf::actor_system_config&)>& configure) {
-  exit_sentinel.ensure_constructed();
-  config_ = std::make_unique<caf::actor_system_config>();
-  config_->set("scheduler.max-throughput", max_messages_per_resume);
-  if (configure) configure(*config_);
-  config_->load<caf::io::middleman, net::loop_backend>();
-  user_actors_->install_pool(*config_);
-  config_->set("scheduler.max-threads", pool_threads);
-  // Troupe does not use CAF's remote actors, so it starts no threads for them.
-  config_->set("middleman.workers", std::size_t{0});
-  config_->set("middleman.attach-utility-actors", true);
-  system_ = std::make_unique<caf::actor_system>(*config_);
-  auto* backend = dynamic_cast<net::loop_backend*>(&system_->middleman().backend());
-  TROUPE_INVARIANT(backend != nullptr);
-  return *backend;
+actor_runtime::~actor_runtime() { stop(); }
+
+bool actor_runtime::is_on_event_loop() const {
+  const auto* const current = net::event_loop::current();
+  return current != nullptr && current->index() < loops_.size() && loops_[current->index()].get() == current;
 }
 
-void actor_runtime::detach_current_thread() { caf::logger::set_current_actor_system(nullptr); }
+os::executor& actor_runtime::pool() {
+  if (has_threads()) return system_;
+  return loop();
+}
 
-void actor_runtime::wait_for_exit(const std::vector<caf::actor>& actors) {
-  if (has_threads()) {
-    caf::scoped_actor(*system_)->wait_for(actors);
-  } else {
-    // In a simulation the actors have already exited, but the cleanup that they posted to the loop must still
-    // run.
-    std::promise<void> idle;
-    loop_->post([&idle] { idle.set_value(); });
-    block_on(idle.get_future());
-  }
-  detach_current_thread();
+void actor_runtime::start(std::shared_ptr<pinned_actor> actor, os::executor& executor,
+                          exit_listener on_exited) {
+  const auto time_slice = &executor == &system_ ? pool_time_slice : thread_time_slice;
+  pinned_actor::start(std::move(actor), system_, executor, time_slice, std::move(on_exited),
+                      weak_work_token_.lock());
 }
 
 void actor_runtime::run_on_pool(std::function<void()> work) {
-  ++*pool_jobs_;
-  // The actor is hidden, so that it does not count as one of the application's actors.
-  system().spawn<caf::hidden>([work = std::move(work), jobs = pool_jobs_]() mutable {
-    os::abort_on_exception("worker pool", std::exchange(work, nullptr));
-    if (--*jobs == 0) jobs->notify_all();
+  pool().post([token = weak_work_token_.lock(), work = std::move(work)]() mutable {
+    std::exchange(work, nullptr)();
   });
 }
 
 result<void> actor_runtime::run_blocking(std::function<void()> work) {
   if (has_threads()) return blocking_pool_->submit(std::move(work));
-  loop_->post(std::move(work));
+  loop().post(std::move(work));
   return {};
 }
 
@@ -106,28 +84,23 @@ std::shared_ptr<run_queue> actor_runtime::make_run_queue() {
   return queue;
 }
 
-caf::actor_system& actor_runtime::share_system() {
-  user_actors_->start_tracking();
-  return *system_;
-}
-
-bool actor_runtime::is_shared() const { return user_actors_->is_tracking(); }
-
-void actor_runtime::finish_jobs() {
+void actor_runtime::stop() {
   blocking_pool_.reset();
-  if (!has_threads()) return;
-  while (const auto unfinished = pool_jobs_->load()) pool_jobs_->wait(unfinished);
+  work_token_.reset();
+  if (work_done_.valid()) block_on(std::move(work_done_));
+  for (const auto& stopping_loop : loops_) stopping_loop->stop();
 }
 
 void actor_runtime::stop_shared() {
-  finish_jobs();
-  user_actors_->stop_all();
-  // Wait for the cleanup that Troupe's actors have posted to the loop, which closes their sockets. The second
-  // job runs after those that the loop's thread has queued for itself.
-  const auto idle = std::make_shared<std::promise<void>>();
-  auto is_idle = idle->get_future();
-  loop_->post([this, idle] { loop_->post([idle] { idle->set_value(); }); });
-  is_idle.wait();
+  stop();
+  system_.stop_user_actors(false);
+  if (poll_until([this] { return !system_.has_user_actors(); }, actor_system::exit_timeout)) return;
+  // Repeat the kill, because an actor may spawn others before it exits.
+  const auto kill_remaining = [this] {
+    system_.stop_user_actors(true);
+    return !system_.has_user_actors();
+  };
+  (void)poll_until(kill_remaining, actor_system::exit_timeout, 10ms);
 }
 
 std::size_t actor_runtime::destroy_shared(std::unique_ptr<actor_runtime> shared) {
@@ -135,10 +108,10 @@ std::size_t actor_runtime::destroy_shared(std::unique_ptr<actor_runtime> shared)
 #ifdef __SANITIZE_ADDRESS__
   __lsan_ignore_object(abandoned);  // the remaining actors still use it, so it is not a leak
 #endif
-  if (!thread_locals_destroyed) detach_current_thread();
-  const auto& registry = abandoned->system_->registry();
-  (void)poll_until([&] { return registry.running() == 0; }, user_actors::exit_timeout);
-  if (const auto alive = registry.running(); alive > 0) return alive;
+  actor_system::detach_current_thread();
+  const auto& system = abandoned->system_;
+  (void)poll_until([&] { return system.running_actors() == 0; }, actor_system::exit_timeout);
+  if (const auto alive = system.running_actors(); alive > 0) return alive;
   // CAF's destructor waits until each thread that has spawned an actor has ended, and until the last handle
   // to each detached actor is gone. Neither may ever happen, so let another thread wait.
   const auto destroyed = std::make_shared<std::promise<void>>();
@@ -148,7 +121,7 @@ std::size_t actor_runtime::destroy_shared(std::unique_ptr<actor_runtime> shared)
       delete abandoned;
       destroyed->set_value();
     });
-    if (is_destroyed.wait_for(user_actors::exit_timeout) == std::future_status::ready)
+    if (is_destroyed.wait_for(actor_system::exit_timeout) == std::future_status::ready)
       cleanup.join();
     else
       cleanup.detach();
@@ -156,15 +129,6 @@ std::size_t actor_runtime::destroy_shared(std::unique_ptr<actor_runtime> shared)
     // Leaving the runtime idle is safe, whereas destroying it on this thread could block forever.
   }
   return 0;
-}
-
-actor_runtime::~actor_runtime() {
-  finish_jobs();
-  if (thread_locals_destroyed)
-    os::start_thread("cleanup thread", [this] { system_.reset(); }).join();
-  else
-    system_.reset();
-  loop_.reset();
 }
 
 }  // namespace troupe::runtime

@@ -1,47 +1,77 @@
-// The runtime of a node: a CAF actor system, its event loop, and a thread pool for blocking work.
+// The threads of a node: its event loops, a CAF actor system with its worker pool, and a thread pool for
+// blocking work.
 #pragma once
 
 #include <atomic>
 #include <cstddef>
 #include <functional>
+#include <future>
 #include <memory>
+#include <utility>
 #include <vector>
-
-#include <caf/actor.hpp>
-#include <caf/actor_system.hpp>
-#include <caf/actor_system_config.hpp>
 
 #include <troupe/detail/runtime/run_queue.hpp>
 
 #include "net/event_loop.hpp"
+#include "net/os_interface.hpp"
 #include "os/thread_pool.hpp"
+#include "runtime/caf/actor_system.hpp"
+#include "runtime/pinned_actor.hpp"
 #include "runtime/scheduler_lag_monitor.hpp"
 
 namespace troupe::runtime {
 
-class user_actors;
+/// The operating system of a simulation. Its nodes share one actor system, whose worker pool they never use.
+class simulated_os : public net::os_interface {
+ public:
+  virtual actor_system& actors() = 0;
 
+ protected:
+  ~simulated_os() = default;
+};
+
+struct runtime_options {
+  std::size_t event_loops = 1;        // at least 1
+  std::size_t pool_threads = 1;       // at least 1
+  os::thread_pool::options blocking;  // for `run_blocking`
+  actor_system::configurator configure_caf;
+};
+
+/// Thread-safe, except for the functions that end it.
 class actor_runtime {
  public:
-  /// `pool_threads` is the size of CAF's worker pool, from 1 to 256. `blocking_options` configures the
-  /// separate pool that `run_blocking` uses. `configure`, if set, adjusts CAF's configuration.
-  explicit actor_runtime(std::size_t pool_threads, os::thread_pool::options blocking_options = {},
-                         const std::function<void(caf::actor_system_config&)>& configure = {});
+  /// Throws `os::thread_error` if a thread cannot be started.
+  explicit actor_runtime(runtime_options options = {});
   /// Blocks until all actors have exited and all running jobs have finished. Stop the actors first.
   ~actor_runtime();
 
-  /// Releases the current thread's reference to CAF's logger, which a thread acquires by spawning an actor. A
-  /// thread that has spawned actors and keeps running must call this, or else destroying the runtime on
-  /// another thread blocks forever.
-  static void detach_current_thread();
+  std::size_t loop_count() const { return loops_.size(); }
+  /// The first loop also runs the node's work that is not spread over the loops, such as gossip.
+  net::event_loop& loop(std::size_t index = 0) { return *loops_[index]; }
+  /// Returns true if the calling code runs on one of this runtime's event loops.
+  bool is_on_event_loop() const;
+  /// Returns CAF's worker pool. In a simulation, returns the first event loop instead.
+  os::executor& pool();
+  /// Returns true if the runtime has worker threads. It has none in a simulation, where the whole node runs
+  /// on its event loops.
+  bool has_threads() const { return own_system_ != nullptr; }
+  scheduler_lag_monitor& lag_monitor() { return lag_monitor_; }
 
-  /// Blocks until `actors` have exited. Must not be called from an actor.
-  void wait_for_exit(const std::vector<caf::actor>& actors);
+  /// Starts `actor` on `executor`, which must remain valid until the actor has exited. `on_exited`, if set,
+  /// runs on that executor after `pinned_actor::on_exit`.
+  void start(std::shared_ptr<pinned_actor> actor, os::executor& executor, exit_listener on_exited = {});
+  /// Creates an actor from `arguments`, and starts it on `executor`.
+  template <class Actor, class... Arguments>
+  std::shared_ptr<Actor> spawn(os::executor& executor, Arguments&&... arguments) {
+    auto actor = std::make_shared<Actor>(std::forward<Arguments>(arguments)...);
+    start(actor, executor);
+    return actor;
+  }
 
-  /// Runs `work` on CAF's worker pool. `work` must not block. An exception aborts the process.
+  /// Runs `work` on the worker pool. `work` must not block. An exception aborts the process.
   void run_on_pool(std::function<void()> work);
   /// Runs `work`, which may block, on the blocking pool; see `os::thread_pool::submit` for errors. In a
-  /// simulation, `work` runs on the event loop instead.
+  /// simulation, `work` runs on the first event loop instead.
   result<void> run_blocking(std::function<void()> work);
 
   /// Creates the run queue of an actor that runs coroutines, with this runtime's pools for `on_pool` and
@@ -50,37 +80,31 @@ class actor_runtime {
 
   /// Returns the actor system for the application's own actors. From then on the runtime is shared, and must
   /// be ended with `stop_shared` and `destroy_shared`. REQUIRES: `has_threads()`.
-  caf::actor_system& share_system();
-  bool is_shared() const;
-  /// Waits for running jobs and stops the application's actors; see `user_actors::stop_all`. The actor system
-  /// keeps running, so that actor handles remain usable. REQUIRES: Troupe's own actors have exited.
+  caf::actor_system& share_system() { return system_.share(); }
+  bool is_shared() const { return system_.is_shared(); }
+  /// Stops the event loops and waits for running jobs. Then asks the application's actors to exit, and kills
+  /// those that are still alive after `actor_system::exit_timeout`. The actor system keeps running, so that
+  /// actor handles remain usable. REQUIRES: Troupe's own actors have been stopped.
   void stop_shared();
   /// Destroys `shared`, blocking for at most a second. If actors are still alive, returns their number and
   /// leaves the runtime running for the rest of the process instead, because they would use freed memory.
   static std::size_t destroy_shared(std::unique_ptr<actor_runtime> shared);
 
-  /// Returns true if the runtime has worker threads. It has none in a simulation, where the whole node runs
-  /// on its event loop.
-  bool has_threads() const { return system_ != nullptr; }
-  caf::actor_system& system() { return loop_->backend().system(); }
-  net::event_loop& loop() { return *loop_; }
-  caf::execution_unit* loop_unit() { return &loop_->backend(); }
-  scheduler_lag_monitor& lag_monitor() { return *lag_monitor_; }
-
  private:
-  net::loop_backend& start_system(std::size_t pool_threads,
-                                  const std::function<void(caf::actor_system_config&)>& configure);
-  /// Discards the queued blocking jobs, and waits for all other jobs.
-  void finish_jobs();
+  /// Discards the queued blocking jobs, waits for all other jobs and for the actors, and stops the loops.
+  void stop();
 
-  std::unique_ptr<user_actors> user_actors_;
-  // The number of unfinished `run_on_pool` jobs. In a simulation, a job may outlive this object.
-  std::shared_ptr<std::atomic<std::size_t>> pool_jobs_ = std::make_shared<std::atomic<std::size_t>>(0);
-  std::unique_ptr<caf::actor_system_config> config_;
-  std::unique_ptr<caf::actor_system> system_;
-  std::unique_ptr<net::event_loop> loop_;
-  std::unique_ptr<scheduler_lag_monitor> lag_monitor_;
+  std::vector<std::unique_ptr<net::event_loop>> loops_;
+  std::unique_ptr<actor_system> own_system_;  // null in a simulation
+  actor_system& system_;
+  scheduler_lag_monitor lag_monitor_;
   std::unique_ptr<os::thread_pool> blocking_pool_;
+
+  /// Each actor and each `run_on_pool` job holds a copy of `work_token_`, which it gets from
+  /// `weak_work_token_`. `work_done_` becomes ready when the last copy is gone.
+  std::shared_ptr<void> work_token_;
+  std::weak_ptr<void> weak_work_token_;
+  std::future<void> work_done_;
 };
 
 }  // namespace troupe::runtime

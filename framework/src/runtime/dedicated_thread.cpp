@@ -6,28 +6,25 @@
 
 namespace troupe::runtime {
 
-dedicated_thread::dedicated_thread(caf::actor_system& system, scheduler_lag_monitor& lag_monitor)
-    : execution_unit(&system),
-      lag_monitor_(lag_monitor),
-      thread_(os::start_thread("service thread", [this] { run(); })) {
-  lag_monitor_.add(this);
+dedicated_thread::dedicated_thread(scheduler_lag_monitor& lag_monitor)
+    : lag_monitor_(lag_monitor), thread_(os::start_thread("service thread", [this] { run(); })) {
+  lag_monitor_.add(*this, scheduler_lag_monitor::role::dedicated);
 }
 
 dedicated_thread::~dedicated_thread() {
-  lag_monitor_.remove(this);
+  lag_monitor_.remove(*this);
   {
     const std::lock_guard lock(mutex_);
     stopping_ = true;
   }
   work_available_.notify_one();
   thread_.join();
-  for (auto* job : queue_) caf::intrusive_ptr_release(job);
 }
 
-void dedicated_thread::exec_later(caf::resumable* job) {
+void dedicated_thread::post(std::function<void()> job) {
   {
     const std::lock_guard lock(mutex_);
-    queue_.push_back(job);
+    queue_.push_back(std::move(job));
   }
   work_available_.notify_one();
 }
@@ -37,13 +34,10 @@ void dedicated_thread::run() {
   while (true) {
     work_available_.wait(lock, [this] { return stopping_ || !queue_.empty(); });
     if (queue_.empty()) return;
-    auto* job = queue_.front();
+    auto job = std::move(queue_.front());
     queue_.pop_front();
     lock.unlock();
-    if (job->resume(this, 1) == caf::resumable::resume_later)
-      exec_later(job);
-    else
-      caf::intrusive_ptr_release(job);
+    std::exchange(job, nullptr)();
     lock.lock();
   }
 }

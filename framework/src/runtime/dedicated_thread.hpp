@@ -1,29 +1,27 @@
 // A thread dedicated to one actor, for services whose handlers block.
 //
-// CAF's detached actors can hang at shutdown (CAF issues 1110 and 1196), so this class uses a plain thread
-// and presents it to CAF as an execution unit.
+// CAF's detached actors can hang at shutdown (CAF issues 1110 and 1196), so this class uses a plain thread.
 #pragma once
 
 #include <condition_variable>
 #include <deque>
+#include <functional>
 #include <mutex>
 #include <thread>
 
-#include <caf/execution_unit.hpp>
-#include <caf/resumable.hpp>
-
+#include "os/executor.hpp"
 #include "runtime/scheduler_lag_monitor.hpp"
 
 namespace troupe::runtime {
 
-class dedicated_thread final : public caf::execution_unit {
+class dedicated_thread final : public os::executor {
  public:
   /// Throws `os::thread_error` if the thread cannot be created.
-  dedicated_thread(caf::actor_system& system, scheduler_lag_monitor& lag_monitor);
-  /// Stops and joins the thread. Its actors must have exited already.
-  ~dedicated_thread() override;
+  explicit dedicated_thread(scheduler_lag_monitor& lag_monitor);
+  /// Runs the queued jobs, and joins the thread. Its actors must have exited already.
+  ~dedicated_thread();
 
-  void exec_later(caf::resumable* job) override;
+  void post(std::function<void()> job) override;
 
  private:
   void run();
@@ -31,7 +29,7 @@ class dedicated_thread final : public caf::execution_unit {
   scheduler_lag_monitor& lag_monitor_;
   std::mutex mutex_;
   std::condition_variable work_available_;
-  std::deque<caf::resumable*> queue_;
+  std::deque<std::function<void()>> queue_;
   bool stopping_ = false;
   std::thread thread_;
 };

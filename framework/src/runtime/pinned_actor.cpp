@@ -1,111 +1,123 @@
 #include "runtime/pinned_actor.hpp"
 
+#include <cstdint>
 #include <exception>
 
-#include <caf/actor_ostream.hpp>
-#include <caf/actor_system.hpp>
-#include <caf/scheduler/abstract_coordinator.hpp>
-#include <caf/send.hpp>
+#include <troupe/detail/runtime/blocking.hpp>
 
 #include "os/fatal.hpp"
 #include "runtime/clock.hpp"
 
 namespace troupe::runtime {
 
-pinned_actor::pinned_actor(caf::actor_config& config, caf::execution_unit* executor,
-                           const char* critical_component)
-    : event_based_actor(config), executor_(executor), commands_(std::make_shared<command_inbox>()) {
-  // An unexpected message would be a harmless framework bug, so drop it instead of printing it.
-  set_default_handler(caf::drop);
-  set_error_handler([](caf::scheduled_actor*, caf::error&) {});
-  set_down_handler([](caf::scheduled_actor*, caf::down_msg&) {});
-  set_exception_handler(
-      [critical_component](caf::scheduled_actor*, std::exception_ptr& thrown) -> caf::error {
-        if (critical_component != nullptr) os::abort_with(critical_component, thrown);
-        const auto make_exit_reason = [](const char* message) {
-          return caf::make_error(caf::sec::runtime_error, std::string(message));
-        };
-        try {
-          std::rethrow_exception(thrown);
-        } catch (const std::exception& exception) {
-          return make_exit_reason(exception.what());
-        } catch (...) {
-          return make_exit_reason("an exception that does not derive from std::exception");
-        }
-      });
-}
+namespace {
 
-void pinned_actor::enqueue(caf::mailbox_element_ptr message, caf::execution_unit*) {
-  scheduled_actor::enqueue(std::move(message), executor_);
-}
+constinit thread_local wake_batch* current_wake_batch = nullptr;
 
-void pinned_actor::launch(caf::execution_unit* current_unit, bool, bool hide) {
-  if (!hide) register_at_system();
-  caf::intrusive_ptr_add_ref(ctrl());
-  if (executor_ != nullptr)
-    executor_->exec_later(this);
-  else
-    current_unit->exec_later(this);
-}
-
-caf::resumable::subtype_t pinned_actor::subtype() const {
-  // CAF's event loop runs only actors that claim to be I/O actors, and forwards all others to the scheduler.
-  return executor_ != nullptr ? caf::resumable::io_actor : caf::resumable::scheduled_actor;
-}
-
-// Troupe cannot wrap the main function of CAF's pool threads, so uncaught exceptions are reported here.
-caf::resumable::resume_result pinned_actor::resume(caf::execution_unit* current_unit, std::size_t) {
-  return os::abort_on_exception("actor scheduler", [&] { return run_time_slice(current_unit); });
-}
-
-// Processes messages until the mailbox is empty or the time slice ends. CAF's own limit counts messages, but
-// one message can run a whole request, so other work on this thread could wait behind dozens of requests.
-caf::resumable::resume_result pinned_actor::run_time_slice(caf::execution_unit* current_unit) {
-  constexpr std::size_t messages_per_resume = 2;  // with 1, CAF would not check whether more are queued
-  auto result = event_based_actor::resume(current_unit, messages_per_resume);
-  if (result == resume_later) {
-    // Use a longer time slice on CAF's thread pool, where yielding is expensive: the actor moves to another
-    // thread, which must first wake up.
-    const auto slice_end = troupe::runtime::now() + (executor_ != nullptr ? 1ms : 10ms);
-    while (result == resume_later && troupe::runtime::now() < slice_end)
-      result = event_based_actor::resume(current_unit, messages_per_resume);
+std::string describe_failure(const std::exception_ptr& thrown) {
+  try {
+    std::rethrow_exception(thrown);
+  } catch (const std::exception& exception) {
+    return *exception.what() != '\0' ? exception.what() : "an exception without a message";
+  } catch (...) {
+    return "an exception that does not derive from std::exception";
   }
-  // If the actor called `request_turn` to be run again, send its wake-up message only now. If the message
-  // were sent earlier, the actor would process it immediately instead of yielding its thread. The flag is
-  // atomic because another thread may already be running the actor again.
-  if (turn_requested_.load(std::memory_order_relaxed) &&
-      turn_requested_.exchange(false, std::memory_order_relaxed))
-    caf::anon_send(caf::actor_cast<caf::actor>(this), wake_up{});
-  return result;
 }
 
-std::function<void()> pinned_actor::make_waker() {
-  return [self = caf::actor_cast<caf::actor_addr>(this)] {
-    if (const auto handle = caf::actor_cast<caf::actor>(self)) caf::anon_send(handle, wake_up{});
+}  // namespace
+
+/// Ensures that an actor has at most one wake-up message in its mailbox, and gets none while it is running.
+class wake_state : public std::enable_shared_from_this<wake_state> {
+ public:
+  /// Sends a wake-up message. It is set before the actor first runs.
+  std::function<void()> send;
+
+  void wake() {
+    if (phase_.exchange(phase::woken) != phase::idle) return;
+    if (current_wake_batch == nullptr) return send();
+    current_wake_batch->delayed_.push_back(shared_from_this());
+  }
+  /// The actor calls this before it looks at its inboxes.
+  void begin_turn() { (void)phase_.exchange(phase::running); }
+  /// Returns false if the actor has been woken since `begin_turn`, and so must run again.
+  bool try_sleep() {
+    auto expected = phase::running;
+    return phase_.compare_exchange_strong(expected, phase::idle);
+  }
+
+ private:
+  enum class phase : std::uint8_t { idle, woken, running };
+
+  std::atomic<phase> phase_{phase::woken};
+};
+
+wake_batch::wake_batch() : outer_(std::exchange(current_wake_batch, this)) {}
+
+wake_batch::~wake_batch() {
+  current_wake_batch = outer_;
+  for (const auto& actor : delayed_) actor->send();
+}
+
+pinned_actor::pinned_actor(const char* critical_component)
+    : critical_component_(critical_component), wake_state_(std::make_shared<wake_state>()) {}
+
+std::function<void()> pinned_actor::make_waker() const {
+  return [state = wake_state_] { state->wake(); };
+}
+
+void pinned_actor::wait_for_exit() const {
+  before_blocking([this] { return has_exited_.load(); });
+  has_exited_.wait(false);
+}
+
+void pinned_actor::start(std::shared_ptr<pinned_actor> self, actor_system& system, os::executor& executor,
+                         duration time_slice, exit_listener on_exited, std::shared_ptr<void> lifetime) {
+  const auto state = self->wake_state_;
+  auto on_wake_up = [self = std::move(self), time_slice, on_exited = std::move(on_exited)] {
+    const auto step = self->run(time_slice);
+    if (step == next_step::exit) os::abort_on_exception("actor scheduler", [&] { self->finish(on_exited); });
+    return step;
   };
+  state->send = system.spawn(executor, std::move(on_wake_up), std::move(lifetime));
+  state->send();
 }
 
-caf::behavior pinned_actor::make_behavior() {
-  begin();
-  commands_->open(make_waker());
-  return {[this](const wake_up&) {
-    run_commands();
-    turn();
-  }};
+next_step pinned_actor::run(duration time_slice) {
+  for (auto slice_end = never;;) {
+    run_turn();
+    if (exit_reason_) return next_step::exit;
+    if (std::exchange(is_turn_requested_, false)) return next_step::yield;
+    if (wake_state_->try_sleep()) return next_step::wait;
+    const auto current = now();
+    if (current >= slice_end) return next_step::yield;
+    if (slice_end == never) slice_end = current + time_slice;
+  }
 }
 
-void pinned_actor::run_commands() {
-  commands_->take(command_batch_);
-  for (auto& command : command_batch_) command();
+void pinned_actor::run_turn() {
+  wake_state_->begin_turn();
+  try {
+    if (!std::exchange(has_begun_, true)) {
+      begin();
+      commands_->open(make_waker());
+    }
+    commands_->take(command_batch_);
+    for (auto& command : command_batch_) command();
+    command_batch_.clear();
+    if (!exit_reason_) turn();
+  } catch (...) {
+    if (critical_component_ != nullptr) os::abort_with(critical_component_, std::current_exception());
+    exit_reason_ = describe_failure(std::current_exception());
+  }
+}
+
+void pinned_actor::finish(const exit_listener& on_exited) {
+  commands_->close();
   command_batch_.clear();
-}
-
-std::string describe_exit_reason(const caf::error& reason) {
-  const auto& context = reason.context();
-  if (reason.category() == caf::atom("system") && context.size() == 1 &&
-      context.match_element<std::string>(0))
-    return context.get_as<std::string>(0);
-  return caf::to_string(reason);
+  on_exit();
+  if (on_exited) on_exited(*exit_reason_);
+  has_exited_ = true;
+  has_exited_.notify_all();
 }
 
 }  // namespace troupe::runtime

@@ -1,62 +1,80 @@
-// The base class of the framework's actors. A pinned actor always runs on the same execution unit. For each
-// wake-up message it handles one batch of work, which is called a turn. It also replaces CAF's default
-// handlers, which would kill the actor or print to the console.
+// The base class of the framework's actors. Each is the state of one CAF actor, which always runs on the same
+// executor: an event loop, the worker pool or a `dedicated_thread`.
 //
-// An execution unit is a thread or thread pool that runs actors: CAF's event loop, CAF's scheduler, or a
-// `dedicated_thread`.
+// Work arrives in inboxes, and the CAF actor gets one wake-up message for each batch of it. The run that
+// handles such a batch is called a turn. Start an actor with `actor_runtime::spawn`.
 #pragma once
 
 #include <atomic>
-#include <cstddef>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include <caf/event_based_actor.hpp>
-#include <caf/execution_unit.hpp>
-
+#include <troupe/base/time.hpp>
 #include <troupe/detail/runtime/inbox.hpp>
 
-namespace troupe::runtime {
+#include "runtime/caf/actor_system.hpp"
 
-/// The message that makes an actor process its inboxes. It is sent when an inbox becomes non-empty, and when
-/// the actor has asked to run again (`request_turn`).
-struct wake_up {};
+namespace troupe::runtime {
 
 /// A queue of functions for an actor to run.
 using command_inbox = inbox<std::function<void()>>;
 /// A thread-safe function that queues a command for an actor to run. It drops the command if the actor has
 /// exited.
 using poster = std::function<void(std::function<void()>)>;
+/// Receives the message of the exception that stopped an actor, or an empty string after a normal exit.
+using exit_listener = std::function<void(const std::string& failure)>;
 
-class pinned_actor : public caf::event_based_actor {
+class wake_state;
+
+/// Delays the wake-ups that this thread sends until the object is destroyed. A thread that passes several
+/// items to an actor then finishes the batch before the actor's thread starts to compete for its core. The
+/// code in the scope must not block. Scopes may be nested.
+class wake_batch {
  public:
-  /// The actor runs on `executor`, or on CAF's scheduler if `executor` is null.
-  ///
+  wake_batch();
+  wake_batch(const wake_batch&) = delete;
+  wake_batch& operator=(const wake_batch&) = delete;
+  ~wake_batch();
+
+ private:
+  friend class wake_state;
+
+  wake_batch* const outer_;
+  std::vector<std::shared_ptr<wake_state>> delayed_;
+};
+
+class pinned_actor {
+ public:
   /// By default, an uncaught exception stops only this actor. If the node cannot work without the actor, pass
   /// a name such as "router" as `critical_component`. An uncaught exception then aborts the process with a
   /// message that includes this name, so that peers see a dead node rather than one that looks alive but
   /// never responds.
-  pinned_actor(caf::actor_config& config, caf::execution_unit* executor,
-               const char* critical_component = nullptr);
+  explicit pinned_actor(const char* critical_component = nullptr);
+  pinned_actor(const pinned_actor&) = delete;
+  pinned_actor& operator=(const pinned_actor&) = delete;
+  virtual ~pinned_actor() = default;
 
-  using caf::event_based_actor::enqueue;
-  void enqueue(caf::mailbox_element_ptr message, caf::execution_unit* current_unit) override;
-  void launch(caf::execution_unit* current_unit, bool lazy, bool hide) override;
-  subtype_t subtype() const override;
-  caf::resumable::resume_result resume(caf::execution_unit* current_unit, std::size_t max_messages) override;
+  // The public functions are thread-safe.
 
-  /// Queues `command` to run on this actor, in FIFO order, or drops it if the actor has exited. Thread-safe.
-  /// Code that may outlive this object must use `make_poster` or `commands` instead.
+  /// Queues `command` to run on this actor, in FIFO order, or drops it if the actor has exited. Code that may
+  /// outlive this object must use `make_poster` or `commands` instead.
   void post(std::function<void()> command) { commands_->post(std::move(command)); }
   poster make_poster() const {
     return [commands = commands_](std::function<void()> command) { commands->post(std::move(command)); };
   }
   const std::shared_ptr<command_inbox>& commands() const { return commands_; }
   /// Returns a thread-safe function that wakes this actor, and that does nothing once the actor has exited.
-  std::function<void()> make_waker();
+  std::function<void()> make_waker() const;
+  /// Makes the actor exit after the commands that were posted earlier.
+  void request_exit() {
+    post([this] { quit(); });
+  }
+  /// Blocks until the actor has exited. Must not be called from an actor.
+  void wait_for_exit() const;
 
  protected:
   /// Runs once on the actor, before the first call to `turn()`. An exception has the same effect as one
@@ -65,38 +83,33 @@ class pinned_actor : public caf::event_based_actor {
   /// Does one batch of the actor's work, taken from its inboxes. Runs each time the actor is woken, after the
   /// functions that were posted to the actor have run.
   virtual void turn() {}
+  /// Runs once on the actor when it exits for any reason. Must not throw.
+  virtual void on_exit() {}
   /// Requests another call to `turn`, for work that the current call leaves undone. The actor first yields to
   /// the other actors waiting for its thread and, on the event loop, to pending socket events.
-  void request_turn() { turn_requested_.store(true, std::memory_order_relaxed); }
+  void request_turn() { is_turn_requested_ = true; }
+  /// Makes the actor exit once the current batch of commands, or the current turn, has ended.
+  void quit() { exit_reason_.emplace(); }
 
  private:
-  caf::behavior make_behavior() final;
-  caf::resumable::resume_result run_time_slice(caf::execution_unit* current_unit);
-  void run_commands();
+  friend class actor_runtime;
 
-  caf::execution_unit* executor_;
-  std::shared_ptr<command_inbox> commands_;
+  /// Starts the CAF actor. It keeps `self` alive until it exits.
+  static void start(std::shared_ptr<pinned_actor> self, actor_system& system, os::executor& executor,
+                    duration time_slice, exit_listener on_exited, std::shared_ptr<void> lifetime);
+  /// Runs turns until there is no more work, or `time_slice` has passed.
+  next_step run(duration time_slice);
+  void run_turn();
+  void finish(const exit_listener& on_exited);
+
+  const char* const critical_component_;
+  const std::shared_ptr<wake_state> wake_state_;
+  const std::shared_ptr<command_inbox> commands_ = std::make_shared<command_inbox>();
   std::vector<std::function<void()>> command_batch_;
-  std::atomic<bool> turn_requested_{false};
+  bool has_begun_ = false;
+  bool is_turn_requested_ = false;
+  std::optional<std::string> exit_reason_;  // set once the actor must exit; see `exit_listener`
+  std::atomic<bool> has_exited_{false};
 };
 
-/// Spawns an actor on `executor`, or on CAF's scheduler if `executor` is null.
-template <class Actor, class... Arguments>
-caf::actor spawn_pinned(caf::actor_system& system, caf::execution_unit* executor, Arguments&&... arguments) {
-  caf::actor_config config{executor};
-  return system.spawn_class<Actor, caf::no_spawn_options>(config, executor,
-                                                          std::forward<Arguments>(arguments)...);
-}
-
-/// Returns the message of the exception that stopped an actor, or CAF's description of any other exit reason.
-std::string describe_exit_reason(const caf::error& reason);
-
-/// Returns the actor object behind `handle`. REQUIRES: this process spawned `handle` as an `Actor`.
-template <class Actor>
-Actor& object_of(const caf::actor& handle) {
-  return *static_cast<Actor*>(caf::actor_cast<caf::abstract_actor*>(handle));
-}
-
 }  // namespace troupe::runtime
-
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::runtime::wake_up)

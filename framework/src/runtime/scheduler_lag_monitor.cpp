@@ -1,63 +1,60 @@
 #include "runtime/scheduler_lag_monitor.hpp"
 
 #include <algorithm>
-
-#include <caf/make_counted.hpp>
-#include <caf/scheduler/abstract_coordinator.hpp>
+#include <atomic>
+#include <optional>
 
 #include "runtime/clock.hpp"
 
 namespace troupe::runtime {
 
-bool lag_probe::try_start(time_point now) {
-  if (queued_at_.load(std::memory_order_acquire) != 0) return false;
-  queued_at_.store(now.time_since_epoch().count(), std::memory_order_release);
-  return true;
-}
+/// An empty job that measures how long it waits for a thread. It is not posted again until it has run.
+class scheduler_lag_monitor::probe {
+ public:
+  /// Records that the job is queued at `now`. Returns false if it is already queued.
+  bool try_start(time_point now) {
+    auto expected = never;
+    return queued_at_.compare_exchange_strong(expected, now);
+  }
+  void run() {
+    last_lag_ = runtime::now() - queued_at_.load();
+    queued_at_ = never;
+  }
+  /// Returns how long the job has been waiting or, if it is not queued, how long it waited last time.
+  duration lag(time_point now) const {
+    const auto queued_at = queued_at_.load();
+    return queued_at == never ? last_lag_.load() : std::max<duration>(now - queued_at, duration::zero());
+  }
 
-duration lag_probe::lag(time_point now) const {
-  const auto queued_at = queued_at_.load(std::memory_order_acquire);
-  if (queued_at == 0) return duration(last_lag_.load(std::memory_order_acquire));
-  return std::max<duration>(now - time_point(duration(queued_at)), duration::zero());
-}
+ private:
+  std::atomic<time_point> queued_at_{never};
+  std::atomic<duration> last_lag_{duration::zero()};
+};
 
-caf::resumable::resume_result lag_probe::resume(caf::execution_unit*, std::size_t) {
-  const auto queued_at = time_point(duration(queued_at_.load(std::memory_order_acquire)));
-  last_lag_.store((now() - queued_at).count(), std::memory_order_release);
-  queued_at_.store(0, std::memory_order_release);
-  return done;
-}
-
-scheduler_lag_monitor::scheduler_lag_monitor(caf::actor_system& system)
-    : system_(system), pool_probe_(caf::make_counted<lag_probe>()) {}
-
-void scheduler_lag_monitor::add(caf::execution_unit* thread) {
+void scheduler_lag_monitor::add(os::executor& executor, role kind) {
   const std::lock_guard lock(mutex_);
-  thread_probes_.emplace(thread, caf::make_counted<lag_probe>());
+  entries_.push_back({&executor, kind, std::make_shared<probe>()});
 }
 
-void scheduler_lag_monitor::remove(caf::execution_unit* thread) {
+void scheduler_lag_monitor::remove(const os::executor& executor) {
   const std::lock_guard lock(mutex_);
-  thread_probes_.erase(thread);
+  std::erase_if(entries_, [&](const entry& candidate) { return candidate.executor == &executor; });
 }
 
-// Returns how long jobs currently wait for a thread, and submits new probe jobs to measure that. The executor
-// releases a reference after it runs a job, so each probe is submitted with an extra reference.
 duration scheduler_lag_monitor::sample(time_point now) {
-  const auto pool_lag = pool_probe_->lag(now);
-  if (pool_probe_->try_start(now)) {
-    pool_probe_->ref();
-    system_.scheduler().enqueue(pool_probe_.get());
-  }
+  duration shared_lag{0};
+  std::optional<duration> dedicated_lag;
   const std::lock_guard lock(mutex_);
-  auto thread_lag = thread_probes_.empty() ? duration::zero() : duration::max();
-  for (const auto& [thread, probe] : thread_probes_) {
-    thread_lag = std::min(thread_lag, probe->lag(now));
-    if (!probe->try_start(now)) continue;
-    probe->ref();
-    thread->exec_later(probe.get());
+  for (const auto& monitored : entries_) {
+    const auto lag = monitored.lag_probe->lag(now);
+    if (monitored.kind == role::shared)
+      shared_lag = std::max(shared_lag, lag);
+    else
+      dedicated_lag = std::min(dedicated_lag.value_or(lag), lag);
+    if (monitored.lag_probe->try_start(now))
+      monitored.executor->post([job = monitored.lag_probe] { job->run(); });
   }
-  return std::max(pool_lag, thread_lag);
+  return std::max(shared_lag, dedicated_lag.value_or(duration::zero()));
 }
 
 }  // namespace troupe::runtime

@@ -11,8 +11,6 @@
 #include <string_view>
 #include <vector>
 
-#include <caf/actor.hpp>
-
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
 #include <troupe/detail/runtime/run_queue.hpp>
@@ -22,6 +20,7 @@
 #include "admission/stuck_detector.hpp"
 #include "base/method_metrics.hpp"
 #include "runtime/dedicated_thread.hpp"
+#include "runtime/pinned_actor.hpp"
 #include "security/authorization/authorizer.hpp"
 #include "server/caller_metrics.hpp"
 #include "server/request_handler.hpp"
@@ -42,7 +41,7 @@ struct service_spec {
 /// One instance of a service: an actor that runs the service's handlers, never more than one at a time.
 struct service_instance {
   std::unique_ptr<runtime::dedicated_thread> thread;  // Set only for `placement::thread`.
-  caf::actor actor;                                   // Null while the instance is down.
+  std::shared_ptr<runtime::pinned_actor> actor;       // Null while the instance is down.
   std::shared_ptr<runtime::run_queue> queue;          // The actor's pending work. Replaced on every restart.
   admission::service_lifecycle lifecycle;
   std::uint32_t in_flight = 0;  // Requests delivered to this instance and not yet completed.

@@ -6,7 +6,7 @@ namespace troupe::server {
 
 void outbox::open(std::function<void()> wake, std::function<void(owned_request)> on_response,
                   std::function<void(stream_part)> on_stream_part) {
-  server_thread_ = std::this_thread::get_id();
+  server_loop_ = net::event_loop::current();
   on_response_ = std::move(on_response);
   on_stream_part_ = std::move(on_stream_part);
   responses_.open(wake);
@@ -14,12 +14,12 @@ void outbox::open(std::function<void()> wake, std::function<void(owned_request)>
 }
 
 void outbox::put(owned_request request) {
-  if (std::this_thread::get_id() != server_thread_) return responses_.post(std::move(request));
+  if (net::event_loop::current() != server_loop_) return responses_.post(std::move(request));
   if (on_response_) on_response_(std::move(request));
 }
 
 void outbox::put_stream_part(stream_part part) {
-  if (std::this_thread::get_id() != server_thread_) return parts_.post(std::move(part));
+  if (net::event_loop::current() != server_loop_) return parts_.post(std::move(part));
   if (on_stream_part_) on_stream_part_(std::move(part));
 }
 

@@ -8,12 +8,12 @@
 
 #include <functional>
 #include <memory>
-#include <thread>
 #include <vector>
 
 #include <troupe/detail/runtime/inbox.hpp>
 #include <troupe/detail/server/result_stream.hpp>
 
+#include "net/event_loop.hpp"
 #include "server/incoming_request.hpp"
 
 namespace troupe::server {
@@ -40,7 +40,7 @@ class outbox {
   void close();
 
  private:
-  std::thread::id server_thread_;
+  const net::event_loop* server_loop_ = nullptr;
   std::function<void(owned_request)> on_response_;
   std::function<void(stream_part)> on_stream_part_;
   runtime::inbox<owned_request> responses_;

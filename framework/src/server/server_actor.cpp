@@ -15,13 +15,14 @@ constexpr duration flush_poll_interval = 2ms;
 
 }  // namespace
 
-server_actor::server_actor(caf::actor_config& config, caf::execution_unit* executor,
-                           const runtime::node_context& shared, const server_options& options,
+server_actor::server_actor(const runtime::node_context& shared, const server_options& options,
                            net::owned_fd listen_socket, collaborators callbacks)
-    : runtime::pinned_actor(config, executor, "server"),
+    : runtime::pinned_actor("server"),
       loop_(shared.engine.loop()),
       timer_(std::make_unique<net::timer>(loop_, [this] { on_timer(); })),
-      supervisor_(*this, shared, std::move(callbacks.on_health_changed)),
+      supervisor_(shared, make_poster(),
+                  {.on_health_changed = std::move(callbacks.on_health_changed),
+                   .on_instance_exited = [this] { on_stopped_ ? finish_stopping() : arm_timer(); }}),
       dispatcher_(shared, options,
                   {.send_local = std::move(callbacks.send_local),
                    .wake_by = [this](time_point time) { timer_->fire_by(time); }}),
@@ -33,11 +34,6 @@ server_actor::server_actor(caf::actor_config& config, caf::execution_unit* execu
 server_actor::~server_actor() = default;
 
 void server_actor::begin() {
-  set_down_handler([this](caf::scheduled_actor*, caf::down_msg& message) {
-    supervisor_.on_actor_exit(message.source, message.reason);
-    if (on_stopped_) return finish_stopping();
-    arm_timer();
-  });
   dispatcher_.open(make_waker(), [this] { check_drained(); });
   ingress_.start(make_waker());
   timer_->start();
@@ -149,7 +145,7 @@ void server_actor::finish_stopping() {
   timer_->stop();
   loop_.dispose(std::move(timer_));
   std::exchange(on_stopped_, nullptr)();
-  quit(caf::exit_reason::user_shutdown);
+  quit();
 }
 
 // --- Introspection -------------------------------------------------------------------------------------

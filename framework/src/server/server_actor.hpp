@@ -43,8 +43,8 @@ class server_actor final : public runtime::pinned_actor {
     supervisor::health_listener on_health_changed;  // Called on the event loop.
   };
 
-  server_actor(caf::actor_config& config, caf::execution_unit* executor, const runtime::node_context& shared,
-               const server_options& options, net::owned_fd listen_socket, collaborators callbacks);
+  server_actor(const runtime::node_context& shared, const server_options& options,
+               net::owned_fd listen_socket, collaborators callbacks);
   ~server_actor() override;
 
   // The functions below are thread-safe. Those that start an operation post it to this actor, and their

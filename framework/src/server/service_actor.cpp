@@ -20,12 +20,10 @@ using queued_request = std::unique_ptr<runtime::queued_request, runtime::request
 
 }  // namespace
 
-service_actor::service_actor(caf::actor_config& config, caf::execution_unit* executor,
-                             request_handler_factory make_handler, const admission::options& options,
+service_actor::service_actor(request_handler_factory make_handler, const admission::options& options,
                              service_shared_state& shared_state, std::shared_ptr<runtime::run_queue> queue,
                              net::event_loop* loop)
-    : runtime::pinned_actor(config, executor),
-      make_handler_(std::move(make_handler)),
+    : make_handler_(std::move(make_handler)),
       shared_state_(shared_state),
       queue_(std::move(queue)),
       loop_(loop),

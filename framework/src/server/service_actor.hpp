@@ -27,8 +27,7 @@ class service_actor final : public runtime::pinned_actor {
   /// Creates the actor for one instance of a service. `shared_state` must outlive the actor, and each restart
   /// of the instance needs a new `queue`. `loop` is the event loop if the actor runs on it, and null
   /// otherwise. If it is set, the actor flushes the loop's pending output each time it has run.
-  service_actor(caf::actor_config& config, caf::execution_unit* executor,
-                request_handler_factory make_handler, const admission::options& options,
+  service_actor(request_handler_factory make_handler, const admission::options& options,
                 service_shared_state& shared_state, std::shared_ptr<runtime::run_queue> queue,
                 net::event_loop* loop);
 

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include <caf/actor_system.hpp>
-
 #include "os/thread.hpp"
 #include "runtime/clock.hpp"
 #include "server/service_actor.hpp"
@@ -22,9 +20,8 @@ error stopping_error() { return {code::unavailable, "the node is stopping"}; }
 
 }  // namespace
 
-supervisor::supervisor(runtime::pinned_actor& owner, const runtime::node_context& shared,
-                       health_listener on_health_changed)
-    : owner_(owner), shared_(shared), on_health_changed_(std::move(on_health_changed)) {}
+supervisor::supervisor(const runtime::node_context& shared, runtime::poster post, collaborators callbacks)
+    : shared_(shared), post_(std::move(post)), callbacks_(std::move(callbacks)) {}
 
 // --- Starting ------------------------------------------------------------------------------------------
 
@@ -45,17 +42,16 @@ void supervisor::host(service_spec spec, std::function<void(result<void>)> on_re
 /// the service can be constructed; `on_instance_started` then launches the others.
 void supervisor::launch(hosted_service& service, service_instance& instance) {
   const auto runs_on = shared_.engine.has_threads() ? service.spec.config.runs_on : placement::event_loop;
-  auto* executor = shared_.engine.loop_unit();
+  os::executor* executor = &shared_.engine.loop();
   net::event_loop* loop_to_flush = &shared_.engine.loop();
   if (runs_on != placement::event_loop) {
-    executor = nullptr;
+    executor = &shared_.engine.pool();
     loop_to_flush = nullptr;
   }
   if (runs_on == placement::thread) {
     try {
       if (!instance.thread)
-        instance.thread =
-            std::make_unique<runtime::dedicated_thread>(owner_.system(), shared_.engine.lag_monitor());
+        instance.thread = std::make_unique<runtime::dedicated_thread>(shared_.engine.lag_monitor());
     } catch (const os::thread_error& failure) {
       instance.lifecycle.on_launch(runtime::now());
       return handle_failure(service, instance, failure.what());
@@ -67,25 +63,26 @@ void supervisor::launch(hosted_service& service, service_instance& instance) {
   instance.lifecycle.on_launch(runtime::now());
   if (service.admission.lifecycle().current_phase() != phase::serving)
     service.admission.lifecycle().on_launch(runtime::now());
-  auto factory = [factory = service.spec.make_handler, commands = owner_.commands(), name = service.spec.name,
+  auto factory = [factory = service.spec.make_handler, post = post_, name = service.spec.name,
                   has_start_hook = service.spec.has_start_hook, timeout = service.spec.config.start_timeout,
                   this, &instance] {
     auto handler = factory();
-    commands->post([this, name, &instance, constructed = handler.get()] {
+    post([this, name, &instance, constructed = handler.get()] {
       on_instance_started(name, instance, constructed);
     });
-    const auto on_readiness = [this, commands, name, &instance](readiness_status status) {
-      commands->post([this, name, &instance, status = std::move(status)] {
+    const auto on_readiness = [this, post, name, &instance](readiness_status status) {
+      post([this, name, &instance, status = std::move(status)] {
         on_readiness_changed(name, instance, status);
       });
     };
     handler->begin({has_start_hook, timeout, on_readiness});
     return handler;
   };
-  instance.actor = runtime::spawn_pinned<service_actor>(
-      owner_.system(), executor, request_handler_factory(factory), service.spec.config.admission_options(),
-      service.shared_state, instance.queue, loop_to_flush);
-  owner_.monitor(instance.actor);
+  instance.actor = std::make_shared<service_actor>(factory, service.spec.config.admission_options(),
+                                                   service.shared_state, instance.queue, loop_to_flush);
+  shared_.engine.start(instance.actor, *executor, [this, post = post_, &service, &instance](auto failure) {
+    post([this, &service, &instance, failure] { on_instance_exited(service, instance, failure); });
+  });
 }
 
 void supervisor::on_instance_started(const std::string& name, service_instance& instance,
@@ -114,24 +111,14 @@ result<void> supervisor::set_fault(std::string_view service, const admission::in
 
 // --- Failure and restart -------------------------------------------------------------------------------
 
-service_instance* supervisor::find_instance(const caf::actor_addr& address, hosted_service*& parent) {
-  for (auto& [name, service] : services_)
-    for (auto& instance : service->instances)
-      if (instance.actor && instance.actor.address() == address) return parent = service.get(), &instance;
-  return nullptr;
-}
-
-void supervisor::on_actor_exit(const caf::actor_addr& address, const caf::error& reason) {
-  hosted_service* parent = nullptr;
-  auto* const instance = find_instance(address, parent);
-  if (instance == nullptr) return;
-  auto& service = *parent;
-  instance->actor = nullptr;
-  if (stopping_) {
-    if (service.on_ready) std::exchange(service.on_ready, nullptr)(stopping_error());
-    return;
-  }
-  handle_failure(service, *instance, runtime::describe_exit_reason(reason));
+void supervisor::on_instance_exited(hosted_service& service, service_instance& instance,
+                                    const std::string& failure) {
+  instance.actor = nullptr;
+  if (!stopping_)
+    handle_failure(service, instance, failure);
+  else if (service.on_ready)
+    std::exchange(service.on_ready, nullptr)(stopping_error());
+  callbacks_.on_instance_exited();
 }
 
 void supervisor::handle_failure(hosted_service& service, service_instance& instance,
@@ -206,7 +193,7 @@ void supervisor::update_health(hosted_service& service, time_point now) {
   }
   if (health == service.reported) return;
   service.reported = std::move(health);
-  if (on_health_changed_) on_health_changed_(service.spec.name, service.reported);
+  if (callbacks_.on_health_changed) callbacks_.on_health_changed(service.spec.name, service.reported);
 }
 
 void supervisor::check_health(time_point now, duration threshold) {
@@ -254,7 +241,7 @@ void supervisor::stop() {
     service->shared_state.stopping = true;
     for (auto& instance : service->instances) {
       instance.lifecycle.on_stop();
-      if (instance.actor) owner_.send_exit(instance.actor, caf::exit_reason::user_shutdown);
+      if (instance.actor) instance.actor->request_exit();
     }
   }
 }

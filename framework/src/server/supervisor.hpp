@@ -11,8 +11,6 @@
 #include <string_view>
 #include <vector>
 
-#include <caf/fwd.hpp>
-
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
 
@@ -28,9 +26,14 @@ class supervisor {
   /// Receives each change of a service's health. A service is healthy until the first call.
   using health_listener = std::function<void(const std::string& service, const service_health& health)>;
 
-  /// `owner` is the actor that monitors the services' actors. It must outlive this object.
-  supervisor(runtime::pinned_actor& owner, const runtime::node_context& shared,
-             health_listener on_health_changed = {});
+  struct collaborators {
+    health_listener on_health_changed;
+    /// Called after an instance has exited, which may change `next_restart` and `have_all_exited`.
+    std::function<void()> on_instance_exited;
+  };
+
+  /// `post` must run its commands on the actor that owns this object.
+  supervisor(const runtime::node_context& shared, runtime::poster post, collaborators callbacks);
 
   const service_table& services() const { return services_; }
 
@@ -40,8 +43,6 @@ class supervisor {
   /// Sets the injected fault of `service`. Fails with `NOT_FOUND` if the service is not hosted.
   result<void> set_fault(std::string_view service, const admission::injected_fault& fault);
 
-  /// Handles the termination of an actor that `owner` monitors.
-  void on_actor_exit(const caf::actor_addr& address, const caf::error& reason);
   /// Restarts the instances whose backoff has elapsed.
   void restart_due(time_point now);
   time_point next_restart() const;
@@ -53,7 +54,7 @@ class supervisor {
 
   /// Ends all restarts, and calls `request_handler::wind_down` for each running instance.
   void wind_down(time_point deadline, const std::shared_ptr<void>& pending);
-  /// Asks the actors of all services to exit. `on_actor_exit` is called later for each of them.
+  /// Asks the actors of all services to exit. `on_instance_exited` is called later for each of them.
   void stop();
   bool have_all_exited() const;
   /// Destroys all services. REQUIRES: all their actors have exited, and have handed their requests back to
@@ -73,13 +74,11 @@ class supervisor {
   /// if it has changed.
   void update_health(hosted_service& service, time_point now);
   void schedule_restart(hosted_service& service, service_instance& instance, const std::string& reason);
-  /// Returns the instance whose actor has this address, and sets `parent` to its service. Returns null if
-  /// there is no such instance.
-  service_instance* find_instance(const caf::actor_addr& address, hosted_service*& parent);
+  void on_instance_exited(hosted_service& service, service_instance& instance, const std::string& failure);
 
-  runtime::pinned_actor& owner_;
   const runtime::node_context& shared_;
-  health_listener on_health_changed_;
+  runtime::poster post_;
+  collaborators callbacks_;
   service_table services_;
   bool stopping_ = false;
 };

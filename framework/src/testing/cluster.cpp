@@ -257,10 +257,10 @@ void cluster::halt(std::size_t index, halt_mode mode) {
   auto& loop = node_test_peer(*slot.running).loop();
   if (!slot.is_frozen) {
     slot.thaw_signal = {};
-    std::promise<void> paused;
-    const auto paused_future = paused.get_future();
-    loop.post([paused = std::move(paused), thaw_future = slot.thaw_signal.get_future()]() mutable {
-      paused.set_value();
+    const auto paused = std::make_shared<std::promise<void>>();
+    const auto paused_future = paused->get_future();
+    loop.post([paused, thaw_future = slot.thaw_signal.get_future().share()] {
+      paused->set_value();
       thaw_future.wait();
     });
     paused_future.wait();

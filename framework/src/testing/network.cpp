@@ -47,10 +47,11 @@ void network::close(int fd) {
     deliver(entry, entry.peer, [](descriptor& peer) { peer.state = descriptor::phase::closed; });
 }
 
-void network::watch(net::watched_fd& watcher, readiness event, bool enabled) {
+void network::watch(net::watched_fd& watcher) {
   auto& entry = descriptors_.at(watcher.fd());
   entry.watcher = &watcher;
-  (event == readiness::readable ? entry.wants_read : entry.wants_write) = enabled;
+  entry.wants_read = watcher.watched_events().readable;
+  entry.wants_write = watcher.watched_events().writable;
   poll(entry);
 }
 
@@ -66,12 +67,12 @@ bool network::should_notify(const descriptor& entry, readiness event) {
 void network::poll(descriptor& entry) {
   if (!should_notify(entry, readiness::readable) && !should_notify(entry, readiness::writable)) return;
   if (std::exchange(entry.is_poll_scheduled, true)) return;
-  scheduler_.post(*entry.owner, [this, fd = entry.fd] {
+  entry.watcher->watching_loop().post([this, fd = entry.fd] {
     // A watcher is never deleted from inside its own callback, so `ready` stays valid in the loop below.
     auto* const ready = find(fd);
     if (ready == nullptr) return;
     for (const auto event : {readiness::readable, readiness::writable})
-      if (should_notify(*ready, event)) ready->watcher->handle_event(to_caf_operation(event));
+      if (should_notify(*ready, event)) ready->watcher->handle_event(event);
     ready->is_poll_scheduled = false;
     poll(*ready);
   });

@@ -27,7 +27,8 @@ class network {
   explicit network(sim_scheduler& scheduler) : scheduler_(scheduler) {}
 
   static bool is_simulated(int fd) { return fd >= first_fd; }
-  void watch(net::watched_fd& watcher, net::readiness event, bool enabled);
+  /// Applies `watcher.watched_events()`.
+  void watch(net::watched_fd& watcher);
   void close(int fd);
 
   int create_timer() { return open(*scheduler_.current).fd; }

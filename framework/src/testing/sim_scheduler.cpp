@@ -11,7 +11,24 @@
 
 namespace troupe::testing {
 
-void sim_scheduler::post(process& target, std::function<void()> turn) {
+namespace {
+
+/// Removes the oldest job of a random event loop of `target`. REQUIRES: the process has a job.
+process::turn take_next_turn(process& target) {
+  auto& turns = target.turns;
+  auto next = turns.begin();
+  if (std::ranges::any_of(turns, [&](const process::turn& other) { return other.loop != next->loop; })) {
+    auto* const loop = turns[target.random.below(static_cast<std::uint32_t>(turns.size()))].loop;
+    next = std::ranges::find(turns, loop, &process::turn::loop);
+  }
+  auto taken = std::move(*next);
+  turns.erase(next);
+  return taken;
+}
+
+}  // namespace
+
+void sim_scheduler::post(process& target, process::turn turn) {
   target.turns.push_back(std::move(turn));
   schedule_turn(target);
 }
@@ -31,12 +48,14 @@ void sim_scheduler::schedule_turn(process& target) {
 void sim_scheduler::run_turn(process& target) {
   target.is_turn_scheduled = false;
   if (target.is_frozen) return;
-  const auto turn = std::move(target.turns.front());
-  target.turns.pop_front();
   current = &target;
   is_in_turn_ = true;
   KJ_DEFER(is_in_turn_ = false);
-  turn();
+  {
+    auto turn = take_next_turn(target);
+    const net::event_loop::scope on_loop(turn.loop);
+    std::exchange(turn.job, nullptr)();
+  }
   schedule_turn(target);
   if (after_turn) after_turn();
 }

@@ -1,9 +1,9 @@
 // The discrete-event scheduler of a simulation. It owns the virtual clock and runs all simulated processes on
-// one thread. A process runs in turns, each of which is one job of its event loop.
+// one thread. A process runs in turns, each of which is one job of one of its event loops.
 //
 // Events run in time order, and simultaneous events in the order in which they were scheduled. Each turn and
-// each packet (see network.hpp) gets a random delay, so different random seeds produce different
-// interleavings.
+// each packet (see network.hpp) gets a random delay, and a random one of the process's loops runs next, so
+// different random seeds produce different interleavings.
 #pragma once
 
 #include <cstdint>
@@ -17,10 +17,17 @@
 #include <troupe/base/random.hpp>
 #include <troupe/base/time.hpp>
 
+#include "net/event_loop.hpp"
+
 namespace troupe::testing {
 
 /// One simulated process instance of a node. A restart creates a new one.
 struct process {
+  struct turn {
+    net::event_loop* loop;
+    std::function<void()> job;
+  };
+
   std::string name;
   /// Each process has its own random number generator, so that removing a fault from a failing run changes
   /// the behavior of other processes as little as possible.
@@ -30,7 +37,7 @@ struct process {
   bool is_frozen = false;
   bool is_killed = false;  // if true, queued jobs still run to clean up, but timers and sockets are dead
 
-  std::deque<std::function<void()>> turns;
+  std::deque<turn> turns;
   bool is_turn_scheduled = false;
 };
 
@@ -49,8 +56,8 @@ class sim_scheduler {
   void schedule_at(time_point time, std::function<void()> action) {
     events_.emplace(time, std::move(action));
   }
-  /// Queues a job (`turn`) on the event loop of the process `target`.
-  void post(process& target, std::function<void()> turn);
+  /// Queues a job on an event loop of the process `target`.
+  void post(process& target, process::turn turn);
   void thaw(process& target);
   /// The simulated process that is running or being started. Null while the test's own code runs.
   process* current = nullptr;

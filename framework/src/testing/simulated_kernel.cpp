@@ -5,54 +5,43 @@
 #include <cstring>
 #include <utility>
 
-#include <caf/scheduler/test_coordinator.hpp>
-
-#include "net/loop_backend.hpp"
-#include "runtime/actor_runtime.hpp"
+#include "net/event_loop.hpp"
 
 namespace troupe::testing {
 
-/// The event loop of one simulated process. It passes its jobs to the simulation's scheduler, and never polls
+/// An event loop of a simulated process. It passes its jobs to the simulation's scheduler, and never polls
 /// real file descriptors.
 class simulated_kernel::virtual_time_loop final : public net::loop_backend {
  public:
-  virtual_time_loop(simulated_kernel& kernel, process& owner)
-      : loop_backend(&kernel.system_), kernel_(kernel), process_(&owner) {
-    thread_id({});  // The test shares this thread and may block, so it must not count as the loop's thread.
-  }
+  virtual_time_loop(simulated_kernel& kernel, process& owner, net::event_loop& loop)
+      : kernel_(kernel), process_(owner), loop_(loop) {}
 
-  /// Hands this loop to `successor` if that is a new instance of the same node. Loops are reused because each
-  /// one holds three real file descriptors.
-  bool try_reuse_for(process& successor) {
-    if (successor.name != process_->name) return false;
-    process_ = &successor;
-    return true;
+  void post(std::function<void()> job) override {
+    if (&os_interface::current() != &kernel_)
+      return kernel_.post([this, is_stopped = is_stopped_, job = std::move(job)] {
+        if (!*is_stopped) post(job);
+      });
+    if (!*is_stopped_) kernel_.scheduler_.post(process_, {&loop_, std::move(job)});
   }
-
-  void exec_later(caf::resumable* job) override {
-    if (&os_interface::current() != &kernel_) return kernel_.post([this, job] { exec_later(job); });
-    kernel_.scheduler_.post(*process_, [this, job] {
-      if (job->resume(this, 1) == caf::resumable::resume_later)
-        exec_later(job);
-      else
-        intrusive_ptr_release(job);
-    });
+  void update(net::watched_fd& handler, net::interest) override { kernel_.network_.watch(handler); }
+  void stop() override {
+    if (*is_stopped_) return;
+    const auto is_own = [this](const process::turn& queued) { return queued.loop == &loop_; };
+    kernel_.before_blocking([&] { return std::ranges::none_of(process_.turns, is_own); });
+    *is_stopped_ = true;
   }
 
  private:
   simulated_kernel& kernel_;
-  process* process_;
+  process& process_;
+  net::event_loop& loop_;
+  /// Shared with the jobs from other threads, which may arrive after this object is gone.
+  const std::shared_ptr<bool> is_stopped_ = std::make_shared<bool>(false);
 };
 
-simulated_kernel::simulated_kernel(std::uint64_t seed)
-    : real_os_(install(*this)), seed_(seed), system_(config_.set("scheduler.policy", caf::atom("testing"))) {
-  system_.await_actors_before_shutdown(false);
-}
+simulated_kernel::simulated_kernel(std::uint64_t seed) : real_os_(install(*this)), seed_(seed) {}
 
-simulated_kernel::~simulated_kernel() {
-  runtime::actor_runtime::detach_current_thread();
-  install(real_os_);
-}
+simulated_kernel::~simulated_kernel() { install(real_os_); }
 
 void simulated_kernel::drain_turns() {
   before_blocking([this] {
@@ -112,10 +101,8 @@ int simulated_kernel::receive(int udp, std::span<mmsghdr> packets) {
 
 // --- Event loops and waiting ---------------------------------------------------------------------------
 
-net::loop_backend* simulated_kernel::simulated_loop() {
-  for (auto& loop : loops_)
-    if (loop.try_reuse_for(*scheduler_.current)) return &loop;
-  return &loops_.emplace_back(*this, *scheduler_.current);
+std::unique_ptr<net::loop_backend> simulated_kernel::create_loop(net::event_loop& loop) {
+  return std::make_unique<virtual_time_loop>(*this, *scheduler_.current, loop);
 }
 
 void simulated_kernel::post(std::function<void()> action) {
@@ -131,10 +118,8 @@ void simulated_kernel::sleep(duration time) {
 }
 
 void simulated_kernel::run_until(const std::function<bool()>& is_done, duration limit) {
-  auto& pool = static_cast<caf::scheduler::test_coordinator&>(system_.scheduler());
   scheduler_.run_until(
       [&] {
-        if (pool.has_job()) pool.run();
         if (used_real_thread_) {
           std::vector<std::function<void()>> actions;
           cross_thread_actions_.take(actions);

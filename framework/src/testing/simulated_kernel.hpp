@@ -1,6 +1,6 @@
 // The simulated operating system: a `net::os_interface` backed by the simulation's scheduler and network. It
 // replaces the real one on the creating thread for the lifetime of the object. All nodes share one CAF actor
-// system that has no threads.
+// system, whose own threads stay idle.
 #pragma once
 
 #include <atomic>
@@ -9,18 +9,15 @@
 #include <memory>
 #include <string>
 
-#include <caf/actor_system.hpp>
-#include <caf/actor_system_config.hpp>
-
 #include <troupe/detail/runtime/inbox.hpp>
 
-#include "net/os_interface.hpp"
+#include "runtime/actor_runtime.hpp"
 #include "testing/network.hpp"
 #include "testing/sim_scheduler.hpp"
 
 namespace troupe::testing {
 
-class simulated_kernel final : public net::os_interface {
+class simulated_kernel final : public runtime::simulated_os {
  public:
   explicit simulated_kernel(std::uint64_t seed);
   ~simulated_kernel();
@@ -48,12 +45,10 @@ class simulated_kernel final : public net::os_interface {
   std::unique_ptr<net::transport_socket> make_transport(int fd, net::side) override {
     return network_.make_transport(fd);
   }
-  void watch(net::watched_fd& watcher, net::readiness event, bool enabled) override {
-    network_.watch(watcher, event, enabled);
-  }
   void close(int fd) override { network::is_simulated(fd) ? network_.close(fd) : real_os_.close(fd); }
 
-  net::loop_backend* simulated_loop() override;
+  std::unique_ptr<net::loop_backend> create_loop(net::event_loop& loop) override;
+  runtime::actor_system& actors() override { return system_; }
   void sleep(duration time) override;
   void before_blocking(const std::function<bool()>& is_done) override {
     run_until(is_done, testing::sim_scheduler::max_wait);
@@ -69,10 +64,8 @@ class simulated_kernel final : public net::os_interface {
 
   os_interface& real_os_;
   std::uint64_t seed_;
-  caf::actor_system_config config_;
-  caf::actor_system system_;
+  runtime::actor_system system_{1};
   std::list<process> processes_;
-  std::list<virtual_time_loop> loops_;
   testing::sim_scheduler scheduler_;
   network network_{scheduler_};
 

@@ -96,7 +96,7 @@ class connection_storm final : net::connection::owner {
   }
   void on_congestion(net::connection&, congestion) override {}
 
-  runtime::actor_runtime runtime_{1};
+  runtime::actor_runtime runtime_;
   security::keyring keys_;
   std::optional<security::credentials> credentials_;
   net::tls tls_;
