@@ -32,7 +32,8 @@ int main(int argc, char** argv) {
   if (argc != 3) return std::fputs("usage: policy_ask ADDRESS:PORT RACK\n", stderr), 2;
   try {
     auto node = troupe::connect(argv[1], {.log = {.level = "warn"}});
-    if (const auto installed = node.set_policy<policy::Desk>(std::make_unique<own_rack>(argv[2])); !installed)
+    const auto make_policy = [rack = argv[2]] { return std::make_unique<own_rack>(rack); };
+    if (const auto installed = node.set_policy<policy::Desk>(make_policy); !installed)
       throw troupe::start_error(installed.error());
     const auto desk = node.client<policy::Desk>();
     // The router only picks replicas that it is connected to. Call each node once, so that all replicas are

@@ -97,7 +97,7 @@ TEST_CASE("an exception in a custom interceptor or policy fails at most one call
   const auto state = std::make_shared<lab::bench_state>();
   node server(options);
   lab::host_bench(server, state);
-  REQUIRE(server.set_policy<lab::Bench>(std::make_unique<throwing_policy>()));
+  REQUIRE(server.set_policy<lab::Bench>([] { return std::make_unique<throwing_policy>(); }));
   const auto bench = server.client<lab::Bench>();
   CHECK(bench.echo("x").wait());
   const auto failed = bench.about("").wait();

@@ -90,7 +90,6 @@ class joining_node {
             .self = identity{node_id_of("lab", "seeker"), epoch{1}},
             .address = {},
             .connection_limits = {},
-            .connector = net::connector(engine.loop(), {}),
             .keepalive = {}};
   }
 

@@ -27,8 +27,7 @@ runtime::node_context make_context(runtime::actor_runtime& engine) {
           .log = std::make_shared<spdlog::logger>("", std::make_shared<spdlog::sinks::null_sink_mt>()),
           .cluster = cluster,
           .name = "n0",
-          .self = identity{{1}, {1}},
-          .connector = net::connector(engine.loop(), {})};
+          .self = identity{{1}, {1}}};
 }
 
 }  // namespace

@@ -398,9 +398,11 @@ TEST_CASE("a node uses a custom balancing policy until it is replaced") {
   three_nodes cluster;
   const auto& bench = *cluster.bench;
   std::atomic<bool> is_destroyed{false};
-  REQUIRE(cluster.caller->set_policy<lab::Bench>(std::make_unique<last_by_name>(is_destroyed)));
+  REQUIRE(
+      cluster.caller->set_policy<lab::Bench>([&] { return std::make_unique<last_by_name>(is_destroyed); }));
   CHECK(cluster.caller->explain("lab.Bench")->policy == "last_by_name");
   CHECK_FALSE(cluster.caller->set_policy<lab::Bench>(nullptr));
+  CHECK_FALSE(cluster.caller->set_policy<lab::Bench>([] { return nullptr; }));
   for (int i = 0; i < 10; ++i) {
     const auto reply = bench.echo("x").wait();
     REQUIRE(reply);

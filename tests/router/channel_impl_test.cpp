@@ -27,15 +27,16 @@ call_ptr make_call(duration timeout) {
 
 struct channel_fixture {
   channel_fixture() {
-    client_channel.open([this] { ++wakeups; });
+    client_channel.inbox(0).open([this] { ++wakeups; });
   }
   std::vector<channel_impl::item> take() {
     std::vector<channel_impl::item> items;
-    client_channel.take(items);
+    client_channel.inbox(0).take(items);
     return items;
   }
 
-  channel_impl client_channel;
+  net::event_loop loop;
+  channel_impl client_channel{{&loop}};
   int wakeups = 0;
 };
 
@@ -120,13 +121,13 @@ TEST_CASE("the router is woken once for a batch of items and receives them in or
 TEST_CASE("closing the channel returns the items that the router has not taken") {
   channel_fixture fixture;
   fixture.client_channel.submit(make_call(1s));
-  CHECK(fixture.client_channel.close().size() == 1);
-  CHECK(fixture.client_channel.close().empty());
+  CHECK(fixture.client_channel.inbox(0).close().size() == 1);
+  CHECK(fixture.client_channel.inbox(0).close().empty());
 }
 
 TEST_CASE("a call submitted after shutdown fails immediately as UNAVAILABLE") {
   channel_fixture fixture;
-  fixture.client_channel.close();
+  fixture.client_channel.inbox(0).close();
   const auto call = make_call(duration::max());
 
   SUBCASE("a blocking caller returns from its wait") {
@@ -162,7 +163,7 @@ TEST_CASE("a call submitted after shutdown fails immediately as UNAVAILABLE") {
 
 TEST_CASE("delayed callbacks and local responses are dropped after shutdown") {
   channel_fixture fixture;
-  fixture.client_channel.close();
+  fixture.client_channel.inbox(0).close();
   auto captured = std::make_shared<int>(0);
   fixture.client_channel.run_after(0s, nullptr, [captured] {});
   fixture.client_channel.post_local_response(wire::copy_to_frame(wire::control_frame_builder(wire::pong{7})));
@@ -172,18 +173,17 @@ TEST_CASE("delayed callbacks and local responses are dropped after shutdown") {
 }
 
 TEST_CASE("calls submitted before the channel is opened wake the router when it opens") {
-  channel_impl client_channel;
+  net::event_loop loop;
+  channel_impl client_channel({&loop});
   client_channel.submit(make_call(1s));
   int wakeups = 0;
-  client_channel.open([&wakeups] { ++wakeups; });
+  client_channel.inbox(0).open([&wakeups] { ++wakeups; });
   CHECK(wakeups == 1);
 }
 
 TEST_CASE("the channel distinguishes the event loop thread from other threads") {
-  channel_impl client_channel;
-  CHECK_FALSE(client_channel.is_on_event_loop());
   net::event_loop loop;
-  client_channel.set_loop(loop);
+  channel_impl client_channel({&loop});
   CHECK_FALSE(client_channel.is_on_event_loop());
   std::optional<bool> result_on_loop;
   loop.post([&] { result_on_loop = client_channel.is_on_event_loop(); });

@@ -77,7 +77,8 @@ class pool_fixture {
       listener = std::make_unique<net::listener>(
           event_loop.loop(), std::move(sockets->tcp),
           [this](net::owned_fd fd, endpoint peer_address) {
-            accepted = context.connector.adopt(std::move(fd), peer_address, replica_side);
+            accepted =
+                context.connector_for(event_loop.loop()).adopt(std::move(fd), peer_address, replica_side);
             accepted->start();
           },
           [] {});
@@ -155,7 +156,7 @@ class pool_fixture {
   wire::welcome welcome{.from = {replica, {1}}, .name = "pay-2"};
   time_point now = runtime::now();
   fake_router events;
-  connection_pool pool{context, events, events};
+  connection_pool pool{context, event_loop.loop(), events, events};
 };
 
 TEST_CASE("a successful handshake opens the connection with the features that both sides support") {

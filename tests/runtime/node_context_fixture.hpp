@@ -21,7 +21,6 @@ inline runtime::node_context make_node_context(runtime::actor_runtime& engine, s
           .self = identity{{9}, {1}},
           .address = {},
           .connection_limits = {},
-          .connector = net::connector(engine.loop(), {}),
           .keepalive = {}};
 }
 

@@ -67,13 +67,14 @@ class ingress_fixture {
     io.on_loop([&] {
       dispatcher.open([] {}, [] {});
       server_ingress = std::make_unique<ingress>(
-          shared, config, std::move(sockets->tcp), services, dispatcher,
+          shared, io.loop(), config, registry, services, dispatcher,
           ingress::collaborators{.on_sync_message =
                                      [this](connection_id, const std::optional<principal>&, bytes message,
                                             ingress::collaborators::sync_responder respond) {
                                        syncs.push_back({std::move(message), std::move(respond)});
                                      },
                                  .on_sync_closed = [this](connection_id) { ++syncs_aborted; }});
+      server_ingress->listen(std::move(sockets->tcp));
       server_ingress->start([this] { ++local_wakes; });
     });
   }
@@ -96,7 +97,7 @@ class ingress_fixture {
   test_client& dial() {
     auto& client = *clients.emplace_back(std::make_unique<test_client>());
     io.on_loop([&] {
-      client.connection = shared.connector.dial(address, client.events).value();
+      client.connection = shared.connector_for(io.loop()).dial(address, client.events).value();
       client.connection->start();
     });
     REQUIRE(io.eventually([&] { return client.events.opened > 0; }));
@@ -171,9 +172,13 @@ class ingress_fixture {
   service_table services;
   hosted_service* echo = nullptr;
   std::vector<wire::frame> local_responses;
+  connection_registry registry{config, shared.connection_limits.frames.max_message_size, 1};
+  node_usage usage;
   request_dispatcher dispatcher{
       shared,
+      io.loop(),
       config,
+      usage,
       {.send_local = [this](wire::frame response) { local_responses.push_back(std::move(response)); },
        .wake_by = [](time_point) {}}};
   struct sync_request {

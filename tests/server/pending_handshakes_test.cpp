@@ -14,7 +14,6 @@ TEST_CASE("the oldest connection of the address with the most pending handshakes
   CHECK_FALSE(pending.add(1, normal_client));
   for (std::uint64_t id = 2; id <= 5; ++id) CHECK_FALSE(pending.add(id, id % 2 == 0 ? flooder : other_port));
   CHECK(pending.add(6, flooder) == 2);
-  pending.remove(2, flooder);
   CHECK(pending.size() == 5);
   CHECK(pending.add(7, normal_client) == 3);
   pending.remove(3, other_port);

@@ -66,9 +66,12 @@ struct dispatcher_fixture {
   int drain_notifications = 0;
   hosted_service echo;
   client_session local;
+  node_usage usage;
   request_dispatcher dispatcher{
       shared,
+      engine.loop(),
       {},
+      usage,
       {.send_local = [this](wire::frame response) { responses.push_back(std::move(response)); },
        .wake_by = [this](time_point deadline) { wake_time = deadline; }}};
   std::unique_ptr<wire::message> message;
@@ -388,7 +391,7 @@ TEST_CASE("reusing an attempt id cancels its open stream and neither stream outl
   for (const auto& stream : streams) stream->close();
   requests.clear();
   CHECK(fixture.responses.size() == response_count);
-  CHECK(fixture.echo.streams == 0);
+  CHECK(fixture.echo.shared_state.streams == 0);
   // The queued callbacks refer to the streams, and the streams refer to the queue. Empty the queue to break
   // this reference cycle.
   std::vector<runtime::run_queue::item> posted;

@@ -30,7 +30,8 @@ constexpr auto service_name = "test.Echo";
 class host_actor final : public runtime::pinned_actor {
  public:
   explicit host_actor(const runtime::node_context& shared)
-      : services(shared, make_poster(), {.on_instance_exited = [this] { ++exit_count; }}) {}
+      : services(shared, shared.engine.loop(), make_poster(),
+                 {.on_instance_exited = [this] { ++exit_count; }}) {}
 
   supervisor services;
   int exit_count = 0;
@@ -75,7 +76,7 @@ class supervisor_fixture {
   supervisor& services() { return host.services; }
 
   service_spec spec(placement runs_on = placement::pool) {
-    return {.name = service_name, .config = {.runs_on = runs_on}, .make_handler = [this] {
+    return {.name = service_name, .config = {.runs_on = runs_on}, .make_handler = [this](std::size_t) {
               constructor_threads.push_back(std::this_thread::get_id());
               if (constructor_throws) throw std::runtime_error("no disk");
               return std::make_unique<idle_handler>();
@@ -85,7 +86,7 @@ class supervisor_fixture {
   result<void> start(service_spec service) {
     std::optional<result<void>> start_result;
     run_on_host([&] {
-      services().host(std::move(service),
+      services().host(std::make_shared<hosted_service>(std::move(service)),
                       [&start_result](result<void> status) { start_result = std::move(status); });
     });
     REQUIRE(eventually([&] { return start_result.has_value(); }));
@@ -289,12 +290,12 @@ TEST_CASE("the start of a service fails with unavailable if the node stops first
   std::optional<result<void>> start_result;
   fixture.run_on_host([&] {
     auto slow = fixture.spec();
-    slow.make_handler = [released] {
+    slow.make_handler = [released](std::size_t) {
       released.wait();
       throw std::runtime_error("it took too long");
       return std::unique_ptr<request_handler>();
     };
-    fixture.services().host(std::move(slow),
+    fixture.services().host(std::make_shared<hosted_service>(std::move(slow)),
                             [&start_result](result<void> status) { start_result = std::move(status); });
     fixture.services().stop();
   });

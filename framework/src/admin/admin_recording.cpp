@@ -1,10 +1,11 @@
 // Traffic recording (`troupe.Admin.record`). A hook that sees every executed request copies sampled calls,
 // with their secret fields removed, into a bounded buffer. The `record` handler streams the copies to the
-// client. Both run on the event loop. If the client reads too slowly, calls are left out of the recording;
-// requests are never delayed.
+// client. The hook runs on all event loops. If the client reads too slowly, calls are left out of the
+// recording; requests are never delayed.
 #include <algorithm>
 #include <deque>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <utility>
 
@@ -27,11 +28,12 @@ class call_recorder final : public server::request_observer {
   using item_ptr = std::unique_ptr<capnp::MallocMessageBuilder>;  // The root is a `RecordedItem`.
 
   call_recorder(reflection::interface_view interface, admin::Admin::RecordParams::Reader params,
-                std::size_t pool_threads)
+                const node_options& options)
       : interface_(std::move(interface)),
         method_(wire::text_of(params.getMethod())),
         sample_one_in_(std::max(params.getSampleOneIn(), 1u)),
-        pool_threads_(pool_threads) {}
+        event_loops_(*options.event_loops),
+        pool_threads_(options.pool_threads) {}
 
   void on_request_completed(server::incoming_request& request, std::string_view service,
                             code status) override {
@@ -39,6 +41,7 @@ class call_recorder final : public server::request_observer {
     const auto* const method = interface_.find(request.method().interface_id, request.method().ordinal);
     if (method == nullptr || method->result_item_type || method->param_item_type) return;
     if (!method_.empty() && method->info.name != method_) return;
+    const std::lock_guard lock(mutex_);
     auto item = buffered_bytes_ < max_buffered_bytes ? copy_call(request, *method, status) : nullptr;
     if (!item) return void(++missed_);
     buffered_bytes_ += wire::frame_bytes(*item);
@@ -48,6 +51,7 @@ class call_recorder final : public server::request_observer {
   /// Returns the next item to send to the client. The item is either a recorded call or the number of calls
   /// that could not be recorded. Returns null if there is nothing to send.
   item_ptr take_item() {
+    const std::lock_guard lock(mutex_);
     item_ptr next;
     if (missed_ > 0) {
       next = std::make_unique<capnp::MallocMessageBuilder>(first_segment_words);
@@ -78,6 +82,7 @@ class call_recorder final : public server::request_observer {
 
   std::size_t worker_count(const service_config& config) const {
     if (config.runs_on == placement::event_loop) return 1;
+    if (config.runs_on == placement::per_loop) return event_loops_;
     return config.runs_on == placement::pool ? std::min<std::size_t>(config.instances, pool_threads_)
                                              : config.instances;
   }
@@ -111,8 +116,9 @@ class call_recorder final : public server::request_observer {
   reflection::interface_view interface_;
   std::string method_;  // If empty, all methods are recorded.
   std::uint32_t sample_one_in_;
-  std::size_t pool_threads_;
+  std::size_t event_loops_, pool_threads_;
   time_point start_time_ = runtime::now();
+  std::mutex mutex_;  // Guards the members below.
   std::deque<item_ptr> buffer_;
   std::size_t buffered_bytes_ = 0;
   std::uint64_t missed_ = 0;
@@ -139,7 +145,7 @@ task<> admin_service::record(context& ctx, RecordParams::Reader params, RecordRe
   auto view = reflection::interface_view::load(name, interface->schema());
   if (!view) co_return ctx.fail(view.error());
 
-  const auto recorder = std::make_shared<call_recorder>(std::move(*view), params, node_.options.pool_threads);
+  const auto recorder = std::make_shared<call_recorder>(std::move(*view), params, node_.options);
   node_.server().add_observer(recorder);
   // End the stream when the node stops. Otherwise graceful shutdown, which waits for open streams, would be
   // held up until the client closes this one.

@@ -13,7 +13,6 @@
 #include "net/network_fault_injector.hpp"
 #include "reflection/schema_nodes.hpp"
 #include "runtime/clock.hpp"
-#include "server/client_session.hpp"
 #include "server/incoming_request.hpp"
 #include "wire/text.hpp"
 
@@ -33,9 +32,7 @@ duration fault_delay(std::uint64_t micros) {
 }  // namespace
 
 void admin_service::audit(context& ctx, std::string_view method, const std::string& target) const {
-  // Accessing the connection is safe because this service runs on the event loop.
-  const auto* const session = internal::context_access::request(ctx).dispatch.session;
-  const auto* const connection = session != nullptr ? session->connection : nullptr;
+  const auto& address = internal::context_access::request(ctx).caller_address();
   const auto* const peer_identity = ctx.peer_identity();
   // Use a copy of the logger, so that a log level above info does not suppress audit lines.
   const auto log = node_.shared->log->clone(node_.shared->log->name());
@@ -44,7 +41,7 @@ void admin_service::audit(context& ctx, std::string_view method, const std::stri
             peer_identity != nullptr ? to_string(*peer_identity) : ctx.caller(), method,
             target.empty() ? "" : " for " + target,
             ctx.forwarded_by().empty() ? "" : " through gateway " + ctx.forwarded_by(),
-            connection != nullptr ? to_string(connection->peer()) : "this node");
+            address != endpoint{} ? to_string(address) : "this node");
 }
 
 // In this file, a lambda that owns memory, such as a captured string, is created in a separate statement
@@ -136,13 +133,15 @@ task<> admin_service::calls(context&, CallsParams::Reader params, CallsResults::
   if (params.getTap())
     node_.router().open_tap({text_of(params.getService()), text_of(params.getMethod()),
                              std::chrono::microseconds(params.getMinDurationMicros())});
-  const auto select_calls = [service = text_of(params.getService()),
-                             limit = std::min(params.getLimit(), max_calls)](
+  const auto limit = std::min(params.getLimit(), max_calls);
+  const auto select_calls = [service = text_of(params.getService()), limit](
                                 const router::recent_calls& history) { return history.list(service, limit); };
   auto pending = await_callback<std::vector<router::recent_call>>([this, select_calls](auto on_result) {
     node_.router().list_calls(select_calls, std::move(on_result));
   });
-  const auto recent = co_await pending;
+  auto recent = co_await pending;
+  std::ranges::reverse(recent);
+  if (recent.size() > limit) recent.resize(limit);
   write_calls(results.initCalls(static_cast<capnp::uint>(recent.size())), recent);
 }
 
@@ -307,8 +306,9 @@ task<> admin_service::networkFault(context& ctx, NetworkFaultParams::Reader para
   if (!check_faults_allowed(ctx, "networkFault")) co_return;
   const auto pattern = text_of(params.getFrom());
   const net::network_fault fault{fault_delay(params.getDelayMicros()), params.getDropPercent()};
-  auto& loop = node_.shared->engine.loop();
-  if (fault == net::network_fault{}) co_return loop.post([&loop, pattern] { loop.faults().clear(pattern); });
+  auto& engine = node_.shared->engine;
+  if (fault == net::network_fault{})
+    co_return engine.post_to_each_loop([pattern](net::event_loop& loop) { loop.faults().clear(pattern); });
   auto report = co_await await_callback<membership::gossip_actor::report>(
       [this](auto on_result) { node_.gossip().inspect(std::move(on_result)); });
   std::erase_if(report.members, [&](const auto& member) {
@@ -320,7 +320,7 @@ task<> admin_service::networkFault(context& ctx, NetworkFaultParams::Reader para
                                             "'; list the members with troupe members");
   auto list = results.initMembers(static_cast<capnp::uint>(report.members.size()));
   for (capnp::uint i = 0; i < list.size(); ++i) {
-    loop.post([&loop, member = report.members[i], fault] {
+    engine.post_to_each_loop([member = report.members[i], fault](net::event_loop& loop) {
       loop.faults().set(member.name, member.address, fault);
     });
     list.set(i, report.members[i].name);

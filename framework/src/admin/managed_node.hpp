@@ -12,9 +12,9 @@
 
 #include "api/node_telemetry.hpp"
 #include "membership/gossip_actor.hpp"
-#include "router/router_actor.hpp"
+#include "router/router_group.hpp"
 #include "runtime/node_context.hpp"
-#include "server/server_actor.hpp"
+#include "server/server_group.hpp"
 #include "telemetry/logging/call_log_buffer.hpp"
 #include "virtual_actors/host.hpp"
 
@@ -30,10 +30,10 @@ struct access_explanation {
 /// their node. All functions are thread-safe unless noted otherwise.
 class managed_node {
  public:
-  // The node's three main actors. Their public functions post a message to the actor, so any thread may call
-  // them.
-  virtual server::server_actor& server() = 0;
-  virtual router::router_actor& router() = 0;
+  // The node's three main components. Their public functions post a message to their actors, so any thread
+  // may call them.
+  virtual server::server_group& server() = 0;
+  virtual router::router_group& router() = 0;
   virtual membership::gossip_actor& gossip() = 0;
 
   /// Returns the interface descriptor of `service`, or null if the node does not host the service.
@@ -46,7 +46,7 @@ class managed_node {
   virtual access_explanation explain_access(std::string_view principal, const std::string& service,
                                             const method_descriptor& method) const = 0;
   /// Appends the counters that belong to the node as a whole rather than to its server, router or gossip
-  /// actor. Must be called on the event loop.
+  /// actor. Must be called on the first event loop.
   virtual void collect_counters(event_counts& counters) const = 0;
 
   /// Starts a coroutine of the application that belongs to no service; see `task_runner::run`. Must not be

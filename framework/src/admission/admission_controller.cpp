@@ -22,8 +22,9 @@ admission_decision admission_controller::admit_within_limits(service_admission& 
       request.is_reentrant ? 2 * service.options_.max_in_flight : service.limit(request.criticality);
   if (service.in_flight() >= limit)
     return reject({reject_reason::in_flight_limit, service.in_flight(), limit, request.criticality});
-  if (request_bytes_ + request.bytes > max_request_bytes_)
-    return reject({reject_reason::memory_limit, request_bytes_, max_request_bytes_});
+  if (const auto held = request_bytes_ + request.bytes_on_other_loops;
+      held + request.bytes > max_request_bytes_)
+    return reject({reject_reason::memory_limit, held, max_request_bytes_});
   const auto effect = service.fault().draw_effect(random_);
   if (effect == injected_fault::effect::reject) return reject({reject_reason::injected_fault});
   // The rate limit comes last, so that a request that is redirected or rejected above costs no token.

@@ -1,6 +1,6 @@
-// Admission control for one node. When a request arrives, the controller decides whether to admit it, reject
-// it, or return it so that the caller picks another replica. It uses only the service's state and the
-// configured limits. An admitted request then waits in a `request_queue`.
+// Admission control for one event loop of a node. When a request arrives, the controller decides whether to
+// admit it, reject it, or return it so that the caller picks another replica. It uses only the service's
+// state and the configured limits. An admitted request then waits in a `request_queue`.
 //
 //   const auto decision = controller.admit(service, request, [&] { return estimator.started_requests(); });
 //   ...
@@ -37,6 +37,8 @@ struct arriving_request {
   /// service has a rate limit.
   std::string_view caller{};
   time_point arrived{};
+  /// The total size of the requests in flight on the node's other event loops.
+  std::size_t bytes_on_other_loops = 0;
 };
 
 class admission_controller {

@@ -23,10 +23,12 @@ class service_admission {
  public:
   explicit service_admission(const options& config) : options_(config) {
     if (config.rate_limit > 0)
-      rate_limiter_ = std::make_unique<rate_limiter>(config.rate_limit, config.rate_limit_burst);
+      rate_limiter_ = std::make_shared<rate_limiter>(config.rate_limit, config.rate_limit_burst);
   }
 
   bool has_rate_limit() const { return rate_limiter_ != nullptr; }
+  /// Makes this object use the token buckets of `other`. The two must then not be used concurrently.
+  void share_rate_limit_with(const service_admission& other) { rate_limiter_ = other.rate_limiter_; }
 
   std::uint32_t in_flight() const { return in_flight_; }
   /// Returns the number of requests that are still executing long after their deadline. They do not count as
@@ -78,7 +80,7 @@ class service_admission {
   service_lifecycle lifecycle_;
   ready_state readiness_ = ready_state::ready;
   injected_fault fault_;
-  std::unique_ptr<rate_limiter> rate_limiter_;  // null if the service has no rate limit
+  std::shared_ptr<rate_limiter> rate_limiter_;  // null if the service has no rate limit
   std::uint32_t in_flight_ = 0;
   std::uint32_t overdue_ = 0;
   admission_counters counters_;

@@ -63,7 +63,8 @@ std::vector<candidate> explain(const options& settings, const replica_table& tab
     entry.terms = terms_with_weights(settings.weight, values);
     entry.score = weighted_sum(settings.weight, values);
     entry.in_flight = stats.for_replica(i).local_in_flight;
-    entry.share = total_picks > 0 ? shares.recent_picks(i, now_seconds) / total_picks : 0;
+    entry.recent_picks = shares.recent_picks(i, now_seconds);
+    entry.share = total_picks > 0 ? entry.recent_picks / total_picks : 0;
     if (detector.state_of(i) == health::ejected) entry.ejected_until = detector.ejected_until(i);
     entry.exclusion_reason = exclusion_reason_of(table, i, detector);
     entries.push_back(std::move(entry));

@@ -128,9 +128,15 @@ constexpr std::array node_option_table = {
         "inherited_metadata", any_value(),
         "The metadata keys that a handler's outgoing calls inherit from its request, such as a tenant. "
         "Metadata that is set on the stub or on the call takes precedence."),
+    option_of<&node_options::event_loops>(
+        "event_loops", between(0, 64),
+        "The number of threads for network I/O, TLS, routing and admission control. 0 means one for each "
+        "usable core. If unset, the environment variable TROUPE_EVENT_LOOPS applies, or else 1."),
     option_of<&node_options::pool_threads>(
-        "pool_threads", between(1, 256),
-        "The number of threads shared by the services whose hosting.runs_on is 'pool'."),
+        "pool_threads", between(0, 256),
+        "The number of threads shared by the services whose hosting.runs_on is 'pool'. 0 means one for each "
+        "usable core, but at least 2. The CPU affinity and the cgroup's CPU limit determine the usable "
+        "cores."),
     option_of<&node_options::drain_timeout>(
         "drain_timeout", between(0s, 24h),
         "The graceful shutdown timeout. Under troupe::run, the process exits within this time or 2 s, "

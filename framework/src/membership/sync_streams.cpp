@@ -77,7 +77,7 @@ void sync_streams::dial(endpoint address, identity ping_target, duration timeout
   auto connection =
       is_at_limit ? result<std::unique_ptr<net::connection>>(
                         code::resource_exhausted, "too many membership exchanges or pings are in flight")
-                  : shared_.connector.dial(address, *this);
+                  : shared_.connector_for(loop_).dial(address, *this);
   if (!connection) {
     ++(is_ping ? counters_.failed_pings : counters_.failed_syncs);
     shared_.log->debug("cannot open a gossip connection to {}: {}", to_string(address),

@@ -1,4 +1,4 @@
-// The factory for all connections of a node, both dialed and accepted.
+// The factory for all connections of an event loop, both dialed and accepted.
 //
 // It applies the node's connection limits and chooses the transport (plaintext or TLS) for each connection.
 #pragma once

@@ -1,6 +1,9 @@
 #include "net/timer.hpp"
 
+#include <cerrno>
 #include <utility>
+
+#include "os/thread.hpp"
 
 namespace troupe::net {
 
@@ -8,7 +11,9 @@ timer::timer(event_loop& loop, std::function<void()> on_expiry)
     : watched_fd(loop, os_interface::current().create_timer()),
       loop_(loop),
       on_expiry_(std::move(on_expiry)) {
-  TROUPE_INVARIANT(fd() >= 0);  // Fails if the process is out of file descriptors (ulimit -n).
+  if (fd() < 0)
+    throw os::thread_error("cannot create a timer: " + describe_errno(errno) +
+                           "; check the limit on open files (ulimit -n)");
 }
 
 void timer::fire_by(time_point deadline) {

@@ -1,5 +1,5 @@
-// The TLS 1.3 context that all connections of a node share, based on OpenSSL. Peers authenticate with the
-// cluster key or with certificates (mTLS).
+// The TLS 1.3 context that all connections of an event loop share, based on OpenSSL. Peers authenticate with
+// the cluster key or with certificates (mTLS).
 //
 // With the cluster key, both sides prove possession of an external pre-shared key (RFC 8446, 4.2.11; RFC
 // 9257). The PSK is derived from a key in the keyring, which also encrypts gossip, and is identified by that
@@ -39,8 +39,8 @@ struct bio_method_st;  // OpenSSL's BIO_METHOD.
 
 namespace troupe::net {
 
-/// The TLS context that all connections of a node share. All member functions except the constructor must be
-/// called on the event loop thread.
+/// The TLS context that all connections of an event loop share. All member functions except the constructor
+/// must be called on the event loop thread.
 class tls {
  public:
   /// If there is neither a key nor a certificate, the node uses plaintext and responds to TLS handshakes with

@@ -19,10 +19,10 @@ std::int64_t seconds_until(std::int64_t unix_seconds) {
 
 }  // namespace
 
-certificate_watch::certificate_watch(net::event_loop& loop, net::tls& tls_context, spdlog::logger& log,
+certificate_watch::certificate_watch(net::event_loop& loop, tls_contexts& contexts, spdlog::logger& log,
                                      security::certificate_files files, const security::credentials& current)
     : loop_(loop),
-      tls_(tls_context),
+      tls_(contexts),
       log_(log),
       files_(std::move(files)),
       principal_(current.subject),
@@ -82,7 +82,7 @@ void certificate_watch::reload() {
   not_after_ = loaded->not_after;
   roots_ = loaded->roots;
   last_warning_ = 0;
-  tls_.set_credentials(std::move(*loaded));
+  tls_.update([credentials = std::move(*loaded)](net::tls& tls) { tls.set_credentials(credentials); });
   log_.info("reloaded certificate {}, which expires in {} days", files_.certificate,
             seconds_until(not_after_) / seconds_per_day);
 }

@@ -12,16 +12,16 @@
 
 #include "net/event_loop.hpp"
 #include "net/timer.hpp"
-#include "net/tls.hpp"
+#include "node/tls_contexts.hpp"
 #include "security/credentials.hpp"
 
 namespace troupe {
 
 class certificate_watch {
  public:
-  /// Starts polling `files` once a second. `current` is the certificate in use. `loop`, `tls_context` and
+  /// Starts polling `files` once a second. `current` is the certificate in use. `loop`, `contexts` and
   /// `log` must outlive this object.
-  certificate_watch(net::event_loop& loop, net::tls& tls_context, spdlog::logger& log,
+  certificate_watch(net::event_loop& loop, tls_contexts& contexts, spdlog::logger& log,
                     security::certificate_files files, const security::credentials& current);
 
   /// Returns the seconds until the certificate expires, or a negative number if it has expired. Must be
@@ -42,7 +42,7 @@ class certificate_watch {
   void warn_about_expiry();
 
   net::event_loop& loop_;
-  net::tls& tls_;
+  tls_contexts& tls_;
   spdlog::logger& log_;
   security::certificate_files files_;
   principal principal_;

@@ -85,7 +85,8 @@ node connect(const std::string& address, node_options options) {
 void node::host_service(const interface_descriptor& interface, const service_config& config,
                         std::function<std::unique_ptr<service>()> factory, internal::overridden_hooks hooks) {
   if (const auto problem = blocking_call_error(*impl_)) throw start_error(*problem);
-  if (const auto hosted = impl_->host(interface, config, std::move(factory), hooks); !hosted)
+  const auto make_instance = [factory = std::move(factory)](std::size_t) { return factory(); };
+  if (const auto hosted = impl_->host(interface, config, make_instance, hooks); !hosted)
     throw start_error(hosted.error());
 }
 
@@ -159,11 +160,10 @@ result<void> node::set_policy(std::string_view service, balancing::policy_kind k
   });
 }
 
-result<void> node::set_policy(std::string_view service, std::unique_ptr<balancing::policy> policy) {
+result<void> node::set_policy(std::string_view service, const balancing::policy_factory& make_policy) {
   if (const auto problem = blocking_call_error(*impl_)) return *problem;
-  if (!policy) return error{code::invalid_argument, "the policy passed to set_policy is null"};
   return ask_actor<result<void>>([&](auto respond) {
-    impl_->router().set_policy(std::string(service), std::move(policy), std::move(respond));
+    impl_->router().set_policy(std::string(service), make_policy, std::move(respond));
   });
 }
 

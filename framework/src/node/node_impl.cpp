@@ -4,7 +4,6 @@
 #include <array>
 #include <random>
 #include <utility>
-#include <variant>
 
 #include <unistd.h>
 
@@ -18,6 +17,7 @@
 #include "node/ask_actor.hpp"
 #include "node/canary_registration.hpp"
 #include "node/keyring_loader.hpp"
+#include "node/thread_counts.hpp"
 #include "router/node_change.hpp"
 #include "runtime/clock.hpp"
 #include "telemetry/logging/stderr_sink.hpp"
@@ -136,6 +136,7 @@ void warn_about_tls_mode(net::tls_mode mode, spdlog::logger& log) {
 
 node_impl::node_impl(node_options config) : managed_node(std::move(config)), started_(runtime::now()) {
   if (const auto status = options.validate(); !status) throw start_error(status.error());
+  if (const auto status = resolve_thread_counts(options); !status) throw start_error(status.error());
   net::occupy_standard_streams();
   auto keys = load_keys(options);
   if (!keys) throw start_error(keys.error());
@@ -152,11 +153,12 @@ node_impl::node_impl(node_options config) : managed_node(std::move(config)), sta
   auto sockets = net::os_interface::current().listen(parse_endpoint(options.listen).value());
   if (!sockets) throw start_error(sockets.error());
   auto ports = listen_for_http(options.gateway);
-  tls_ = std::make_unique<net::tls>(*keys, *credentials, options.trust.tls);
   runtime_ = std::make_unique<runtime::actor_runtime>(
-      runtime::runtime_options{.pool_threads = options.pool_threads,
+      runtime::runtime_options{.event_loops = *options.event_loops,
+                               .pool_threads = options.pool_threads,
                                .blocking = blocking_pool_options(),
                                .configure_caf = options.configure_caf});
+  tls_ = std::make_unique<tls_contexts>(*runtime_, *keys, *credentials, options.trust.tls);
   shared = std::make_unique<runtime::node_context>(runtime::node_context{
       .engine = *runtime_,
       .log = log,
@@ -166,10 +168,8 @@ node_impl::node_impl(node_options config) : managed_node(std::move(config)), sta
       .self = identity{id_of(options, *credentials), epoch{runtime::wall_micros()}},
       .address = advertised_address(options, sockets->bound),
       .connection_limits = options.connections,
-      .connector = net::connector(runtime_->loop(), options.connections,
-                                  [tls = tls_.get()](int fd, net::side role, const endpoint& peer) {
-                                    return tls->connect(fd, role, peer);
-                                  }),
+      .make_transport = [this](int fd, net::side role,
+                               const endpoint& peer) { return tls_->current().connect(fd, role, peer); },
       .keepalive = options.keepalive,
       .features = options.features,
       .is_encrypted = (!keys->empty() || *credentials) && options.trust.tls != net::tls_mode::permissive,
@@ -178,12 +178,12 @@ node_impl::node_impl(node_options config) : managed_node(std::move(config)), sta
   });
   handler_log_ = clone_with_sink(call_logs, *shared->log);
   telemetry = make_telemetry(options, *shared);
-  port = std::make_shared<router::channel_impl>();
+  router_ = std::make_unique<router::router_group>(*shared, options.routing);
+  port = router_->call_channel();
   port->inherited_metadata = options.inherited_metadata;
-  spawn_actors(std::move(*sockets), std::move(*keys));
-  task_runner_ = runtime_->spawn<task_runner>(runtime_->pool(), runtime_->make_run_queue(), port,
-                                              handler_log_, telemetry);
-  start_client_interceptors();
+  create_gossip(std::move(sockets->udp), std::move(*keys));
+  create_server(std::move(sockets->tcp));
+  start_actors();
   if (options.role == membership::role::member) host_admin_service();
   if (*credentials)
     certificate_watch_ = std::make_unique<certificate_watch>(
@@ -193,7 +193,7 @@ node_impl::node_impl(node_options config) : managed_node(std::move(config)), sta
 
 void node_impl::host_admin_service() {
   const auto hosted = host(admin::AdminService::descriptor(), {.runs_on = placement::event_loop},
-                           [this] { return std::make_unique<admin_service>(*this); });
+                           [this](std::size_t) { return std::make_unique<admin_service>(*this); });
   if (hosted) return;
   (void)stop();
   throw start_error(hosted.error());
@@ -222,9 +222,7 @@ void node_impl::open_gateway(std::vector<gateway::listening_port> ports) {
     shared->log->info("node {} is serving metrics at http://{}/metrics", shared->name, to_string(*address));
 }
 
-void node_impl::spawn_actors(net::listening_sockets sockets, security::keyring keys) {
-  auto& loop = runtime_->loop();
-  router_ = runtime_->spawn<router::router_actor>(loop, *shared, options.routing, port);
+void node_impl::create_gossip(net::owned_fd socket, security::keyring keys) {
   membership::gossip_options gossip_settings;
   gossip_settings.role = options.role;
   gossip_settings.protocol = effective_membership_options(options);
@@ -234,16 +232,16 @@ void node_impl::spawn_actors(net::listening_sockets sockets, security::keyring k
   gossip_settings.keyring_path = options.keyring;
   gossip_settings.allow_plaintext = options.trust.tls == net::tls_mode::permissive;
   gossip_settings.on_keyring_changed = [this](const security::keyring& new_keys) {
-    tls_->set_keyring(new_keys);
+    tls_->update([new_keys](net::tls& tls) { tls.set_keyring(new_keys); });
   };
-  gossip_ = runtime_->spawn<membership::gossip_actor>(
-      loop, *shared, gossip_settings, std::move(sockets.udp),
+  gossip_ = std::make_shared<membership::gossip_actor>(
+      *shared, gossip_settings, std::move(socket),
       membership::gossip_actor::collaborators{
           .on_members_changed =
               [this](const std::vector<membership::member>& members) {
                 std::vector<router::node_change> changes;
                 for (const auto& member : members) changes.push_back(node_change_of(member));
-                router().update_nodes(std::move(changes));
+                router().update_nodes(changes);
               },
           .on_new_epoch = [this](epoch new_epoch) { shared->self.set_epoch(new_epoch); },
           .on_fatal_error =
@@ -253,9 +251,12 @@ void node_impl::spawn_actors(net::listening_sockets sockets, security::keyring k
               },
           .filter_services =
               [this](membership::member& member) { authorization_->filter_services(member); }});
-  server_ = runtime_->spawn<server::server_actor>(
-      loop, *shared, options.server, std::move(sockets.tcp),
-      server::server_actor::collaborators{
+}
+
+void node_impl::create_server(net::owned_fd socket) {
+  server_ = std::make_unique<server::server_group>(
+      *shared, options.server, std::move(socket),
+      server::server_group::collaborators{
           .membership =
               {.on_sync_message =
                    [this](server::connection_id link, const std::optional<principal>& peer_principal,
@@ -271,10 +272,21 @@ void node_impl::spawn_actors(net::listening_sockets sockets, security::keyring k
                 health.set(service, latest);
                 publish_services();
               }});
-  router().serve_locally(server().local_requests());
+}
+
+void node_impl::start_actors() {
+  for (const auto& actor : router().actors()) {
+    actor->serve_locally(server().actors()[actor->loop_index()]->local_requests());
+    actor->set_liveness_callback(
+        [this](std::vector<identity> peers) { gossip().report_alive(std::move(peers)); });
+  }
   if (!options.version_label.empty()) gossip().set_version_label(options.version_label);
-  router().set_liveness_callback(
-      [this](std::vector<identity> peers) { gossip().report_alive(std::move(peers)); });
+  router().start();
+  runtime_->start(gossip_, runtime_->loop());
+  server().start();
+  task_runner_ = runtime_->spawn<task_runner>(runtime_->pool(), runtime_->make_run_queue(), port,
+                                              handler_log_, telemetry);
+  start_client_interceptors();
   warn_about_tls_mode(options.trust.tls, *shared->log);
   // A node that only watches the cluster without joining it may not know the cluster's name yet.
   const auto cluster_suffix = shared->cluster.empty() ? "" : " of cluster " + shared->cluster;
@@ -282,8 +294,8 @@ void node_impl::spawn_actors(net::listening_sockets sockets, security::keyring k
 }
 
 result<void> node_impl::host(const interface_descriptor& interface, const service_config& base_config,
-                             std::function<std::unique_ptr<service>()> factory,
-                             internal::overridden_hooks hooks) {
+                             std::function<std::unique_ptr<service>(std::size_t)> factory,
+                             internal::overridden_hooks hooks, server::instance_chooser choose_instance) {
   const auto name = base_config.name_for(interface.service);
   const auto config = effective_service_config(options, name, base_config);
   if (!is_valid_name(name, max_service_name_bytes))
@@ -304,17 +316,18 @@ result<void> node_impl::host(const interface_descriptor& interface, const servic
   auto chain = interceptors_of(name, config);
   if (!chain) return chain.error();
   if (auto status = publish_canary(*this, name, config); !status) return status;
-  server::service_spec spec{name, interface.id, config,
-                            [factory = std::move(factory), channel = port, log = handler_log_,
-                             destinations = telemetry, name, interceptors = std::move(*chain)] {
-                              return std::make_unique<coroutine_host>(factory(), channel, log, destinations,
-                                                                      name, interceptors);
-                            },
-                            std::move(*authorizer)};
+  server::service_spec spec{
+      name, interface.id, config,
+      [factory = std::move(factory), channel = port, log = handler_log_, destinations = telemetry, name,
+       interceptors = std::move(*chain)](std::size_t instance) {
+        return std::make_unique<coroutine_host>(factory(instance), channel, log, destinations, name,
+                                                interceptors);
+      },
+      std::move(*authorizer)};
   spec.has_start_hook = hooks.on_start;
+  spec.choose_instance = std::move(choose_instance);
   if (hooks.on_start || hooks.on_stop) has_hooks_ = true;
-  auto started =
-      ask_actor<result<void>>([&](auto respond) { server().host(std::move(spec), std::move(respond)); });
+  auto started = ask_actor<result<void>>([&](auto respond) { server().host(spec, std::move(respond)); });
   if (!started) return started;
   {
     const std::lock_guard lock(services_mutex_);
@@ -386,96 +399,6 @@ void node_impl::mark_ready() {
   gossip().set_mode(membership::mode::ready);
 }
 
-void node_impl::request_shutdown(const std::string& reason) {
-  std::function<void(const std::string&)> callback;
-  {
-    const std::lock_guard lock(mutex);
-    if (!stop_reason.empty()) return;
-    stop_reason = reason;
-    callback = on_stop_request;
-  }
-  // If this node is only a client of the cluster (an observer), `connect` already reports the reason as an
-  // error, so log it only at info level.
-  shared->log->log(options.role == membership::role::observer ? spdlog::level::info : spdlog::level::warn,
-                   "shutdown requested: {}", reason);
-  if (callback) callback(reason);
-}
-
-std::size_t node_impl::stop(stop_mode mode) {
-  std::size_t unfinished = 0;
-  if (!port->is_in_this_process()) return unfinished;
-  // A concurrent caller also blocks until shutdown is complete, because it may be about to destroy the node.
-  std::call_once(stop_once_, [&] {
-    stopped_ = true;
-    if (mode == stop_mode::graceful)
-      unfinished = drain_and_leave();
-    else
-      server().close_connections();
-    if (mode == stop_mode::abrupt && gateway_) gateway_->stop(0s);
-    stop_actors();
-  });
-  return unfinished;
-}
-
-std::size_t node_impl::drain_and_leave() {
-  shared->log->info("node {} is shutting down", shared->name);
-  gossip().set_mode(membership::mode::draining);
-  const auto stop_deadline = runtime::now() + options.drain_timeout;
-  // An endless stream would use up the whole timeout, so reserve some of it for `wind_down_services`.
-  const auto drain_time = has_hooks_ ? options.drain_timeout * 3 / 4 : options.drain_timeout;
-  const auto deadline = runtime::now() + drain_time;
-  if (gateway_) gateway_->drain(drain_time);
-  const auto handoff_timeout = std::max(deadline - runtime::now(), duration::zero()) / 2;
-  if (!actors.hand_off_all(handoff_timeout))
-    shared->log->warn(
-        "handoff of virtual actors did not finish within {}; check for slow handlers or a slow store",
-        format_duration(handoff_timeout));
-  const auto unfinished = ask_actor<std::size_t>([&](auto on_drained) {
-    server().drain("the node is shutting down", deadline - runtime::now(), std::move(on_drained));
-  });
-  if (unfinished > 0)
-    shared->log->warn("{} requests were still in flight after the drain timeout of {}", unfinished,
-                      format_duration(drain_time));
-  wind_down_services(stop_deadline);
-  actors.wait_for_late_redirects();
-  wait_for_actor([this](auto on_done) { gossip().leave(std::move(on_done)); });
-  // The gateway stops last, so that health checks, metrics and trace export work throughout the drain.
-  if (gateway_) gateway_->stop(std::max<duration>(stop_deadline - runtime::now(), 0s));
-  return unfinished;
-}
-
-void node_impl::wind_down_services(time_point deadline) {
-  constexpr duration margin = 50ms;  // lets a service log that its hook has timed out
-  auto pending = std::make_shared<std::monostate>();
-  const std::weak_ptr unfinished = pending;
-  server().wind_down(deadline, std::move(pending));
-  (void)runtime::poll_until([&] { return unfinished.expired(); },
-                            std::max<duration>(deadline - runtime::now(), 0s) + margin);
-}
-
-void node_impl::stop_actors() {
-  // The server actor stops before the router, because the hosted services may still be waiting for outgoing
-  // calls.
-  wait_for_actor([this](auto on_done) { server().stop(std::move(on_done)); });
-  for (const auto& runner : {task_runner_, interceptor_runner_}) {
-    if (!runner) continue;
-    runner->request_exit();
-    runner->wait_for_exit();
-  }
-  wait_for_actor([this](auto on_done) { gossip().stop(std::move(on_done)); });
-  wait_for_actor([this](auto on_done) { router().stop(std::move(on_done)); });
-  if (certificate_watch_)
-    wait_for_actor([this](auto on_done) { certificate_watch_->stop(std::move(on_done)); });
-  server_ = nullptr;
-  gossip_ = nullptr;
-  router_ = nullptr;
-  task_runner_ = interceptor_runner_ = nullptr;
-  if (runtime_->is_shared())
-    runtime_->stop_shared();
-  else
-    runtime_.reset();
-}
-
 caf::actor_system& node_impl::share_system() {
   if (!runtime_) throw start_error({code::unavailable, "this node has stopped"});
   if (!runtime_->has_threads())
@@ -483,16 +406,6 @@ caf::actor_system& node_impl::share_system() {
                        "node::system() is not available in a simulation, which cannot control the "
                        "application's CAF actors; test them with troupe::testing::cluster"});
   return runtime_->share_system();
-}
-
-node_impl::~node_impl() {
-  (void)stop();
-  if (!runtime_) return;
-  if (const auto alive = runtime::actor_runtime::destroy_shared(std::move(runtime_)); alive > 0)
-    shared->log->warn(
-        "the CAF actor system stays in memory because {} of its actors are still alive; stop detached, "
-        "blocking and scoped actors before destroying the node",
-        alive);
 }
 
 }  // namespace troupe

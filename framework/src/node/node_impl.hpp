@@ -1,6 +1,6 @@
-// The private implementation of `node`. It owns the actor runtime and the three actors that make up a node:
-// the server (incoming calls), the router (outgoing calls) and the gossip actor (membership). It connects
-// them at startup and stops them in order at shutdown.
+// The private implementation of `node`. It owns the actor runtime and the three components that make up a
+// node: the server (incoming calls), the router (outgoing calls) and the gossip actor (membership). It
+// connects them at startup and stops them in order at shutdown.
 #pragma once
 
 #include <atomic>
@@ -16,15 +16,15 @@
 #include "admin/managed_node.hpp"
 #include "gateway/interface/gateway_handle.hpp"
 #include "membership/gossip_actor.hpp"
-#include "net/tls.hpp"
 #include "node/certificate_watch.hpp"
 #include "node/node_authorization.hpp"
 #include "node/task_runner.hpp"
+#include "node/tls_contexts.hpp"
 #include "node/virtual_actor_registry.hpp"
-#include "router/router_actor.hpp"
+#include "router/router_group.hpp"
 #include "runtime/actor_runtime.hpp"
 #include "runtime/node_context.hpp"
-#include "server/server_actor.hpp"
+#include "server/server_group.hpp"
 #include "telemetry/logging/call_log_buffer.hpp"
 
 namespace troupe {
@@ -37,7 +37,8 @@ class node_impl final : public managed_node {
   /// Starts a service and advertises it to the cluster. Per-service options override `base_config`. Blocks
   /// until the service has been constructed.
   result<void> host(const interface_descriptor& interface, const service_config& base_config,
-                    std::function<std::unique_ptr<service>()> factory, internal::overridden_hooks hooks = {});
+                    std::function<std::unique_ptr<service>(std::size_t instance)> factory,
+                    internal::overridden_hooks hooks = {}, server::instance_chooser choose_instance = {});
   void mark_ready();
   /// Makes a virtual actor service not ready for `reason`, or ready if `reason` is empty. Thread-safe.
   void set_store_problem(const std::string& service, const std::string& reason);
@@ -50,8 +51,8 @@ class node_impl final : public managed_node {
   bool stopped() const override { return stopped_; }
   void request_shutdown(const std::string& reason) override;
 
-  server::server_actor& server() override { return *server_; }
-  router::router_actor& router() override { return *router_; }
+  server::server_group& server() override { return *server_; }
+  router::router_group& router() override { return *router_; }
   membership::gossip_actor& gossip() override { return *gossip_; }
 
   const interface_descriptor* interface_of(std::string_view service) const override;
@@ -90,7 +91,10 @@ class node_impl final : public managed_node {
   /// most.
   void wind_down_services(time_point deadline);
   void stop_actors();
-  void spawn_actors(net::listening_sockets sockets, security::keyring keys);
+  void create_gossip(net::owned_fd socket, security::keyring keys);
+  void create_server(net::owned_fd socket);
+  /// Starts the routers, the gossip actor and the servers. They call each other, so all must exist by then.
+  void start_actors();
   void start_client_interceptors();
   /// Stops the node and throws `start_error` on failure.
   void host_admin_service();
@@ -105,14 +109,14 @@ class node_impl final : public managed_node {
   result<void> check_registration_size(membership::service_entry new_service) const;
   void publish_services();
 
-  std::unique_ptr<net::tls> tls_;                         // shared by all connections
+  std::unique_ptr<tls_contexts> tls_;
   std::unique_ptr<certificate_watch> certificate_watch_;  // null if the node has no certificate
   std::unique_ptr<runtime::actor_runtime> runtime_;
   std::unique_ptr<gateway::gateway_handle> gateway_;
   std::shared_ptr<spdlog::logger> handler_log_;  // writes to the node's log and to the per-call log buffer
   std::unique_ptr<node_authorization> authorization_;
-  std::shared_ptr<server::server_actor> server_;
-  std::shared_ptr<router::router_actor> router_;
+  std::unique_ptr<server::server_group> server_;
+  std::unique_ptr<router::router_group> router_;
   std::shared_ptr<membership::gossip_actor> gossip_;
   std::shared_ptr<task_runner> task_runner_;
   std::shared_ptr<task_runner> interceptor_runner_;  // runs the client interceptors; null if there are none

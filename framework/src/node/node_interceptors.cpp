@@ -12,7 +12,8 @@ namespace troupe {
 
 void node_impl::start_client_interceptors() {
   if (options.interceptors.client.empty() && options.interceptors.client_by_service.empty()) return;
-  // The actor runs on the event loop, so that calls and their deadlines do not depend on a free pool thread.
+  // The actor runs on the first event loop, so that calls and their deadlines do not depend on a free pool
+  // thread.
   const auto queue = runtime_->make_run_queue();
   interceptor_runner_ = runtime_->spawn<task_runner>(runtime_->loop(), queue, port, handler_log_, telemetry);
   port->set_interception(

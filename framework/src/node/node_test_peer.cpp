@@ -13,10 +13,11 @@ void node_test_peer::join(std::vector<std::string> seeds) const { impl_.gossip()
 
 result<void> node_test_peer::check_started() const { return impl_.health.check_started(); }
 
-net::event_loop& node_test_peer::loop() const { return impl_.shared->engine.loop(); }
+runtime::actor_runtime& node_test_peer::engine() const { return impl_.shared->engine; }
 
-void node_test_peer::await_loop() const {
-  wait_for_actor([this](auto on_done) { loop().post(std::move(on_done)); });
+void node_test_peer::await_loops() const {
+  for (std::size_t i = 0; i < engine().loop_count(); ++i)
+    wait_for_actor([&](auto on_done) { engine().loop(i).post(std::move(on_done)); });
 }
 
 std::shared_ptr<router::channel> node_test_peer::channel() const { return impl_.port; }

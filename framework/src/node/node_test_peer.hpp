@@ -6,7 +6,7 @@
 
 #include <troupe/node/node.hpp>
 
-#include "net/event_loop.hpp"
+#include "runtime/actor_runtime.hpp"
 
 namespace troupe {
 
@@ -21,9 +21,9 @@ class node_test_peer {
   void join(std::vector<std::string> seeds) const;
   /// Fails, and names the service, if an `on_start` hook has not returned yet.
   result<void> check_started() const;
-  net::event_loop& loop() const;
-  /// Blocks until the event loop has run everything that was posted to it before this call.
-  void await_loop() const;
+  runtime::actor_runtime& engine() const;
+  /// Blocks until each event loop has run everything that was posted to it before this call.
+  void await_loops() const;
   std::shared_ptr<router::channel> channel() const;
 
  private:

@@ -2,37 +2,19 @@
 
 #include <algorithm>
 #include <atomic>
-#include <filesystem>
-#include <fstream>
 #include <utility>
 #include <vector>
-
-#include <unistd.h>
 
 #include <troupe/detail/runtime/blocking.hpp>
 
 #include "node/node_impl.hpp"
+#include "os/resource_limits.hpp"
 #include "runtime/clock.hpp"
 #include "runtime/rate_limited_logger.hpp"
 
 namespace troupe {
 
 namespace {
-
-/// Returns the memory available to this process in bytes: the minimum of the physical memory and the limits
-/// of its cgroup (v2) and that cgroup's ancestors.
-std::uint64_t memory_limit() {
-  auto min_bytes = static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES) * ::sysconf(_SC_PAGESIZE));
-  std::ifstream cgroups("/proc/self/cgroup");
-  for (std::string line; std::getline(cgroups, line);) {
-    if (!line.starts_with("0::/")) continue;
-    std::filesystem::path directory = "/sys/fs";
-    for (const auto& part : std::filesystem::path("cgroup") / line.substr(4))
-      if (std::uint64_t limit = 0; std::ifstream((directory /= part) / "memory.max") >> limit)
-        min_bytes = std::min(min_bytes, limit);
-  }
-  return min_bytes;
-}
 
 sharding::member_state to_member_state(membership::state state) {
   switch (state) {
@@ -115,10 +97,10 @@ result<void> virtual_actor_registry::host(node_impl& host_node, const interface_
   actor_context.store = std::move(store);
   actor_context.options = config.actors;
   if (actor_context.options.max_memory_bytes == 0)
-    actor_context.options.max_memory_bytes = memory_limit() / 2;
+    actor_context.options.max_memory_bytes = os::usable_memory() / 2;
   const auto handle = std::make_shared<virtual_actors::activation_manager_handle>();
-  auto hosted =
-      host_node.host(interface, base_config, [&interface, actor_context = std::move(actor_context), handle] {
+  auto hosted = host_node.host(
+      interface, base_config, [&interface, actor_context = std::move(actor_context), handle](std::size_t) {
         return std::make_unique<virtual_actors::host>(interface, actor_context, handle);
       });
   const std::lock_guard lock(mutex_);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "router/core/router_core.hpp"
+#include "runtime/actor_runtime.hpp"
 #include "runtime/clock.hpp"
 
 namespace troupe::router {
@@ -15,6 +17,29 @@ duration clamp_delay(duration delay) { return std::clamp<duration>(delay, durati
 
 }  // namespace
 
+static_assert(runtime::max_event_loops <= call_slab::max_routers);
+
+channel_impl::channel_impl(std::vector<const net::event_loop*> loops)
+    : loops_(std::move(loops)), inboxes_(loops_.size()) {}
+
+bool channel_impl::is_on_event_loop() const {
+  const auto* const loop = net::event_loop::current();
+  return loop != nullptr && loop->index() < loops_.size() && loops_[loop->index()] == loop;
+}
+
+std::size_t channel_impl::current_router() const {
+  if (is_on_event_loop()) return net::event_loop::current()->index();
+  const auto& queue = runtime::run_queue::current();
+  return queue ? queue->loop_index() % loops_.size() : 0;  // The actor may belong to another node.
+}
+
+runtime::inbox<channel_impl::item>& channel_impl::inbox_of(outgoing_call& call) {
+  if (loops_.size() == 1 || interception_) return inboxes_.front();
+  std::uint8_t unassigned = 0;
+  call.router_number.compare_exchange_strong(unassigned, static_cast<std::uint8_t>(current_router() + 1));
+  return inboxes_[call.router_number - 1u];
+}
+
 void channel_impl::submit(call_ptr call) {
   call->started = runtime::now();
   call->deadline = std::min(call->started + clamp_delay(call->traits.timeout), call->parent_deadline);
@@ -23,8 +48,9 @@ void channel_impl::submit(call_ptr call) {
 }
 
 void channel_impl::enqueue(call_ptr call) {
+  auto& destination = inbox_of(*call);
   item wrapped = std::move(call);
-  if (inbox_.put(wrapped)) return;
+  if (destination.put(wrapped)) return;
   auto& rejected_call = std::get<call_ptr>(wrapped);
   rejected_call->fail(node_stopped_error(*rejected_call));
   // The event loop has stopped, so drop a completion callback that would have run there. Running it inline
@@ -35,21 +61,31 @@ void channel_impl::enqueue(call_ptr call) {
 
 void channel_impl::deliver(call_ptr call) {
   if (call->completion_queue || !call->on_done) return outgoing_call::finish(std::move(call));
-  inbox_.post(delivery{std::move(call)});
+  auto& destination = inbox_of(*call);
+  destination.post(delivery{std::move(call)});
 }
 
 void channel_impl::cancel(call_ptr call) {
   if (interception_) interception_->on_cancelled(call);
-  inbox_.post(cancellation{std::move(call)});
+  auto& destination = inbox_of(*call);
+  destination.post(cancellation{std::move(call)});
 }
 
 void channel_impl::run_after(duration delay, std::shared_ptr<runtime::run_queue> queue,
                              std::function<void()> callback) {
-  inbox_.post(
+  auto& destination = inboxes_[queue ? current_router() : 0];
+  destination.post(
       delayed_callback{runtime::now() + clamp_delay(delay), std::move(queue), std::move(callback), true});
 }
 
-void channel_impl::post_local_response(wire::frame response) { inbox_.post(std::move(response)); }
+void channel_impl::post_stream_command(stream_command command) {
+  auto& destination = inboxes_[router_core::router_of(router_core::call_of(command.attempt))];
+  destination.post(std::move(command));
+}
+
+void channel_impl::post_local_response(wire::frame response) {
+  inboxes_[current_router()].post(std::move(response));
+}
 
 call_error node_stopped_error(const outgoing_call& call) {
   return call.make_error(code::unavailable, "this node has stopped");

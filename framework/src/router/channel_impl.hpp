@@ -1,6 +1,10 @@
-// The thread-safe implementation of `channel`: an inbox that stubs fill from any thread and that
-// `router_actor` drains on the event loop. It outlives the router, and fails any call submitted after the
-// router has stopped.
+// The thread-safe implementation of `channel`: one inbox for each event loop, which stubs fill from any
+// thread and which that loop's `router_actor` drains. It outlives the routers, and fails any call submitted
+// after they have stopped.
+//
+// Code on an event loop uses that loop's router, and any other actor uses the one given by
+// `run_queue::loop_index`. The application's own threads use the first router, so that their callbacks never
+// run concurrently. For the same reason, all calls use the first router if the node has client interceptors.
 #pragma once
 
 #include <functional>
@@ -52,14 +56,19 @@ class channel_impl final : public channel {
   };
   using item = std::variant<call_ptr, delayed_callback, wire::frame, stream_command, cancellation, delivery>;
 
+  /// `loops` are the node's event loops in order, of which there must be at least one. The pointers are only
+  /// compared, because the channel outlives the loops.
+  explicit channel_impl(std::vector<const net::event_loop*> loops);
+
   void submit(call_ptr call) override;
   void cancel(call_ptr call) override;
   void run_after(duration delay, std::shared_ptr<runtime::run_queue> queue,
                  std::function<void()> callback) override;
-  void post_stream_command(stream_command command) override { inbox_.post(std::move(command)); }
-  bool is_on_event_loop() const override { return loop_ != nullptr && net::event_loop::current() == loop_; }
+  void post_stream_command(stream_command command) override;
+  bool is_on_event_loop() const override;
   bool is_in_this_process() const override { return process_.is_same_process(); }
-  /// Delivers a response or stream frame from a service hosted on this node.
+  /// Delivers a response or stream frame from a service hosted on this node to the router of the current
+  /// event loop.
   void post_local_response(wire::frame response);
 
   // --- Interception ------------------------------------------------------------------------------------
@@ -73,20 +82,22 @@ class channel_impl final : public channel {
   /// Passes a completed call to its caller.
   void deliver(call_ptr call);
 
-  // --- Called by the router, on the event loop ---------------------------------------------------------
+  // --- Called by the routers ---------------------------------------------------------------------------
 
-  /// `set_loop` and `open` must be called before the first call is submitted. The channel calls `wake`
-  /// to tell the router that items are waiting.
-  void set_loop(const net::event_loop& loop) { loop_ = &loop; }
-  void open(std::function<void()> wake) { inbox_.open(std::move(wake)); }
-  void take(std::vector<item>& items) { inbox_.take(items); }
-  /// Closes the channel and returns the items that are still queued. Calls submitted afterwards fail
-  /// immediately.
-  std::vector<item> close() { return inbox_.close(); }
+  /// Returns the inbox of the router on event loop `loop`. Once it is closed, calls fail immediately.
+  runtime::inbox<item>& inbox(std::size_t loop) { return inboxes_[loop]; }
 
  private:
-  runtime::inbox<item> inbox_;
-  const net::event_loop* loop_ = nullptr;  // only compared, because the channel outlives the loop
+  /// Keeps the inboxes of different loops on different cache lines.
+  struct alignas(64) aligned_inbox : runtime::inbox<item> {};
+
+  /// Returns the index of the router for the calling code.
+  std::size_t current_router() const;
+  /// Returns the inbox of the call's router. The first use assigns the router.
+  runtime::inbox<item>& inbox_of(outgoing_call& call);
+
+  const std::vector<const net::event_loop*> loops_;
+  std::vector<aligned_inbox> inboxes_;
   std::unique_ptr<call_interception> interception_;
   os::process_mark process_;
 };

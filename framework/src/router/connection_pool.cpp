@@ -89,7 +89,7 @@ void connection_pool::dial(node_id node, time_point now) {
     if (remote.is_established) listener_.on_connection_up(node, remote.features, now);
     return;
   }
-  auto dialed = context_.connector.dial(remote.address, *this);
+  auto dialed = context_.connector_for(loop_).dial(remote.address, *this);
   if (!dialed) return listener_.on_connection_down(node, dialed.error().message, now);
   remote.connection = std::move(*dialed);
   remote.connection->tag = node.value;
@@ -154,10 +154,10 @@ void connection_pool::on_closed(net::connection& connection, const std::string& 
   // reported as lost only once, by `on_connection_down`.
   for (auto& old : std::exchange(remote.draining, {})) {
     old.connection->close(reason);
-    context_.engine.loop().dispose(std::move(old.connection));
+    loop_.dispose(std::move(old.connection));
   }
   context_.log->debug("connection to {} at {} closed: {}", remote.name, to_string(remote.address), reason);
-  context_.engine.loop().dispose(std::move(remote.connection));
+  loop_.dispose(std::move(remote.connection));
   remote.is_established = false;
   remote.dial_deadline = never;
   // If the peer rejected only the credential that was offered, redial immediately. The next connection tries
@@ -290,7 +290,7 @@ void connection_pool::check_replacement(peer& remote, time_point now, close_list
 }
 
 void connection_pool::dial_replacement(peer& remote, time_point now) {
-  auto dialed = context_.connector.dial(remote.address, *this);
+  auto dialed = context_.connector_for(loop_).dial(remote.address, *this);
   if (!dialed)
     return context_.log->debug("could not replace the connection to {}: {}", remote.name,
                                dialed.error().message);
@@ -355,7 +355,7 @@ void connection_pool::on_secondary_closed(peer& remote, const net::connection& c
                                           const std::string& reason, time_point now) {
   if (&connection == remote.replacement.get()) {
     context_.log->debug("could not replace the connection to {}: {}", remote.name, reason);
-    return context_.engine.loop().dispose(std::move(remote.replacement));
+    return loop_.dispose(std::move(remote.replacement));
   }
   const auto found =
       std::find_if(remote.draining.begin(), remote.draining.end(),
@@ -367,7 +367,7 @@ void connection_pool::on_secondary_closed(peer& remote, const net::connection& c
   const std::string loss_reason = remaining_validity(connection) <= 0s
                                       ? "the connection's certificate expired while this call was in flight"
                                       : reason;
-  context_.engine.loop().dispose(std::move(closed.connection));
+  loop_.dispose(std::move(closed.connection));
   if (closed.attempts.empty()) return;
   attempt_owner_.on_attempts_lost(remote.id, closed.attempts, loss_reason, now);
   listener_.on_batch_end(now);

@@ -86,9 +86,9 @@ class connection_pool final : public net::connection::owner {
   };
 
   /// All arguments must outlive the pool.
-  connection_pool(const runtime::node_context& context, listener& event_listener,
+  connection_pool(const runtime::node_context& context, net::event_loop& loop, listener& event_listener,
                   attempt_owner& attempt_tracker)
-      : context_(context), listener_(event_listener), attempt_owner_(attempt_tracker) {}
+      : context_(context), loop_(loop), listener_(event_listener), attempt_owner_(attempt_tracker) {}
   connection_pool(const connection_pool&) = delete;
   connection_pool& operator=(const connection_pool&) = delete;
 
@@ -198,6 +198,7 @@ class connection_pool final : public net::connection::owner {
   const char* check_keepalive(peer& remote, time_point now);
 
   const runtime::node_context& context_;
+  net::event_loop& loop_;
   listener& listener_;
   attempt_owner& attempt_owner_;
   std::unordered_map<node_id, peer> peers_;

@@ -52,16 +52,19 @@ const char* describe_missing_feature(outgoing_call& call, wire::feature_set feat
 
 // --- Setup and new calls ---------------------------------------------------------------------------
 
-router_actor::router_actor(const runtime::node_context& context, const router::options& options,
-                           std::shared_ptr<channel_impl> call_channel)
+router_actor::router_actor(const runtime::node_context& context, net::event_loop& loop,
+                           const router::options& options, std::shared_ptr<channel_impl> call_channel,
+                           retry::budget_factory make_budget)
     : runtime::pinned_actor("router"),
       node_context_(context),
-      loop_(context.engine.loop()),
+      loop_(loop),
+      seed_(context.seed_for(loop)),
       channel_(std::move(call_channel)),
+      inbox_(channel_->inbox(loop.index())),
       error_log_(context.log, "calls"),
-      core_(options, context.self.node(), context.zone,
-            mix(context.self.node().value ^ context.self.epoch().value), runtime::now()),
-      connections_(context, *this, *this),
+      core_(options, context.self.node(), context.zone, seed_, runtime::now(), loop.index(),
+            std::move(make_budget)),
+      connections_(context, loop, *this, *this),
       streams_(
           {.start_call = [this](call_ptr call, duration delay) { resume_stream(std::move(call), delay); },
            .send_credit =
@@ -98,8 +101,7 @@ router_actor::router_actor(const runtime::node_context& context, const router::o
                         " from " + connections_.label_of(node).name;
                },
            .self = context.self},
-          options.stream_rebalance_window, mix(context.self.epoch().value ^ context.self.node().value)) {
-  channel_->set_loop(loop_);
+          options.stream_rebalance_window, seed_) {
   timer_ = std::make_unique<net::timer>(loop_, [this] { on_timer(); });
 }
 
@@ -107,11 +109,11 @@ router_actor::~router_actor() = default;
 
 void router_actor::begin() {
   timer_->start();
-  channel_->open(make_waker());
+  inbox_.open(make_waker());
 }
 
 void router_actor::turn() {
-  channel_->take(inbox_batch_);
+  inbox_.take(inbox_batch_);
   const auto now = runtime::now();
   for (auto& item : inbox_batch_) {
     if (auto* call = std::get_if<call_ptr>(&item))
@@ -158,13 +160,11 @@ void router_actor::start_call(call_ptr call, time_point now) {
   }
   if (!request.trace)
     request.trace =
-        rpc::trace_context::start(mix(node_context_.self.node().value ^ node_context_.self.epoch().value),
-                                  mix(++random_counter_), node_context_.trace_sample_ratio);
+        rpc::trace_context::start(seed_, mix(++random_counter_), node_context_.trace_sample_ratio);
   if (request.replica_calls) return start_broadcast(std::move(call), now);
   auto& envelope = request.envelope();
   if (envelope.is_forwarded())
-    envelope.set_shedding_priority(
-        rpc::assigned_priority::draw(mix(node_context_.self.epoch().value ^ mix(++random_counter_))));
+    envelope.set_shedding_priority(rpc::assigned_priority::draw(mix(seed_ ^ mix(++random_counter_))));
   if (needs_deduplication(request)) {
     request.traits.idempotency = rpc::idempotency::exactly_once;
     // A durable message already has the number that its sender gave it.
@@ -436,7 +436,6 @@ void router_actor::update_nodes(std::vector<node_change> changes) {
       else
         connections_.update_node(change, now);
   });
-  ++membership_version_;
 }
 
 // --- Timers and shutdown ---------------------------------------------------------------------------
@@ -461,8 +460,8 @@ void router_actor::arm_timer() {
       {core_.next_deadline(), connections_.next_check(), streams_.next_check(), delayed_callbacks_.next()}));
 }
 
-void router_actor::stop(std::function<void()> on_stopped) {
-  post([this, on_stopped = std::move(on_stopped)] {
+void router_actor::stop() {
+  post([this] {
     const auto now = runtime::now();
     turn();
     // Make `run_actions` do nothing from now on, because all calls are about to fail.
@@ -473,7 +472,7 @@ void router_actor::stop(std::function<void()> on_stopped) {
       call->fail(build_call_error(*call, command, now));
       complete_call(std::exchange(call, nullptr));
     }
-    for (auto& pending : channel_->close()) {
+    for (auto& pending : inbox_.close()) {
       if (auto* delivery = std::get_if<channel_impl::delivery>(&pending))
         deliver_to_caller(std::move(delivery->call));
       auto* call = std::get_if<call_ptr>(&pending);
@@ -485,7 +484,6 @@ void router_actor::stop(std::function<void()> on_stopped) {
     connections_.close_all("the node is stopping");
     timer_->stop();
     loop_.dispose(std::move(timer_));
-    on_stopped();
     quit();
   });
 }

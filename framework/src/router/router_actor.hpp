@@ -1,12 +1,11 @@
-// The router actor, through which every outgoing call of a node passes. `router_core` makes the routing
-// decisions without doing any I/O; this actor feeds it events and performs the resulting actions.
+// The router actor, through which outgoing calls pass. Each event loop has one. `router_core` makes the
+// routing decisions without doing any I/O; this actor feeds it events and performs the resulting actions.
 //
-// The actor runs on the event loop and owns the outbound connections. Picking a replica, writing the request,
-// reading the response and updating the statistics therefore all happen on one thread. Calls arrive in
-// batches through the channel, and each batch is sent with one write per connection.
+// The actor runs on its loop and owns that loop's outbound connections. Picking a replica, writing the
+// request, reading the response and updating the statistics therefore all happen on one thread. Calls arrive
+// in batches through the channel, and each batch is sent with one write per connection.
 #pragma once
 
-#include <atomic>
 #include <memory>
 #include <optional>
 #include <set>
@@ -39,8 +38,8 @@ class router_actor final : public runtime::pinned_actor,
                            private connection_pool::listener,
                            private connection_pool::attempt_owner {
  public:
-  router_actor(const runtime::node_context& context, const router::options& options,
-               std::shared_ptr<channel_impl> call_channel);
+  router_actor(const runtime::node_context& context, net::event_loop& loop, const router::options& options,
+               std::shared_ptr<channel_impl> call_channel, retry::budget_factory make_budget);
   ~router_actor() override;
 
   // The public functions are thread-safe unless noted otherwise. They take effect asynchronously, and their
@@ -50,8 +49,7 @@ class router_actor final : public runtime::pinned_actor,
   /// before the first call is submitted.
   void serve_locally(std::shared_ptr<runtime::inbox<wire::frame>> requests);
   void update_nodes(std::vector<node_change> changes);
-  /// The number of calls to `update_nodes` so far, including those that have not yet taken effect.
-  std::uint64_t membership_version() const { return membership_version_; }
+  std::size_t loop_index() const { return loop_.index(); }
   /// Sets a callback that periodically receives the peers that have recently sent data. Must be called at
   /// most once.
   void set_liveness_callback(std::function<void(std::vector<identity>)> on_peers_alive);
@@ -95,7 +93,7 @@ class router_actor final : public runtime::pinned_actor,
   /// Reports the cumulative call metrics of each service.
   void collect_service_metrics(std::function<void(std::vector<router::service_snapshot>)> on_result);
   /// Fails all calls, closes all connections and stops the actor.
-  void stop(std::function<void()> on_stopped);
+  void stop();
 
  protected:
   void begin() override;
@@ -150,7 +148,9 @@ class router_actor final : public runtime::pinned_actor,
 
   const runtime::node_context& node_context_;
   net::event_loop& loop_;
+  const std::uint64_t seed_;
   std::shared_ptr<channel_impl> channel_;
+  runtime::inbox<channel_impl::item>& inbox_;
   runtime::rate_limited_logger error_log_;
   router::router_core core_;
   std::unique_ptr<net::timer> timer_;
@@ -162,11 +162,10 @@ class router_actor final : public runtime::pinned_actor,
   std::vector<call_ptr> calls_;  // the calls in flight, indexed by `router_core::slot_of(id)`
   open_actor_calls open_actor_calls_;
   /// See `wire::deduplication::router`.
-  const std::uint64_t router_id_ = mix(node_context_.self.epoch().value) ^ runtime::wall_micros();
+  const std::uint64_t router_id_ = seed_ ^ runtime::wall_micros();
   router::actions actions_;
   std::size_t next_action_ = 0;
   std::size_t next_finish_ = 0;
-  std::atomic<std::uint64_t> membership_version_{0};
   std::uint64_t random_counter_ = 0;  // hashed to generate trace ids and random load-shedding priorities
   bool running_actions_ = false;
   /// The response that is being processed. It becomes the call's result if `core_` decides that this response

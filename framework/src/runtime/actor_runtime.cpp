@@ -20,8 +20,6 @@ namespace {
 constexpr duration thread_time_slice = 1ms;
 constexpr duration pool_time_slice = 10ms;
 
-simulated_os* current_simulation() { return dynamic_cast<simulated_os*>(&net::os_interface::current()); }
-
 std::vector<std::unique_ptr<net::event_loop>> start_loops(std::size_t count) {
   std::vector<std::unique_ptr<net::event_loop>> loops;
   while (loops.size() < count) loops.push_back(std::make_unique<net::event_loop>(loops.size()));
@@ -29,6 +27,8 @@ std::vector<std::unique_ptr<net::event_loop>> start_loops(std::size_t count) {
 }
 
 }  // namespace
+
+simulated_os* current_simulation() { return dynamic_cast<simulated_os*>(&net::os_interface::current()); }
 
 actor_runtime::actor_runtime(runtime_options options)
     : loops_(start_loops(options.event_loops)),
@@ -48,9 +48,8 @@ actor_runtime::actor_runtime(runtime_options options)
 
 actor_runtime::~actor_runtime() { stop(); }
 
-bool actor_runtime::is_on_event_loop() const {
-  const auto* const current = net::event_loop::current();
-  return current != nullptr && current->index() < loops_.size() && loops_[current->index()].get() == current;
+void actor_runtime::post_to_each_loop(const std::function<void(net::event_loop&)>& job) {
+  for (const auto& target : loops_) target->post([job, &target] { job(*target); });
 }
 
 os::executor& actor_runtime::pool() {
@@ -78,7 +77,7 @@ result<void> actor_runtime::run_blocking(std::function<void()> work) {
 }
 
 std::shared_ptr<run_queue> actor_runtime::make_run_queue() {
-  auto queue = std::make_shared<run_queue>();
+  auto queue = std::make_shared<run_queue>(run_queue_count_++ % loops_.size());
   queue->set_pool_executor([this](std::function<void()> work) { run_on_pool(std::move(work)); });
   queue->set_blocking_executor([this](std::function<void()> work) { return run_blocking(std::move(work)); });
   return queue;

@@ -30,8 +30,13 @@ class simulated_os : public net::os_interface {
   ~simulated_os() = default;
 };
 
+/// Returns the simulation that runs on this thread, or null if there is none.
+simulated_os* current_simulation();
+
+inline constexpr std::size_t max_event_loops = 64;
+
 struct runtime_options {
-  std::size_t event_loops = 1;        // at least 1
+  std::size_t event_loops = 1;        // 1 to `max_event_loops`
   std::size_t pool_threads = 1;       // at least 1
   os::thread_pool::options blocking;  // for `run_blocking`
   actor_system::configurator configure_caf;
@@ -48,8 +53,8 @@ class actor_runtime {
   std::size_t loop_count() const { return loops_.size(); }
   /// The first loop also runs the node's work that is not spread over the loops, such as gossip.
   net::event_loop& loop(std::size_t index = 0) { return *loops_[index]; }
-  /// Returns true if the calling code runs on one of this runtime's event loops.
-  bool is_on_event_loop() const;
+  /// Runs `job` on each event loop, without waiting for it.
+  void post_to_each_loop(const std::function<void(net::event_loop&)>& job);
   /// Returns CAF's worker pool. In a simulation, returns the first event loop instead.
   os::executor& pool();
   /// Returns true if the runtime has worker threads. It has none in a simulation, where the whole node runs
@@ -75,7 +80,7 @@ class actor_runtime {
   result<void> run_blocking(std::function<void()> work);
 
   /// Creates the run queue of an actor that runs coroutines, with this runtime's pools for `on_pool` and
-  /// `on_thread`.
+  /// `on_thread`. Successive queues get successive event loops as their `loop_index`.
   std::shared_ptr<run_queue> make_run_queue();
 
   /// Returns the actor system for the application's own actors. From then on the runtime is shared, and must
@@ -99,6 +104,7 @@ class actor_runtime {
   actor_system& system_;
   scheduler_lag_monitor lag_monitor_;
   std::unique_ptr<os::thread_pool> blocking_pool_;
+  std::atomic<std::size_t> run_queue_count_{0};
 
   /// Each actor and each `run_on_pool` job holds a copy of `work_token_`, which it gets from
   /// `weak_work_token_`. `work_done_` becomes ready when the last copy is gone.

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include <troupe/base/endpoint.hpp>
+#include <troupe/base/hash.hpp>
 #include <troupe/base/ids.hpp>
 #include <troupe/base/principal.hpp>
 #include <troupe/detail/runtime/logger.hpp>
@@ -51,13 +52,21 @@ struct node_context {
   local_identity self;
   endpoint address;  // the address that other nodes dial
   net::connection_limits connection_limits;
-  net::connector connector;  // used for all connections of this node
+  /// Creates the transport of each connection. It runs on the connection's event loop.
+  net::connector::transport_factory make_transport = net::connector::make_tcp_transport;
   net::keepalive_options keepalive;
   wire::feature_set features = wire::feature_set::all();  // the protocol features that this node supports
   bool is_encrypted = false;                              // peers must present a cluster key or a certificate
   std::optional<principal> certificate_principal;         // set if this node has a certificate
   double trace_sample_ratio = 0;                          // the option `tracing.sample_ratio`
 
+  net::connector connector_for(net::event_loop& loop) const {
+    return {loop, connection_limits, make_transport};
+  }
+  /// Returns a random seed that differs between processes, and between the event loops of a node.
+  std::uint64_t seed_for(const net::event_loop& loop) const {
+    return mix(self.node().value ^ self.epoch().value ^ (std::uint64_t{loop.index()} << 56));
+  }
   /// Returns the message with which this node starts a handshake.
   wire::hello make_hello() const {
     return {.cluster = cluster, .from = self, .name = name, .features = features};

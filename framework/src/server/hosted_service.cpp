@@ -4,13 +4,28 @@
 #include <tuple>
 #include <utility>
 
+#include "base/merge.hpp"
+
 namespace troupe::server {
 
-hosted_service::hosted_service(service_spec specification)
+hosted_service::hosted_service(service_spec specification, std::size_t loop_count)
     : spec(std::move(specification)),
       admission(spec.config.admission_options()),
-      shared_state(spec.config.instances, spec.config.runs_on),
-      instances(spec.config.instances) {}
+      shared_state(spec.config.instances, loop_count > 1 || !is_event_loop(spec.config.runs_on)),
+      instances(spec.config.instances),
+      mutex_(loop_count > 1 ? std::make_shared<runtime::adaptive_mutex>() : nullptr) {}
+
+void hosted_service::share_rate_limit_with(hosted_service& other) {
+  if (!admission.has_rate_limit()) return;
+  if (!other.mutex_) other.mutex_ = std::make_shared<runtime::adaptive_mutex>();
+  mutex_ = other.mutex_;
+  admission.share_rate_limit_with(other.admission);
+}
+
+bool hosted_service::is_serving() const {
+  const auto guard = lock();
+  return admission.lifecycle().current_phase() == admission::service_lifecycle::phase::serving;
+}
 
 service_instance& hosted_service::least_loaded_instance() {
   auto* best = &instances.front();
@@ -51,6 +66,7 @@ hosted_service* find_service(const service_table& services, std::string_view nam
 }
 
 service_report make_report(const hosted_service& service, time_point now) {
+  const auto guard = service.lock();
   const auto estimates = service.shared_state.estimator.read(now);
   const auto unfinished = service.admission.in_flight() + service.admission.overdue();
   std::uint32_t restarts = 0;
@@ -60,7 +76,7 @@ service_report make_report(const hosted_service& service, time_point now) {
           .runs_on = service.spec.config.runs_on,
           .in_flight = service.admission.in_flight(),
           .overdue = service.admission.overdue(),
-          .streams = service.streams,
+          .streams = service.shared_state.streams,
           .limit = service.spec.config.max_in_flight,
           .queued = unfinished - std::min(unfinished, service.shared_state.estimator.in_progress().total),
           .congested = now <= service.shared_state.congested_until.load(std::memory_order_relaxed),
@@ -70,6 +86,22 @@ service_report make_report(const hosted_service& service, time_point now) {
           .service_time = estimates.service_time,
           .methods = service.method_stats.methods(),
           .callers = service.callers.entries()};
+}
+
+void add_report(service_report& total, const service_report& part) {
+  for (const auto count : {&service_report::in_flight, &service_report::overdue, &service_report::streams,
+                           &service_report::limit, &service_report::queued, &service_report::restarts})
+    total.*count += part.*count;
+  total.congested |= part.congested;
+  total.counters += part.counters;
+  total.queue_delay = std::max(total.queue_delay, part.queue_delay);
+  total.service_time = std::max(total.service_time, part.service_time);
+  merge_by(&method_totals::method, total.methods, part.methods, add_method_totals);
+  merge_by(&caller_metrics::service, total.callers, part.callers, [](auto& sum, const auto& caller) {
+    sum.completed += caller.completed;
+    sum.failed += caller.failed;
+    sum.total_duration += caller.total_duration;
+  });
 }
 
 }  // namespace troupe::server

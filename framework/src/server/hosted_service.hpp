@@ -1,11 +1,14 @@
 // The server actor's record of one hosted service: its specification, admission state, instances and metrics.
-// Used only on the event loop, except for `shared_state`, which the service's actors also access.
+//
+// A service with `placement::per_loop` has a separate record on each event loop. Any other service has one
+// record that all loops share, so that a single connection can use the service's whole capacity.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -28,6 +31,14 @@
 
 namespace troupe::server {
 
+constexpr bool is_event_loop(placement runs_on) {
+  return runs_on == placement::event_loop || runs_on == placement::per_loop;
+}
+
+/// Returns a number for an authorized request. The request goes to the instance whose index is that number
+/// modulo the number of instances. Must be thread-safe and must not throw.
+using instance_chooser = std::function<std::size_t(const incoming_request&)>;
+
 /// The description from which the server starts a service.
 struct service_spec {
   std::string name;
@@ -36,6 +47,7 @@ struct service_spec {
   request_handler_factory make_handler;
   security::authorizer authorizer;  // Knows the service's methods; requests for others are rejected.
   bool has_start_hook = false;
+  instance_chooser choose_instance;  // If null, the least loaded instance gets each request.
 };
 
 /// One instance of a service: an actor that runs the service's handlers, never more than one at a time.
@@ -52,8 +64,21 @@ struct service_instance {
   request_handler* handler = nullptr;
 };
 
+/// Hold `lock()` to use the members, except `spec` and `shared_state`. The supervisor may also read without
+/// it those members that only the supervisor writes.
 struct hosted_service {
-  explicit hosted_service(service_spec specification);
+  /// `loop_count` is the number of event loops that deliver requests to this record.
+  explicit hosted_service(service_spec specification, std::size_t loop_count = 1);
+  /// Makes two records of one service share their rate limit, if they have one, and therefore their lock.
+  void share_rate_limit_with(hosted_service& other);
+
+  /// Locks nothing if only one loop uses the record. While holding the lock, do not drop a request or write
+  /// to a connection, because either may need the lock again.
+  [[nodiscard]] std::unique_lock<runtime::adaptive_mutex> lock() const {
+    return mutex_ ? std::unique_lock(*mutex_) : std::unique_lock<runtime::adaptive_mutex>();
+  }
+  /// Returns false while the service is starting, restarting or stopping. Takes the lock itself.
+  bool is_serving() const;
   /// Returns the running instance with the fewest requests in flight. Prefers instances that are ready, and
   /// among those, instances that are not stuck. If none is running, returns the first one.
   service_instance& least_loaded_instance();
@@ -68,7 +93,6 @@ struct hosted_service {
   service_shared_state shared_state;
 
   std::vector<service_instance> instances;  // Never empty.
-  std::uint32_t streams = 0;                // The number of open streams.
   method_metrics method_stats;              // Keyed by `incoming_request::method_number`.
   server::caller_metrics_table callers;
   bool stuck = false;           // True if no running instance of the service is making progress.
@@ -77,11 +101,12 @@ struct hosted_service {
   std::function<void(result<void>)> on_ready;  // Set until the first instance has started or failed to start.
 
  private:
+  std::shared_ptr<runtime::adaptive_mutex> mutex_;
   admission::service_time_estimator::snapshot cached_estimates_;
   std::optional<time_point> cached_at_;
 };
 
-using service_table = std::map<std::string, std::unique_ptr<hosted_service>, std::less<>>;
+using service_table = std::map<std::string, std::shared_ptr<hosted_service>, std::less<>>;
 
 /// Returns null if no service with this name is hosted.
 hosted_service* find_service(const service_table& services, std::string_view name);
@@ -105,6 +130,10 @@ struct service_report {
   std::vector<method_totals> methods;
   std::vector<caller_metrics> callers;
 };
+/// Takes the service's lock.
 service_report make_report(const hosted_service& service, time_point now);
+/// Adds the report of the same service on another event loop. The time estimates become those of the slower
+/// loop.
+void add_report(service_report& total, const service_report& part);
 
 }  // namespace troupe::server

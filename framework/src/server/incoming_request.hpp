@@ -18,6 +18,7 @@
 #include <capnp/message.h>
 
 #include <troupe/base/end_user.hpp>
+#include <troupe/base/endpoint.hpp>
 #include <troupe/base/ids.hpp>
 #include <troupe/base/principal.hpp>
 #include <troupe/base/result.hpp>
@@ -60,9 +61,10 @@ struct sender {
   std::string forwarded_by;                       // The gateway's name, or empty for a direct call.
   std::shared_ptr<peer_budget> budget = nullptr;  // Null for callers in this process.
   std::optional<end_user> user = {};  // The end user, once the sender has been authorized to name one.
+  endpoint address = {};              // The source of the connection. Unset for callers in this process.
 };
 
-/// The dispatcher's bookkeeping for one request. Accessed only on the event loop.
+/// The dispatcher's bookkeeping for one request. Accessed only on the event loop that read the request.
 struct dispatch_state {
   client_session* session = nullptr;     // Null once the client has disconnected or cancelled the stream.
   hosted_service* service = nullptr;     // Null if this node does not host the service.
@@ -135,12 +137,13 @@ class incoming_request final : public runtime::queued_request, public wire::pool
             .redirect_threshold = head_.attempt.redirect_threshold,
             .bytes = bytes()};
   }
-  /// The next five accessors describe the caller. REQUIRES: `set_sender` has been called.
+  /// The next six accessors describe the caller. REQUIRES: `set_sender` has been called.
   const identity& caller() const { return sender_->id; }
   const std::string& caller_name() const { return sender_->name; }
   const principal* peer_identity() const {
     return sender_->peer_identity ? &*sender_->peer_identity : nullptr;
   }
+  const endpoint& caller_address() const { return sender_->address; }
   const std::string& forwarded_by() const { return sender_->forwarded_by; }
   const end_user* user() const { return sender_->user ? &*sender_->user : nullptr; }
   /// The caller's memory budget. Null for callers in this process.

@@ -6,8 +6,6 @@
 #include <troupe/detail/wire/call.hpp>
 #include <troupe/detail/wire/stream.hpp>
 
-#include "net/process.hpp"
-#include "net/unix_socket.hpp"
 #include "runtime/clock.hpp"
 #include "wire/control_frames.hpp"
 #include "wire/hello.hpp"
@@ -46,9 +44,6 @@ result<void> deliver_credit(const client_session& session, const wire::message& 
   return {};
 }
 
-/// The number of connections beyond `max_connections` that are accepted only to send them a rejection.
-/// Further connections are closed without one.
-constexpr std::size_t max_excess_connections = 64;
 /// The limit on partially received bytes from a peer that authenticated with a retired cluster key. Such a
 /// peer may only exchange membership state, through which it obtains the current key.
 constexpr std::size_t max_retired_key_bytes = 1u << 20;
@@ -57,18 +52,16 @@ constexpr const char* retired_key_message =
 
 }  // namespace
 
-ingress::ingress(const runtime::node_context& shared, const server_options& options,
-                 net::owned_fd listen_socket, const service_table& services, request_dispatcher& dispatcher,
+ingress::ingress(const runtime::node_context& shared, net::event_loop& loop, const server_options& options,
+                 connection_registry& registry, const service_table& services, request_dispatcher& dispatcher,
                  collaborators callbacks)
     : shared_(shared),
       options_(options),
+      registry_(registry),
       services_(services),
       dispatcher_(dispatcher),
       callbacks_(std::move(callbacks)),
-      loop_(shared.engine.loop()),
-      // Unauthenticated peers must not use up the file descriptors that legitimate peers need.
-      handshakes_(std::min(options.max_pending_handshakes, net::max_descriptors() / 4)),
-      peers_(options, shared.connection_limits.frames.max_message_size),
+      loop_(loop),
       local_requests_(std::make_shared<runtime::inbox<wire::frame>>()),
       log_error_(shared.log, "connections") {
   auto local_sender =
@@ -77,23 +70,6 @@ ingress::ingress(const runtime::node_context& shared, const server_options& opti
   local_sender.peer.is_local = true;
   local_session_.caller = std::make_shared<const sender>(std::move(local_sender));
   local_session_.features = shared.features;
-  add_listener(std::move(listen_socket));
-  if (!shared.connection_limits.unix_sockets) return;
-  if (auto unix_socket = net::listen_unix(shared.address))
-    add_listener(std::move(*unix_socket));
-  else
-    shared.log->info("cannot listen on a Unix socket, so peers on this machine will use TCP: {}",
-                     unix_socket.error().message);
-}
-
-void ingress::add_listener(net::owned_fd listen_socket) {
-  listeners_.push_back(std::make_unique<net::listener>(
-      loop_, std::move(listen_socket),
-      [this](net::owned_fd fd, endpoint address) { accept(std::move(fd), address); },
-      [this] {
-        ++counters_.rejected;
-        log_error_("rejected a connection: this process has run out of file descriptors; raise ulimit -n");
-      }));
 }
 
 // --- Connection lifecycle ------------------------------------------------------------------------------
@@ -114,31 +90,6 @@ void ingress::close(const std::string& reason) {
   for (auto& [id, peer] : connections_) open_connections.push_back(peer.connection.get());
   for (auto* connection : open_connections) connection->close(reason);
   for (auto& listener : std::exchange(listeners_, {})) loop_.dispose(std::move(listener));
-}
-
-void ingress::accept(net::owned_fd fd, endpoint address) {
-  ++counters_.accepted;
-  const bool is_full = connections_.size() >= options_.max_connections;
-  if (is_full || !accepting_) ++counters_.rejected;
-  if (!accepting_ || connections_.size() >= options_.max_connections + max_excess_connections) return;
-  const auto id = ++last_connection_id_;
-  auto& peer = connections_[id];
-  peer.connection = shared_.connector.adopt(std::move(fd), address, *this);
-  peer.connection->tag = id;
-  peer.session.connection = peer.connection.get();
-  peer.address = address;
-  peer.accepted = peer.last_activity = runtime::now();
-  peer.is_over_limit = is_full;
-  if (is_full)
-    log_error_("rejected a connection from " + to_string(address) + ": " + connection_limit_error().message);
-  const auto evicted = handshakes_.add(id, address);
-  peer.connection->start();
-  if (!evicted) return;
-  const auto& oldest = connections_.at(*evicted);
-  log_error_("closed the connection from " + to_string(oldest.address) +
-             ": too many handshakes are pending (server.max_pending_handshakes), so this one was dropped to "
-             "make room");
-  oldest.connection->close("too many handshakes are pending");
 }
 
 error ingress::missing_key_error() {
@@ -175,8 +126,7 @@ void ingress::on_closed(net::connection& connection, const std::string& reason) 
   } else if (connection.had_framing_error() && peer.session.caller != nullptr) {
     log_error_("closed the connection from " + peer.session.caller->name + ": " + reason);
   }
-  handshakes_.remove(connection.tag, peer.address);
-  if (peer.session.caller != nullptr) peers_.remove_connection(peer.usage.name, peer.address);
+  registry_.remove(connection.tag, peer.usage.name, peer.address);
   dispatcher_.on_session_closed(peer.session);
   if (peer.sync != inbound_connection::sync::none) callbacks_.on_sync_closed(connection.tag);
   if (accepting_)
@@ -190,15 +140,13 @@ void ingress::on_closed(net::connection& connection, const std::string& reason) 
 /// needed. Admission control does not count this memory, because it sees only complete requests.
 void ingress::on_partial_input(net::connection& connection, std::size_t bytes) {
   auto& peer = connections_.at(connection.tag);
-  const auto largest_before = {partial_.largest(),
-                               peer.usage.partial ? peer.usage.partial->largest() : partial_.largest()};
-  set_partial_bytes(peer, bytes);
+  const auto largest_before = set_partial_bytes(peer, bytes);
   apply_backpressure(peer);
   // When memory is short, only the connection with the largest partially received message keeps reading. If
   // this connection has just become that one, pause the previous one now. Otherwise the two could keep
   // overtaking each other, and neither would ever be paused.
-  for (const auto& overtaken : largest_before)
-    if (overtaken.bytes > 0) apply_backpressure(connections_.at(overtaken.connection));
+  for (const auto overtaken : largest_before)
+    if (overtaken != 0) run_on_connection(overtaken, &ingress::apply_backpressure);
   if (connection.authentication() == net::peer_auth::retired_key && bytes > max_retired_key_bytes)
     connection.close(retired_key_message);
 }
@@ -232,7 +180,7 @@ void ingress::close_expired_connections(time_point now) {
   }
   for (const auto& [connection, reason] : expired) connection->close(reason);
   close_blocking_connection();
-  peers_.prune();
+  if (loop_.index() == 0) registry_.prune();
 }
 
 void ingress::release_overdue_slots(time_point now) {
@@ -338,9 +286,9 @@ result<void> ingress::read_hello(connection_id id, inbound_connection& peer, con
   const bool has_key = connection.authentication() != net::peer_auth::none || connection.peer().is_loopback();
   auto caller = make_sender(hello->from, hello->name, connection.peer_identity(), has_key);
   caller.budget = *budget;
+  caller.address = peer.address;
   peer.session.caller = std::make_shared<const sender>(std::move(caller));
   peer.session.features = *features;
-  handshakes_.remove(id, peer.address);
   connection.complete_handshake(*features);
   connection.peer_name = hello->name;
   shared_.log->debug("accepted connection {} from {} at {} with features: {}", id, hello->name,
@@ -387,9 +335,7 @@ result<void> ingress::read_load_query(inbound_connection& peer, const wire::mess
   if (!query) return query.error();
   ++counters_.load_queries;
   auto* const service = find_service(services_, query->service);
-  if (service == nullptr ||
-      service->admission.lifecycle().current_phase() != admission::service_lifecycle::phase::serving)
-    return {};
+  if (service == nullptr || !service->is_serving()) return {};
   peer.connection->send(wire::control_frame_builder(wire::load_response{
                             service->spec.name, dispatcher_.make_load_report(*service, peer.session, now)}),
                         when_full::reject);
@@ -417,17 +363,18 @@ result<void> ingress::read_sync(connection_id id, inbound_connection& peer, cons
   counters_.syncs_served += previous_state == inbound_connection::sync::none ? 1 : 0;
   callbacks_.on_sync_message(id, peer.session.caller->peer_identity, {payload->begin(), payload->end()},
                              [this, id](const std::vector<std::byte>& response, const std::string& reason) {
-                               send_sync_response(id, response, reason);
+                               run_on_connection(
+                                   id, [response, reason](ingress& target, inbound_connection& requester) {
+                                     target.send_sync_response(requester, response, reason);
+                                   });
                              });
   return {};
 }
 
-void ingress::send_sync_response(connection_id id, const std::vector<std::byte>& response,
+void ingress::send_sync_response(inbound_connection& peer, const std::vector<std::byte>& response,
                                  const std::string& reason) {
-  const auto found = connections_.find(id);
-  if (found == connections_.end()) return;
-  found->second.sync = inbound_connection::sync::idle;
-  auto& connection = *found->second.connection;  // Stays valid even if a send erases `found`.
+  peer.sync = inbound_connection::sync::idle;
+  auto& connection = *peer.connection;  // Stays valid even if a send destroys `peer`.
   if (!response.empty()) connection.send(wire::sync_frame(response), when_full::append);
   if (reason.empty() || connection.state() != net::connection::phase::open) return;
   ++counters_.bad_frames;

@@ -6,7 +6,10 @@
 // - Stream items and flow-control credit go to the connection's `client_session`.
 // - Push-pull sync messages go to the membership protocol.
 //
-// Calls from this process take the same path through an in-memory inbox. Used only on the event loop.
+// Calls from this process take the same path through an in-memory inbox.
+//
+// Each event loop has its own ingress, which is used only on that loop. The first one accepts all
+// connections, and hands each to its loop before the TLS handshake.
 #pragma once
 
 #include <cstddef>
@@ -32,24 +35,19 @@
 #include "runtime/rate_limited_logger.hpp"
 #include "server/arrival_times.hpp"
 #include "server/client_session.hpp"
+#include "server/connection_registry.hpp"
 #include "server/hosted_service.hpp"
 #include "server/incoming_request.hpp"
-#include "server/partial_messages.hpp"
-#include "server/peer_table.hpp"
-#include "server/pending_handshakes.hpp"
 #include "server/request_dispatcher.hpp"
 
 namespace troupe::server {
-
-/// Identifies an inbound connection. Ids start at 1 and are never reused.
-using connection_id = std::uint64_t;
 
 class ingress final : public net::connection::owner {
  public:
   /// Callbacks into the membership protocol, for the push-pull sync in which two nodes exchange member lists.
   ///
   /// `on_sync_message` receives each sync message, together with its connection, the identity in the peer's
-  /// certificate and a `sync_responder`. The responder must be called on the event loop. It sends `message`,
+  /// certificate and a `sync_responder`. The responder is thread-safe. It sends `message`,
   /// if not empty, and then closes the connection if `reason` is not empty. `on_sync_closed` is called when a
   /// connection that carried a sync closes.
   struct collaborators {
@@ -58,12 +56,17 @@ class ingress final : public net::connection::owner {
                        sync_responder)>
         on_sync_message;
     std::function<void(connection_id)> on_sync_closed;
+    /// Runs a function on another event loop, with that loop's ingress. Must be thread-safe.
+    std::function<void(std::size_t loop, std::function<void(ingress&)>)> post_to_loop;
   };
 
-  /// `services` and `dispatcher` must outlive this object.
-  ingress(const runtime::node_context& shared, const server_options& options, net::owned_fd listen_socket,
-          const service_table& services, request_dispatcher& dispatcher, collaborators callbacks);
+  /// `registry`, `services` and `dispatcher` must outlive this object.
+  ingress(const runtime::node_context& shared, net::event_loop& loop, const server_options& options,
+          connection_registry& registry, const service_table& services, request_dispatcher& dispatcher,
+          collaborators callbacks);
 
+  /// Makes this ingress accept the node's connections. Call it before `start`.
+  void listen(net::owned_fd listen_socket);
   /// Starts accepting connections. `wake` may be called from any thread, and must schedule a call to
   /// `read_local`.
   void start(std::function<void()> wake);
@@ -96,9 +99,7 @@ class ingress final : public net::connection::owner {
  private:
   /// The resource usage of one connection, which is tracked to enforce the limits on its peer.
   struct connection_usage {
-    std::string name;  // The peer's name, which is its key in `peers_`. Empty before the handshake.
-    // Tracks the partially received messages on all of the peer's connections. Null before the handshake.
-    partial_messages* partial = nullptr;
+    std::string name;  // The peer's name in the registry. Empty before the handshake.
     memory_charge buffers;
     memory_charge unsent;
     bool waits_for_budget = false;
@@ -137,13 +138,14 @@ class ingress final : public net::connection::owner {
   void on_output_held(net::connection& connection, std::size_t bytes) override;
 
   // Per-peer limits (ingress_limits.cpp).
-  /// Registers a connection in `peers_` during the handshake, and returns the peer's memory budget. Fails if
-  /// the peer or its IP address has too many connections.
+  /// Registers a connection as belonging to its peer during the handshake, and returns the peer's memory
+  /// budget. Fails if the peer or its IP address has too many connections.
   result<std::shared_ptr<peer_budget>> add_peer(inbound_connection& peer, node_id node);
   /// Pauses or resumes reading, depending on the connection's output queue and the peer's memory budget.
   void apply_backpressure(inbound_connection& peer);
   static void update_reading(inbound_connection& peer);
-  void set_partial_bytes(inbound_connection& peer, std::size_t bytes);
+  /// Returns the result of `connection_registry::update_partial`.
+  std::array<connection_id, 2> set_partial_bytes(inbound_connection& peer, std::size_t bytes);
   /// Returns true if reading from `peer` must pause because partially received messages exceed the memory
   /// limit of that peer or of this node. The pause lets another connection finish receiving its message.
   bool waits_for_other_connection(const inbound_connection& peer) const;
@@ -157,6 +159,14 @@ class ingress final : public net::connection::owner {
 
   void add_listener(net::owned_fd listen_socket);
   void accept(net::owned_fd fd, endpoint address);
+  /// Starts serving an accepted connection on this loop.
+  void adopt(net::owned_fd fd, const endpoint& address, const connection_registry::assignment& assigned);
+  void evict_handshake(inbound_connection& peer);
+  /// Calls `action` on the event loop of the connection `id`, immediately if that is the current loop.
+  /// Thread-safe.
+  void run_on_loop_of(connection_id id, std::function<void(ingress&)> action);
+  /// Like `run_on_loop_of`, but does nothing if the connection has closed by then.
+  void run_on_connection(connection_id id, std::function<void(ingress&, inbound_connection&)> action);
   /// Sends `reason` to the peer and closes the connection.
   static void reject(net::connection& connection, const error& reason);
   // The reasons that are sent to rejected peers.
@@ -167,13 +177,14 @@ class ingress final : public net::connection::owner {
   result<void> read_hello(connection_id id, inbound_connection& peer, const wire::message& message);
   result<void> read_item(connection_id id, inbound_connection& peer, const wire::message& message);
   result<void> read_sync(connection_id id, inbound_connection& peer, const wire::message& message);
-  void send_sync_response(connection_id id, const std::vector<std::byte>& response,
+  void send_sync_response(inbound_connection& peer, const std::vector<std::byte>& response,
                           const std::string& reason);
   void dispatch_request(std::unique_ptr<incoming_request> request, client_session& session);
   result<void> read_load_query(inbound_connection& peer, const wire::message& message, time_point now);
 
   const runtime::node_context& shared_;
   server_options options_;
+  connection_registry& registry_;
   const service_table& services_;
   request_dispatcher& dispatcher_;
   collaborators callbacks_;
@@ -182,10 +193,6 @@ class ingress final : public net::connection::owner {
   bool accepting_ = true;
 
   std::unordered_map<connection_id, inbound_connection> connections_;
-  pending_handshakes handshakes_;  // The connections whose handshake is incomplete.
-  peer_table peers_;
-  connection_id last_connection_id_ = 0;
-  partial_messages partial_;  // Partially received messages on all connections.
   /// The connection, if any, whose large partially received message made other connections wait for memory at
   /// the last check.
   read_progress blocking_;

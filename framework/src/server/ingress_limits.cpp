@@ -11,9 +11,8 @@ namespace troupe::server {
 
 result<std::shared_ptr<peer_budget>> ingress::add_peer(inbound_connection& peer, node_id node) {
   auto name = peer_table::name_of(peer.connection->peer_identity(), node, peer.address);
-  auto budget = peers_.add_connection(name, peer.address);
+  auto budget = registry_.complete_handshake(peer.connection->tag, name, peer.address);
   if (!budget) return budget;
-  peer.usage.partial = &peers_.partial_messages_of(name);
   peer.usage.name = std::move(name);
   peer.usage.buffers = memory_charge(*budget, memory_use::buffers, peer_table::connection_overhead);
   peer.usage.unsent = memory_charge(*budget, memory_use::responses);
@@ -28,26 +27,24 @@ void ingress::on_congestion(net::connection& connection, congestion) {
   apply_backpressure(connections_.at(connection.tag));
 }
 
-void ingress::set_partial_bytes(inbound_connection& peer, std::size_t bytes) {
-  const auto before = std::exchange(peer.partial_bytes, bytes);
-  partial_.update(peer.connection->tag, before, bytes);
-  if (peer.usage.partial != nullptr) peer.usage.partial->update(peer.connection->tag, before, bytes);
+std::array<connection_id, 2> ingress::set_partial_bytes(inbound_connection& peer, std::size_t bytes) {
   peer.usage.buffers.set(peer_table::connection_overhead + bytes);
+  return registry_.update_partial(peer.connection->tag, peer.usage.name,
+                                  std::exchange(peer.partial_bytes, bytes), bytes);
 }
 
 bool ingress::waits_for_other_connection(const inbound_connection& peer) const {
   if (peer.partial_bytes == 0 || peer.session.caller == nullptr) return false;
-  const partial_messages::entry entry{peer.partial_bytes, peer.connection->tag};
-  return peer.usage.partial->must_wait(entry, peer.session.caller->budget->max_partial_bytes()) ||
-         partial_.must_wait(entry, options_.max_request_bytes);
+  return registry_.must_wait({peer.partial_bytes, peer.connection->tag}, peer.usage.name,
+                             peer.session.caller->budget->max_partial_bytes());
 }
 
 void ingress::close_blocking_connection() {
   constexpr std::uint64_t min_progress_bytes = 4u << 20;
   const auto find_blocking = [this]() -> read_progress {
-    const auto largest = partial_.largest();
-    if (partial_.bytes() - largest.bytes <= options_.max_request_bytes) return {};
-    return {largest.connection, connections_.at(largest.connection).connection->received_bytes()};
+    const auto found = connections_.find(registry_.blocking_connection());
+    if (found == connections_.end()) return {};  // There is none, or it belongs to another loop.
+    return {found->first, found->second.connection->received_bytes()};
   };
   if (const auto current = find_blocking();
       current.id != 0 && current.id == blocking_.id &&

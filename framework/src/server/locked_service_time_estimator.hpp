@@ -4,7 +4,7 @@
 // Updating the estimator on the event loop, when a response arrives, would need no lock. However, the
 // estimator would then receive events out of order, and would not know which requests are running or how many
 // of them share a worker. The lock is held for a few dozen instructions, and is skipped for a service that
-// runs on the event loop.
+// runs on the only event loop that reads its requests.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,6 @@
 
 #include <troupe/base/time.hpp>
 #include <troupe/detail/runtime/adaptive_mutex.hpp>
-#include <troupe/server/service_config.hpp>
 
 #include "admission/service_time_estimator.hpp"
 
@@ -21,8 +20,9 @@ namespace troupe::server {
 class locked_service_time_estimator {
  public:
   /// `workers` is the number of service instances, and thus of handlers that can run at the same time.
-  explicit locked_service_time_estimator(std::uint32_t workers = 1, placement runs_on = placement::pool)
-      : is_shared_(runs_on != placement::event_loop), estimator_(workers) {}
+  /// `is_shared` may be false if only one thread uses the object.
+  explicit locked_service_time_estimator(std::uint32_t workers = 1, bool is_shared = true)
+      : is_shared_(is_shared), estimator_(workers) {}
 
   /// Records that a request's handler starts after the request was queued for `queue_time`.
   void on_start(duration queue_time, time_point now) {

@@ -6,8 +6,8 @@ namespace troupe::server {
 
 namespace {
 
-/// A node needs up to four connections to a peer: one for calls, one that replaces that connection when it is
-/// renewed, one for exchanging member lists, and one for a ping over TCP.
+/// A node with one event loop needs up to four connections to a peer: one for calls, one that replaces that
+/// connection when it is renewed, one for exchanging member lists, and one for a ping over TCP.
 constexpr std::size_t min_connections_per_peer = 4;
 
 std::string host_of(const endpoint& source) {

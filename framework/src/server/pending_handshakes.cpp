@@ -13,7 +13,9 @@ std::optional<std::uint64_t> pending_handshakes::add(std::uint64_t connection, c
         // On a tie, pick the host with the oldest connection.
         return *left.second.begin() > *right.second.begin();
       });
-  return *busiest_host->second.begin();
+  const auto evicted = *busiest_host->second.begin();
+  remove(evicted, {.address = busiest_host->first});
+  return evicted;
 }
 
 void pending_handshakes::remove(std::uint64_t connection, const endpoint& source) {

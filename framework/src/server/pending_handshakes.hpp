@@ -21,8 +21,8 @@ class pending_handshakes {
  public:
   explicit pending_handshakes(std::size_t max_size) : max_size_(max_size) {}
 
-  /// Adds a connection. Connection ids must increase. If the limit is now exceeded, returns the connection to
-  /// evict; the caller must close and `remove` it.
+  /// Adds a connection. Connection ids must increase. If the limit is now exceeded, removes one connection
+  /// and returns it. The caller must close it.
   std::optional<std::uint64_t> add(std::uint64_t connection, const endpoint& source);
   /// Removes a connection that has completed its handshake or closed. Does nothing if it is not in the set.
   void remove(std::uint64_t connection, const endpoint& source);

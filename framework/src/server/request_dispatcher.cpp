@@ -9,7 +9,6 @@
 #include "rpc/call_chain.hpp"
 #include "runtime/clock.hpp"
 #include "server/delegation.hpp"
-#include "wire/control_frame_builder.hpp"
 
 namespace troupe::server {
 
@@ -34,12 +33,8 @@ std::string rate_limit_key(const incoming_request& request, const sender& connec
   return connection_peer.peer.principal.empty() ? connection_peer.name : connection_peer.peer.principal;
 }
 
-/// Updates the per-method and per-caller metrics, and returns the request's status code.
-code record_metrics(incoming_request& request, hosted_service& service) {
-  const auto failure = request.failed() ? request.reply().failed() : std::nullopt;
-  const auto status = failure ? failure->code : code::ok;
-  // Do not count a request that was sent back unexecuted for the caller to resend to another replica.
-  if (failure && failure->status == wire::execution_status::redirected) return status;
+/// Updates the per-method and per-caller metrics.
+void record_metrics(const incoming_request& request, hosted_service& service, code status) {
   // Count all unimplemented methods together, as method number 0. A caller can invent any number of methods,
   // so separate counters could grow without bound.
   auto& method = service.method_stats.totals_for(status == code::unimplemented ? 0 : request.method_number());
@@ -47,11 +42,10 @@ code record_metrics(incoming_request& request, hosted_service& service) {
   method.record_status(status);
   ++caller.completed;
   caller.failed += status != code::ok;
-  if (!request.was_completed()) return status;
+  if (!request.was_completed()) return;
   const auto elapsed = request.completed() - request.arrived();
   method.record_duration(elapsed);
   caller.total_duration += elapsed;
-  return status;
 }
 
 /// Tells each of `observers` that `request` has completed, and removes the observers that have been
@@ -65,27 +59,18 @@ void notify_observers(std::vector<std::weak_ptr<request_observer>>& observers, i
   });
 }
 
-/// Returns whether the caller's memory budget has space to copy a response of `words` into the output buffer.
-/// Small responses always fit, because each connection is charged a fixed amount that covers them.
-bool may_copy(const incoming_request& request, std::size_t words) {
-  const auto bytes = words * sizeof(capnp::word);
-  return bytes <= wire::max_unchunked_bytes || !request.budget() ||
-         request.budget()->may_keep_response(bytes);
-}
-
-/// Converts `cause` to a failure that tells the caller that the handler ran. `cause` must outlive the result.
-wire::failure executed_failure(const error& cause) {
-  return {.code = cause.code, .status = wire::execution_status::executed, .message = cause.message};
-}
-
 }  // namespace
 
-request_dispatcher::request_dispatcher(const runtime::node_context& shared, const server_options& options,
+request_dispatcher::request_dispatcher(const runtime::node_context& shared, const net::event_loop& loop,
+                                       const server_options& options, node_usage& usage,
                                        collaborators callbacks)
     : shared_(shared),
       callbacks_(std::move(callbacks)),
-      admission_(options.max_request_bytes, shared.self.node().value ^ shared.self.epoch().value),
+      admission_(options.max_request_bytes, shared.seed_for(loop)),
+      usage_(usage),
+      request_bytes_(usage.request_bytes),
       log_denial_(shared.log, "authorization"),
+      priority_counter_(shared.seed_for(loop)),
       outbox_(std::make_shared<outbox>()),
       max_streams_(options.max_streams) {}
 
@@ -119,15 +104,7 @@ void request_dispatcher::on_request(std::unique_ptr<incoming_request> request, c
     return respond(std::move(request));
   }
   if (!charge_or_reject(*request)) return respond(std::move(request));
-  auto arriving = request->as_arriving();
-  if (!session.features.has(wire::feature::redirects)) arriving.redirect_threshold = 0;
-  std::string limited_caller;
-  if (service->admission.has_rate_limit()) {
-    arriving.caller = limited_caller = rate_limit_key(*request, *session.caller);
-    arriving.arrived = runtime::now();
-  }
-  const auto decision = admission_.admit(service->admission, arriving,
-                                         [&] { return service->shared_state.estimator.in_progress(); });
+  const auto decision = decide_admission(*request, session, *service);
   switch (decision.action) {
     case admission::admission_decision::kind::admit:
       return admit(std::move(request), decision);
@@ -138,6 +115,22 @@ void request_dispatcher::on_request(std::unique_ptr<incoming_request> request, c
       request->reject(decision.rejection);
       return respond(std::move(request));
   }
+}
+
+admission::admission_decision request_dispatcher::decide_admission(const incoming_request& request,
+                                                                   const client_session& session,
+                                                                   hosted_service& service) {
+  auto arriving = request.as_arriving();
+  arriving.bytes_on_other_loops = request_bytes_.of_other_loops();
+  if (!session.features.has(wire::feature::redirects)) arriving.redirect_threshold = 0;
+  std::string limited_caller;
+  const auto guard = service.lock();
+  if (service.admission.has_rate_limit()) {
+    arriving.caller = limited_caller = rate_limit_key(request, *session.caller);
+    arriving.arrived = runtime::now();
+  }
+  return admission_.admit(service.admission, arriving,
+                          [&] { return service.shared_state.estimator.in_progress(); });
 }
 
 bool request_dispatcher::authorize(incoming_request& request, const sender& caller,
@@ -161,16 +154,16 @@ bool request_dispatcher::authorize(incoming_request& request, const sender& call
     return false;
   }
   if (caller.peer_identity && caller.peer_identity->kind != principal_kind::node)
-    request.reset_priority(method->criticality, rpc::assigned_priority::draw(mix(shared_.self.epoch().value ^
-                                                                                 mix(++priorities_drawn_))));
+    request.reset_priority(method->criticality, rpc::assigned_priority::draw(mix(++priority_counter_)));
   return true;
 }
 
 void request_dispatcher::admit(std::unique_ptr<incoming_request> request,
                                const admission::admission_decision& decision) {
   auto& service = *request->dispatch.service;
+  request_bytes_.set(admission_.request_bytes());
   request->admit(service.shared_state, outbox_);
-  request->set_params_credit(streaming::stream_window::initial_size(streams_));
+  request->set_params_credit(streaming::stream_window::initial_size(usage_.streams));
   ++request->dispatch.session->in_flight_of(&service);
   if (decision.injects_failure) {
     request->fail(code::internal, "the request failed because of an injected fault",
@@ -187,18 +180,24 @@ void request_dispatcher::admit(std::unique_ptr<incoming_request> request,
 }
 
 void request_dispatcher::deliver(std::unique_ptr<incoming_request> request) {
-  auto& instance = request->dispatch.service->least_loaded_instance();
-  if (instance.status.state == ready_state::starting) {  // It has restarted since the request was admitted.
+  auto& service = *request->dispatch.service;
+  const auto& choose_instance = service.spec.choose_instance;
+  auto* instance =
+      choose_instance ? &service.instances[choose_instance(*request) % service.instances.size()] : nullptr;
+  auto guard = service.lock();
+  if (instance == nullptr) instance = &service.least_loaded_instance();
+  if (!instance->queue || instance->status.state == ready_state::starting) {
+    guard = {};
     request->reject({admission::reject_reason::starting});
     return respond(std::move(request));
   }
-  ++instance.in_flight;
-  request->dispatch.instance = &instance;
-  auto& queue = *instance.queue;
+  ++instance->in_flight;
+  request->dispatch.instance = instance;
   runtime::run_queue::item item = request_ptr(request.release());
   // If the actor has just crashed, its queue is closed and `put` fails. Destroying `item` then fails the
-  // request as not executed and sends the response.
-  (void)queue.put(item);
+  // request as not executed and sends the response, so the lock must be released first.
+  (void)instance->queue->put(item);
+  guard = {};
 }
 
 void request_dispatcher::deliver_due(time_point now) {
@@ -232,8 +231,13 @@ void request_dispatcher::respond(std::unique_ptr<incoming_request> request) {
 void request_dispatcher::record_completion(incoming_request& request) {
   auto* const service = request.dispatch.service;
   if (service == nullptr) return request.reply().set_load(admission_.empty_report());
-  const auto status = record_metrics(request, *service);
+  const auto failure = request.failed() ? request.reply().failed() : std::nullopt;
+  const auto status = failure ? failure->code : code::ok;
   if (request.was_completed() && !observers_.empty()) notify_observers(observers_, request, status);
+  const auto guard = service->lock();
+  // Do not count a request that was sent back unexecuted for the caller to resend to another replica.
+  if (!failure || failure->status != wire::execution_status::redirected)
+    record_metrics(request, *service, status);
   if (const auto* const rejected = request.rejection()) service->admission.count_rejection(*rejected);
   // Write the load report while this request still counts as in flight, so that the report includes it.
   auto* const session = request.dispatch.session;
@@ -258,6 +262,7 @@ void request_dispatcher::release_slot(const incoming_request& request, hosted_se
   if (request.dispatch.instance != nullptr) --request.dispatch.instance->in_flight;
   admission_.release(service.admission, request.bytes(), request.admission_outcome(),
                      request.was_slot_released_early());
+  request_bytes_.set(admission_.request_bytes());
 }
 
 void request_dispatcher::release_overdue_slots(const client_session& session, time_point now) const {
@@ -275,6 +280,7 @@ void request_dispatcher::release_if_overdue(incoming_request& request, time_poin
   if (!request.was_admitted() || request.was_slot_released_early() || now < request.deadline() + grace_period)
     return;
   if (!request.cancelled()) request.cancel();  // A frozen caller sends no cancellation.
+  const auto guard = state.service->lock();
   if (!state.service->admission.mark_overdue()) return;
   request.release_slot_early();
   if (state.session != nullptr) --state.session->in_flight_of(state.service);
@@ -318,142 +324,9 @@ void request_dispatcher::send(capnp::MessageBuilder& reply, const client_session
   session.connection->send(reply, net::connection::when_full::append);
 }
 
-// --- Streams -------------------------------------------------------------------------------------------
-
-void request_dispatcher::forward(stream_part part) {
-  if (part.opened) return open_stream(part);
-  if (part.credit > 0) return send_credit(part);
-  if (part.stalled) return defer_stream(part);
-  auto* const session = part.request->dispatch.session;
-  if (session == nullptr) return;
-  const auto words = part.frames.size() / sizeof(capnp::word);
-  if (words <= shared_.connection_limits.frames.max_message_words())
-    return send_on_stream(part.request->attempt(), std::move(part.frames), *session);
-  const auto cause = oversize_error("the stream item size is", words);
-  send_end(*part.request, executed_failure(cause), *session);
-  cancel(*session, part.request->attempt());
-}
-
-void request_dispatcher::send_credit(const stream_part& part) const {
-  auto* const session = part.request->dispatch.session;
-  if (session == nullptr) return;
-  const auto attempt = part.request->attempt();
-  const auto found = session->streams.find(attempt.value);
-  if (found == session->streams.end()) return;
-  found->second.stream->params()->on_credit_sent(part.credit);
-  wire::control_frame_builder frame(wire::credit{attempt, static_cast<std::uint32_t>(part.credit)});
-  send(frame, *session);
-}
-
-void request_dispatcher::open_stream(const stream_part& part) {
-  auto& request = *part.request;
-  ++streams_;
-  ++request.dispatch.service->streams;
-  record_completion(request);
-  request.release_slot_early();
-  const auto head_charge = std::move(request.response_charge());
-  auto* const session = request.dispatch.session;
-  if (session == nullptr) {
-    ++orphaned_streams_;
-    return part.opened->on_reader_gone();
-  }
-  session->requests.remove(request);
-  // If the peer reuses the attempt id of an open stream, cancel the older stream. `session->streams` holds
-  // one stream per id, and a stream that is missing from it would not be cancelled when the connection
-  // closes.
-  orphaned_streams_ += session->detach_stream(request.attempt(), orphans_);
-  session->streams.emplace(request.attempt().value, client_session::open_stream{&request, part.opened});
-  const auto failure = check_stream(request, *session, head_charge.bytes());
-  // The stream's initial response stays in memory until the stream ends, so keep counting it against the
-  // caller's memory budget.
-  request.dispatch.charge.set(request.dispatch.charge.bytes() + head_charge.bytes());
-  if (failure) send_end(request, executed_failure(*failure), *session);
-  if (failure || request.cancelled()) return cancel(*session, request.attempt());
-  send_head(part, *session);
-  part.opened->on_credit(0);
-}
-
-void request_dispatcher::send_head(const stream_part& part, const client_session& session) const {
-  auto& request = *part.request;
-  if (!part.opened->sends_results_last()) {
-    request.reply().open_stream(request.params_credit());
-    return send_on_stream(request.attempt(), request.reply().message(), session);
-  }
-  wire::reply_envelope head;
-  head.set_attempt_id(request.attempt());
-  head.set_load(request.reply().load());
-  head.open_stream(request.params_credit());
-  send(head.message(), session);
-}
-
-std::optional<error> request_dispatcher::check_stream(incoming_request& request,
-                                                      const client_session& session,
-                                                      std::size_t head_bytes) const {
-  if (!session.features.has(wire::feature::streams))
-    return error{code::unimplemented,
-                 "the caller runs a Troupe release that does not support streams; upgrade the caller"};
-  if (streams_ > max_streams_)
-    return error{code::resource_exhausted, "node " + shared_.name + " has reached its limit of " +
-                                               std::to_string(max_streams_) +
-                                               " open streams (server.max_streams)"};
-  const auto words = wire::message_words(request.reply().message());
-  if (words > shared_.connection_limits.frames.max_message_words())
-    return oversize_error("the response size is", words);
-  if (request.is_response_over_budget() || !may_copy(request, words))
-    return unread_responses_error(*request.budget());
-  if (head_bytes > 0 && !request.budget()->can_admit(head_bytes))
-    return error{code::resource_exhausted, admission::describe(request.budget()->rejection())};
-  return std::nullopt;
-}
-
-void request_dispatcher::end_stream(std::unique_ptr<incoming_request> request) {
-  --streams_;
-  --request->dispatch.service->streams;
-  auto* const session = request->dispatch.session;
-  if (session == nullptr) {
-    --orphaned_streams_;
-    return orphans_.remove(*request);
-  }
-  const auto entry = session->streams.extract(request->attempt().value);
-  const auto failure = request->stream_failure();
-  if (failure || entry.empty() || !entry.mapped().stream->sends_results_last())
-    return send_end(*request, failure, *session);
-  request->reply().set_load(make_load_report(*request->dispatch.service, *session, runtime::now()));
-  send(std::move(request), *session);
-}
-
-void request_dispatcher::send_end(const incoming_request& request,
-                                  const std::optional<wire::failure>& failure,
-                                  client_session& session) const {
-  wire::reply_envelope final_reply;
-  final_reply.set_attempt_id(request.attempt());
-  final_reply.set_load(make_load_report(*request.dispatch.service, session, runtime::now()));
-  if (failure) final_reply.fail(*failure);
-  // A long message or large error details may exceed a low size limit, which would close the connection.
-  if (const auto words = wire::message_words(final_reply.message());
-      words > shared_.connection_limits.frames.max_message_words()) {
-    const auto cause = oversize_error("the size of the stream's error is", words);
-    return send_end(request, executed_failure(cause), session);
-  }
-  send_on_stream(request.attempt(), final_reply.message(), session);
-}
-
-void request_dispatcher::send_on_stream(attempt_id attempt, capnp::MessageBuilder& reply,
-                                        const client_session& session) const {
-  std::vector<std::byte> frame;
-  wire::append_frame(frame, reply);
-  send_on_stream(attempt, std::move(frame), session);
-}
-
-void request_dispatcher::send_on_stream(attempt_id attempt, std::vector<std::byte> frames,
-                                        const client_session& session) const {
-  if (session.connection != nullptr)
-    return void(session.connection->send_stream_frames(attempt.value, std::move(frames)));
-  for (auto& frame : wire::frames_in(frames)) callbacks_.send_local(std::move(frame));
-}
-
 rpc::load_report request_dispatcher::make_load_report(hosted_service& service, client_session& session,
                                                       time_point now) const {
+  const auto guard = service.lock();
   return admission_.report(service.admission, service.time_estimates(now), session.in_flight_of(&service));
 }
 

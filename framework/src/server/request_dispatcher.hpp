@@ -8,7 +8,7 @@
 // stream's items to the caller until the handler finishes.
 //
 // The network front end (`ingress`) looks up a request's client session and service before it calls the
-// dispatcher. The dispatcher is used only on the event loop.
+// dispatcher. Each event loop has its own dispatcher, which is used only on that loop.
 #pragma once
 
 #include <algorithm>
@@ -34,6 +34,7 @@
 #include "server/client_session.hpp"
 #include "server/hosted_service.hpp"
 #include "server/incoming_request.hpp"
+#include "server/node_usage.hpp"
 #include "server/outbox.hpp"
 #include "server/request_list.hpp"
 #include "server/request_log.hpp"
@@ -49,8 +50,9 @@ class request_dispatcher {
     std::function<void(time_point)> wake_by;
   };
 
-  request_dispatcher(const runtime::node_context& shared, const server_options& options,
-                     collaborators callbacks);
+  /// `usage` must outlive this object.
+  request_dispatcher(const runtime::node_context& shared, const net::event_loop& loop,
+                     const server_options& options, node_usage& usage, collaborators callbacks);
 
   /// Starts accepting finished requests from the services; call it before the first request. `wake` may be
   /// called from any thread, and must schedule a call to `process_outbox`. Requests that finish on the event
@@ -116,6 +118,8 @@ class request_dispatcher {
   /// sets the original caller as the sender. Returns false after failing the request; `respond` must then be
   /// called.
   bool authorize(incoming_request& request, const sender& caller, const hosted_service& service);
+  admission::admission_decision decide_admission(const incoming_request& request,
+                                                 const client_session& session, hosted_service& service);
   void admit(std::unique_ptr<incoming_request> request, const admission::admission_decision& decision);
   void deliver(std::unique_ptr<incoming_request> request);
   /// Sends the response to a request that was rejected or that its service has finished with. For a streaming
@@ -125,6 +129,7 @@ class request_dispatcher {
   /// Updates the metrics, attaches the load report to the response, and stops counting the request as in
   /// flight.
   void record_completion(incoming_request& request);
+  // The next two functions require the service's lock.
   void write_load(incoming_request& request, hosted_service& service, std::uint32_t session_in_flight) const;
   void release_slot(const incoming_request& request, hosted_service& service);
   void release_if_overdue(incoming_request& request, time_point now) const;
@@ -139,13 +144,16 @@ class request_dispatcher {
   /// Charges the request's memory to its caller's memory budget. If the request does not fit, rejects it and
   /// returns false.
   static bool charge_or_reject(incoming_request& request);
+  /// Returns whether the caller's memory budget has space to copy a response of `words` into the output
+  /// buffer. Small responses always fit, because each connection is charged a fixed amount that covers them.
+  static bool may_copy(const incoming_request& request, std::size_t words);
   error unread_responses_error(const peer_budget& budget) const;
   /// Holds a request until its caller has read enough of its earlier responses.
   void defer(std::unique_ptr<incoming_request> request);
   void resume(std::unique_ptr<incoming_request> request);
   void defer_stream(const stream_part& part);
 
-  // Streams.
+  // Streams (request_dispatcher_streams.cpp).
   void forward(stream_part part);
   void send_credit(const stream_part& part) const;
   void open_stream(const stream_part& part);
@@ -164,8 +172,10 @@ class request_dispatcher {
   const runtime::node_context& shared_;
   collaborators callbacks_;
   admission::admission_controller admission_;
+  node_usage& usage_;
+  batched_bytes request_bytes_;
   runtime::rate_limited_logger log_denial_;
-  std::uint64_t priorities_drawn_ = 0;
+  std::uint64_t priority_counter_;  // Hashed to draw random shedding priorities.
   /// Requests held back by an injected fault.
   std::multimap<time_point, std::unique_ptr<incoming_request>> delayed_;
   backpressure_queue backpressure_;
@@ -177,7 +187,7 @@ class request_dispatcher {
   std::vector<std::weak_ptr<request_observer>> observers_;
   std::vector<std::unique_ptr<incoming_request>> returned_;
   std::vector<stream_part> stream_parts_;
-  std::size_t streams_ = 0;           // Streams whose handlers have not finished.
+  std::size_t streams_ = 0;           // Streams on this loop whose handlers have not finished.
   std::size_t orphaned_streams_ = 0;  // Those of `streams_` whose client has cancelled or disconnected.
   std::size_t max_streams_;
 };

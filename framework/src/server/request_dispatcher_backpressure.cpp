@@ -27,6 +27,12 @@ bool request_dispatcher::charge_or_reject(incoming_request& request) {
   return false;
 }
 
+bool request_dispatcher::may_copy(const incoming_request& request, std::size_t words) {
+  const auto bytes = words * sizeof(capnp::word);
+  return bytes <= wire::max_unchunked_bytes || !request.budget() ||
+         request.budget()->may_keep_response(bytes);
+}
+
 void request_dispatcher::defer(std::unique_ptr<incoming_request> request) {
   auto& state = request->dispatch;
   if (request->was_slot_released_early()) {
@@ -36,9 +42,12 @@ void request_dispatcher::defer(std::unique_ptr<incoming_request> request) {
   // While the request waits for its caller's memory budget, it does not count as in flight. Otherwise it
   // could keep the requests of other callers from being admitted.
   state.deferred = true;
-  --std::exchange(state.instance, nullptr)->in_flight;
   if (state.session != nullptr) --state.session->in_flight_of(state.service);
-  state.service->admission.defer();
+  {
+    const auto guard = state.service->lock();
+    --std::exchange(state.instance, nullptr)->in_flight;
+    state.service->admission.defer();
+  }
   const auto budget = request->budget();
   const auto since = request->chain_start();
   const auto held = std::make_shared<std::unique_ptr<incoming_request>>(std::move(request));
@@ -52,7 +61,10 @@ void request_dispatcher::resume(std::unique_ptr<incoming_request> request) {
   auto& service = *state.service;
   state.deferred = false;
   if (state.session != nullptr) ++state.session->in_flight_of(&service);
-  service.admission.resume();
+  {
+    const auto guard = service.lock();
+    service.admission.resume();
+  }
   const auto now = runtime::now();
   if (now >= request->deadline()) {
     request->expire();

@@ -47,7 +47,8 @@ class request_handler {
   virtual void caught() = 0;
 };
 
-/// Creates a handler. The factory runs inside the service's actor, on its first start and on every restart.
-using request_handler_factory = std::function<std::unique_ptr<request_handler>()>;
+/// Creates the handler of the instance with this index. The factory runs inside the service's actor, on its
+/// first start and on every restart.
+using request_handler_factory = std::function<std::unique_ptr<request_handler>(std::size_t instance)>;
 
 }  // namespace troupe::server

@@ -24,7 +24,7 @@ class request_observer {
  public:
   virtual ~request_observer() = default;
 
-  /// Called on the event loop before the response is sent. Must not modify `request` or throw.
+  /// Called on the request's event loop before the response is sent. Must not modify `request` or throw.
   virtual void on_request_completed(incoming_request& request, std::string_view service, code status) = 0;
 };
 

@@ -15,19 +15,20 @@ constexpr duration flush_poll_interval = 2ms;
 
 }  // namespace
 
-server_actor::server_actor(const runtime::node_context& shared, const server_options& options,
-                           net::owned_fd listen_socket, collaborators callbacks)
+server_actor::server_actor(const runtime::node_context& shared, net::event_loop& loop,
+                           const server_options& options, connection_registry& registry, node_usage& usage,
+                           collaborators callbacks)
     : runtime::pinned_actor("server"),
-      loop_(shared.engine.loop()),
+      loop_(loop),
       timer_(std::make_unique<net::timer>(loop_, [this] { on_timer(); })),
-      supervisor_(shared, make_poster(),
+      supervisor_(shared, loop, make_poster(),
                   {.on_health_changed = std::move(callbacks.on_health_changed),
-                   .on_instance_exited = [this] { on_stopped_ ? finish_stopping() : arm_timer(); }}),
-      dispatcher_(shared, options,
+                   .on_instance_exited = [this] { on_stopped_ ? check_services_stopped() : arm_timer(); }}),
+      dispatcher_(shared, loop, options, usage,
                   {.send_local = std::move(callbacks.send_local),
                    .wake_by = [this](time_point time) { timer_->fire_by(time); }}),
-      ingress_(shared, options, std::move(listen_socket), supervisor_.services(), dispatcher_,
-               std::move(callbacks.membership)),
+      ingress_(shared, loop, options, registry, supervisor_.services(), dispatcher_,
+               std::move(callbacks.connections)),
       stuck_timeout_(options.stuck_timeout),
       last_check_(runtime::now()) {}
 
@@ -50,10 +51,21 @@ void server_actor::turn() {
 
 // --- Services ------------------------------------------------------------------------------------------
 
-void server_actor::host(service_spec spec, std::function<void(result<void>)> on_ready) {
-  post([this, spec = std::move(spec), on_ready = std::move(on_ready)]() mutable {
-    supervisor_.host(std::move(spec), std::move(on_ready));
+void server_actor::host(std::shared_ptr<hosted_service> service, std::function<void(result<void>)> on_ready) {
+  post([this, service = std::move(service), on_ready = std::move(on_ready)]() mutable {
+    supervisor_.host(service, std::move(on_ready));
   });
+}
+
+void server_actor::attach(std::shared_ptr<hosted_service> service, std::function<void()> on_attached) {
+  post([this, service = std::move(service), on_attached = std::move(on_attached)] {
+    supervisor_.attach(service);
+    on_attached();
+  });
+}
+
+void server_actor::post_to_ingress(std::function<void(ingress&)> action) {
+  post([this, action = std::move(action)] { action(ingress_); });
 }
 
 void server_actor::set_fault(std::string service, admission::injected_fault fault,
@@ -123,7 +135,7 @@ void server_actor::close_connections() {
   });
 }
 
-void server_actor::stop(std::function<void()> on_stopped) {
+void server_actor::stop_services(std::function<void()> on_stopped) {
   post([this, on_stopped = std::move(on_stopped)]() mutable {
     on_stopped_ = std::move(on_stopped);
     on_drained_ = nullptr;
@@ -132,20 +144,24 @@ void server_actor::stop(std::function<void()> on_stopped) {
     dispatcher_.deliver_due(never);
     ingress_.stop_accepting();
     supervisor_.stop();
-    finish_stopping();
+    check_services_stopped();
   });
 }
 
-void server_actor::finish_stopping() {
-  if (!on_stopped_ || !supervisor_.have_all_exited()) return;
-  turn();  // Send the responses from the services that have just stopped.
-  dispatcher_.close();
-  ingress_.close("the node is stopping");
-  supervisor_.remove_all();
-  timer_->stop();
-  loop_.dispose(std::move(timer_));
-  std::exchange(on_stopped_, nullptr)();
-  quit();
+void server_actor::check_services_stopped() {
+  if (on_stopped_ && supervisor_.have_all_exited()) std::exchange(on_stopped_, nullptr)();
+}
+
+void server_actor::stop() {
+  post([this] {
+    turn();  // Send the responses from the services that have just stopped.
+    dispatcher_.close();
+    ingress_.close("the node is stopping");
+    supervisor_.remove_all();
+    timer_->stop();
+    loop_.dispose(std::move(timer_));
+    quit();
+  });
 }
 
 // --- Introspection -------------------------------------------------------------------------------------
@@ -168,7 +184,7 @@ void server_actor::read_request_log(std::uint64_t since, std::size_t max_count,
 
 void server_actor::inspect(std::function<void(report)> on_result) {
   post([this, on_result = std::move(on_result)] {
-    report snapshot;
+    report snapshot{.traffic = loop_.total_traffic()};
     supervisor_.collect_stats(snapshot.services, runtime::now());
     ingress_.collect_stats(snapshot.connections, snapshot.counters);
     on_result(std::move(snapshot));

@@ -1,4 +1,4 @@
-// The RPC server of a node: an actor on the event loop that owns and connects three components.
+// The RPC server of one event loop: an actor that owns and connects three components.
 //
 //   ingress              accepts connections and reads their frames
 //   request_dispatcher   authorizes and admits requests, and sends responses
@@ -38,22 +38,30 @@ namespace troupe::server {
 class server_actor final : public runtime::pinned_actor {
  public:
   struct collaborators {
-    ingress::collaborators membership;              // Handles membership state exchanges.
+    ingress::collaborators connections;
     std::function<void(wire::frame)> send_local;    // Receives the frames for callers in this process.
     supervisor::health_listener on_health_changed;  // Called on the event loop.
   };
 
-  server_actor(const runtime::node_context& shared, const server_options& options,
-               net::owned_fd listen_socket, collaborators callbacks);
+  /// `registry` and `usage` are shared by all loops, and must outlive the actor's exit.
+  server_actor(const runtime::node_context& shared, net::event_loop& loop, const server_options& options,
+               connection_registry& registry, node_usage& usage, collaborators callbacks);
   ~server_actor() override;
+
+  /// Makes this actor accept the node's connections. Call it before the actor starts.
+  void listen(net::owned_fd listen_socket) { ingress_.listen(std::move(listen_socket)); }
 
   // The functions below are thread-safe. Those that start an operation post it to this actor, and their
   // callbacks run on the event loop.
 
   /// Starts a service and passes the result to `on_ready`. Fails if a service with this name is already
   /// hosted, if its constructor throws, or if the node is stopping.
-  void host(service_spec spec, std::function<void(result<void>)> on_ready);
-  /// The inbox into which this node's router puts requests for this node.
+  void host(std::shared_ptr<hosted_service> service, std::function<void(result<void>)> on_ready);
+  /// Starts delivering requests to a service that another loop has started.
+  void attach(std::shared_ptr<hosted_service> service, std::function<void()> on_attached);
+  void post_to_ingress(std::function<void(ingress&)> action);
+  std::size_t loop_index() const { return loop_.index(); }
+  /// The inbox into which this loop's router puts requests for this node.
   const std::shared_ptr<runtime::inbox<wire::frame>>& local_requests() const {
     return ingress_.local_requests();
   }
@@ -68,9 +76,11 @@ class server_actor final : public runtime::pinned_actor {
   /// Ends the background work of all services and runs their stop hooks, by `until`. Each instance holds a
   /// copy of `pending` until it is done.
   void wind_down(time_point until, std::shared_ptr<void> pending);
-  /// Stops all services, closes all connections and terminates this actor. Calls `on_stopped` just before the
-  /// actor terminates.
-  void stop(std::function<void()> on_stopped);
+  /// Rejects new connections and requests, and stops the services that this loop supervises.
+  void stop_services(std::function<void()> on_stopped);
+  /// Closes all connections and terminates this actor.
+  /// REQUIRES: `stop_services` has completed on all loops.
+  void stop();
   /// Closes all connections immediately, so that requests in flight get no response. Call it before `stop`.
   void close_connections();
 
@@ -82,6 +92,7 @@ class server_actor final : public runtime::pinned_actor {
     std::vector<service_report> services;
     std::vector<runtime::connection_stats> connections;
     runtime::counters counters;
+    net::event_loop::traffic traffic;  // Includes outbound connections.
   };
   /// Passes a snapshot of all services, inbound connections and counters to `on_result`.
   void inspect(std::function<void(report)> on_result);
@@ -104,7 +115,7 @@ class server_actor final : public runtime::pinned_actor {
   void on_timer();
   void arm_timer();
   void check_drained();
-  void finish_stopping();
+  void check_services_stopped();
 
   net::event_loop& loop_;
   std::unique_ptr<net::timer> timer_;
@@ -115,7 +126,7 @@ class server_actor final : public runtime::pinned_actor {
   const duration stuck_timeout_;
   std::atomic<time_point> last_check_;
   std::function<void(std::size_t)> on_drained_;  // Set while a drain is in progress.
-  std::function<void()> on_stopped_;             // Set while the server is stopping.
+  std::function<void()> on_stopped_;             // Set while the services are stopping.
 };
 
 }  // namespace troupe::server

@@ -20,7 +20,7 @@ using queued_request = std::unique_ptr<runtime::queued_request, runtime::request
 
 }  // namespace
 
-service_actor::service_actor(request_handler_factory make_handler, const admission::options& options,
+service_actor::service_actor(handler_factory make_handler, const admission::options& options,
                              service_shared_state& shared_state, std::shared_ptr<runtime::run_queue> queue,
                              net::event_loop* loop)
     : make_handler_(std::move(make_handler)),

@@ -24,10 +24,12 @@ namespace troupe::server {
 
 class service_actor final : public runtime::pinned_actor {
  public:
+  using handler_factory = std::function<std::unique_ptr<request_handler>()>;
+
   /// Creates the actor for one instance of a service. `shared_state` must outlive the actor, and each restart
   /// of the instance needs a new `queue`. `loop` is the event loop if the actor runs on it, and null
   /// otherwise. If it is set, the actor flushes the loop's pending output each time it has run.
-  service_actor(request_handler_factory make_handler, const admission::options& options,
+  service_actor(handler_factory make_handler, const admission::options& options,
                 service_shared_state& shared_state, std::shared_ptr<runtime::run_queue> queue,
                 net::event_loop* loop);
 
@@ -49,7 +51,7 @@ class service_actor final : public runtime::pinned_actor {
   /// Dequeues and starts the next request, and fails the requests that the queue sheds.
   time_point start_next(time_point now);
 
-  request_handler_factory make_handler_;
+  handler_factory make_handler_;
   service_shared_state& shared_state_;
   std::shared_ptr<runtime::run_queue> queue_;
   net::event_loop* loop_;

@@ -10,6 +10,7 @@ constexpr std::array placement_choices = {
     option_choice{"event_loop", placement::event_loop},
     option_choice{"pool", placement::pool},
     option_choice{"thread", placement::thread},
+    option_choice{"per_loop", placement::per_loop},
 };
 constexpr std::array consistency_choices = {
     option_choice{"none", consistency::none},
@@ -24,9 +25,10 @@ constexpr std::array minority_choices = {
 using actor_options = sharding::options;
 
 constexpr std::array hosting_option_table = {
-    option_of<&service_config::runs_on>("runs_on", one_of(placement_choices),
-                                        "Where the service's handlers run: on the event loop, on the shared "
-                                        "thread pool, or on a dedicated thread."),
+    option_of<&service_config::runs_on>(
+        "runs_on", one_of(placement_choices),
+        "Where the service's handlers run: on the first event loop, on the shared thread pool, on a "
+        "dedicated thread, or on every event loop with one service object each."),
     option_of<&service_config::max_in_flight>("max_in_flight", between(1, 1'000'000).with_unit("requests"),
                                               "The maximum number of requests that are queued, running or "
                                               "suspended. Further requests are rejected."),

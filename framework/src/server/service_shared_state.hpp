@@ -12,9 +12,10 @@
 namespace troupe::server {
 
 struct service_shared_state {
-  /// `instances` is the number of actors that execute the service's requests.
-  explicit service_shared_state(std::uint32_t instances, placement runs_on = placement::pool)
-      : estimator(instances, runs_on) {}
+  /// `instances` is the number of actors that execute the service's requests. `is_shared` may be false if
+  /// only one thread uses the object.
+  explicit service_shared_state(std::uint32_t instances, bool is_shared = true)
+      : estimator(instances, is_shared) {}
 
   locked_service_time_estimator estimator;  // Updated by the actors that run the service's handlers.
   /// The service counts as congested until this time. Written by any instance whose request queue is
@@ -23,6 +24,7 @@ struct service_shared_state {
   /// True once the node is stopping. Requests whose handlers are cut short are then reported as `abandoned`
   /// (outcome unknown) rather than as crashes, so that callers can retry idempotent calls on another replica.
   std::atomic<bool> stopping{false};
+  std::atomic<std::uint32_t> streams{0};  // The number of open streams.
 };
 
 }  // namespace troupe::server

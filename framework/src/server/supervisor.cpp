@@ -1,11 +1,11 @@
 #include "server/supervisor.hpp"
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "os/thread.hpp"
 #include "runtime/clock.hpp"
-#include "server/service_actor.hpp"
 
 namespace troupe::server {
 
@@ -20,19 +20,22 @@ error stopping_error() { return {code::unavailable, "the node is stopping"}; }
 
 }  // namespace
 
-supervisor::supervisor(const runtime::node_context& shared, runtime::poster post, collaborators callbacks)
-    : shared_(shared), post_(std::move(post)), callbacks_(std::move(callbacks)) {}
+supervisor::supervisor(const runtime::node_context& shared, net::event_loop& loop, runtime::poster post,
+                       collaborators callbacks)
+    : shared_(shared), loop_(loop), post_(std::move(post)), callbacks_(std::move(callbacks)) {}
 
 // --- Starting ------------------------------------------------------------------------------------------
 
-void supervisor::host(service_spec spec, std::function<void(result<void>)> on_ready) {
+void supervisor::host(const std::shared_ptr<hosted_service>& service,
+                      std::function<void(result<void>)> on_ready) {
+  const auto& spec = service->spec;
   if (stopping_) return on_ready(stopping_error());
   if (services_.contains(spec.name))
     return on_ready(error{code::already_exists, "this node already hosts a service named " + spec.name +
                                                     "; service names must be unique within a node"});
-  auto service = std::make_unique<hosted_service>(std::move(spec));
   service->on_ready = std::move(on_ready);
-  auto& hosted = *services_.emplace(service->spec.name, std::move(service)).first->second;
+  attach(service);
+  auto& hosted = *services_.emplace(spec.name, service).first->second;
   if (hosted.spec.has_start_hook)
     for (auto& instance : hosted.instances) instance.status = {ready_state::starting};
   launch(hosted, hosted.instances.front());
@@ -41,32 +44,48 @@ void supervisor::host(service_spec spec, std::function<void(result<void>)> on_re
 /// Starts one instance of a service. `supervisor::host` launches only the first instance, to find out whether
 /// the service can be constructed; `on_instance_started` then launches the others.
 void supervisor::launch(hosted_service& service, service_instance& instance) {
-  const auto runs_on = shared_.engine.has_threads() ? service.spec.config.runs_on : placement::event_loop;
-  os::executor* executor = &shared_.engine.loop();
-  net::event_loop* loop_to_flush = &shared_.engine.loop();
-  if (runs_on != placement::event_loop) {
-    executor = &shared_.engine.pool();
-    loop_to_flush = nullptr;
-  }
-  if (runs_on == placement::thread) {
+  const auto now = runtime::now();
+  instance.lifecycle.on_launch(now);
+  instance.handler = nullptr;
+  const auto queue = shared_.engine.make_run_queue();
+  auto* const loop = loop_for(service, *queue);
+  os::executor* executor = loop != nullptr ? loop : &shared_.engine.pool();
+  if (loop == nullptr && service.spec.config.runs_on == placement::thread) {
     try {
       if (!instance.thread)
         instance.thread = std::make_unique<runtime::dedicated_thread>(shared_.engine.lag_monitor());
     } catch (const os::thread_error& failure) {
-      instance.lifecycle.on_launch(runtime::now());
       return handle_failure(service, instance, failure.what());
     }
     executor = instance.thread.get();
   }
-  instance.queue = shared_.engine.make_run_queue();
-  instance.handler = nullptr;
-  instance.lifecycle.on_launch(runtime::now());
-  if (service.admission.lifecycle().current_phase() != phase::serving)
-    service.admission.lifecycle().on_launch(runtime::now());
-  auto factory = [factory = service.spec.make_handler, post = post_, name = service.spec.name,
-                  has_start_hook = service.spec.has_start_hook, timeout = service.spec.config.start_timeout,
-                  this, &instance] {
-    auto handler = factory();
+  auto actor = std::make_shared<service_actor>(make_factory(service, instance),
+                                               service.spec.config.admission_options(), service.shared_state,
+                                               queue, loop);
+  {
+    const auto guard = service.lock();
+    instance.queue = queue;
+    instance.actor = std::move(actor);
+    if (service.admission.lifecycle().current_phase() != phase::serving)
+      service.admission.lifecycle().on_launch(now);
+  }
+  shared_.engine.start(instance.actor, *executor, [this, post = post_, &service, &instance](auto failure) {
+    post([this, &service, &instance, failure] { on_instance_exited(service, instance, failure); });
+  });
+}
+
+net::event_loop* supervisor::loop_for(const hosted_service& service, const runtime::run_queue& queue) const {
+  if (is_event_loop(service.spec.config.runs_on)) return &loop_;
+  return shared_.engine.has_threads() ? nullptr : &shared_.engine.loop(queue.loop_index());
+}
+
+service_actor::handler_factory supervisor::make_factory(const hosted_service& service,
+                                                        service_instance& instance) {
+  const auto index = static_cast<std::size_t>(&instance - service.instances.data());
+  return [index, factory = service.spec.make_handler, post = post_, name = service.spec.name,
+          has_start_hook = service.spec.has_start_hook, timeout = service.spec.config.start_timeout, this,
+          &instance] {
+    auto handler = factory(index);
     post([this, name, &instance, constructed = handler.get()] {
       on_instance_started(name, instance, constructed);
     });
@@ -78,11 +97,12 @@ void supervisor::launch(hosted_service& service, service_instance& instance) {
     handler->begin({has_start_hook, timeout, on_readiness});
     return handler;
   };
-  instance.actor = std::make_shared<service_actor>(factory, service.spec.config.admission_options(),
-                                                   service.shared_state, instance.queue, loop_to_flush);
-  shared_.engine.start(instance.actor, *executor, [this, post = post_, &service, &instance](auto failure) {
-    post([this, &service, &instance, failure] { on_instance_exited(service, instance, failure); });
-  });
+}
+
+std::string supervisor::log_name(const hosted_service& service) const {
+  const bool is_per_loop =
+      service.spec.config.runs_on == placement::per_loop && shared_.engine.loop_count() > 1;
+  return service.spec.name + (is_per_loop ? " on event loop " + std::to_string(loop_.index()) : "");
 }
 
 void supervisor::on_instance_started(const std::string& name, service_instance& instance,
@@ -91,20 +111,26 @@ void supervisor::on_instance_started(const std::string& name, service_instance& 
   if (service == nullptr) return;  // The service was removed, so `instance` is dangling.
   instance.lifecycle.on_ready();
   instance.handler = handler;
-  service->admission.lifecycle().on_ready();
   update_health(*service, runtime::now());
-  if (!service->on_ready) return;
-  const auto on_ready = std::exchange(service->on_ready, nullptr);
+  {
+    const auto guard = service->lock();
+    service->admission.lifecycle().on_ready();
+  }
+  if (service->on_ready) finish_hosting(*service);
+}
+
+void supervisor::finish_hosting(hosted_service& service) {
+  const auto on_ready = std::exchange(service.on_ready, nullptr);
   if (!stopping_)
-    for (auto& other : service->instances)
-      if (!other.actor) launch(*service, other);
+    for (auto& other : std::span(service.instances).subspan(1)) launch(service, other);
   on_ready({});
 }
 
 result<void> supervisor::set_fault(std::string_view service, const admission::injected_fault& fault) {
-  auto* const found = find_service(services_, service);
+  auto* const found = find_service(reachable_, service);
   if (found == nullptr)
     return error{code::not_found, "node " + shared_.name + " does not serve " + std::string(service)};
+  const auto guard = found->lock();
   found->admission.set_fault(fault);
   return {};
 }
@@ -113,7 +139,10 @@ result<void> supervisor::set_fault(std::string_view service, const admission::in
 
 void supervisor::on_instance_exited(hosted_service& service, service_instance& instance,
                                     const std::string& failure) {
-  instance.actor = nullptr;
+  {
+    const auto guard = service.lock();
+    instance.actor = nullptr;
+  }
   if (!stopping_)
     handle_failure(service, instance, failure);
   else if (service.on_ready)
@@ -124,8 +153,13 @@ void supervisor::on_instance_exited(hosted_service& service, service_instance& i
 void supervisor::handle_failure(hosted_service& service, service_instance& instance,
                                 const std::string& reason) {
   if (!service.on_ready) return schedule_restart(service, instance, reason);
+  if (loop_.index() != 0) {
+    schedule_restart(service, instance, reason);
+    return finish_hosting(service);
+  }
   const auto on_ready = std::exchange(service.on_ready, nullptr);
   const auto name = service.spec.name;
+  reachable_.erase(name);
   services_.erase(name);  // Safe, because a service that never started has admitted no requests.
   on_ready(error{code::internal, name + " could not be constructed: " + reason});
 }
@@ -136,13 +170,16 @@ void supervisor::schedule_restart(hosted_service& service, service_instance& ins
                                   const std::string& reason) {
   const auto now = runtime::now();
   const auto backoff = instance.lifecycle.on_crash(now);
-  instance.status = {};
-  if (service.spec.has_start_hook)
-    instance.status = {ready_state::starting, "it last failed with: " + reason};
-  if (std::none_of(service.instances.begin(), service.instances.end(),
-                   [](const auto& other) { return static_cast<bool>(other.actor); }))
-    (void)service.admission.lifecycle().on_crash(now);
-  shared_.log->error("service {} crashed ({}); restarting in {}", service.spec.name, reason,
+  {
+    const auto guard = service.lock();
+    instance.status = {};
+    if (service.spec.has_start_hook)
+      instance.status = {ready_state::starting, "it last failed with: " + reason};
+    if (std::none_of(service.instances.begin(), service.instances.end(),
+                     [](const auto& other) { return static_cast<bool>(other.actor); }))
+      (void)service.admission.lifecycle().on_crash(now);
+  }
+  shared_.log->error("service {} crashed ({}); restarting in {}", log_name(service), reason,
                      format_duration(backoff));
   update_health(service, now);
 }
@@ -151,7 +188,7 @@ void supervisor::restart_due(time_point now) {
   for (auto& [name, service] : services_)
     for (auto& instance : service->instances)
       if (instance.lifecycle.restart_at() <= now) {
-        shared_.log->info("restarting service {}", name);
+        shared_.log->info("restarting service {}", log_name(*service));
         launch(*service, instance);
       }
 }
@@ -173,22 +210,28 @@ void supervisor::on_readiness_changed(const std::string& name, service_instance&
   if (instance.status.state == ready_state::starting)
     instance.queue->post(
         [&estimator = service->shared_state.estimator] { estimator.discard_pending_work(); });
-  instance.status = std::move(status);
+  {
+    const auto guard = service->lock();
+    instance.status = std::move(status);
+  }
   update_health(*service, runtime::now());
 }
 
 void supervisor::update_health(hosted_service& service, time_point now) {
   service_health health{service.combined_status(), service.stuck};
-  service.admission.set_readiness(health.status.state);
+  {
+    const auto guard = service.lock();
+    service.admission.set_readiness(health.status.state);
+  }
   if (health.status.state != service.reported.status.state && !service.on_ready) {
     if (now < service.next_report_at) {
       health.status = service.reported.status;
     } else {
       service.next_report_at = now + min_report_interval;
       if (health.status.state == ready_state::not_ready)
-        shared_.log->warn("service {} is {}", service.spec.name, health.status.describe());
+        shared_.log->warn("service {} is {}", log_name(service), health.status.describe());
       else
-        shared_.log->info("service {} is {}", service.spec.name, health.status.describe());
+        shared_.log->info("service {} is {}", log_name(service), health.status.describe());
     }
   }
   if (health == service.reported) return;
@@ -204,6 +247,7 @@ void supervisor::check_health(time_point now, duration threshold) {
       const bool is_live = static_cast<bool>(instance.actor);
       instance.progress.observe(is_live ? instance.queue->steps() : 0, is_live && instance.queue->has_work(),
                                 now);
+      const auto guard = service->lock();
       const bool was_stuck = std::exchange(instance.stuck, instance.progress.is_stuck(threshold));
       if (instance.stuck && !was_stuck)
         shared_.log->error(
@@ -237,6 +281,7 @@ void supervisor::wind_down(time_point deadline, const std::shared_ptr<void>& pen
 void supervisor::stop() {
   stopping_ = true;
   for (auto& [name, service] : services_) {
+    const auto guard = service->lock();
     service->admission.lifecycle().on_stop();
     service->shared_state.stopping = true;
     for (auto& instance : service->instances) {

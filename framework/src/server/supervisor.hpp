@@ -2,7 +2,10 @@
 //
 // A crashed instance restarts after a backoff (admission/service_lifecycle.hpp). While all instances of a
 // service are down, its requests are rejected unexecuted. A service whose first construction fails is removed
-// instead of restarted. Used only on the event loop.
+// instead of restarted.
+//
+// Each event loop has its own supervisor, which is used only on that loop. The first one supervises all
+// services, except for the instances that services with `placement::per_loop` have on the other loops.
 #pragma once
 
 #include <functional>
@@ -18,6 +21,7 @@
 #include "runtime/node_context.hpp"
 #include "runtime/pinned_actor.hpp"
 #include "server/hosted_service.hpp"
+#include "server/service_actor.hpp"
 
 namespace troupe::server {
 
@@ -33,13 +37,21 @@ class supervisor {
   };
 
   /// `post` must run its commands on the actor that owns this object.
-  supervisor(const runtime::node_context& shared, runtime::poster post, collaborators callbacks);
+  supervisor(const runtime::node_context& shared, net::event_loop& loop, runtime::poster post,
+             collaborators callbacks);
 
-  const service_table& services() const { return services_; }
+  /// The services to which this loop delivers requests.
+  const service_table& services() const { return reachable_; }
+  /// Adds a service that another loop supervises to `services()`.
+  void attach(const std::shared_ptr<hosted_service>& service) {
+    reachable_.emplace(service->spec.name, service);
+  }
 
   /// Starts a service, and calls `on_ready` once its first instance has been constructed. Fails if a service
-  /// with this name is already hosted, if its constructor throws, or if the node is stopping.
-  void host(service_spec spec, std::function<void(result<void>)> on_ready);
+  /// with this name is already hosted, if its constructor throws, or if the node is stopping. On any loop but
+  /// the first, the service is already running elsewhere, so an instance whose constructor throws is
+  /// restarted instead.
+  void host(const std::shared_ptr<hosted_service>& service, std::function<void(result<void>)> on_ready);
   /// Sets the injected fault of `service`. Fails with `NOT_FOUND` if the service is not hosted.
   result<void> set_fault(std::string_view service, const admission::injected_fault& fault);
 
@@ -59,16 +71,26 @@ class supervisor {
   bool have_all_exited() const;
   /// Destroys all services. REQUIRES: all their actors have exited, and have handed their requests back to
   /// the server actor.
-  void remove_all() { services_.clear(); }
+  void remove_all() {
+    reachable_.clear();
+    services_.clear();
+  }
 
   void collect_stats(std::vector<service_report>& services, time_point now) const;
 
  private:
+  /// Returns the event loop on which an instance with `queue` runs, or null if it runs on another thread.
+  net::event_loop* loop_for(const hosted_service& service, const runtime::run_queue& queue) const;
+  service_actor::handler_factory make_factory(const hosted_service& service, service_instance& instance);
+  /// Returns the service's name for the log, with the loop's index if each loop has its own instance.
+  std::string log_name(const hosted_service& service) const;
   void launch(hosted_service& service, service_instance& instance);
   /// Handles an instance that crashed or could not start. If the service has run before, schedules a restart.
   /// Otherwise fails the pending `host` call and destroys `service`.
   void handle_failure(hosted_service& service, service_instance& instance, const std::string& reason);
   void on_instance_started(const std::string& name, service_instance& instance, request_handler* handler);
+  /// Launches all instances but the first, and completes the pending `host` call.
+  void finish_hosting(hosted_service& service);
   void on_readiness_changed(const std::string& name, service_instance& instance, readiness_status status);
   /// Applies the readiness of the service's instances to admission control, and reports the service's health
   /// if it has changed.
@@ -77,9 +99,11 @@ class supervisor {
   void on_instance_exited(hosted_service& service, service_instance& instance, const std::string& failure);
 
   const runtime::node_context& shared_;
+  net::event_loop& loop_;
   runtime::poster post_;
   collaborators callbacks_;
-  service_table services_;
+  service_table services_;  // Those of `reachable_` that this object supervises.
+  service_table reachable_;
   bool stopping_ = false;
 };
 

@@ -10,8 +10,10 @@
 #include <troupe/testing/cluster.hpp>
 
 #include "net/network_fault_injector.hpp"
+#include "node/ask_actor.hpp"
 #include "node/node_test_peer.hpp"
 #include "runtime/clock.hpp"
+#include "runtime/gather.hpp"
 #include "testing/test_log.hpp"
 
 namespace troupe::testing {
@@ -254,19 +256,21 @@ void cluster::thaw(std::size_t index) {
 
 void cluster::halt(std::size_t index, halt_mode mode) {
   auto& slot = slots_[index];
-  auto& loop = node_test_peer(*slot.running).loop();
+  auto& engine = node_test_peer(*slot.running).engine();
   if (!slot.is_frozen) {
     slot.thaw_signal = {};
-    const auto paused = std::make_shared<std::promise<void>>();
-    const auto paused_future = paused->get_future();
-    loop.post([paused, thaw_future = slot.thaw_signal.get_future().share()] {
-      paused->set_value();
-      thaw_future.wait();
+    wait_for_actor([&](auto on_paused) {
+      engine.post_to_each_loop([count_down = runtime::make_countdown(engine.loop_count(), on_paused),
+                                thawed = slot.thaw_signal.get_future().share()](net::event_loop&) {
+        count_down();
+        thawed.wait();
+      });
     });
-    paused_future.wait();
   }
   if (mode == halt_mode::paused) return;
-  if (mode == halt_mode::killed) {  // discard the traffic that arrived while the node was paused
+  // A killed node discards the traffic that arrived while it was paused.
+  for (std::size_t i = 0; mode == halt_mode::killed && i < engine.loop_count(); ++i) {
+    auto& loop = engine.loop(i);
     for (const auto& other : slots_) loop.faults().set(other.name, other.address, {.drop_percent = 100});
     if (client_node_) loop.faults().set(client_node_->name(), client_node_->address(), {.drop_percent = 100});
   }
@@ -281,11 +285,12 @@ network_fault cluster::apply_faults(std::size_t from, std::size_t to) {
       worst = {std::max(worst.delay, layer_fault.delay),
                std::max(worst.drop_percent, layer_fault.drop_percent)};
   if (!slot.running) return worst;
-  auto& loop = node_test_peer(*slot.running).loop();
-  loop.post([&loop, sender = name(from), address = slots_[from].address, worst] {
-    loop.faults().set(sender, address, worst);
-  });
-  if (!slot.is_frozen) node_test_peer(*slot.running).await_loop();
+  node_test_peer(*slot.running)
+      .engine()
+      .post_to_each_loop([sender = name(from), address = slots_[from].address, worst](net::event_loop& loop) {
+        loop.faults().set(sender, address, worst);
+      });
+  if (!slot.is_frozen) node_test_peer(*slot.running).await_loops();
   return worst;
 }
 

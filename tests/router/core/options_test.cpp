@@ -18,7 +18,7 @@ TEST_CASE("invalid routing options are rejected") {
     return !config.validate();
   };
   CHECK(is_rejected([](options& candidate) { candidate.max_calls = 1; }));
-  CHECK(is_rejected([](options& candidate) { candidate.max_calls = (1u << 24) + 1; }));
+  CHECK(is_rejected([](options& candidate) { candidate.max_calls = (1u << 18) + 1; }));
   CHECK(is_rejected([](options& candidate) { candidate.wait_for_ready_timeout = -1s; }));
   CHECK(is_rejected([](options& candidate) { candidate.stall_hedge_p99_multiplier = .5; }));
   CHECK(is_rejected([](options& candidate) { candidate.min_stall_hedge_delay = 0s; }));

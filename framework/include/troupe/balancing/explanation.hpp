@@ -34,6 +34,7 @@ struct candidate {
   std::string exclusion_reason;
   std::uint32_t weight = 0;  // the static weight that the replica's node advertises
   std::string version;       // the version label of the replica's node; may be empty
+  double recent_picks = 0;   // the decaying count of picks from which `share` is computed
 };
 
 /// A version that receives a fixed percentage of a service's calls.

@@ -2,7 +2,7 @@
 // policies read the same statistics.
 //
 // The router decides which replicas are eligible (reachable, not ejected, not yet tried) before it calls the
-// policy. To write a custom policy, derive from `policy` and pass an instance to `node::set_policy`. To add a
+// policy. To write a custom policy, derive from `policy` and pass a factory to `node::set_policy`. To add a
 // built-in policy, add a header and a source file named after it, and a line in policies.def. See
 // framework/docs/guides/load-balancing.md.
 //
@@ -15,6 +15,7 @@
 // The round-robin, weighted, random and hashing policies give a new replica its full share immediately.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string_view>
 
@@ -25,7 +26,8 @@
 
 namespace troupe::balancing {
 
-/// A policy is called and destroyed on the node's event loop thread, so it must not block.
+/// Each event loop of a node has its own policy object, and calls it only on that loop. A policy therefore
+/// needs no lock for its own members, and must not block.
 class policy {
  public:
   virtual ~policy() = default;
@@ -39,6 +41,8 @@ class policy {
   /// `troupe explain` runs the copy to predict the next pick without affecting real calls.
   virtual std::unique_ptr<policy> clone_for_explain() const { return nullptr; }
 };
+
+using policy_factory = std::function<std::unique_ptr<policy>()>;
 
 /// Creates a built-in policy. An instance must be used for only one service.
 std::unique_ptr<policy> make_policy(policy_kind kind);

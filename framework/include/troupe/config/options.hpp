@@ -108,8 +108,13 @@ struct node_options {
   /// stub or on the call takes precedence.
   std::vector<std::string> inherited_metadata = {"baggage"};
 
-  /// The number of threads in the worker pool, which runs services and `on_pool` jobs.
-  std::size_t pool_threads = 2;
+  /// The number of event loops, up to 64. Each is a thread that does the I/O, TLS, routing and admission
+  /// control of its own connections. 0 means one for each core that the process may use. If unset, the
+  /// environment variable `TROUPE_EVENT_LOOPS` applies, or else 1. See framework/docs/guides/multicore.md.
+  std::optional<std::size_t> event_loops;
+  /// The number of threads in the worker pool, which runs services and `on_pool` jobs. 0 means one for each
+  /// core that the process may use under its CPU affinity and its cgroup's CPU limit, but at least 2.
+  std::size_t pool_threads = 0;
   /// The time limit for graceful shutdown; see `node::stop`.
   duration drain_timeout = std::chrono::seconds(10);
   log_options log;

@@ -189,12 +189,13 @@ class node {
   /// the weights of the terms that it lists. Returns `invalid_argument` if a setting is invalid.
   result<void> set_policy(std::string_view service, balancing::policy_kind kind,
                           std::vector<router::weight_setting> weights = {});
-  /// Installs a custom policy. It runs and is destroyed on the event loop thread, so it must not block.
-  /// Returns `invalid_argument` if `policy` is null.
-  result<void> set_policy(std::string_view service, std::unique_ptr<balancing::policy> policy);
+  /// Installs a custom policy. Before it returns, this function calls `make_policy` once for each event loop.
+  /// Each policy runs on its loop, so it must not block. Returns `invalid_argument` if `make_policy` is null
+  /// or returns null.
+  result<void> set_policy(std::string_view service, const balancing::policy_factory& make_policy);
   template <class Interface>
-  result<void> set_policy(std::unique_ptr<balancing::policy> policy) {
-    return set_policy(troupe::client<Interface>::descriptor().service, std::move(policy));
+  result<void> set_policy(const balancing::policy_factory& make_policy) {
+    return set_policy(troupe::client<Interface>::descriptor().service, make_policy);
   }
 
   /// Explains how this node balances calls to `service`. The result lists each replica's state, share of the

@@ -27,9 +27,10 @@ class server_interceptor;
 
 /// The thread on which a service's handlers run.
 enum class placement : std::uint8_t {
-  event_loop,  // The node's event loop. Avoids a thread switch; handlers must never block.
+  event_loop,  // The node's first event loop. Avoids a thread switch; handlers must never block.
   pool,        // CAF's shared thread pool, for CPU-bound handlers.
   thread,      // A dedicated thread for each instance, for handlers that block.
+  per_loop,    // Every event loop, each with its own service object. Handlers must never block.
 };
 
 std::string_view to_string(placement value);

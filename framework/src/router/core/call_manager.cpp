@@ -50,12 +50,12 @@ time_point version_wait_deadline(const call_state& call, const service_state& se
 }  // namespace
 
 call_manager::call_manager(const options& settings, service_table& services, peer_manager& peers,
-                           random_source& random, time_point now)
+                           random_source& random, time_point now, std::size_t router_index)
     : settings_(settings),
       services_(services),
       peers_(peers),
       random_(random),
-      slab_(settings.max_calls),
+      slab_(settings.max_calls, router_index),
       wheel_(now) {}
 
 // --- Starting attempts ------------------------------------------------------------------------------
@@ -93,7 +93,7 @@ call_id call_manager::begin(const call_spec& spec, time_point now, actions& out)
     finish_call(*call, {}, throttled_error(view_of(*call, now)), now, out);
     return id;
   }
-  service.budget.earn(now);
+  service.budget->earn(now);
   if (spec.traits.hedge == rpc::hedging::on) service.hedges.earn(now);
   start(*call, now, out);
   return id;

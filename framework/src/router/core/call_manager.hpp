@@ -43,7 +43,7 @@ class call_manager {
  public:
   /// `settings`, `services`, `peers` and `random` must outlive this object.
   call_manager(const options& settings, service_table& services, peer_manager& peers, random_source& random,
-               time_point now);
+               time_point now, std::size_t router_index = 0);
   call_manager(const call_manager&) = delete;
   call_manager& operator=(const call_manager&) = delete;
 

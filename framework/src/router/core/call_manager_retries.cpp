@@ -261,7 +261,7 @@ bool call_manager::charge_retry(call_state& call, const attempt_record& last, re
   }
   if (cost == retry_cost::first_free && call.free_retry == call_state::free_retry_state::unused) {
     call.free_retry = call_state::free_retry_state::used;
-  } else if (!service.budget.spend(now)) {
+  } else if (!service.budget->spend(now)) {
     ++counters_.budget_exhausted;
     finish_call(call, {}, budget_exhausted_error(view_of(call, now), last), now, out);
     return false;

@@ -2,12 +2,16 @@
 
 namespace troupe::router {
 
-call_slab::call_slab(std::uint32_t max_calls) : max_calls_(max_calls) { calls_.emplace_back(); }
+call_slab::call_slab(std::uint32_t max_calls, std::size_t router_index)
+    : max_calls_(max_calls), router_index_(router_index) {
+  calls_.emplace_back();
+}
 
 void call_slab::reset_slot(std::uint32_t slot) {
   call_state& call = calls_[slot];
-  const std::uint64_t generation = (call.id.value >> slot_bits) + 1;
-  call.id = {generation << slot_bits | slot};
+  const std::uint64_t previous = call.id.value >> generation_shift;
+  const std::uint64_t generation = previous < max_generation ? previous + 1 : 1;
+  call.id = {generation << generation_shift | router_index_ << slot_bits | slot};
   call.wake_at = never;
   call.attempts_in_flight = call.failovers = call.consecutive_unsent = call.exempt_attempts = 0;
   call.redirected = false;

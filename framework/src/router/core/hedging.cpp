@@ -43,7 +43,7 @@ hedge_plan pick_within_budget(const call_state& call, service_state& service, ra
                               time_point now, std::optional<std::uint32_t> version_group = {}) {
   const auto picked = pick_replica(call, balancing::pick_args::reuse_policy::no, service, random, now);
   if (picked && version_group && service.split.group_of(picked->replica) != *version_group) return {};
-  if (picked && !service.budget.spend(now)) return {.replica = std::nullopt, .budget_exhausted = true};
+  if (picked && !service.budget->spend(now)) return {.replica = std::nullopt, .budget_exhausted = true};
   return {.replica = picked};
 }
 

@@ -8,11 +8,12 @@ namespace {
 
 constexpr std::array router_option_table = {
     option_of<&options::max_calls>(
-        "max_calls", between(2, 1 << 24),
-        "Maximum number of outgoing calls in flight. Further calls fail immediately."),
-    option_of<&options::max_pending_bytes>("max_pending_bytes", at_least(0).with_unit("bytes"),
-                                           "Maximum total size of requests waiting for buffer space on a "
-                                           "connection. A call that would exceed it fails immediately."),
+        "max_calls", between(2, 1 << 18),
+        "Maximum number of outgoing calls in flight on each event loop. Further calls fail immediately."),
+    option_of<&options::max_pending_bytes>(
+        "max_pending_bytes", at_least(0).with_unit("bytes"),
+        "Maximum total size, for each event loop, of requests waiting for buffer space on a "
+        "connection. A call that would exceed it fails immediately."),
     option_of<&options::wait_for_ready_timeout>(
         "wait_for_ready_timeout", at_least(0s),
         "How long a call waits for a replica to appear if its service has no known replica."),

@@ -7,13 +7,14 @@
 
 namespace troupe::router {
 
-router_core::router_core(options settings, node_id self, std::string zone, std::uint64_t seed, time_point now)
+router_core::router_core(options settings, node_id self, std::string zone, std::uint64_t seed, time_point now,
+                         std::size_t index, retry::budget_factory make_budget)
     : clock_(now),
       settings_(std::move(settings)),
       random_(seed),
-      services_(settings_, mix(seed), now),
+      services_(settings_, mix(seed), now, std::move(make_budget)),
       peers_(settings_, self, std::move(zone), services_, random_),
-      calls_(settings_, services_, peers_, random_, now) {}
+      calls_(settings_, services_, peers_, random_, now, index) {}
 
 // --- Membership and connection events ---------------------------------------------------------------
 

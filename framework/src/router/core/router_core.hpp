@@ -46,9 +46,10 @@ namespace troupe::router {
 
 class router_core {
  public:
-  /// `zone` is the local node's zone.
-  /// REQUIRES: `settings.validate()` succeeds.
-  router_core(options settings, node_id self, std::string zone, std::uint64_t seed, time_point now);
+  /// `zone` is the local node's zone. `index` distinguishes the call ids of a node's routers, and must be
+  /// below 64. REQUIRES: `settings.validate()` succeeds.
+  router_core(options settings, node_id self, std::string zone, std::uint64_t seed, time_point now,
+              std::size_t index = 0, retry::budget_factory make_budget = retry::make_own_budget);
   router_core(const router_core&) = delete;
   router_core& operator=(const router_core&) = delete;
 
@@ -130,6 +131,8 @@ class router_core {
   /// tables. The index is below `options::max_calls` and is reused after the call ends. All calls that were
   /// rejected because of that limit share index 0.
   static std::uint32_t slot_of(call_id call) { return call_slab::slot_of(call); }
+  /// Returns the `index` of the router that made the call.
+  static std::size_t router_of(call_id call) { return call_slab::router_of(call); }
   static call_id call_of(attempt_id attempt) { return call_state::call_of(attempt); }
   /// Returns the attempts of a call that is in flight or has just ended. Returns an empty span once the
   /// call's storage has been reused for another call.
@@ -189,7 +192,7 @@ class router_core {
   }
   /// Returns the balance of the service's retry budget, in attempts.
   double retry_budget(service_ref service, time_point now) const {
-    return services_[service].budget.balance(advance_clock(now));
+    return services_[service].budget->balance(advance_clock(now));
   }
 
   using counters = call_manager::counters;

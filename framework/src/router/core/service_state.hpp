@@ -62,7 +62,8 @@ class method_table {
 
 struct service_state {
   /// REQUIRES: `settings.validate()` succeeds.
-  service_state(std::string service_name, const options& settings, std::uint64_t salt, time_point now)
+  service_state(std::string service_name, const options& settings, std::uint64_t salt, time_point now,
+                const retry::budget_factory& make_budget = retry::make_own_budget)
       : name(std::move(service_name)),
         balancing(settings.balancing_options_of(name)),
         replicas(balancing, salt, now),
@@ -70,16 +71,17 @@ struct service_state {
         policy(balancing::make_policy(settings.policy_of(name))),
         aperture(settings.aperture_of(name)),
         retry_options(settings.retry_options_of(name)),
-        budget(retry_options.retry_budget(), now),
+        budget(make_budget(name, retry_options.retry_budget(), now)),
         hedges(retry_options.hedge_budget(), now),
         throttles(throttle_count, retry::throttle(now)) {
     if (settings.has_own_policy(name)) policy_source = balancing::policy_source::options;
   }
 
   /// Replaces the retry options, and resets the retry and hedge budgets, which depend on them.
-  void set_retry_options(const retry::options& settings, time_point now) {
+  void set_retry_options(const retry::options& settings, const retry::budget_factory& make_budget,
+                         time_point now) {
     retry_options = settings;
-    budget = retry::budget(settings.retry_budget(), now);
+    budget = make_budget(name, settings.retry_budget(), now);
     hedges = hedge_gate(settings.hedge_budget(), now);
   }
 
@@ -104,7 +106,7 @@ struct service_state {
   balancing::policy_source policy_source = balancing::policy_source::built_in_default;
   std::optional<owner_hints> owners;  // set only for virtual actors, whose calls go to their owner
   retry::options retry_options;
-  retry::budget budget;
+  std::unique_ptr<retry::budget_handle> budget;
   hedge_gate hedges;
   std::vector<retry::throttle> throttles;
   /// Whether this node has called the service yet. The router connects to the replicas only on the first

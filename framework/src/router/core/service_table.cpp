@@ -37,14 +37,16 @@ std::vector<double> estimate_picks(balancing::replica_set& replicas, balancing::
 
 }  // namespace
 
-service_table::service_table(const options& settings, std::uint64_t salt, time_point now)
-    : settings_(settings), salt_(salt), created_at_(now) {}
+service_table::service_table(const options& settings, std::uint64_t salt, time_point now,
+                             retry::budget_factory make_budget)
+    : settings_(settings), salt_(salt), created_at_(now), make_budget_(std::move(make_budget)) {}
 
 service_ref service_table::intern(std::string_view name) {
   if (const auto found = by_name_.find(name); found != by_name_.end()) return found->second;
   const auto idle = size() >= reuse_threshold ? find_idle() : std::nullopt;
   const service_ref ref = idle.value_or(size());
-  auto state = std::make_unique<service_state>(std::string(name), settings_, mix(salt_ + ref), created_at_);
+  auto state = std::make_unique<service_state>(std::string(name), settings_, mix(salt_ + ref), created_at_,
+                                               make_budget_);
   if (idle) {
     by_name_.erase(states_[ref]->name);
     states_[ref] = std::move(state);
@@ -96,7 +98,7 @@ result<void> service_table::set_options(std::string_view service, const service_
   if (!balancing) return balancing.error();
   const auto retries = overrides.apply_to(state.retry_options);
   if (!retries) return retries.error();
-  if (!overrides.overrides.empty()) state.set_retry_options(*retries, created_at_);
+  if (!overrides.overrides.empty()) state.set_retry_options(*retries, make_budget_, created_at_);
   state.balancing = *balancing;
   state.replicas.on_options_changed();
   if (overrides.aperture) state.aperture = *overrides.aperture;
@@ -110,7 +112,7 @@ result<void> service_table::restore(std::string_view service) {
   state.balancing = settings_.balancing_options_of(state.name);
   state.replicas.on_options_changed();
   state.aperture = settings_.aperture_of(state.name);
-  state.set_retry_options(settings_.retry_options_of(state.name), created_at_);
+  state.set_retry_options(settings_.retry_options_of(state.name), make_budget_, created_at_);
   state.policy = balancing::make_policy(settings_.policy_of(state.name));
   state.policy_source = settings_.has_own_policy(state.name) ? balancing::policy_source::options
                                                              : balancing::policy_source::built_in_default;
@@ -216,7 +218,7 @@ std::vector<service_snapshot> service_table::snapshot_metrics(time_point now) co
     snapshot.service = state->name;
     snapshot.methods = state->metrics.methods();
     snapshot.calls_in_flight = state->calls_in_flight;
-    snapshot.retry_budget = state->budget.balance(now);
+    snapshot.retry_budget = state->budget->balance(now);
     const auto& replicas = state->replicas;
     snapshot.ejections = replicas.ejection_count();
     for (balancing::replica_index i = 0; i < replicas.size(); ++i)

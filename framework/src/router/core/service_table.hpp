@@ -36,7 +36,8 @@ class service_table {
  public:
   /// `settings` must be valid and must outlive the table. `salt` seeds the jitter of ejection times, and
   /// should differ between routers.
-  service_table(const options& settings, std::uint64_t salt, time_point now);
+  service_table(const options& settings, std::uint64_t salt, time_point now,
+                retry::budget_factory make_budget = retry::make_own_budget);
 
   /// Returns the handle of the service `name`, adding the service if necessary. Once the table has
   /// `reuse_threshold` entries, a new service may take over the handle of one that has no replicas, no calls
@@ -98,6 +99,7 @@ class service_table {
   const options& settings_;
   const std::uint64_t salt_;
   const time_point created_at_;
+  const retry::budget_factory make_budget_;
   std::vector<std::unique_ptr<service_state>> states_;
   std::map<std::string, service_ref, std::less<>> by_name_;
   service_ref idle_scan_cursor_ = 0;

@@ -22,9 +22,9 @@ void budget::update_balance(time_point now) {
   updated_at_ = now;
 }
 
-void budget::earn(time_point now) {
+void budget::earn_for(std::uint32_t calls, time_point now) {
   update_balance(now);
-  tokens_ = std::min(params_.max_balance, tokens_ + params_.per_call);
+  tokens_ = std::min(params_.max_balance, tokens_ + calls * params_.per_call);
 }
 
 bool budget::spend(time_point now) {
@@ -32,6 +32,11 @@ bool budget::spend(time_point now) {
   if (tokens_ < 1) return false;
   tokens_ -= 1;
   return true;
+}
+
+std::unique_ptr<budget_handle> make_own_budget(const std::string&, const budget_params& params,
+                                               time_point now) {
+  return std::make_unique<budget>(params, now);
 }
 
 }  // namespace troupe::retry

@@ -13,20 +13,38 @@
 // Sources: Finagle's RetryBudget, whose deposits expire after 10 s, and gRPC's retry throttling (gRFC A6).
 #pragma once
 
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+
 #include <troupe/base/time.hpp>
 #include <troupe/router/retry/options.hpp>
 
 namespace troupe::retry {
 
-class budget {
+/// A router's access to the retry budget of one service, which it may share with the node's other routers.
+class budget_handle {
+ public:
+  virtual ~budget_handle() = default;
+
+  /// Adds `budget_params::per_call` tokens to the retry budget. Call it once for each new call.
+  virtual void earn(time_point now) = 0;
+  /// Takes one token for an extra attempt. Returns false if the balance is less than one token.
+  virtual bool spend(time_point now) = 0;
+  virtual double balance(time_point now) const = 0;
+};
+using budget_factory = std::function<std::unique_ptr<budget_handle>(const std::string& service,
+                                                                    const budget_params&, time_point now)>;
+
+class budget final : public budget_handle {
  public:
   budget(const budget_params& params, time_point now);
 
-  /// Adds `budget_params::per_call` tokens to the retry budget. Call it once for each new call.
-  void earn(time_point now);
-  /// Takes one token for an extra attempt. Returns false if the balance is less than one token.
-  bool spend(time_point now);
-  double balance(time_point now) const;
+  void earn(time_point now) override { earn_for(1, now); }
+  void earn_for(std::uint32_t calls, time_point now);
+  bool spend(time_point now) override;
+  double balance(time_point now) const override;
 
  private:
   void update_balance(time_point now);
@@ -35,5 +53,9 @@ class budget {
   double tokens_;
   time_point updated_at_;
 };
+
+/// The `budget_factory` of a router that shares its budgets with no other.
+std::unique_ptr<budget_handle> make_own_budget(const std::string& service, const budget_params& params,
+                                               time_point now);
 
 }  // namespace troupe::retry

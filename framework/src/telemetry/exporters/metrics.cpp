@@ -33,7 +33,6 @@ struct node_snapshot {
   std::vector<router::service_snapshot> calls;
   membership::gossip_actor::report gossip;
   event_counts node_counters;
-  net::event_loop::traffic traffic;
   duration loop_delay{0};
 };
 
@@ -273,8 +272,8 @@ families cluster_families(const node_snapshot& snapshot) {
   add_connections("out", snapshot.router_report.connections);
   add_connections("in", snapshot.server_report.connections);
   auto transferred = counter("connection_bytes", "Bytes transferred over connections, by direction");
-  add(transferred, {{"direction", "out"}}, snapshot.traffic.sent);
-  add(transferred, {{"direction", "in"}}, snapshot.traffic.received);
+  add(transferred, {{"direction", "out"}}, snapshot.server_report.traffic.sent);
+  add(transferred, {{"direction", "in"}}, snapshot.server_report.traffic.received);
   return {std::move(members), std::move(connections), std::move(queued), std::move(transferred)};
 }
 
@@ -336,7 +335,6 @@ void collect_metrics(managed_node& node, std::function<void(std::function<std::s
                        on_ready = std::move(on_ready)](const membership::gossip_actor::report& gossip) {
     snapshot->gossip = gossip;
     node.collect_counters(snapshot->node_counters);
-    snapshot->traffic = node.shared->engine.loop().total_traffic();
     on_ready([&node, snapshot] { return render_metrics(*snapshot, node); });
   };
   const auto start_time = runtime::now();

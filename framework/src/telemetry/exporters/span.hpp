@@ -34,8 +34,7 @@ struct span {
 /// The exporter's read position: the last sequence number that it has read from the node's log of outgoing
 /// calls, from its log of served requests, and from its custom spans.
 struct span_position {
-  std::uint64_t calls = 0;
-  std::uint64_t requests = 0;
+  std::vector<std::uint64_t> calls, requests;  // One position for each event loop, or empty at the start.
   std::uint64_t custom_spans = 0;
 
   friend bool operator==(const span_position&, const span_position&) = default;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <span>
 #include <utility>
 
 #include <troupe/admin.troupe.hpp>
@@ -12,6 +13,7 @@
 #include "base/key_value_list.hpp"
 #include "router/core/attempt_format.hpp"
 #include "runtime/clock.hpp"
+#include "runtime/gather.hpp"
 
 namespace troupe {
 
@@ -143,24 +145,38 @@ void add_request(std::vector<span>& spans, const server::served_request& request
   spans.push_back(std::move(server_span));
 }
 
-telemetry::span_batch make_batch(const managed_node& node, telemetry::span_position since,
-                                 const std::vector<router::recent_call>& calls,
-                                 const std::vector<server::served_request>& requests) {
+/// Returns the entries of event loop `loop` that go into a batch. If `lists` together have more than
+/// `max_batch_size` entries, each loop gets a proportional share. Sets `has_more` if entries may remain.
+template <class Entry>
+std::span<const Entry> take_share(const std::vector<std::vector<Entry>>& lists, std::size_t loop,
+                                  bool& has_more) {
+  std::size_t total = 0;
+  for (const auto& list : lists) total += list.size();
+  if (total < max_batch_size) return lists[loop];
+  has_more = true;
+  return std::span(lists[loop]).first((lists[loop].size() * max_batch_size + total - 1) / total);
+}
+
+/// `calls` and `requests` have one list for each event loop.
+telemetry::span_batch make_batch(const managed_node& node, const telemetry::span_position& since,
+                                 const std::vector<std::vector<router::recent_call>>& calls,
+                                 const std::vector<std::vector<server::served_request>>& requests) {
   const auto custom_spans = node.telemetry.spans->since(since.custom_spans, max_batch_size);
-  telemetry::span_batch batch{
-      .next_position = since,
-      .has_more = std::max({calls.size(), requests.size(), custom_spans.size()}) == max_batch_size};
+  telemetry::span_batch batch{.next_position = since, .has_more = custom_spans.size() == max_batch_size};
   const wall_clock_converter clock;
   const auto admin_name = admin::AdminService::descriptor().service;
-  for (const auto& call : calls) {
-    batch.next_position.calls = call.sequence;
-    if (call.service != admin_name && call.trace && call.record_reason != router::recent_call::reason::tapped)
-      add_call(batch.spans, call, node.shared->self, clock);
-  }
-  for (const auto& request : requests) {
-    batch.next_position.requests = request.sequence;
-    if (request.service != admin_name)
-      add_request(batch.spans, request, node.interface_of(request.service), clock);
+  for (std::size_t loop = 0; loop < calls.size(); ++loop) {
+    for (const auto& call : take_share(calls, loop, batch.has_more)) {
+      batch.next_position.calls[loop] = call.sequence;
+      if (call.service != admin_name && call.trace &&
+          call.record_reason != router::recent_call::reason::tapped)
+        add_call(batch.spans, call, node.shared->self, clock);
+    }
+    for (const auto& request : take_share(requests, loop, batch.has_more)) {
+      batch.next_position.requests[loop] = request.sequence;
+      if (request.service != admin_name)
+        add_request(batch.spans, request, node.interface_of(request.service), clock);
+    }
   }
   for (const auto& custom : custom_spans) {
     batch.next_position.custom_spans = custom.sequence;
@@ -173,14 +189,27 @@ telemetry::span_batch make_batch(const managed_node& node, telemetry::span_posit
 
 void collect_spans(managed_node& node, telemetry::span_position since,
                    std::function<void(telemetry::span_writer)> on_ready) {
-  node.router().list_calls(
-      [since](const router::recent_calls& history) { return history.since(since.calls, max_batch_size); },
-      [&node, since, on_ready = std::move(on_ready)](std::vector<router::recent_call> calls) {
-        node.server().read_request_log(
-            since.requests, max_batch_size,
-            [&node, since, on_ready, calls = std::move(calls)](std::vector<server::served_request> requests) {
+  const auto loop_count = node.router().actors().size();
+  since.calls.resize(loop_count);
+  since.requests.resize(loop_count);
+  const auto read_calls = [since](router::router_actor& actor, auto respond) {
+    actor.list_calls(
+        [after = since.calls[actor.loop_index()]](const router::recent_calls& history) {
+          return history.since(after, max_batch_size);
+        },
+        respond);
+  };
+  const auto read_requests = [since](server::server_actor& actor, auto respond) {
+    actor.read_request_log(since.requests[actor.loop_index()], max_batch_size, respond);
+  };
+  runtime::gather<std::vector<router::recent_call>>(
+      node.router().actors(), read_calls,
+      [&node, since, read_requests, on_ready = std::move(on_ready)](auto call_lists) {
+        const auto calls = std::make_shared<decltype(call_lists)>(std::move(call_lists));
+        runtime::gather<std::vector<server::served_request>>(
+            node.server().actors(), read_requests, [&node, since, on_ready, calls](auto requests) {
               on_ready([&node, since, calls, requests = std::move(requests)] {
-                return make_batch(node, since, calls, requests);
+                return make_batch(node, since, *calls, requests);
               });
             });
       });

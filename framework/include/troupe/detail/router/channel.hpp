@@ -42,15 +42,15 @@ class channel {
   /// flight are cancelled at their replicas. Does nothing if the call has already completed. Thread-safe.
   virtual void cancel(call_ptr call) = 0;
 
-  /// Runs `callback` after `delay`, on the actor that owns `queue`, or on the event loop if `queue` is null.
-  /// The callback is dropped if the node stops first. The resolution is 1 ms. Thread-safe.
+  /// Runs `callback` after `delay`, on the actor that owns `queue`, or on the first event loop if `queue` is
+  /// null. The callback is dropped if the node stops first. The resolution is 1 ms. Thread-safe.
   virtual void run_after(duration delay, std::shared_ptr<runtime::run_queue> queue,
                          std::function<void()> callback) = 0;
 
   /// Passes `command` to the router. Does nothing if the node has stopped. Thread-safe.
   virtual void post_stream_command(stream_command command) = 0;
 
-  /// Returns true on the event loop's thread, which must never block.
+  /// Returns true on the node's event loops, which must never block.
   virtual bool is_on_event_loop() const = 0;
 
   /// Returns false in a forked child process, where the node's threads do not exist.

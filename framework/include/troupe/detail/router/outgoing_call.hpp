@@ -74,6 +74,9 @@ class outgoing_call final : public runtime::completed_call {
   std::atomic<bool> is_finished{false};
   /// True if client interceptors are waiting for the outcome, which they get before the caller does.
   bool is_intercepted = false;
+  /// The index of the call's router, plus 1. The channel sets it when the call is first submitted or
+  /// cancelled.
+  std::atomic<std::uint8_t> router_number{0};
   std::string_view policy;  // the interface's load-balancing policy, if it declares one
   /// The method's settings, such as timeout and idempotency, with the caller's overrides applied. The timeout
   /// starts when the call is submitted to the router.

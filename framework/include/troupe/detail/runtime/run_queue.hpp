@@ -44,6 +44,10 @@ class run_queue {
   using item = std::variant<std::unique_ptr<queued_request, runtime::request_returner>,
                             std::shared_ptr<completed_call>, std::function<void()>>;
 
+  /// The actor's calls and timers use the event loop `loop_index`, unless the actor itself runs on a loop.
+  explicit run_queue(std::size_t loop_index = 0) : loop_index_(loop_index) {}
+
+  std::size_t loop_index() const { return loop_index_; }
   /// Moves `entry` into the queue. If the actor has exited, returns false and leaves `entry` unchanged.
   [[nodiscard]] bool put(item& entry) { return inbox_.put(entry); }
   /// Queues `continuation` to run on the actor, or drops it if the actor has exited.
@@ -104,6 +108,7 @@ class run_queue {
   };
 
  private:
+  const std::size_t loop_index_;
   inbox<item> inbox_;
   timer_table timers_;
   std::function<void(std::function<void()>)> pool_executor_;

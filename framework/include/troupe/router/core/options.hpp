@@ -24,8 +24,8 @@ struct options {
   balancing::policy_kind policy = balancing::policy_kind::dynamic_score;  // the default load-balancing policy
   std::map<std::string, service_options, std::less<>> services;           // overrides, keyed by service name
 
-  // The limit on outgoing calls in flight. Further calls fail immediately with RESOURCE_EXHAUSTED. The state
-  // of a call takes about 300 bytes, which are allocated only when needed.
+  // The limit on outgoing calls in flight, for each event loop. Further calls fail immediately with
+  // RESOURCE_EXHAUSTED. The state of a call takes about 300 bytes, which are allocated only when needed.
   std::uint32_t max_calls = 262'144;
 
   // The limit on the total parameter size of calls that are waiting because the connections' send buffers are

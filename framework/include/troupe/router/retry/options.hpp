@@ -17,6 +17,8 @@ struct budget_params {
   double initial = 0;
   double max_balance = 0;
   duration half_life = duration::max();  // how quickly the tokens earned by calls decay
+
+  friend bool operator==(const budget_params&, const budget_params&) = default;
 };
 
 struct options {

@@ -1,0 +1,71 @@
+// The routers of a node: one `router_actor` for each event loop. The group passes each command to all of
+// them, and merges their results so that they describe the node.
+//
+// The routers share their retry budgets. Each has its own connections, replica statistics and outlier
+// detection, as the worker threads of a proxy have their own connection pools.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "router/router_actor.hpp"
+
+namespace troupe::router {
+
+/// Thread-safe. Callbacks run on any of the event loops. `router_actor` documents the functions of the same
+/// name.
+class router_group {
+ public:
+  router_group(const runtime::node_context& context, const options& settings);
+
+  /// Starts the actors. They must then be stopped before this object is destroyed.
+  void start();
+  /// Blocks until the actors have exited, so it must not be called from an actor.
+  void stop();
+  const std::shared_ptr<channel_impl>& call_channel() const { return channel_; }
+  const std::vector<std::shared_ptr<router_actor>>& actors() const { return actors_; }
+
+  void update_nodes(const std::vector<node_change>& changes);
+  /// The number of calls to `update_nodes` so far, including those that have not yet taken effect.
+  std::uint64_t membership_version() const { return membership_version_; }
+
+  /// The calls in flight and the shares of traffic are those of the whole node. The scores, probabilities and
+  /// exclusions are those of the router that has recently made the most calls to the service.
+  void explain(const std::string& service, std::optional<method_id> method, std::optional<std::uint64_t> key,
+               const std::string& declared_policy,
+               std::function<void(result<router_actor::service_view>)> on_result);
+  void find_call(const std::string& name, std::function<void(result<recent_call>)> on_result);
+  /// Applies `selector` to each router, and reports all selected calls in the order in which they ended.
+  void list_calls(const router_actor::call_selector& selector,
+                  std::function<void(std::vector<recent_call>)> on_result);
+  void open_tap(const tap& filter);
+  void collect_stats(std::function<void(router_actor::stats_snapshot)> on_result);
+  void collect_service_metrics(std::function<void(std::vector<service_snapshot>)> on_result);
+
+  using status_callback = std::function<void(result<void>)>;
+  void set_options(const std::string& service, const service_options& overrides,
+                   router_actor::unknown_service_mode unknown_mode, status_callback on_applied);
+  void clear_overrides(const std::string& service, status_callback on_applied);
+  /// Calls `make_policy` once for each router, on the calling thread.
+  void set_policy(const std::string& service, const balancing::policy_factory& make_policy,
+                  status_callback on_applied);
+
+ private:
+  /// Runs `command` for each router. It succeeds if any router succeeds, because a service without replicas
+  /// is known only to the routers that have called it.
+  void apply_to_all(const std::function<void(router_actor&, status_callback)>& command,
+                    status_callback on_applied);
+
+  runtime::actor_runtime& engine_;
+  std::shared_ptr<channel_impl> channel_;
+  std::vector<std::shared_ptr<router_actor>> actors_;
+  std::atomic<std::uint64_t> membership_version_{0};
+};
+
+}  // namespace troupe::router

@@ -1,0 +1,81 @@
+#include "server/connection_registry.hpp"
+
+#include <algorithm>
+
+#include "net/process.hpp"
+
+namespace troupe::server {
+
+namespace {
+
+/// The number of connections beyond `max_connections` that are accepted only to send them a rejection.
+/// Further connections are closed without one.
+constexpr std::size_t max_excess_connections = 64;
+
+}  // namespace
+
+connection_registry::connection_registry(const server_options& options, std::size_t max_message_bytes,
+                                         std::size_t loop_count)
+    : options_(options),
+      connections_by_loop_(loop_count),
+      // Unauthenticated peers must not use up the file descriptors that legitimate peers need.
+      handshakes_(std::min(options.max_pending_handshakes, net::max_descriptors() / 4)),
+      peers_(options, max_message_bytes) {}
+
+std::optional<connection_registry::assignment> connection_registry::add(const endpoint& source) {
+  const std::lock_guard lock(mutex_);
+  if (size_ >= options_.max_connections + max_excess_connections) return std::nullopt;
+  const auto fewest = std::ranges::min(connections_by_loop_);
+  auto id = last_id_ + 1;
+  while (connections_by_loop_[loop_of(id)] != fewest) ++id;
+  last_id_ = id;
+  ++connections_by_loop_[loop_of(id)];
+  return assignment{id, ++size_ > options_.max_connections, handshakes_.add(id, source)};
+}
+
+result<std::shared_ptr<peer_budget>> connection_registry::complete_handshake(connection_id id,
+                                                                             const std::string& peer,
+                                                                             const endpoint& source) {
+  const std::lock_guard lock(mutex_);
+  handshakes_.remove(id, source);
+  return peers_.add_connection(peer, source);
+}
+
+void connection_registry::remove(connection_id id, const std::string& peer, const endpoint& source) {
+  const std::lock_guard lock(mutex_);
+  --size_;
+  --connections_by_loop_[loop_of(id)];
+  handshakes_.remove(id, source);
+  if (!peer.empty()) peers_.remove_connection(peer, source);
+}
+
+void connection_registry::prune() {
+  const std::lock_guard lock(mutex_);
+  peers_.prune();
+}
+
+std::array<connection_id, 2> connection_registry::update_partial(connection_id id, const std::string& peer,
+                                                                 std::size_t before, std::size_t after) {
+  const std::lock_guard lock(mutex_);
+  const auto update = [&](partial_messages& messages) {
+    const auto largest = messages.largest().connection;
+    messages.update(id, before, after);
+    return largest;
+  };
+  return {update(partial_), peer.empty() ? 0 : update(peers_.partial_messages_of(peer))};
+}
+
+bool connection_registry::must_wait(const partial_messages::entry& candidate, const std::string& peer,
+                                    std::size_t max_peer_bytes) {
+  const std::lock_guard lock(mutex_);
+  return peers_.partial_messages_of(peer).must_wait(candidate, max_peer_bytes) ||
+         partial_.must_wait(candidate, options_.max_request_bytes);
+}
+
+connection_id connection_registry::blocking_connection() {
+  const std::lock_guard lock(mutex_);
+  const auto largest = partial_.largest();
+  return partial_.bytes() - largest.bytes > options_.max_request_bytes ? largest.connection : 0;
+}
+
+}  // namespace troupe::server

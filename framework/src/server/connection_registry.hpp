@@ -1,0 +1,72 @@
+// The inbound connections of a node, across all its event loops. The registry assigns each connection to a
+// loop, and holds the state behind the limits on connections, handshakes, peers and partially received
+// messages.
+//
+// It is thread-safe. Its lock is taken when a connection opens or closes, and while a message of more than 64
+// KiB arrives, but not for other calls.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "server/partial_messages.hpp"
+#include "server/peer_table.hpp"
+#include "server/pending_handshakes.hpp"
+
+namespace troupe::server {
+
+/// Identifies an inbound connection and its event loop. Ids increase, and are never 0.
+using connection_id = std::uint64_t;
+
+class connection_registry {
+ public:
+  connection_registry(const server_options& options, std::size_t max_message_bytes, std::size_t loop_count);
+
+  std::size_t loop_of(connection_id id) const { return id % connections_by_loop_.size(); }
+
+  struct assignment {
+    connection_id id = 0;
+    bool is_over_limit = false;            // If true, the connection must only be sent a rejection.
+    std::optional<connection_id> evicted;  // A pending handshake that must be closed to make room.
+  };
+  /// Assigns a new connection to the loop with the fewest connections; loops with equally few take turns.
+  /// Returns nothing if there are too many connections even to send a rejection.
+  std::optional<assignment> add(const endpoint& source);
+  /// Records that a connection belongs to `peer`; see `peer_table::add_connection`.
+  result<std::shared_ptr<peer_budget>> complete_handshake(connection_id id, const std::string& peer,
+                                                          const endpoint& source);
+  /// Call it once for each assignment. `peer` is empty unless `complete_handshake` has succeeded.
+  void remove(connection_id id, const std::string& peer, const endpoint& source);
+  /// See `peer_table::prune`.
+  void prune();
+
+  /// Records that the partially received messages of a connection have changed from `before` to `after`
+  /// bytes. Returns the connections of the node and of the peer that held the most such bytes before, or 0
+  /// for none.
+  std::array<connection_id, 2> update_partial(connection_id id, const std::string& peer, std::size_t before,
+                                              std::size_t after);
+  /// Returns true if `candidate` must pause because the partially received messages exceed the node's limit,
+  /// or those of `peer` exceed `max_peer_bytes`.
+  bool must_wait(const partial_messages::entry& candidate, const std::string& peer,
+                 std::size_t max_peer_bytes);
+  /// Returns the connection for whose large message all other partially received messages wait, or 0.
+  connection_id blocking_connection();
+
+ private:
+  const server_options options_;
+  std::mutex mutex_;
+  std::vector<std::size_t> connections_by_loop_;
+  std::size_t size_ = 0;
+  connection_id last_id_ = 0;
+  pending_handshakes handshakes_;
+  peer_table peers_;
+  partial_messages partial_;
+};
+
+}  // namespace troupe::server

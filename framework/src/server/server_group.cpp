@@ -1,0 +1,142 @@
+#include "server/server_group.hpp"
+
+#include <algorithm>
+#include <numeric>
+#include <span>
+#include <utility>
+
+#include "base/merge.hpp"
+#include "runtime/gather.hpp"
+
+namespace troupe::server {
+
+server_group::server_group(const runtime::node_context& shared, const server_options& options,
+                           net::owned_fd listen_socket, collaborators callbacks)
+    : engine_(shared.engine),
+      registry_(options, shared.connection_limits.frames.max_message_size, engine_.loop_count()),
+      health_listener_(std::move(callbacks.on_health_changed)) {
+  callbacks.membership.post_to_loop = [this](std::size_t loop, std::function<void(ingress&)> action) {
+    actors_[loop]->post_to_ingress(std::move(action));
+  };
+  for (std::size_t loop = 0; loop < engine_.loop_count(); ++loop)
+    actors_.push_back(std::make_shared<server_actor>(
+        shared, engine_.loop(loop), options, registry_, usage_,
+        server_actor::collaborators{callbacks.membership, callbacks.send_local,
+                                    std::bind_front(&server_group::on_health_changed, this, loop)}));
+  actors_.front()->listen(std::move(listen_socket));
+}
+
+void server_group::start() {
+  for (const auto& actor : actors_) engine_.start(actor, engine_.loop(actor->loop_index()));
+}
+
+// --- Services ------------------------------------------------------------------------------------------
+
+std::vector<std::shared_ptr<hosted_service>> server_group::make_records(const service_spec& spec) const {
+  if (spec.config.runs_on != placement::per_loop)
+    return std::vector(actors_.size(), std::make_shared<hosted_service>(spec, actors_.size()));
+  std::vector records{std::make_shared<hosted_service>(spec)};
+  while (records.size() < actors_.size()) {
+    records.push_back(std::make_shared<hosted_service>(spec));
+    records.back()->share_rate_limit_with(*records.front());
+  }
+  return records;
+}
+
+void server_group::host(const service_spec& spec, std::function<void(result<void>)> on_ready) {
+  const auto records = make_records(spec);
+  // The first loop finds out whether the service can start, so a failure leaves nothing to undo.
+  actors_.front()->host(
+      records.front(), [this, records, on_ready = std::move(on_ready)](const result<void>& started) {
+        if (!started || actors_.size() == 1) return on_ready(started);
+        const auto count_down = runtime::make_countdown(actors_.size() - 1, [on_ready] { on_ready({}); });
+        for (std::size_t loop = 1; loop < actors_.size(); ++loop) {
+          if (records[loop] == records.front())
+            actors_[loop]->attach(records[loop], count_down);
+          else  // This fails only if the node is stopping, which also stops the first instance.
+            actors_[loop]->host(records[loop], [count_down](const result<void>&) { count_down(); });
+        }
+      });
+}
+
+void server_group::set_fault(const std::string& service, admission::injected_fault fault,
+                             std::function<void(result<void>)> on_applied) {
+  runtime::gather<result<void>>(
+      actors_, [&](server_actor& actor, auto respond) { actor.set_fault(service, fault, respond); },
+      [on_applied = std::move(on_applied)](const auto& results) { on_applied(results.front()); });
+}
+
+void server_group::on_health_changed(std::size_t loop, const std::string& service,
+                                     const service_health& health) {
+  const std::lock_guard lock(health_mutex_);
+  auto& reports = health_by_loop_.try_emplace(service, actors_.size()).first->second;
+  reports[loop] = health;
+  service_health worst;
+  for (const auto& report : reports) {
+    worst.stuck |= report.stuck;
+    if (worst.status.state == ready_state::ready || report.status.state == ready_state::not_ready)
+      worst.status = report.status;
+  }
+  health_listener_(service, worst);
+}
+
+// --- Shutdown ------------------------------------------------------------------------------------------
+
+void server_group::drain(const std::string& reason, duration timeout,
+                         std::function<void(std::size_t)> on_drained) {
+  runtime::gather<std::size_t>(
+      actors_, [&](server_actor& actor, auto respond) { actor.drain(reason, timeout, respond); },
+      [on_drained = std::move(on_drained)](const auto& unfinished) {
+        on_drained(std::reduce(unfinished.begin(), unfinished.end()));
+      });
+}
+
+void server_group::wind_down(time_point until, const std::shared_ptr<void>& pending) {
+  for (const auto& actor : actors_) actor->wind_down(until, pending);
+}
+
+void server_group::close_connections() {
+  for (const auto& actor : actors_) actor->close_connections();
+}
+
+void server_group::stop() {
+  // A stopping service returns its requests to all loops, so the actors must outlive all services.
+  const auto count_down = runtime::make_countdown(actors_.size(), [actors = actors_] {
+    for (const auto& actor : actors) actor->stop();
+  });
+  for (const auto& actor : actors_) actor->stop_services(count_down);
+  for (const auto& actor : actors_) actor->wait_for_exit();
+}
+
+// --- Introspection -------------------------------------------------------------------------------------
+
+time_point server_group::stuck_at() const {
+  auto earliest = never;
+  for (const auto& actor : actors_) earliest = std::min(earliest, actor->stuck_at());
+  return earliest;
+}
+
+void server_group::inspect(std::function<void(server_actor::report)> on_result) {
+  runtime::gather<server_actor::report>(
+      actors_, std::mem_fn(&server_actor::inspect), [on_result = std::move(on_result)](auto reports) {
+        auto& total = reports.front();
+        for (const auto& part : std::span(reports).subspan(1)) {
+          merge_by(&service_report::name, total.services, part.services, add_report);
+          total.connections.insert(total.connections.end(), part.connections.begin(), part.connections.end());
+          add_counts(total.counters, part.counters);
+          total.traffic.sent += part.traffic.sent;
+          total.traffic.received += part.traffic.received;
+        }
+        on_result(std::move(total));
+      });
+}
+
+void server_group::add_observer(const std::weak_ptr<request_observer>& observer) {
+  for (const auto& actor : actors_) actor->add_observer(observer);
+}
+
+void server_group::enable_request_log() {
+  for (const auto& actor : actors_) actor->enable_request_log();
+}
+
+}  // namespace troupe::server

@@ -1,0 +1,70 @@
+// The RPC server of a node, which consists of one `server_actor` for each event loop. The group passes each
+// command to all of them, and merges their results.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <vector>
+
+#include "server/server_actor.hpp"
+
+namespace troupe::server {
+
+/// Thread-safe. Callbacks run on any of the event loops. `server_actor` documents the functions of the same
+/// name.
+class server_group {
+ public:
+  struct collaborators {
+    ingress::collaborators membership;  // The group sets `post_to_loop` itself.
+    /// Receives the frames for callers in this process, on the event loop whose router sent the request.
+    std::function<void(wire::frame)> send_local;
+    /// A service with an instance on each loop is only as healthy as its worst instance, because a connection
+    /// can reach only one of them.
+    supervisor::health_listener on_health_changed;
+  };
+
+  server_group(const runtime::node_context& shared, const server_options& options,
+               net::owned_fd listen_socket, collaborators callbacks);
+
+  /// Starts the actors. They must then be stopped before this object is destroyed.
+  void start();
+  const std::vector<std::shared_ptr<server_actor>>& actors() const { return actors_; }
+
+  void host(const service_spec& spec, std::function<void(result<void>)> on_ready);
+  void set_fault(const std::string& service, admission::injected_fault fault,
+                 std::function<void(result<void>)> on_applied);
+
+  void drain(const std::string& reason, duration timeout, std::function<void(std::size_t)> on_drained);
+  void wind_down(time_point until, const std::shared_ptr<void>& pending);
+  void close_connections();
+  /// Stops the services and the actors. Blocks, so it must not be called from an actor.
+  void stop();
+
+  /// Returns the earliest time at which any of the loops is considered stuck.
+  time_point stuck_at() const;
+  void inspect(std::function<void(server_actor::report)> on_result);
+  /// `observer` must be thread-safe, because all loops call it.
+  void add_observer(const std::weak_ptr<request_observer>& observer);
+  void enable_request_log();
+
+ private:
+  /// Returns the service's record for each loop. They are all the same unless it has `placement::per_loop`.
+  std::vector<std::shared_ptr<hosted_service>> make_records(const service_spec& spec) const;
+  void on_health_changed(std::size_t loop, const std::string& service, const service_health& health);
+
+  runtime::actor_runtime& engine_;
+  connection_registry registry_;
+  node_usage usage_;
+  std::vector<std::shared_ptr<server_actor>> actors_;
+
+  std::mutex health_mutex_;  // Guards the next two members.
+  std::map<std::string, std::vector<service_health>> health_by_loop_;
+  supervisor::health_listener health_listener_;
+};
+
+}  // namespace troupe::server
